@@ -66,6 +66,9 @@ static const struct OpenAPIFile files[] = {
     {"coordinator/pools.json", (const unsigned char[]){
 #embed "coordinator/pools.json"
     , 0}},
+    {"coordinator/queues.json", (const unsigned char[]){
+#embed "coordinator/queues.json"
+    , 0}},
     {"coordinator/backup.json", (const unsigned char[]){
 #embed "coordinator/backup.json"
     , 0}},

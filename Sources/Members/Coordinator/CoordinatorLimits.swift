@@ -36,6 +36,7 @@ enum CoordinatorLimits {
   /// Results that are read at once for the pool that their batch feeds.
   static let deliveredBytes = 1 << 20
   static let pools = 10_000
+  static let queues = 1_000
   static let poolNameBytes = 64
   /// Bytes of tasks in one exchange: what is over goes in another.
   static let shardBodyBytes = 8 << 20

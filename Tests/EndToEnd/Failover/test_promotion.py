@@ -145,6 +145,7 @@ def test_lost_requests_are_refused_by_every_later_coordinator(group, hosts, witn
     node = group.node()
     kept = first.submit(open=True, key="kept")
     assert first.call("/pools/p/items", [0], key="kept").status == 202
+    segment = first.call("/queues/q", method="PUT").json["segments"][0]["batch"]
     stop_replication(old, new)
     requests = [
         ("/batches", {"tasks": posts(site, "finished", 2)}, "finished"),
@@ -152,9 +153,10 @@ def test_lost_requests_are_refused_by_every_later_coordinator(group, hosts, witn
         (f"/batches/{kept}/tasks", posts(site, "added", 2), "added"),
         ("/pools/p/items", [1], "added"),
         ("/pools/new/items", [1], "added"),
+        ("/queues/q/tasks", posts(site, "queued", 2), "added"),
     ]
     assert {first.call(path, body, key=key).status for path, body, key in requests} == {202}
-    site.wait_for(6)
+    site.wait_for(8)
     node.stop()
     if witness == "running":
         promote_with_loss(old, new, first)
@@ -177,7 +179,7 @@ def test_lost_requests_are_refused_by_every_later_coordinator(group, hosts, witn
         assert (refusal.status, "database failover" in refusal.text) == (410, True), path
     assert second.call("/batches", {"open": True}, key="kept").json["id"] == kept
     assert second.call("/pools/p/items", [0], key="kept").status == 200
-    assert [batch["id"] for batch in second.call("/batches").json["batches"]] == [kept]
+    assert [batch["id"] for batch in second.call("/batches").json["batches"]] == [segment, kept]
     second.submit(ECHO, key="added")
 
 

@@ -1,4 +1,4 @@
-"""Real nginx with TLS on loopback. Its certificate is in `ca/proxy`."""
+"""Real nginx on loopback. With TLS, its certificate is in `ca/proxy`."""
 
 import contextlib
 import os
@@ -15,20 +15,21 @@ http {
   access_log off;
   client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; uwsgi_temp_path temp; scgi_temp_path temp;
   server {
-    ssl_certificate ca/proxy/certificate.pem; ssl_certificate_key ca/proxy/key.pem;
     DIRECTIVES
   }
 }
 """
+CERTIFICATE = "ssl_certificate ca/proxy/certificate.pem; ssl_certificate_key ca/proxy/key.pem;"
 
 
 class Nginx:
     """Listens inside each `with` block, always on the same port."""
 
-    def __init__(self, directives, hosts=("127.0.0.1",)):
+    def __init__(self, directives, hosts=("127.0.0.1",), tls=True):
         with socket.create_server((hosts[-1], 0)) as probe:
             self.host, self.port = probe.getsockname()
-        listeners = "".join(f"listen {host}:{self.port} ssl;" for host in hosts)
+        listeners = "".join(f"listen {host}:{self.port} {'ssl' if tls else ''};" for host in hosts)
+        listeners += CERTIFICATE if tls else ""
         write("nginx.conf", [CONFIGURATION.replace("DIRECTIVES", listeners + directives)])
 
     def __enter__(self):

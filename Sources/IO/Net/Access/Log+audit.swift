@@ -14,6 +14,10 @@ package enum AuditAction: String {
   case cancelShard = "cancel_shard"
   case closePool = "close_pool"
   case dropPool = "drop_pool"
+  case pauseQueue = "pause_queue"
+  case resumeQueue = "resume_queue"
+  case changeQueue = "change_queue"
+  case dropQueue = "drop_queue"
   case changeKeys = "change_keys"
   case drain, takeover, backup
 }

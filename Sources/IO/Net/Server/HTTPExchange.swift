@@ -145,9 +145,11 @@ package final class HTTPExchange: @unchecked Sendable {
   }
 
   /// The same in parts, of which none is copied before the peer takes it.
-  package func respond(status: Int = 200, json parts: [ArraySlice<UInt8>]) {
+  package func respond(status: Int = 200, headers: HTTPHeaders = [:], json parts: [ArraySlice<UInt8>]) {
     guard begin() else { return }
-    writeHead(status, ["Content-Type": "application/json"], .length(parts.reduce(0) { $0 + $1.count }))
+    var headers = headers
+    headers.add("Content-Type", "application/json")
+    writeHead(status, headers, .length(parts.reduce(0) { $0 + $1.count }))
     answer = .streaming(chunked: false)
     for part in parts { write(part) }
     finish()

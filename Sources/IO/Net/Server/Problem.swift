@@ -32,6 +32,8 @@ package struct Problem: Error, Sendable {
   package var acceptEncoding: String?
   /// Further fields of the answer.
   package var headers = HTTPHeaders()
+  /// Further members of the document (RFC 9457, section 3.2).
+  package var extensions: [(name: String, value: String)] = []
 
   package init(
     status: Int, code: String, title: String, detail: String, instance: String? = nil, faults: [Fault] = [],
@@ -96,6 +98,7 @@ package struct Problem: Error, Sendable {
     object.member("status", status)
     object.member("detail", detail)
     if let instance { object.member("instance", instance) }
+    for (name, value) in extensions { object.member(name, value) }
     if let first = faults.first { Self.write(first, into: &object, isTop: true) }
     guard !faults.isEmpty else { return }
     object.array("errors") { array in

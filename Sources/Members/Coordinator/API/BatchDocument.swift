@@ -33,17 +33,15 @@ enum BatchDocument {
       $0.member("id", batch.id.text)
       $0.member("name", ifPresent: batch.name)
       $0.member("owner", ifPresent: batch.manifest.owner)
+      $0.member("queue", ifPresent: batch.manifest.queue?.name)
       batch.manifest.retry?.write(into: &$0)
       let retries = dispatcher.book.retries.latest(of: batch.manifest)
       if !retries.isEmpty { $0.member("retried_as", retries.map(\.text)) }
       $0.member("state", state(of: batch))
       $0.member("open", batch.isOpen)
       if progress.isPaused, batch.outcome == nil { $0.member("paused", true) }
-      let doubt = batch.change.doubt.flatMap { $0.decision == .pending ? $0 : nil }
-      if batch.outcome == nil {
-        $0.member("stop_reason", ifPresent: doubt?.stopReason(of: batch.id.text) ?? batch.stopReason)
-      }
-      $0.member("in_doubt", ifPresent: doubt?.cause.rawValue)
+      if batch.outcome == nil { $0.member("stop_reason", ifPresent: batch.shownStopReason) }
+      $0.member("in_doubt", ifPresent: batch.pendingDoubt?.cause.rawValue)
       if !batch.manifest.secretNames.isEmpty { $0.member("secret_names", batch.manifest.secretNames) }
       if batch.outcome == nil { batch.change.write(into: &$0) }
       $0.member("total", batch.total)

@@ -6,7 +6,7 @@ import Loop
 import Messages
 import Net
 
-/// What `PATCH /batches/{id}` asks for.
+/// The body of `PATCH /batches/{id}` and `PATCH /queues/{name}`.
 struct ChangeDocument: Equatable {
   private(set) var isPaused: Bool?
   /// On resuming a batch in doubt, its unfinished non-repeatable tasks are sent.
@@ -15,7 +15,7 @@ struct ChangeDocument: Equatable {
   private(set) var secrets = Secrets()
 
   /// The changed fields other than `paused`, for the audit log.
-  fileprivate var changedFields: [String] {
+  var changedFields: [String] {
     var fields: [String] = []
     if let priority = change.priority { fields.append("priority=\(priority)") }
     if let stopAfter = change.stopAfter { fields.append("stop_after=\(stopAfter)") }
@@ -61,9 +61,7 @@ extension BatchEndpoints {
   /// Changes a batch that runs, and answers once a coordinator that is started again would know of it.
   func change(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) {
     let batch = try find(id, exchange)
-    guard exchange.request.headers.contentType?.essence == "application/json" else {
-      throw .unsupportedMediaType(exchange.request.headers["Content-Type"], expected: "application/json")
-    }
+    try exchange.requireJSONBody()
     exchange.collectBody(upTo: CoordinatorLimits.changeBytes) { [self] result in
       do throws(Problem) {
         switch result {
@@ -81,7 +79,6 @@ extension BatchEndpoints {
         detail: "Only a running batch can be changed.",
         instance: exchange.request.path)
     }
-    if let trouble = dispatcher.book.journal.engine.trouble { throw .noSpace(trouble) }
     // The target of redirects is in no task, but has a lease.
     let named = batch.isOpen ? [] : document.change.limits.keys.filter { $0 != BatchOverride.everyKey }
     let keys = named.filter { !dispatcher.leases.isLeased(key: $0) }.sorted()
@@ -91,55 +88,7 @@ extension BatchEndpoints {
           + "it is the host of the task's URL, without the port.",
         pointer: JSONPointer(tokens: ["limits", key]).description)
     }
-    var all = batch.change
-    all.merge(document.change)
-    guard all.limits.count <= CoordinatorLimits.changedLimits else {
-      throw .badRequest("A batch can have at most \(CoordinatorLimits.changedLimits) new limits.", pointer: "/limits")
-    }
-    if document.isPaused == false, let name = dispatcher.missingSecrets(of: batch, given: document.secrets).first {
-      throw .missingSecret(name)
-    }
-    guard !document.secrets.isEmpty else { return apply(document, to: batch, exchange) }
-    let secrets = try SubmissionOptions.checked(
-      secrets: document.secrets.json, over: dispatcher.secrets[batch.id] ?? Secrets())
-    dispatcher.secrets.store(secrets, for: batch.id) { [self] failure in
-      if let failure { return exchange.respond(.secretsNotStored(failure)) }
-      guard batch.outcome == nil else { return exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher)) }
-      apply(document, to: batch, exchange)
-    }
+    let request = ChangeRequest(document, dispatcher, exchange) { batch.outcome == nil ? [batch] : [] }
+    try request.start(auditedAs: .batch(batch.id)) { [dispatcher] in BatchDocument.bytes(of: batch, dispatcher) }
   }
-
-  private func audit(_ document: ChangeDocument, of batch: BatchRecord, _ exchange: HTTPExchange) {
-    let (log, id, fields) = (dispatcher.log, batch.id.text, document.changedFields)
-    if !fields.isEmpty { log.audit(.changeBatch, id, detail: fields.joined(separator: " "), by: exchange) }
-    guard let isPaused = document.isPaused else { return }
-    log.audit(isPaused ? .pauseBatch : .resumeBatch, id, detail: document.resends ? "resend" : nil, by: exchange)
-  }
-
-  private func apply(_ document: ChangeDocument, to batch: BatchRecord, _ exchange: HTTPExchange) {
-    audit(document, of: batch, exchange)
-    var isAnswered = false
-    let timer = exchange.loop.schedule(after: CoordinatorLimits.changeAnswer) { [dispatcher] in
-      isAnswered = true
-      exchange.respond(dispatcher.book.journal.engine.trouble.map { .noSpace($0) } ?? .unkeptChange)
-    }
-    var change = document.change
-    if document.isPaused == false, batch.change.doubt?.decision == .pending {
-      change.doubt = batch.change.doubt
-      change.doubt?.decision = document.resends ? .resend : .abandon
-    }
-    dispatcher.change(batch, isPaused: document.isPaused, change) { [dispatcher] in
-      timer.cancel()
-      if !isAnswered { exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher)) }
-    }
-    if change.doubt != nil { dispatcher.fencing.feed(.takeOver(reusesItems: false)) }
-  }
-}
-
-extension Problem {
-  /// For a disk that is slow.
-  fileprivate static let unkeptChange = Problem(
-    status: 503, code: "busy", title: "The change is not durable yet",
-    detail: "It is in effect, but may be lost in a restart; retry shortly.",
-    retryAfter: 1)
 }

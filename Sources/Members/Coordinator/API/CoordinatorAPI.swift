@@ -33,6 +33,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private let code: CodeEndpoint
   private let results: ResultEndpoints
   private let pools: PoolEndpoints
+  private let queues: QueueEndpoints
   private let hosts: HostListing
   private let backups: BackupEndpoint
   let feed: DashboardFeed
@@ -43,13 +44,16 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private(set) var isDraining = false
 
   init(
-    dispatcher: Dispatcher, journal: Journal, callbacks: Callbacks, pools book: PoolBook, memory: Int,
+    dispatcher: Dispatcher, journal: Journal, creator: BatchCreator, pools book: PoolBook,
+    queues registry: QueueRegistry, memory: Int,
     folder: JournalFolder?
   ) {
     let (room, quota) = (CallRoom(memory: memory), AdditionQuota(journal: journal, keep: dispatcher.book.keep))
     batches = BatchEndpoints(dispatcher: dispatcher)
-    submissions = SubmissionEndpoint(dispatcher: dispatcher, journal: journal, callbacks: callbacks, pools: book)
-    additions = AdditionEndpoint(dispatcher: dispatcher, journal: journal, room: room, quota: quota)
+    submissions = SubmissionEndpoint(dispatcher: dispatcher, journal: journal, creator: creator, pools: book)
+    let admission = TaskAddition.Admission(book: dispatcher.book, room: room, quota: quota)
+    additions = AdditionEndpoint(dispatcher: dispatcher, admission: admission)
+    queues = QueueEndpoints(registry, admission: admission)
     cancellations = CancellationEndpoint(dispatcher: dispatcher)
     code = CodeEndpoint(dispatcher: dispatcher, journal: journal, room: room)
     results = ResultEndpoints(dispatcher: dispatcher)
@@ -97,7 +101,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       if book.isShelved(id) { throw .forbidden(caller, needing: .operate) }
       return
     }
-    if batch.manifest.owner != caller.name { throw .othersBatch(caller) }
+    if batch.manifest.owner != caller.name { throw .others("batch", caller) }
   }
 
   /// While another coordinator is in charge, this one is not ready, and its batches and pools are read-only.
@@ -109,6 +113,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.login, _), (.keys, _), (.nodeDrain, _): break
     // The operator's choices.
     case (.takeover, .stale), (.batch, .stale): break
+    case (.queue, .stale) where exchange.request.method != "PUT": break
     default: if !exchange.request.isSafe { throw refusal }
     }
   }
@@ -142,6 +147,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     do throws(Problem) {
       try checkOwner(exchange, route)
       try checkStanding(exchange, route)
+      try queues.checkSegment(route, method: exchange.request.method)
       try answer(exchange, route, surroundings)
     } catch { exchange.respond(error) }
   }
@@ -195,6 +201,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       guard !isDraining else { throw .drainingPool }
       try pools.take(name, exchange)
     case (.poolClose(let name), _): try pools.close(name, exchange)
+    case (.queues, _), (.queue, _), (.queueTasks, _), (.queueResults, _), (.queueAck, _):
+      try queues.serve(exchange, route, isDraining: isDraining)
     case (.nodes, _): surroundings.nodes(exchange)
     case (.node(let name), _): surroundings.node(exchange, name)
     case (.nodeDrain(let name), _): surroundings.nodeDrain(exchange, name)
@@ -235,11 +243,12 @@ extension Problem {
     detail: "It is shutting down and accepts no new batches; use another coordinator, or retry after it restarts.",
     retryAfter: 10)
 
-  fileprivate static func othersBatch(_ caller: Caller) -> Problem {
+  /// - Parameter kind: batch or queue.
+  static func others(_ kind: String, _ caller: Caller) -> Problem {
     Problem(
-      status: 403, code: "forbidden", title: "The batch belongs to another token",
-      detail: "'\(caller.name)' may change only batches submitted with the same token; a token with the role 'operate' "
-        + "may change any batch.")
+      status: 403, code: "forbidden", title: "The \(kind) belongs to another token",
+      detail: "'\(caller.name)' may change only a \(kind) that was created with the same token; a token with the role "
+        + "'operate' may change any \(kind).")
   }
 
   static func tooManyBatches(_ caller: Caller) -> Problem {

@@ -8,9 +8,10 @@ extension CoordinatorRoute.Template {
     switch self {
     case .alive, .ready, .login: nil
     case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
-      .nodes, .node, .taskTypes, .status, .metrics, .openAPI, .retries, .retryable:
+      .nodes, .node, .taskTypes, .status, .metrics, .openAPI, .retries, .retryable, .queues, .queueResults:
       .read
-    case .batches, .batch, .task, .tasks, .close, .code, .retry, .poolItems, .poolClose: isSafe ? .read : .submit
+    case .batches, .batch, .task, .tasks, .close, .code, .retry, .poolItems, .poolClose, .queue, .queueTasks, .queueAck:
+      isSafe ? .read : .submit
     // Pools are nobody's own: who deletes one takes it from all.
     case .pool, .nodeDrain, .keys, .takeover: isSafe ? .read : .operate
     // It has the credentials of every task.

@@ -31,6 +31,11 @@ enum CoordinatorRoute: Equatable {
   case pool(String)
   case poolItems(String)
   case poolClose(String)
+  case queues
+  case queue(String)
+  case queueTasks(String)
+  case queueResults(String)
+  case queueAck(String)
   case nodes
   case node(String)
   case nodeDrain(String)
@@ -71,6 +76,11 @@ enum CoordinatorRoute: Equatable {
     case (2, "pools"): self = .pool(parts[1])
     case (3, "pools") where parts[2] == "items": self = .poolItems(parts[1])
     case (3, "pools") where parts[2] == "close": self = .poolClose(parts[1])
+    case (1, "queues"): self = .queues
+    case (2, "queues"): self = .queue(parts[1])
+    case (3, "queues") where parts[2] == "tasks": self = .queueTasks(parts[1])
+    case (3, "queues") where parts[2] == "results": self = .queueResults(parts[1])
+    case (3, "queues") where parts[2] == "ack": self = .queueAck(parts[1])
     case (1, "nodes"): self = .nodes
     case (2, "nodes"): self = .node(parts[1])
     case (3, "nodes") where parts[2] == "drain": self = .nodeDrain(parts[1])
@@ -124,6 +134,11 @@ enum CoordinatorRoute: Equatable {
     case .pool: .pool
     case .poolItems: .poolItems
     case .poolClose: .poolClose
+    case .queues: .queues
+    case .queue: .queue
+    case .queueTasks: .queueTasks
+    case .queueResults: .queueResults
+    case .queueAck: .queueAck
     case .nodes: .nodes
     case .node: .node
     case .nodeDrain: .nodeDrain
@@ -144,6 +159,7 @@ enum CoordinatorRoute: Equatable {
   enum Template: CaseIterable {
     case dashboard, asset, clusterEvents, hosts, activity, report, code, retries, retryable
     case batches, batch, tasks, close, results, summary, errors, retry, events, task, pools, pool, poolItems, poolClose
+    case queues, queue, queueTasks, queueResults, queueAck
     case nodes, node, nodeDrain, keys, backup, takeover, taskTypes, status, metrics, alive, ready, openAPI, login
 
     var path: String {
@@ -171,6 +187,11 @@ enum CoordinatorRoute: Equatable {
       case .pool: "/pools/{name}"
       case .poolItems: "/pools/{name}/items"
       case .poolClose: "/pools/{name}/close"
+      case .queues: "/queues"
+      case .queue: "/queues/{name}"
+      case .queueTasks: "/queues/{name}/tasks"
+      case .queueResults: "/queues/{name}/results"
+      case .queueAck: "/queues/{name}/ack"
       case .nodes: "/nodes"
       case .node: "/nodes/{name}"
       case .nodeDrain: "/nodes/{name}/drain"
@@ -192,11 +213,13 @@ enum CoordinatorRoute: Equatable {
       case .batches, .keys: ["GET", "HEAD", "POST"]
       case .code: ["PUT"]
       case .batch: ["GET", "HEAD", "PATCH", "DELETE"]
+      case .queue: ["GET", "HEAD", "PUT", "PATCH", "DELETE"]
       case .pool, .task: ["GET", "HEAD", "DELETE"]
       case .login, .tasks: ["GET", "HEAD", "POST", "DELETE"]
-      case .close, .retry, .poolItems, .poolClose, .nodeDrain, .takeover: ["POST"]
+      case .close, .retry, .poolItems, .poolClose, .queueTasks, .queueAck, .nodeDrain, .takeover: ["POST"]
       case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
-        .nodes, .node, .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI, .retries, .retryable:
+        .nodes, .node, .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI, .retries, .retryable,
+        .queues, .queueResults:
         ["GET", "HEAD"]
       }
     }

@@ -75,7 +75,7 @@ final class PoolEndpoints {
     if let key = options.scopedKey(of: exchange) {
       switch book.use(ofKey: key, name) {
       case .reading?: throw .keyInUse
-      case .taken(let earlier)?: return compare(exchange, options, with: earlier.digest, name)
+      case .taken(let earlier, _)?: return compare(exchange, options, with: earlier.digest, name)
       case nil: try book.dispatcher.book.lostKeys.check(key.within(pool: name))
       }
     }

@@ -35,3 +35,10 @@ struct RequestQuery {
     return text
   }
 }
+
+extension HTTPExchange {
+  func requireJSONBody() throws(Problem) {
+    guard request.headers.contentType?.essence != "application/json" else { return }
+    throw .unsupportedMediaType(request.headers["Content-Type"], expected: "application/json")
+  }
+}

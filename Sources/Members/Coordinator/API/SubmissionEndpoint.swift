@@ -12,16 +12,11 @@ import Net
 final class SubmissionEndpoint {
   private let dispatcher: Dispatcher
   private let journal: Journal
-  private let callbacks: Callbacks
+  private let creator: BatchCreator
   private let pools: PoolBook
-  private var random = SystemRandomNumberGenerator()
-  /// Submissions that wait for the disk.
-  private var drafts: [UUIDv7: (draft: BatchDraft, since: Instant)] = [:]
-  private var latest: (time: Timestamp, id: UUIDv7)?
 
-  init(dispatcher: Dispatcher, journal: Journal, callbacks: Callbacks, pools: PoolBook) {
-    (self.dispatcher, self.journal, self.callbacks, self.pools) = (dispatcher, journal, callbacks, pools)
-    journal.writer.onAccepted = { [weak self] in self?.begin($0) }
+  init(dispatcher: Dispatcher, journal: Journal, creator: BatchCreator, pools: PoolBook) {
+    (self.dispatcher, self.journal, self.creator, self.pools) = (dispatcher, journal, creator, pools)
   }
 
   /// `GET /batches?idempotency_key=`: what became of a submission whose response was lost.
@@ -173,27 +168,9 @@ final class SubmissionEndpoint {
       case nil: try dispatcher.book.lostKeys.check(key)
       }
     }
-    guard dispatcher.book.makeRoom() else { throw .full }
-    if let caller = exchange.caller, caller.role < .operate,
-      dispatcher.book.running(of: caller.name) >= CoordinatorLimits.batchesByToken
-    {
-      throw .tooManyBatches(caller)
-    }
+    try dispatcher.book.admitBatch(of: exchange.caller)
     if let key = options.scopedKey(of: exchange) { dispatcher.book.reserve(key: key) }
-    let id = nextID()
-    read(options, BatchDraft(id: id, journal: journal.begin(id)))
-  }
-
-  /// Later batches have greater ids, also within a millisecond: RFC 9562, section 6.2, method 3 (the time runs ahead).
-  private func nextID() -> UUIDv7 {
-    var time = max(WallClock.now, latest?.time ?? Timestamp(milliseconds: 0))
-    var id = UUIDv7(at: time, using: &random)
-    while let latest, id <= latest.id {
-      time.milliseconds += 1
-      id = UUIDv7(at: time, using: &random)
-    }
-    latest = (time, id)
-    return id
+    read(options, creator.makeDraft())
   }
 
   // MARK: For a submission
@@ -259,33 +236,17 @@ final class SubmissionEndpoint {
       pools.release(claimed)
       return refuse(exchange, options, draft, error)
     }
-    drafts[draft.id] = (draft, dispatcher.loop.now)
-    let request = journal.writer.request { [self, claimed, fed] refusal in
-      drafts[draft.id] = nil
-      let batch = refusal == nil ? dispatcher.book[draft.id] : nil
-      if let batch { pools.begin(batch) }
+    creator.commit(draft, as: manifest) { [self, claimed, fed] created in
+      if case .success(let batch) = created { pools.begin(batch) }
       pools.release(claimed)
       if let fed { pools.endClaim(toFeed: fed) }
-      if let batch { return answer(exchange, options, batch, status: 202, duplicates: draft.duplicates) }
-      forget(draft)
-      respond(exchange, options, .noSpace(journal.writer.lastTrouble))
+      switch created {
+      case .success(let batch): answer(exchange, options, batch, status: 202, duplicates: draft.duplicates)
+      case .failure(let problem):
+        forget(draft)
+        respond(exchange, options, problem)
+      }
     }
-    let (log, table) = (draft.journal.takeDraft(), draft.takeTable(isOpen: manifest.isOpen))
-    journal.writer.feed(.submit(JournalMachine.Submission(manifest, log, table, change: draft.change), request))
-  }
-
-  /// The batch is durable, and the scheduler is about to get it.
-  private func begin(_ manifest: BatchManifest) {
-    guard let (draft, instant) = drafts[manifest.id] else { return }
-    let batch = BatchRecord(manifest, journal: draft.journal, instant: instant)
-    batch.change = draft.change
-    if let trace = manifest.trace {
-      dispatcher.log.info("batch_traced", ["batch": batch.id.text, "trace": trace.trace])
-    }
-    dispatcher.book.add(batch)
-    dispatcher.book.bindKey(of: manifest)
-    callbacks.watch(batch)
-    if manifest.isOpen { batch.intake = BatchIntake(batch, dispatcher) }
   }
 
   private func answer(
@@ -321,5 +282,12 @@ extension BatchBook {
   func obstacle(_ journal: Journal) -> Problem? {
     if let trouble = journal.engine.trouble { return .noSpace(trouble) }
     return makeRoom() ? nil : .full
+  }
+
+  func admitBatch(of caller: Caller?) throws(Problem) {
+    guard makeRoom() else { throw .full }
+    if let caller, caller.role < .operate, running(of: caller.name) >= CoordinatorLimits.batchesByToken {
+      throw .tooManyBatches(caller)
+    }
   }
 }

@@ -38,17 +38,36 @@ struct SubmissionOptions {
 
   init(_ exchange: HTTPExchange) throws(Problem) {
     let headers = exchange.request.headers
-    reuse = nil
-    coding = try Self.coding(headers)
-    let fileName = Self.fileNames[headers.contentType?.essence ?? ""]
-    form = if let fileName { .file(name: fileName) } else { try Self.form(headers) }
-    let query = RequestQuery(exchange)
+    let (coding, fileName) = (try Self.coding(headers), Self.fileNames[headers.contentType?.essence ?? ""])
+    let form: Form = if let fileName { .file(name: fileName) } else { try Self.form(headers) }
+    try self.init(headers, RequestQuery(exchange), form, coding)
+  }
+
+  /// Those of a request that adds tasks to an open batch or a queue.
+  init(ofAddition exchange: HTTPExchange) throws(Problem) {
+    try self.init(exchange)
+    guard name == nil, callbackURL == nil, resultsTo == nil, !follows, !isOpen else {
+      throw .badRequest(
+        "?name=, ?callback_url=, ?results_to=, ?open= and ?follow= apply only to POST /batches; this endpoint "
+          + "accepts tasks and their defaults.")
+    }
+  }
+
+  /// Those of a new queue, whose body is optional.
+  init(ofQueue exchange: HTTPExchange) throws(Problem) {
+    try self.init(exchange.request.headers, RequestQuery(exchange), .document, .identity, ignoring: ["hold"])
+  }
+
+  private init(
+    _ headers: HTTPHeaders, _ query: RequestQuery, _ form: Form, _ coding: ContentCoding, ignoring: [String] = []
+  ) throws(Problem) {
+    (self.form, self.coding, reuse) = (form, coding, nil)
     follows = try query.flag("follow")
     isOpen = try query.flag("open")
     name = try query["name"].map { name throws(Problem) in try Self.checked(name: name) }
     callbackURL = try query["callback_url"].map { url throws(Problem) in try Self.checked(callbackURL: url) }
     resultsTo = try query["results_to"].map { name throws(Problem) in try Self.checked(resultsTo: name) }
-    defaults = try Self.defaults(query)
+    defaults = try Self.defaults(query, ignoring: ignoring)
     stopAfter = try query["stop_after"].map { _ throws(Problem) in
       try query.whole("stop_after", in: BatchChange.stopAfterRange, otherwise: 0)
     }
@@ -165,9 +184,9 @@ struct SubmissionOptions {
   }
 
   /// Each task field can stand in the query: text as it is, everything else as JSON.
-  private static func defaults(_ query: RequestQuery) throws(Problem) -> TaskFields? {
+  private static func defaults(_ query: RequestQuery, ignoring: [String]) throws(Problem) -> TaskFields? {
     var members: [(String, JSONValue)] = []
-    let own = ["follow", "name", "callback_url", "results_to", "open", "stop_after", "inherit", "retries"]
+    let own = ["follow", "name", "callback_url", "results_to", "open", "stop_after", "inherit", "retries"] + ignoring
     for item in query.items where !own.contains(item.name) {
       guard TaskFields.defaultable.contains(item.name) else {
         throw .badRequest(

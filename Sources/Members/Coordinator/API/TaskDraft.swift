@@ -17,10 +17,10 @@ final class TaskDraft: LineDraft {
   var defaults: TaskFields?
   /// Whether none is enough.
   var mayBeEmpty = false
-  private let keep: (TaskSpec) -> Void
+  private let keep: (TaskSpec) throws(TaskSpecError) -> Void
 
-  /// - Parameter keep: takes each task while there is no fault.
-  init(keep: @escaping (TaskSpec) -> Void) { self.keep = keep }
+  /// - Parameter keep: takes or refuses each task while there is no fault.
+  init(keep: @escaping (TaskSpec) throws(TaskSpecError) -> Void) { self.keep = keep }
 
   var bytesBesideEach: Int { defaults?.source.bytes.count ?? 0 }
 
@@ -62,7 +62,7 @@ final class TaskDraft: LineDraft {
     guard faults.isEmpty else { return }
     hasIDs = hasIDs || spec.hasEcho
     count += 1
-    keep(spec)
+    try keep(spec)
   }
 
   /// Nil for a submission without a fault.

@@ -1,11 +1,13 @@
 import Batch
+import Clockwork
 
 /// The idempotency keys of the calls that bring an open batch more tasks: the latest of them.
 struct AdditionKeys {
   enum Use {
     /// The call is under way.
     case reading
-    case taken(BatchManifest.Addition)
+    /// - Parameter segment: for a queue, the batch that took the tasks.
+    case taken(BatchManifest.Addition, segment: UUIDv7?)
   }
 
   private var uses: [ScopedKey: Use] = [:]
@@ -27,8 +29,8 @@ struct AdditionKeys {
     if case .reading? = uses[key] { uses[key] = nil }
   }
 
-  mutating func bind(_ addition: BatchManifest.Addition) {
-    uses[addition.scopedKey] = .taken(addition)
+  mutating func bind(_ addition: BatchManifest.Addition, to segment: UUIDv7? = nil) {
+    uses[addition.scopedKey] = .taken(addition, segment: segment)
     order.append(addition.scopedKey)
     guard order.count > CoordinatorLimits.additionKeys else { return }
     // Many at once: taking the first of an array moves all the others.

@@ -48,10 +48,13 @@ final class BatchBook {
   private var order: [UUIDv7] = []
   private var goneOfOrder = 0
   private var retention: RetentionQueue
+  /// Batches that stay out of `retention` when they have ended.
+  private var pinned: Set<UUIDv7> = []
   private var keys: [ScopedKey: KeyUse] = [:]
   private var keyOfBatch: [UUIDv7: ScopedKey] = [:]
   var lostKeys = LostKeys()
   var retries = RetryBook()
+  weak var queues: QueueRegistry?
   private(set) var activity = ActivityRoom(CoordinatorLimits.activityBytes)
   /// Keys whose batches are gone, and until when they are remembered: in that order, more or less.
   private var goneKeys = FIFO<(until: Int64, key: ScopedKey, batch: UUIDv7)>()
@@ -102,6 +105,7 @@ final class BatchBook {
     batches[batch.id] = batch
     retries.note(batch.id, RetryRecord(batch.manifest))
     place(batch.id)
+    if let segment = SegmentRecord(batch.manifest, SegmentSummary(batch)) { queues?.segmentAdded(batch.id, segment) }
     if let outcome = batch.outcome {
       noteRestored(batch.id, endedAt: outcome.workedAt)
       cache(batch)
@@ -112,11 +116,12 @@ final class BatchBook {
   }
 
   /// One that had ended before this process began.
-  func add(_ batch: ShelvedBatch, _ id: UUIDv7, _ retry: RetryRecord? = nil) {
+  func add(_ batch: ShelvedBatch, _ id: UUIDv7, _ retry: RetryRecord? = nil, _ segment: SegmentRecord? = nil) {
     if let retry { retries.note(id, retry) }
     shelf[id] = batch
     journal.noteShelved(batch)
     place(id)
+    if let segment { queues?.segmentAdded(id, segment) }
     noteRestored(id, endedAt: batch.endedAt)
   }
 
@@ -124,7 +129,7 @@ final class BatchBook {
   private func noteRestored(_ id: UUIDv7, endedAt: Int64) {
     worked.advance(past: endedAt)
     retention.noteSubmission(at: min(endedAt, worked.now) - 1)
-    retention.noteEnd(of: id, at: endedAt)
+    if !pinned.contains(id) { retention.noteEnd(of: id, at: endedAt) }
   }
 
   private func place(_ id: UUIDv7) {
@@ -182,8 +187,18 @@ final class BatchBook {
 
   func noteEnded(_ batch: BatchRecord) {
     unended[batch.id] = nil
-    retention.noteEnd(of: batch.id, at: batch.outcome?.workedAt ?? worked.now)
+    if !pinned.contains(batch.id) { retention.noteEnd(of: batch.id, at: endTime(of: batch.id) ?? worked.now) }
     cache(batch)
+    queues?.batchEnded(batch)
+  }
+
+  private func endTime(of id: UUIDv7) -> Int64? { batches[id]?.outcome?.workedAt ?? shelf[id]?.endedAt }
+
+  /// Exempts a batch from `--keep` until `unpin`. Call it before the batch ends, or while it is being added.
+  func pin(_ id: UUIDv7) { pinned.insert(id) }
+
+  func unpin(_ id: UUIDv7) {
+    if pinned.remove(id) != nil, let time = endTime(of: id) { retention.noteEnd(of: id, at: time) }
   }
 
   /// Keeps a finished batch in memory, and evicts the least recently used ones.
@@ -217,7 +232,7 @@ final class BatchBook {
   /// Deletes an ended batch, or one that nobody was promised; its key is remembered for a day. Calls `then` once no
   /// later coordinator can find it.
   func remove(_ id: UUIDv7, _ then: @escaping () -> Void = {}) {
-    let endedAt = batches[id]?.outcome?.workedAt ?? shelf[id]?.endedAt
+    let endedAt = endTime(of: id)
     unended[id] = nil
     if let batch = batches.removeValue(forKey: id) {
       activity.remove(id)
@@ -229,6 +244,8 @@ final class BatchBook {
     }
     forgetPlace()
     retries.forget(id)
+    pinned.remove(id)
+    queues?.batchRemoved(id)
     let key = keyOfBatch.removeValue(forKey: id)
     guard let key, let until = endedAt.map({ $0 + CoordinatorLimits.keysKept }), until > worked.now else {
       if let key { keys[key] = nil }
@@ -279,6 +296,8 @@ final class BatchBook {
   private func tellDropped(_ count: Int, _ why: String) {
     if count > 0 { log.info("batches_dropped", ["batches": "\(count)", "why": why]) }
   }
+
+  func storedBytes(of id: UUIDv7) -> Int { usage(of: id)?.bytes ?? 0 }
 
   private func usage(of id: UUIDv7) -> RetentionQueue.Usage? {
     guard let batch = batches[id] else {

@@ -12,14 +12,15 @@ final class BatchIntake: @unchecked Sendable {
   private let dispatcher: Dispatcher
   /// Told when nothing more is taken.
   var onStopped: () -> Void = {}
-  /// Keys of calls, and what came under them.
+  /// Keys of calls, and what came under them. A segment has none, because its queue keeps them.
   private(set) var keys: AdditionKeys
   /// Of the tasks that became durable last. The machine acknowledges their request before it publishes others.
   private(set) var latestReceipt: TaskReceipt?
 
   /// - Parameter additions: those that an earlier coordinator accepted.
   init(_ batch: BatchRecord, _ dispatcher: Dispatcher, additions: [BatchManifest.Addition] = []) {
-    (id, self.batch, self.dispatcher, keys) = (batch.id, batch, dispatcher, AdditionKeys(additions))
+    (id, self.batch, self.dispatcher) = (batch.id, batch, dispatcher)
+    keys = AdditionKeys(batch.manifest.queue == nil ? additions : [])
   }
 
   private var writer: JournalWriter { dispatcher.book.journal.writer }
@@ -30,7 +31,7 @@ final class BatchIntake: @unchecked Sendable {
 
   func accepted(_ receipt: TaskReceipt, under addition: BatchManifest.Addition?) {
     latestReceipt = receipt
-    if let addition { keys.bind(addition) }
+    if let addition, batch.manifest.queue == nil { keys.bind(addition) }
   }
 
   /// - Parameter answer: told once the tasks are durable, or why none of them was kept.

@@ -118,6 +118,11 @@ final class BatchRecord {
   var isOpen: Bool { intake?.state == .open }
   /// Whether it is open and every task that it has got has its result before its readers.
   var isIdle: Bool { isOpen && outcome == nil && resultCount >= total }
+  /// Nil once an operator has decided.
+  var pendingDoubt: BatchDoubt? { change.doubt.flatMap { $0.decision == .pending ? $0 : nil } }
+  var isPaused: Bool { last.isPaused || pendingDoubt != nil }
+  /// Why the coordinator has paused it, also for a doubt.
+  var shownStopReason: String? { pendingDoubt?.stopReason(of: id.text) ?? stopReason }
   var growth: BatchGrowth { outcome?.growth ?? journal.writer?.machine.growth(of: id) ?? BatchGrowth() }
   /// Whether a retry has a `GrowthHistory` to inherit.
   var hasHistory: Bool { outcome?.growth != nil || journal.writer?.machine.hasHistory(id) == true }

@@ -39,5 +39,6 @@ struct LostKeys {
 /// Lost keys share one namespace. No client's key contains a line break.
 extension ScopedKey {
   func within(batch: UUIDv7) -> ScopedKey { ScopedKey("batch \(batch.text)\n\(text)", owner: owner) }
+  func within(queue: String) -> ScopedKey { ScopedKey("queue \(queue)\n\(text)", owner: owner) }
   func within(pool: String) -> ScopedKey { ScopedKey("pool \(pool)\n\(text)", owner: owner) }
 }

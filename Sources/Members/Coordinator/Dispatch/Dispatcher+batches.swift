@@ -13,6 +13,10 @@ extension Dispatcher {
     writer.feed(
       .batchRestored(
         RestoredBatch(id: batch.id, recovery: recovery, acceptedAt: batch.createdInstant, losses: losses)))
+    pauseIfSecretsAreMissing(batch)
+  }
+
+  func pauseIfSecretsAreMissing(_ batch: BatchRecord) {
     guard case let missing = missingSecrets(of: batch), !missing.isEmpty else { return }
     recordStop(of: batch, "the secrets \(missing.joined(separator: ", ")) are not stored; supply them again and resume")
     feed(.pause(batch.id, true))

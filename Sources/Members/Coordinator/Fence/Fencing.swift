@@ -17,6 +17,8 @@ final class Fencing: @unchecked Sendable {
   private var machine: Fence?
   /// By batch that an earlier process left unfinished, the length of its results log.
   private var inherited: [UUIDv7: Int] = [:]
+  /// The queues of those batches. A doubt covers their later segments, as it does an open batch's later tasks.
+  private var inheritedQueues: Set<UUIDv7> = []
   /// The webhooks and pools that an earlier process left. Set it before `begin`.
   var inheritedData = DataDoubt()
   private var isElected = false
@@ -46,7 +48,10 @@ final class Fencing: @unchecked Sendable {
   }
   var sender: ShardSender { machine?.sender ?? ShardSender(name: "", epoch: 0) }
 
-  func inherit(_ batch: UUIDv7, resultBytes: Int) { inherited[batch] = resultBytes }
+  func inherit(_ batch: BatchManifest, resultBytes: Int) {
+    inherited[batch.id] = resultBytes
+    if let queue = batch.queue?.queue { inheritedQueues.insert(queue) }
+  }
 
   func begin(_ term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     machine = Fence(term: term, durableBytes: inherited, inherited: inheritedData, at: dispatcher.loop.now)
@@ -160,7 +165,8 @@ final class Fencing: @unchecked Sendable {
     // A batch that was submitted since the start may have taken items that the other coordinator has used.
     let batches = dispatcher.book.all.filter { batch in
       let pools = batch.manifest.joining?.sources ?? []
-      return batch.outcome == nil && (inherited[batch.id] != nil || pools.contains { dataDoubt.covers(pool: $0.pool) })
+      let isInherited = batch.manifest.queue.map { inheritedQueues.contains($0.queue) } ?? (inherited[batch.id] != nil)
+      return batch.outcome == nil && (isInherited || pools.contains { dataDoubt.covers(pool: $0.pool) })
     }.sorted { $0.id < $1.id }
     guard !batches.isEmpty else { return feed(.doubted) }
     dispatcher.log.warning(

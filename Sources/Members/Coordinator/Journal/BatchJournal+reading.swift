@@ -137,12 +137,19 @@ extension BatchJournal {
   /// - Parameter then: gets nil for a key that did not come.
   func findAddition(_ key: ScopedKey, _ then: @escaping (Readout<BatchManifest.Addition?>) -> Void) {
     var found: BatchManifest.Addition?
+    forEachAddition {
+      if [key, key.unowned].contains($0.scopedKey) { found = $0 }
+    } then: { isWhole in
+      then(isWhole || found != nil ? .success(found) : .failure(UnreadableLog()))
+    }
+  }
+
+  /// Visits the additions that had an idempotency key, the oldest first.
+  func forEachAddition(_ visit: @escaping (BatchManifest.Addition) -> Void, then: @escaping (_ isWhole: Bool) -> Void) {
     LogWalk(engine, tasks) { record, _ in
-      guard case .accepted(_, let json) = record, let value = try? JSONValue.parse(json),
-        let addition = BatchManifest(value)?.addition, [key, key.unowned].contains(addition.scopedKey)
-      else { return }
-      found = addition
-    }.start { isWhole in then(isWhole || found != nil ? .success(found) : .failure(UnreadableLog())) }
+      guard case .accepted(_, let json) = record, let value = try? JSONValue.parse(json) else { return }
+      if let addition = BatchManifest(value)?.addition { visit(addition) }
+    }.start(then)
   }
 
   /// The first of these tasks that has no result up to that `seq`; the range's end when all have.

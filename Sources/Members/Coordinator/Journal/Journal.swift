@@ -10,7 +10,7 @@ import Messages
 final class Journal {
   let engine: any JournalEngine
   let writer: JournalWriter
-  private let ledger = StorageLedger()
+  let ledger = StorageLedger()
   private var batches: [UUIDv7: BatchJournal] = [:]
   private var pools: [UUIDv7: PoolJournal] = [:]
   /// Ended batches that hold their index, and how many tasks they have together.

@@ -1,7 +1,9 @@
 /// What a pool may be called: what a template can name.
 enum PoolName {
-  static let rule =
-    "a pool name is a letter or _, then letters, digits, _ and -, at most \(CoordinatorLimits.poolNameBytes) characters"
+  /// Queues have such names too.
+  static let form =
+    "a letter or _, then letters, digits, _ and -, at most \(CoordinatorLimits.poolNameBytes) characters"
+  static let rule = "a pool name is \(form)"
 
   static func isValid(_ name: String) -> Bool {
     guard let first = name.utf8.first, isLetter(first), name.utf8.count <= CoordinatorLimits.poolNameBytes else {

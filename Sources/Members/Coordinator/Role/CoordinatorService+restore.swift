@@ -71,8 +71,8 @@ extension CoordinatorService {
       dispatcher.book.add(record)
       dispatcher.book.bindKey(of: kept.manifest)
       callbacks.watch(record)
-    case .shelved(let shelved, let key, let retry):
-      dispatcher.book.add(shelved, batch.id, retry)
+    case .shelved(let shelved, let key, let retry, let segment):
+      dispatcher.book.add(shelved, batch.id, retry, segment)
       if let key { dispatcher.book.bind(key, to: batch.id) }
     case .gone(let key, let endedAt):
       dispatcher.book.remember(key.scoped, of: batch.id, until: endedAt + CoordinatorLimits.keysKept)
@@ -89,7 +89,7 @@ extension CoordinatorService {
       if manifest.isOpen { record.intake = BatchIntake(record, dispatcher, additions: recovery.additions) }
       // A corrupt tail that was cut off is reported as such, and does not make the data a stale copy.
       let cut = contents.cuts.first { $0.path.hasSuffix("\(batch.id.text)/results.log") }
-      dispatcher.fencing.inherit(batch.id, resultBytes: batch.bytes[.results, default: 0] + (cut?.bytes ?? 0))
+      dispatcher.fencing.inherit(manifest, resultBytes: batch.bytes[.results, default: 0] + (cut?.bytes ?? 0))
       dispatcher.restore(record, recovery)
       pools.restore(record, recovery)
     }

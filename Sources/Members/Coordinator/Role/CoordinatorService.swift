@@ -19,6 +19,7 @@ final class CoordinatorService: @unchecked Sendable {
   let journal: Journal
   let callbacks: Callbacks
   let pools: PoolBook
+  private let queues: QueueRegistry
   private var retention: LoopTimer?
   private let api: CoordinatorAPI
   private let serverLimits: HTTPServerLimits
@@ -48,8 +49,11 @@ final class CoordinatorService: @unchecked Sendable {
     callbacks = Callbacks(dispatcher: dispatcher, rules: rules, targets: targets, log: log)
     dispatcher.book.onRemoved = { [weak callbacks] in callbacks?.forget($0) }
     pools = PoolBook(dispatcher: dispatcher, journal: journal, log: log)
+    let creator = BatchCreator(dispatcher: dispatcher, callbacks: callbacks)
+    queues = QueueRegistry(dispatcher: dispatcher, creator: creator)
     api = CoordinatorAPI(
-      dispatcher: dispatcher, journal: journal, callbacks: callbacks, pools: pools, memory: memory, folder: folder)
+      dispatcher: dispatcher, journal: journal, creator: creator, pools: pools, queues: queues, memory: memory,
+      folder: folder)
     serverLimits = HTTPServerLimits(memory: memory)
     journal.onLostResults = { [weak dispatcher, log] id, count in
       dispatcher?.book[id]?.noteLostResults(count)
@@ -107,6 +111,7 @@ final class CoordinatorService: @unchecked Sendable {
     dispatcher.fencing.inheritedData = DataDoubt(
       lastBatch: callbacks.newestBatch, lastPool: pools.all.filter { pools.hasUnusedItems($0) }.map(\.id).max())
     dispatcher.begin(term, raiseEpoch: raiseEpoch)
+    queues.start()
     api.serve(surroundings)
     watchRetention()
   }
@@ -125,7 +130,8 @@ final class CoordinatorService: @unchecked Sendable {
     let pause = hasMore ? CoordinatorLimits.retentionStep : dispatcher.book.keep.interval
     retention = loop.schedule(after: pause) { [weak self] in
       guard let self else { return }
-      let hasMore = dispatcher.book.dropOld()
+      let hasMoreSegments = queues.sweep()
+      let hasMore = dispatcher.book.dropOld() || hasMoreSegments
       // An idle coordinator must also free a batch that is no longer spared.
       _ = dispatcher.book.makeRoom()
       pools.dropOld(at: dispatcher.book.worked.now)

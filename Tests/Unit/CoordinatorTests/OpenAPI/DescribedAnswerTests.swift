@@ -1,3 +1,4 @@
+import Clockwork
 import Contract
 import Digests
 import Gossip
@@ -38,6 +39,7 @@ struct DescribedAnswerTests {
       try await asker.askOfCodeAndCancelling()
       try await asker.askOfFailures()
       try await asker.askOfPools()
+      try await asker.askOfQueues()
       try await asker.askOfProcess()
       try await asker.askOfDashboard()
       try await asker.askForBackup(is: 200)
@@ -101,7 +103,7 @@ struct DescribedAnswerTests {
       let open = try await coordinator.send("POST", "/batches?open=true", body: "{}")
       let path = try #require(open.headers["Location"])
       await coordinator.service.drain()
-      for call in ["/batches", "\(path)/tasks", "/pools/p/items"] {
+      for call in ["/batches", "\(path)/tasks", "/pools/p/items", "/queues/q/tasks"] {
         #expect(try await coordinator.send("POST", call, body: "[]").status == 503)
       }
       #expect(try await coordinator.get("/readyz").status == 503)
@@ -185,6 +187,37 @@ private final class Asker: @unchecked Sendable {
     try await coordinator.until { coordinator.service.dispatcher.book.use(ofKey: ScopedKey("held", owner: nil)) != nil }
     try await ask("POST", "/batches", "{}", key: "held", is: 409)
     peer.close()
+  }
+
+  func askOfQueues() async throws {
+    let (queue, missing, tasks) = ("/queues/q", "/queues/none", #"[{"task":"echo"}]"#)
+    for status in [201, 200] { try await ask("PUT", queue, #"{"hold":true}"#, is: status) }
+    try await ask("PUT", queue, is: 409)
+    for status in [202, 200] { try await ask("POST", "\(queue)/tasks", tasks, key: "k", is: status) }
+    try await askWrongly("\(queue)/tasks", key: "k")
+    let (busy, lost) = (ScopedKey("busy", owner: nil), ScopedKey("lost", owner: nil).within(queue: "q"))
+    coordinator.service.dispatcher.book.queues?["q"]?.keys.reserve(busy)
+    coordinator.service.dispatcher.book.lostKeys.insert(lost, record: try #require(UUIDv7(nobody)), lostAt: .max)
+    for (key, status) in [("busy", 409), ("lost", 410)] {
+      try await ask("POST", "\(queue)/tasks", tasks, key: key, is: status)
+    }
+    let cursor = try #require(try await coordinator.get("\(queue)/results?wait=10").json["cursor"]?.string)
+    try await ask("PUT", "/queues/other", is: 201)
+    for (path, status) in [(queue, 200), (missing, 404), ("/queues/other", 410)] {
+      for method in ["GET", "HEAD"] { try await ask(method, "\(path)/results?after=\(cursor)", is: status) }
+      try await ask("POST", "\(path)/ack", #"{"cursor":"\#(cursor)"}"#, is: status)
+    }
+    for (method, path) in [("PUT", queue), ("PATCH", queue), ("POST", "\(queue)/ack")] {
+      try await ask(method, path, large, is: 413)
+      try await ask(method, path, "x", type: "text/plain", is: 415)
+    }
+    for (path, status) in [(queue, 200), (missing, 404)] {
+      for method in ["GET", "HEAD"] { try await ask(method, path, is: status) }
+      try await ask("PATCH", path, #"{"paused":true,"priority":1}"#, is: status)
+    }
+    for method in ["GET", "HEAD"] { try await ask(method, "/queues?limit=1", is: 200) }
+    for status in [204, 404] { try await ask("DELETE", queue, is: status) }
+    try await ask("POST", "\(queue)/tasks", tasks, is: 404)
   }
 
   func askOfOpenBatches() async throws {

@@ -36,7 +36,7 @@ struct OpenAPITests {
 
   @Test("the fields of a task may all stand in the query of a submission")
   func defaults() {
-    for path in ["/batches", "/batches/{id}/tasks"] {
+    for path in ["/batches", "/batches/{id}/tasks", "/queues/{name}/tasks"] {
       let pointers = api.items[path]?["post"]?["parameters"]?.elements?.compactMap { $0["$ref"]?.string } ?? []
       for name in TaskFields.defaultable {
         #expect(pointers.contains("#/components/parameters/\(name)"), "\(path) \(name)")

@@ -98,7 +98,9 @@ extension JournalOpening {
     guard isTold, batch.outcome.damage == nil else { return Batch(id: id, found: .ended(batch), bytes: [:]) }
     let shelved = ShelvedBatch(
       endedAt: batch.outcome.workedAt, isCancelled: batch.outcome.progress.isCancelled, batch.bytes)
-    return Batch(id: id, found: .shelved(shelved, key, RetryRecord(batch.manifest)), bytes: [:])
+    let segment = SegmentRecord(
+      batch.manifest, SegmentSummary(batch.outcome.progress, results: batch.outcome.resultCount))
+    return Batch(id: id, found: .shelved(shelved, key, RetryRecord(batch.manifest), segment), bytes: [:])
   }
 
   /// Why a batch may have been accepted though no log of it says so; nil for one that surely was not.

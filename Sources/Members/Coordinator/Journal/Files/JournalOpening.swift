@@ -11,7 +11,7 @@ struct JournalOpening: Sendable {
     /// It has ended, and something of it is to be done or told yet. Its logs were not read.
     case ended(KeptBatch)
     /// It has ended, and stays on the disk until somebody asks for it.
-    case shelved(ShelvedBatch, IdempotencyKey?, RetryRecord)
+    case shelved(ShelvedBatch, IdempotencyKey?, RetryRecord, SegmentRecord?)
     /// It is no longer kept; since when, by the time that coordinators have worked.
     case gone(IdempotencyKey, endedAt: Int64)
     /// Only the key of a request that the database has lost; see `LostKeys`.

@@ -61,7 +61,8 @@ struct LostRequests: Sendable {
       guard isLost, let manifest = (try? JSONValue.parse(bytes)).flatMap({ BatchManifest($0) }) else { return }
       if isFirst { found += submission(manifest) }
       guard let call = manifest.addition else { return }
-      found.append(Request(owner: id, key: call.scopedKey.within(batch: id), digest: call.digest))
+      let key = manifest.queue.map { call.scopedKey.within(queue: $0.name) } ?? call.scopedKey.within(batch: id)
+      found.append(Request(owner: id, key: key, digest: call.digest))
     }
     return found
   }

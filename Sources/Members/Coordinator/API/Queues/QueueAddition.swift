@@ -1,0 +1,94 @@
+import Batch
+import Clockwork
+import HTTP
+import JSON
+import Messages
+import Net
+
+/// `POST /queues/{name}/tasks`. The segment is chosen once the body is complete, so a slow upload delays no rotation.
+///
+/// Guarded by: the loop's thread.
+struct QueueAddition: AdditionTarget {
+  let queue: QueueRecord
+  let dispatcher: Dispatcher
+
+  func start(_ exchange: HTTPExchange, _ admission: TaskAddition.Admission) throws(Problem) {
+    let options = try SubmissionOptions(ofAddition: exchange)
+    queue.keys.whenLoaded { failure in
+      if let failure { return exchange.respond(failure) }
+      do throws(Problem) { try start(exchange, options, admission) } catch { exchange.respond(error) }
+    }
+  }
+
+  private func start(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ admission: TaskAddition.Admission)
+    throws(Problem)
+  {
+    let key = options.scopedKey(of: exchange)
+    if let key {
+      switch queue.keys[key] {
+      case .reading?: throw .keyInUse
+      case .taken(let earlier, let segment)?:
+        return options.compareBody(of: exchange, with: earlier.digest) { isSame in
+          guard isSame else { return exchange.respond(.otherBody) }
+          exchange.respond(json: QueueDocument(queue, dispatcher).bytes(receipt: earlier.receipt, in: segment))
+        }
+      case nil: try dispatcher.book.lostKeys.check(key.within(queue: queue.name))
+      }
+    }
+    // Before any refusal: only a closed segment can finish, and only a finished one frees its space.
+    queue.rotateIfDue()
+    let addition = try TaskAddition(exchange, options, to: self, admission)
+    if let key { queue.keys.reserve(key) }
+    addition.start()
+  }
+
+  var defaults: [UInt8]? { queue.defaults }
+
+  var refusal: Problem? {
+    guard !queue.isDropped else { return QueueProblem.missing(queue.name) }
+    // Its defaults are in the newest segment, which a rotation is about to read.
+    guard queue.newest != nil else { return .unreadable }
+    return queue.exceedsShare ? QueueProblem.unacknowledged(queue) : nil
+  }
+
+  var heldBytes: Int { queue.unfinishedBytes + queue.chain.finished.pinnedBytes }
+  var overQuota: Problem { QueueProblem.overQuota(queue) }
+
+  func check(_ task: TaskSpec) throws(TaskSpecError) { try Self.check(type: task.type, hasOnce: task.once != nil) }
+
+  /// Once keys and code belong to one batch, and would be lost in a rotation.
+  static func check(type: String?, hasOnce: Bool) throws(TaskSpecError) {
+    if hasOnce {
+      throw TaskSpecError(
+        at: JSONPointer(tokens: ["once"]),
+        "a queue does not support once; send an Idempotency-Key, or use an open batch")
+    }
+    guard type == ShippedCode.taskType else { return }
+    throw TaskSpecError(
+      at: JSONPointer(tokens: ["task"]),
+      "a queue does not store shipped code; install the worker on the nodes, or use an open batch")
+  }
+
+  func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void) {
+    let addition = offer.addition
+    var offer = Optional(offer)
+    queue.withOpenSegment { found in
+      switch found {
+      case .failure(let problem): completion(.failure(problem))
+      case .success(let segment):
+        guard let intake = segment.intake, let offer = offer.take() else { preconditionFailure("a closed segment") }
+        intake.add(offer) { problem in
+          if let problem { return completion(.failure(problem)) }
+          if var addition {
+            addition.receipt = intake.latestReceipt
+            queue.keys.bind(addition, to: segment.id)
+          }
+          let document = QueueDocument(queue, dispatcher).bytes(receipt: intake.latestReceipt, in: segment.id)
+          completion(.success(("/queues/\(queue.name)", document)))
+        }
+      }
+    }
+  }
+
+  func release(key: ScopedKey) { queue.keys.release(key) }
+}

@@ -1,0 +1,73 @@
+import Batch
+import Clockwork
+import JSON
+
+/// `GET /queues/{name}` as JSON. Counts and sizes cover the segments that are kept.
+struct QueueDocument {
+  private let queue: QueueRecord
+  private let dispatcher: Dispatcher
+
+  init(_ queue: QueueRecord, _ dispatcher: Dispatcher) { (self.queue, self.dispatcher) = (queue, dispatcher) }
+
+  var bytes: [UInt8] { Array(JSONValue.object { write(into: &$0) }.bytes) }
+
+  /// For frequent requests: without the list of segments, which grows with `--keep`.
+  ///
+  /// - Parameter segment: the one that took the tasks of the receipt.
+  func bytes(receipt: TaskReceipt?, in segment: UUIDv7?) -> [UInt8] {
+    var writer = JSONWriter()
+    writer.object {
+      writeSummary(into: &$0)
+      $0.member("batch", ifPresent: segment?.text)
+      receipt?.write(into: &$0)
+    }
+    return writer.bytes
+  }
+
+  func write(into object: inout JSONWriter) {
+    writeSummary(into: &object)
+    object.array("segments") { array in
+      for segment in queue.chain.segments { array.object { write(segment, into: &$0) } }
+    }
+  }
+
+  private func writeSummary(into object: inout JSONWriter) {
+    let (unfinished, finished, unfinishedBytes) = (queue.unfinished, queue.chain.finished, queue.unfinishedBytes)
+    var (counts, missingTypes) = (finished.counts, Set<String>())
+    for segment in unfinished {
+      let progress = dispatcher.progress(of: segment)
+      counts.add(progress.counts)
+      missingTypes.formUnion(progress.missingTaskTypes)
+    }
+    object.member("name", queue.name)
+    object.member("owner", ifPresent: queue.owner)
+    object.member("hold", queue.chain.holds)
+    if unfinished.contains(where: \.isPaused) { object.member("paused", true) }
+    object.member("stop_reason", ifPresent: unfinished.lazy.compactMap(\.shownStopReason).first)
+    object.member("in_doubt", ifPresent: unfinished.lazy.compactMap(\.pendingDoubt).first?.cause.rawValue)
+    if let newest = queue.newest {
+      if !newest.manifest.secretNames.isEmpty { object.member("secret_names", newest.manifest.secretNames) }
+      newest.change.write(into: &object)
+    }
+    object.member("total", counts.total)
+    BatchDocument.write(counts, into: &object)
+    if !missingTypes.isEmpty { object.member("missing_task_types", missingTypes.sorted()) }
+    object.member("bytes", finished.bytes + unfinishedBytes)
+    if queue.chain.holds { object.member("unacknowledged_bytes", finished.unacknowledgedBytes + unfinishedBytes) }
+    object.member("created_at", queue.membership.queue.time.rfc3339)
+  }
+
+  private func write(_ segment: QueueChain.Segment, into object: inout JSONWriter) {
+    object.member("number", segment.number)
+    object.member("batch", segment.id.text)
+    if let end = segment.end {
+      object.member("state", end.isCancelled ? "cancelled" : "done")
+      object.member("total", end.counts.total)
+      object.member("bytes", end.bytes)
+    } else if let batch = dispatcher.book[segment.id] {
+      object.member("state", "running")
+      object.member("total", batch.total)
+      object.member("bytes", batch.journal.account.footprint.stored)
+    }
+  }
+}

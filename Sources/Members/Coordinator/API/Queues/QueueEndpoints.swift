@@ -1,0 +1,181 @@
+import Batch
+import Clockwork
+import HTTP
+import JSON
+import Loop
+import Net
+
+/// `/queues` and the routes below it.
+///
+/// Guarded by: the loop's thread.
+final class QueueEndpoints {
+  private static let longestWait = 300.0
+  /// A page of the list ends with the queue that reaches so many segments.
+  private static let listedSegments = 10_000
+
+  private let registry: QueueRegistry
+  private let dispatcher: Dispatcher
+  private let admission: TaskAddition.Admission
+
+  init(_ registry: QueueRegistry, admission: TaskAddition.Admission) {
+    (self.registry, dispatcher, self.admission) = (registry, registry.dispatcher, admission)
+  }
+
+  func serve(_ exchange: HTTPExchange, _ route: CoordinatorRoute, isDraining: Bool) throws(Problem) {
+    switch (route, exchange.request.method) {
+    case (.queue, "PUT") where isDraining, (.queueTasks, _) where isDraining: throw QueueProblem.draining
+    case (.queue(let name), "PUT"): try create(name, exchange)
+    case (.queue(let name), "PATCH"): try change(name, exchange)
+    case (.queue(let name), "DELETE"): try drop(name, exchange)
+    case (.queue(let name), _): try show(name, exchange)
+    case (.queueTasks(let name), _): try add(to: name, exchange)
+    case (.queueResults(let name), _): try results(of: name, exchange)
+    case (.queueAck(let name), _): try acknowledge(name, exchange)
+    default: try list(exchange)
+    }
+  }
+
+  private func find(_ name: String, _ exchange: HTTPExchange) throws(Problem) -> QueueRecord {
+    try Self.check(name)
+    guard let queue = registry[name] else { throw QueueProblem.missing(name) }
+    if let caller = exchange.caller, caller.role < .operate, !exchange.request.isSafe, queue.owner != caller.name {
+      throw .others("queue", caller)
+    }
+    return queue
+  }
+
+  private static func check(_ name: String) throws(Problem) {
+    guard PoolName.isValid(name) else {
+      throw .badRequest("'\(name)' is not a valid queue name: use \(PoolName.form).")
+    }
+  }
+
+  /// Reads a short body, and responds with the problem that `handle` throws.
+  private func withBody(_ exchange: HTTPExchange, _ handle: @escaping ([UInt8]) throws(Problem) -> Void) {
+    exchange.collectBody(upTo: CoordinatorLimits.changeBytes) { result in
+      do throws(Problem) { try handle(try result.mapError { Problem($0) }.get()) } catch { exchange.respond(error) }
+    }
+  }
+
+  // MARK: Queues
+
+  private func show(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
+    exchange.respond(json: QueueDocument(try find(name, exchange), dispatcher).bytes)
+  }
+
+  /// By name; `next` is the `?after=` of the following page.
+  private func list(_ exchange: HTTPExchange) throws(Problem) {
+    let query = RequestQuery(exchange)
+    let limit = try query.whole(
+      "limit", in: 1...CoordinatorLimits.listedBatchesMost, otherwise: CoordinatorLimits.listedBatches)
+    let rest = registry.sortedByName.drop { $0.name <= query["after"] ?? "" }
+    var segments = 0
+    let page = rest.prefix(limit).prefix { queue in
+      defer { segments += queue.chain.segments.count }
+      return segments < Self.listedSegments
+    }
+    var writer = JSONWriter()
+    writer.object { document in
+      document.array("queues") { for queue in page { $0.object { QueueDocument(queue, dispatcher).write(into: &$0) } } }
+      if rest.count > page.count { document.member("next", ifPresent: page.last?.name) }
+    }
+    exchange.respond(json: writer.bytes)
+  }
+
+  private func create(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
+    try Self.check(name)
+    withBody(exchange) { [self] body throws(Problem) in
+      let options = try QueueOptions(of: name, exchange, body: body)
+      guard registry[name] == nil else { return try confirm(name, options, isNew: false, exchange) }
+      try dispatcher.book.admitBatch(of: exchange.caller)
+      registry.create(name, holds: options.holds, options: options.digest, options.terms) { [self] isNew, failure in
+        if let failure { return exchange.respond(failure) }
+        do throws(Problem) { try confirm(name, options, isNew: isNew, exchange) } catch { exchange.respond(error) }
+      }
+    }
+  }
+
+  private func confirm(_ name: String, _ options: QueueOptions, isNew: Bool, _ exchange: HTTPExchange) throws(Problem) {
+    let queue = try find(name, exchange)
+    guard queue.membership.options == options.digest else { throw QueueProblem.otherOptions(name) }
+    exchange.respond(
+      status: isNew ? 201 : 200, headers: ["Location": "/queues/\(name)"], json: QueueDocument(queue, dispatcher).bytes)
+  }
+
+  private func change(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
+    let queue = try find(name, exchange)
+    try exchange.requireJSONBody()
+    withBody(exchange) { [dispatcher] body throws(Problem) in
+      guard !queue.isDropped else { throw QueueProblem.missing(name) }
+      let change = ChangeRequest(try ChangeDocument(body), dispatcher, exchange) { queue.unfinished }
+      try change.start(auditedAs: .queue(name)) { QueueDocument(queue, dispatcher).bytes }
+    }
+  }
+
+  /// Responds once the segments are deleted, or a restart would delete them and their cancellation takes long.
+  private func drop(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
+    let queue = try find(name, exchange)
+    queue.whenSettled { [self] failure in
+      if let problem = queue.isDropped ? QueueProblem.missing(name) : failure { return exchange.respond(problem) }
+      dispatcher.log.audit(.dropQueue, name, by: exchange)
+      let response = WaitList(on: dispatcher.loop)
+      response.wait { if let problem = $0 { exchange.respond(problem) } else { exchange.respond(status: 204) } }
+      registry.drop(queue) { [loop = dispatcher.loop] progress in
+        guard progress == .durable else { return response.resumeAll(nil) }
+        loop.schedule(after: CoordinatorLimits.cancelAnswer) { response.resumeAll(nil) }
+      }
+    }
+  }
+
+  // MARK: Tasks and results
+
+  private func add(to name: String, _ exchange: HTTPExchange) throws(Problem) {
+    try QueueAddition(queue: try find(name, exchange), dispatcher: dispatcher).start(exchange, admission)
+  }
+
+  private func results(of name: String, _ exchange: HTTPExchange) throws(Problem) {
+    let (queue, query) = (try find(name, exchange), RequestQuery(exchange))
+    if let other = query.items.first(where: { !["after", "wait"].contains($0.name) }) {
+      throw .badRequest("?\(other.name)= is not a known parameter; a queue's results accept ?after= and ?wait=.")
+    }
+    let wait = query["wait"] ?? "0"
+    guard let seconds = Double(wait), (0...Self.longestWait).contains(seconds) else {
+      throw .badParameter("wait", wait, "from 0 to \(Int(Self.longestWait)) seconds")
+    }
+    let after = query["after"] ?? ""
+    guard let cursor = after.isEmpty ? queue.chain.oldestCursor : QueueCursor(after) else {
+      throw .badParameter("after", String(after.prefix(60)), "the cursor of an earlier page")
+    }
+    QueuePage(of: queue, after: cursor, wait: .seconds(seconds), dispatcher, exchange).read()
+  }
+
+  private func acknowledge(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
+    let queue = try find(name, exchange)
+    try exchange.requireJSONBody()
+    withBody(exchange) { [dispatcher] body throws(Problem) in
+      guard let cursor = (try? JSONValue.parse(body))?["cursor"]?.string.flatMap(QueueCursor.init) else {
+        throw .badRequest(
+          "The body must be {\"cursor\":\"…\"} with the cursor of a page of results.", pointer: "/cursor")
+      }
+      guard !queue.isDropped else { throw QueueProblem.missing(name) }
+      do throws(QueueChain.CursorError) { try queue.acknowledge(cursor) } catch {
+        throw QueueProblem.cursor(error, of: queue)
+      }
+      exchange.respond(json: QueueDocument(queue, dispatcher).bytes(receipt: nil, in: nil))
+    }
+  }
+
+  // MARK: Segments by their batch ID
+
+  /// Only its queue adds to a segment, and only a rotation or a drop ends the newest one.
+  func checkSegment(_ route: CoordinatorRoute, method: String) throws(Problem) {
+    guard let id = route.batch else { return }
+    switch (route, method) {
+    case (.tasks, "POST"), (.code, _):
+      if let queue = dispatcher.book[id]?.manifest.queue { throw QueueProblem.segmentInUse(of: queue.name) }
+    case (.close, _), (.batch, "DELETE"):
+      if let queue = registry.queue(endingWith: id) { throw QueueProblem.segmentInUse(of: queue.name) }
+    default: break
+    }
+  }
+}

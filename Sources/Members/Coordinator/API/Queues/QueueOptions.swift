@@ -1,0 +1,94 @@
+import Batch
+import Digests
+import HTTP
+import JSON
+import Messages
+import Net
+
+/// The options of `PUT /queues/{name}`: those of an open batch, from the query or the body, and `hold`.
+struct QueueOptions {
+  let holds: Bool
+  private(set) var terms = SegmentFactory.Terms()
+
+  private static let fields = ["hold", "defaults", "secrets", "stop_after", "name", "open", "tasks"]
+
+  /// - Parameter body: may be empty.
+  init(of name: String, _ exchange: HTTPExchange, body: [UInt8]) throws(Problem) {
+    let (query, value) = (RequestQuery(exchange), try Self.parse(body, exchange))
+    let known = Self.fields + TaskFields.defaultable
+    if let other = query.items.first(where: { !known.contains($0.name) }) { throw Self.unsupported(other.name) }
+    if let other = value.members?.first(where: { !Self.fields.contains($0.key.string) && !$0.value.isNull }) {
+      throw Self.unsupported(other.key.string)
+    }
+    let options = try SubmissionOptions(ofQueue: exchange)
+    let document = try SubmissionDocument(Array(value.setting("hold", to: nil).bytes), for: .batch(isOpen: true))
+    guard document.tasks.isEmpty, document.isOpen, (document.name ?? options.name ?? name) == name else {
+      throw .badRequest("A queue is open, starts without tasks, and has the name in its path; omit these fields.")
+    }
+    if let hold = value["hold"], !hold.isNull {
+      guard let flag = hold.bool else { throw .badRequest("hold must be true or false.", pointer: "/hold") }
+      holds = flag
+    } else {
+      holds = try query.flag("hold")
+    }
+    let defaults = try document.defaults(over: options.defaults)
+    do { try QueueAddition.check(type: defaults?.task, hasOnce: defaults?.once != nil) } catch {
+      throw .badRequest("\(error.detail).", pointer: "/defaults\(error.pointer)")
+    }
+    (terms.owner, terms.defaults) = (exchange.caller?.name, defaults.map { Array($0.source.bytes) })
+    terms.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) }
+    terms.change.stopAfter = document.stopAfter ?? options.stopAfter
+    terms.secrets = options.secrets
+    if let secrets = document.secrets {
+      terms.secrets = try SubmissionOptions.checked(secrets: secrets, over: options.secrets)
+    }
+  }
+
+  /// Equal for equal options, however they were written. The values of secrets are left out, as they are from the
+  /// journal.
+  var digest: String {
+    let json = JSONValue.object { object in
+      object.member("hold", holds)
+      object.member("stop_after", terms.change.stopAfter ?? 0)
+      object.member("secrets", terms.secrets.names.sorted())
+      object.key("defaults")
+      Self.writeSorted(terms.defaults.map { JSONValue(trusted: $0[...]) } ?? .object { _ in }, into: &object)
+    }
+    return String(Digest.sha256(Array(json.bytes)).prefix(16))
+  }
+
+  private static func writeSorted(_ value: JSONValue, into writer: inout JSONWriter) {
+    switch value.kind {
+    case .object:
+      writer.object { object in
+        for (key, member) in (value.members ?? []).map({ ($0.key.string, $0.value) }).sorted(by: { $0.0 < $1.0 }) {
+          object.key(key)
+          writeSorted(member, into: &object)
+        }
+      }
+    case .array: writer.array { array in value.forEachElement { writeSorted($0, into: &array) } }
+    case .string: writer.string(value.string ?? "")
+    case .number, .bool, .null: writer.value(value)
+    }
+  }
+
+  private static func parse(_ body: [UInt8], _ exchange: HTTPExchange) throws(Problem) -> JSONValue {
+    guard !body.isEmpty else { return .object { _ in } }
+    try exchange.requireJSONBody()
+    let value: JSONValue
+    do throws(JSONError) { value = try JSONValue.parse(body) } catch {
+      throw .invalidJSON("\(error.cause) (\(error.position(in: body)))")
+    }
+    guard value.kind == .object else {
+      throw .badRequest(
+        "The options must be an object such as {\"hold\":true}, not \(value.kind.article).", pointer: "")
+    }
+    return value
+  }
+
+  private static func unsupported(_ field: String) -> Problem {
+    .badRequest(
+      "A queue does not support \(field); its options are hold, defaults, secrets and stop_after.",
+      pointer: JSONPointer(tokens: [field]).description)
+  }
+}

@@ -1,0 +1,129 @@
+import Batch
+import Clockwork
+import HTTP
+import JSON
+import Loop
+import Net
+
+/// One response of `GET /queues/{name}/results`: reads results after a cursor, or waits for the first.
+///
+/// Guarded by: the loop's thread. Its read or its timer keeps it alive.
+final class QueuePage: QueueConsumer {
+  /// A page ends with the result that reaches this size.
+  private static let pageBytes = 512 << 10
+  /// Longer results are not copied.
+  private static let copiedBytes = 8 << 10
+
+  private let queue: QueueRecord
+  private let dispatcher: Dispatcher
+  private let exchange: HTTPExchange
+  private let start: QueueCursor
+  private let deadline: Instant
+  private var cursor: QueueCursor
+  private var timer: LoopTimer?
+  private var parts: [ArraySlice<UInt8>] = []
+  private var buffer = Array(#"{"results":["#.utf8)
+  private var byteCount = 0
+
+  init(
+    of queue: QueueRecord, after cursor: QueueCursor, wait: Duration, _ dispatcher: Dispatcher, _ exchange: HTTPExchange
+  ) {
+    (self.queue, self.dispatcher, self.exchange) = (queue, dispatcher, exchange)
+    (start, self.cursor, deadline) = (cursor, cursor, dispatcher.loop.now + wait)
+    exchange.onAbort { [weak self] in self?.stopWaiting() }
+  }
+
+  func read() {
+    stopWaiting()
+    guard exchange.isOpen else { return }
+    // Stale data would make a valid cursor look foreign.
+    if let refusal = dispatcher.fencing.refusal { return fail(refusal) }
+    guard !queue.isDropped else { return fail(QueueProblem.missing(queue.name)) }
+    let next: QueueChain.Read?
+    do { next = try queue.chain.nextRead(&cursor) } catch { return fail(QueueProblem.cursor(error, of: queue)) }
+    if let next, byteCount < Self.pageBytes { return fetch(next) }
+    // Refused producers wait for the acknowledgement of this cursor.
+    let freesSpace = cursor != start && queue.exceedsShare && queue.chain.isWorthAcknowledging(cursor)
+    guard byteCount == 0, dispatcher.loop.now < deadline, !freesSpace else { return respond() }
+    queue.subscribe(self)
+    timer = dispatcher.loop.schedule(at: deadline) { [self] in read() }
+  }
+
+  /// In a turn of its own, because the journal is in the middle of a commit.
+  func queueChanged() {
+    timer?.cancel()
+    timer = dispatcher.loop.schedule(after: .zero) { [self] in read() }
+  }
+
+  private func stopWaiting() {
+    queue.unsubscribe(self)
+    timer.take()?.cancel()
+  }
+
+  private func fetch(_ next: QueueChain.Read) {
+    dispatcher.book.find(next.segment) { [self] segment in
+      guard let segment else { return fetchFailed(next) }
+      // Retention spares a batch that is being read.
+      segment.reads.streams += 1
+      lines(of: segment, next) { [self] lines in
+        defer { segment.reads.streams -= 1 }
+        guard let (lines, last) = lines else { return fetchFailed(next) }
+        segment.reads.latest = dispatcher.book.worked.now
+        if segment.outcome != nil, last == segment.resultCount { segment.reads.reachedEnd = true }
+        dispatcher.keeper.didRead(segment, through: last)
+        append(lines, of: segment.id)
+        queue.chain.advance(&cursor, in: next, through: last)
+        timer = dispatcher.loop.schedule(after: .zero) { [self] in read() }
+      }
+    }
+  }
+
+  /// - Parameter completion: gets nil if the journal cannot be read. Corrupt records may leave gaps before `last`.
+  private func lines(
+    of segment: BatchRecord, _ next: QueueChain.Read,
+    _ completion: @escaping ((lines: [ResultLine], last: Int)?) -> Void
+  ) {
+    let bytes = Self.pageBytes - byteCount
+    let finish = { [exchange] (lines: [ResultLine]) in
+      let last = lines.last?.seq ?? next.through
+      guard exchange.needsRedaction else { return completion((lines, last)) }
+      ResultRedaction(lines: lines, of: segment, on: exchange.loop) { completion($0.map { ($0, last) }) }.run()
+    }
+    if let lines = dispatcher.keeper.recent.lines(of: segment.id, after: next.after, upTo: bytes) {
+      return finish(lines)
+    }
+    segment.journal.readResults(after: next.after, through: next.through, upTo: bytes) { read in
+      if case .success(let lines) = read { finish(lines) } else { completion(nil) }
+    }
+  }
+
+  /// The segment may have been deleted meanwhile, which the chain reports.
+  private func fetchFailed(_ next: QueueChain.Read) {
+    if dispatcher.book.isThere(next.segment) { fail(.unreadable) } else { read() }
+  }
+
+  private func append(_ lines: [ResultLine], of segment: UUIDv7) {
+    let opening = Array(#"{"batch":"\#(segment.text)","#.utf8)
+    for line in lines {
+      if byteCount > 0 { buffer.append(UInt8(ascii: ",")) }
+      byteCount += line.bytes.count
+      buffer += opening
+      let rest = line.bytes.dropFirst().dropLast()
+      if rest.count > Self.copiedBytes {
+        parts += [Swift.exchange(&buffer, with: [])[...], rest]
+      } else {
+        buffer += rest
+      }
+    }
+  }
+
+  /// Results that were read already are sent, and the next request gets the problem.
+  private func fail(_ problem: Problem) {
+    if byteCount > 0 { respond() } else { exchange.respond(problem) }
+  }
+
+  private func respond() {
+    buffer += #"],"cursor":"\#(cursor.text)"}"#.utf8
+    exchange.respond(headers: ["Cache-Control": "no-store"], json: parts + [buffer[...]])
+  }
+}

@@ -1,0 +1,137 @@
+import Batch
+import Clockwork
+import HTTP
+import JSON
+import Messages
+import Net
+
+/// An open batch or a queue, for one request that adds tasks to it.
+///
+/// Guarded by: the loop's thread.
+protocol AdditionTarget {
+  typealias Accepted = (location: String, document: [UInt8])
+
+  /// JSON. They lie below those of the request.
+  var defaults: [UInt8]? { get }
+  /// Why it takes no tasks now, whatever the store's state.
+  var refusal: Problem? { get }
+  /// Its share of the bytes that retention may not delete.
+  var heldBytes: Int { get }
+  var overQuota: Problem { get }
+
+  func check(_ task: TaskSpec) throws(TaskSpecError)
+  /// - Parameter completion: called once the tasks are durable, or none of them is kept.
+  func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void)
+  func release(key: ScopedKey)
+}
+
+/// One request as it arrives: its tasks are gathered in memory, so that a request with an error leaves nothing.
+///
+/// Guarded by: the loop's thread. Its reading keeps it alive, and then its target.
+final class TaskAddition: TaskTaker {
+  /// Shared by all additions.
+  struct Admission {
+    let book: BatchBook
+    let room: CallRoom
+    let quota: AdditionQuota
+  }
+
+  let draft: TaskDraft
+  private let exchange: HTTPExchange
+  private let options: SubmissionOptions
+  private let target: any AdditionTarget
+  private let admission: Admission
+  private let gathering: Gathering
+
+  /// Guarded by: the loop's thread.
+  private final class Gathering {
+    var offer = TaskOffer()
+    var bytes = 0
+    var footprint = Footprint.zero
+  }
+
+  /// - Throws: also if it would be refused whatever its body is.
+  init(_ exchange: HTTPExchange, _ options: SubmissionOptions, to target: some AdditionTarget, _ admission: Admission)
+    throws(Problem)
+  {
+    (self.exchange, self.options, self.target, self.admission) = (exchange, options, target, admission)
+    let gathering = Gathering()
+    self.gathering = gathering
+    draft = TaskDraft { task throws(TaskSpecError) in
+      try target.check(task)
+      let bytes = task.bytes.count + CoordinatorLimits.gatheredTaskBytes
+      gathering.offer.append(task)
+      gathering.bytes += bytes
+      gathering.footprint += Footprint(task: task.bytes)
+      admission.room.held += bytes
+    }
+    draft.defaults = try Self.defaults(options.defaults, over: target.defaults)
+    if let problem = obstacle { throw problem }
+  }
+
+  func start() { TaskReading(exchange, options, for: self).start() }
+
+  private static func defaults(_ own: TaskFields?, over target: [UInt8]?) throws(Problem) -> TaskFields? {
+    guard let target else { return own }
+    do throws(TaskSpecError) {
+      let below = try TaskFields(JSONValue(trusted: target[...]))
+      return try own?.over(below) ?? below
+    } catch {
+      throw .badRequest(error.detail, pointer: "/defaults")
+    }
+  }
+
+  var obstacle: Problem? {
+    if let problem = target.refusal ?? admission.book.obstacle(admission.book.journal) { return problem }
+    if gathering.bytes > CoordinatorLimits.callBytes { return .callTooLarge }
+    guard admission.quota.admits(gathering.footprint, heldBytes: target.heldBytes) else { return target.overQuota }
+    return admission.room.isFull ? .callsHoldTooMuch : nil
+  }
+
+  func taken(from reading: TaskReading<TaskAddition>) {}
+
+  let smallerForm = "send the tasks in several requests."
+
+  let purpose = SubmissionDocument.Purpose.addition
+
+  func open(_ document: SubmissionDocument) throws(Problem) {
+    draft.defaults = try document.defaults(over: draft.defaults)
+  }
+
+  func accept(_ digest: BodyDigest) {
+    if let problem = obstacle { return refuse(problem) }
+    gathering.offer.addition = options.scopedKey(of: exchange).map { BatchManifest.Addition($0, digest: digest.kept) }
+    admission.quota.reserve(gathering.footprint)
+    target.add(Swift.exchange(&gathering.offer, with: TaskOffer())) { [self] result in
+      admission.quota.release(gathering.footprint)
+      switch result {
+      case .failure(let problem): refuse(problem)
+      case .success(let (location, document)):
+        leave()
+        exchange.respond(status: 202, headers: ["Location": location], json: document)
+      }
+    }
+  }
+
+  func refuse(_ problem: Problem) {
+    leave()
+    if let key = options.scopedKey(of: exchange) { target.release(key: key) }
+    exchange.respond(problem)
+  }
+
+  private func leave() {
+    admission.room.held -= gathering.bytes
+    (gathering.offer, gathering.bytes) = (TaskOffer(), 0)
+  }
+}
+
+extension Problem {
+  fileprivate static let callTooLarge = Problem(
+    status: 413, code: "too_large", title: "The request is too large; nothing was stored",
+    detail: "One request can add at most \(CoordinatorLimits.callBytes) bytes of tasks (64 MiB), "
+      + "counting \(CoordinatorLimits.gatheredTaskBytes) extra bytes for each; send them in several requests.")
+
+  static let callsHoldTooMuch = Problem(
+    status: 503, code: "busy", title: "Too many tasks are being submitted",
+    detail: "Requests in progress have reached the memory limit. Nothing was stored; retry shortly.", retryAfter: 1)
+}

@@ -1,0 +1,67 @@
+import Batch
+import Clockwork
+import JSON
+import Net
+
+/// The idempotency keys of a queue's latest additions, whichever segments took them.
+///
+/// Guarded by: the loop's thread.
+final class QueueKeys {
+  /// After a restart, the keys of the two newest segments are read, and of more up to these limits.
+  private static let restored = (segments: 16, bytes: 128 << 20)
+
+  private let book: BatchBook
+  private let waiting: WaitList
+  private var keys = AdditionKeys([])
+  /// Segments from before the restart whose keys are not read yet, the newest first.
+  private var unread: [UUIDv7] = []
+  private var isReading = false
+
+  init(_ dispatcher: Dispatcher) { (book, waiting) = (dispatcher.book, WaitList(on: dispatcher.loop)) }
+
+  subscript(key: ScopedKey) -> AdditionKeys.Use? { keys[key] }
+  func reserve(_ key: ScopedKey) { keys.reserve(key) }
+  func release(_ key: ScopedKey) { keys.release(key) }
+  func bind(_ addition: BatchManifest.Addition, to segment: UUIDv7) { keys.bind(addition, to: segment) }
+
+  /// The logs are read only when the next addition comes, so that idle queues do not slow a start down.
+  func restore(from chain: QueueChain) {
+    var bytes = 0
+    for segment in chain.segments.reversed().prefix(Self.restored.segments) {
+      bytes += book.storedBytes(of: segment.id)
+      guard unread.count < 2 || bytes <= Self.restored.bytes else { return }
+      unread.append(segment.id)
+    }
+  }
+
+  /// No addition may start before this, because it could rotate away a segment whose keys are not read yet.
+  func whenLoaded(_ body: @escaping (Problem?) -> Void) {
+    guard !unread.isEmpty else { return body(nil) }
+    waiting.wait(body)
+    if !exchange(&isReading, with: true) { readNext() }
+  }
+
+  private func readNext() {
+    guard let id = unread.last else { return finishReading(nil) }
+    let next = { [self] (isRead: Bool) in
+      guard isRead || !book.isThere(id) else { return finishReading(.unreadable) }
+      unread.removeLast()
+      readNext()
+    }
+    book.find(id) { [self] batch in
+      guard let batch else { return next(false) }
+      batch.journal.forEachAddition { [self] in
+        // An earlier attempt may have read part of the log.
+        if keys[$0.scopedKey] == nil { keys.bind($0, to: id) }
+      } then: { isWhole in
+        // A finished batch leaves memory, and its logs the engine, once nothing refers to it.
+        withExtendedLifetime(batch) { next(isWhole) }
+      }
+    }
+  }
+
+  private func finishReading(_ failure: Problem?) {
+    isReading = false
+    waiting.resumeAll(failure)
+  }
+}

@@ -1,0 +1,85 @@
+import Batch
+import Clockwork
+import Net
+
+/// The errors of queues. Backpressure has the code of a full coordinator, which clients already retry.
+enum QueueProblem {
+  static func missing(_ name: String) -> Problem {
+    Problem(
+      status: 404, code: "no_queue", title: "No such queue",
+      detail: "GET /queues lists the queues; PUT /queues/{name} creates one.", instance: "/queues/\(name)")
+  }
+
+  static func otherOptions(_ name: String) -> Problem {
+    Problem(
+      status: 409, code: "queue_exists", title: "The queue exists with other options",
+      detail: "Nothing was changed. Repeat the options that it was created with, or use another name. "
+        + "PATCH /queues/{name} changes limits, the priority and secrets.", instance: "/queues/\(name)")
+  }
+
+  static let draining = Problem(
+    status: 503, code: "draining", title: "The coordinator is draining",
+    detail: "It is shutting down and accepts no more queues or tasks. Queues are kept; retry after it restarts.",
+    retryAfter: 10)
+
+  static let tooManyQueues = Problem(
+    status: 409, code: "too_many_queues", title: "Too many queues",
+    detail: "A coordinator has at most \(CoordinatorLimits.queues) queues; drop an unused one.")
+
+  static func segmentInUse(of name: String) -> Problem {
+    Problem(
+      status: 409, code: "queue_segment", title: "The batch is a segment of a queue",
+      detail: "Use the queue: `ignareo queue \(name) add` adds tasks, `ignareo queue \(name) pause` stops sending "
+        + "them, and `ignareo queue \(name) drop` cancels them and deletes all results.", instance: "/queues/\(name)")
+  }
+
+  static func tooManySegments(_ queue: QueueRecord) -> Problem {
+    backpressure(
+      queue, "The queue has too many unfinished segments",
+      "\(queue.chain.unfinished.count) segments still have tasks. Retry when one has finished; \(oldest(of: queue))",
+      retryAfter: 10)
+  }
+
+  static func unacknowledged(_ queue: QueueRecord) -> Problem {
+    backpressure(
+      queue, "The queue has used its share of the storage",
+      "Its unacknowledged segments exceed a quarter of --keep. Retry when a consumer has acknowledged them "
+        + "(`ignareo queue \(queue.name) results --cursor FILE`), or raise --keep. A segment is freed only once all "
+        + "its tasks have ended; \(oldest(of: queue))", retryAfter: 1)
+  }
+
+  static func overQuota(_ queue: QueueRecord) -> Problem {
+    AdditionQuota.refusal(
+      instance: "/queues/\(queue.name)",
+      fix: queue.chain.holds ? "read and acknowledge this queue's results" : "add fewer tasks at a time")
+  }
+
+  private static func oldest(of queue: QueueRecord) -> String {
+    "`ignareo why \(queue.unfinished.first?.id.text ?? "ID")` explains the oldest unfinished one."
+  }
+
+  private static func backpressure(_ queue: QueueRecord, _ title: String, _ detail: String, retryAfter: Int) -> Problem
+  {
+    Problem(
+      status: 503, code: "full", title: "\(title); nothing was stored", detail: detail,
+      instance: "/queues/\(queue.name)", retryAfter: retryAfter)
+  }
+
+  static func cursor(_ error: QueueChain.CursorError, of queue: QueueRecord) -> Problem {
+    let oldest = queue.chain.oldestCursor.text
+    var problem = Problem(
+      status: 410, code: "cursor_gone", title: "The cursor does not belong to this queue",
+      detail: "It comes from another or a dropped queue, or this one has lost data in a restore or failover. "
+        + "The cursor \(oldest) starts at the oldest result that is kept, which may have been read before.",
+      instance: "/queues/\(queue.name)")
+    problem.extensions = [("cursor", oldest)]
+    guard case .expired(let resume) = error else { return problem }
+    problem.title = "A segment after the cursor was deleted"
+    let fix = queue.chain.holds ? "let only one consumer acknowledge" : "a queue with hold keeps them"
+    problem.detail =
+      "Its unread results are lost; \(fix). "
+      + "The cursor \(resume.text) continues after the gap, and \(oldest) starts at the oldest result that is kept."
+    problem.extensions.append(("resume_cursor", resume.text))
+    return problem
+  }
+}

@@ -1,0 +1,202 @@
+import Batch
+import Clockwork
+import Loop
+import Net
+
+/// A client that waits for a queue's results.
+protocol QueueConsumer: AnyObject {
+  func queueChanged()
+}
+
+/// The shell of a `QueueChain`: reports the segments' progress to it, and rotates and deletes them as it decides.
+///
+/// Guarded by: the loop's thread.
+final class QueueRecord: BatchFollower {
+  /// Its `number` is that of the segment that was found first.
+  let membership: QueueMembership
+  let owner: String?
+  let keys: QueueKeys
+  private(set) var chain: QueueChain
+  private(set) var isDropped = false
+  private let factory: SegmentFactory
+  private let dispatcher: Dispatcher
+  private var book: BatchBook { dispatcher.book }
+  /// Finished segments that retention may not delete count as running.
+  private let account = StorageAccount()
+  private var isRotating = false
+  private let rotation: WaitList
+  private var consumers: [ObjectIdentifier: any QueueConsumer] = [:]
+
+  init(_ membership: QueueMembership, owner: String?, _ factory: SegmentFactory) {
+    (self.membership, self.owner, self.factory, dispatcher) = (membership, owner, factory, factory.dispatcher)
+    (keys, rotation) = (QueueKeys(dispatcher), WaitList(on: dispatcher.loop))
+    let limits = QueueChain.Limits(keepBytes: dispatcher.book.keep.bytes)
+    chain = QueueChain(id: membership.queue, holds: membership.holds, limits: limits)
+    book.journal.ledger.add(account)
+  }
+
+  var name: String { membership.name }
+  /// Nil if it has ended and is not in memory.
+  var newest: BatchRecord? { chain.segments.last.flatMap { book[$0.id] } }
+  /// Whether the journal records a drop: the newest segment is cancelled, and no other one is open.
+  var wasCancelled: Bool {
+    let isCancelled = chain.segments.last?.end?.isCancelled ?? (newest?.intake?.state == .cancelled)
+    return isCancelled && !unfinished.contains(where: \.isOpen)
+  }
+  /// The oldest first.
+  var unfinished: [BatchRecord] { chain.unfinished.compactMap { chain[$0].flatMap { book[$0.id] } } }
+  var defaults: [UInt8]? { newest?.manifest.defaults }
+  var unfinishedBytes: Int { unfinished.reduce(0) { $0 + $1.journal.account.footprint.stored } }
+  var exceedsShare: Bool { chain.holds && chain.exceedsShare(unfinishedBytes: unfinishedBytes) }
+
+  // MARK: Segments
+
+  /// Adds a new or restored segment, which stays pinned until the chain releases it.
+  func insert(_ id: UUIDv7, _ record: SegmentRecord) {
+    let number = record.membership.number
+    book.pin(id)
+    chain.insert(id, number: number, at: book.worked.now)
+    if let summary = record.summary { return finish(number, summary) }
+    guard let segment = book[id] else { return }
+    segment.follow(self)
+    batchMoved(segment)
+  }
+
+  func batchMoved(_ segment: BatchRecord) {
+    guard let number = segment.manifest.queue?.number, chain[number]?.results != segment.resultCount else { return }
+    chain.publish(number, results: segment.resultCount)
+    notifyConsumers()
+  }
+
+  func finish(_ number: Int, _ summary: SegmentSummary) {
+    guard let id = chain[number]?.id else { return }
+    unfollow(id)
+    chain.publish(number, results: summary.results)
+    let end = QueueChain.End(counts: summary.counts, isCancelled: summary.isCancelled, bytes: book.storedBytes(of: id))
+    chain.finish(number, end)
+    updateAccount()
+    notifyConsumers()
+  }
+
+  func remove(_ number: Int) {
+    chain.remove(number)
+    updateAccount()
+  }
+
+  /// Leaves a segment to itself, as an ordinary batch.
+  func expel(_ number: Int) {
+    guard let id = chain[number]?.id else { return }
+    unfollow(id)
+    book.unpin(id)
+    remove(number)
+  }
+
+  private func unfollow(_ id: UUIDv7) {
+    guard let segment = book[id] else { return }
+    segment.unfollow(self)
+    dispatcher.keeper.unfollowed(segment)
+  }
+
+  private func updateAccount() { account.footprint = Footprint(stored: chain.finished.pinnedBytes) }
+
+  // MARK: Rotation
+
+  private var rotationState: QueueChain.Rotation {
+    let segment = newest
+    let head = QueueChain.Head(
+      tasks: segment.map { dispatcher.writer.machine.offered(to: $0.id) } ?? 0,
+      bytes: segment?.journal.account.footprint.stored ?? 0,
+      age: segment.map { (dispatcher.loop.now - $0.createdInstant).inNanoseconds / 1_000_000 } ?? 0,
+      isOpen: segment?.isOpen == true, isPaused: segment?.isPaused == true)
+    return chain.rotation(of: head)
+  }
+
+  /// Calls `body` with the segment that takes the next tasks, after a rotation if one is due.
+  func withOpenSegment(_ body: @escaping (Result<BatchRecord, Problem>) -> Void) {
+    guard !isDropped else { return body(.failure(QueueProblem.missing(name))) }
+    let state = isRotating ? .due : rotationState
+    if state == .blocked { return body(.failure(QueueProblem.tooManySegments(self))) }
+    if state == .notDue, let newest { return body(.success(newest)) }
+    rotation.wait { [self] failure in failure.map { body(.failure($0)) } ?? withOpenSegment(body) }
+    rotateIfDue()
+  }
+
+  /// Additions in progress finish in the old segment, because its log closes after them. Later ones wait.
+  func rotateIfDue() {
+    guard !isRotating, !isDropped, rotationState == .due, let last = chain.segments.last else { return }
+    isRotating = true
+    var next = membership
+    next.number = last.number + 1
+    book.find(last.id) { [self] segment in
+      guard let segment else { return finishRotation(.unreadable) }
+      factory.createSuccessor(of: segment, next) { [self] created in
+        // The registry has inserted a segment that was created.
+        if case .failure(let problem) = created { finishRotation(problem) } else { closeOlderSegments() }
+      }
+    }
+  }
+
+  /// A crash or a failed write may have interrupted the last rotation.
+  func resumeRotation() {
+    guard !isRotating, !isDropped else { return }
+    isRotating = true
+    closeOlderSegments()
+  }
+
+  private func closeOlderSegments() {
+    guard let newest, let older = unfinished.last(where: { $0.isOpen && $0 !== newest }) else {
+      return finishRotation(nil)
+    }
+    factory.handOver(from: older, to: newest) { [self] failure in
+      if failure == nil { closeOlderSegments() } else { finishRotation(failure) }
+    }
+  }
+
+  private func finishRotation(_ failure: Problem?) {
+    isRotating = false
+    releaseSegments()
+    rotation.resumeAll(failure)
+  }
+
+  // MARK: Consumers
+
+  func subscribe(_ consumer: some QueueConsumer) { consumers[ObjectIdentifier(consumer)] = consumer }
+  func unsubscribe(_ consumer: some QueueConsumer) { consumers[ObjectIdentifier(consumer)] = nil }
+
+  private func notifyConsumers() {
+    for consumer in exchange(&consumers, with: [:]).values { consumer.queueChanged() }
+  }
+
+  func acknowledge(_ cursor: QueueCursor) throws(QueueChain.CursorError) {
+    try chain.acknowledge(cursor)
+    releaseSegments()
+  }
+
+  // MARK: Retention
+
+  /// Deletes acknowledged segments, or without `hold` leaves finished ones to `--keep`.
+  ///
+  /// - Returns: whether there may be more.
+  @discardableResult func releaseSegments() -> Bool {
+    guard !isDropped else { return false }
+    let released = chain.release(upTo: CoordinatorLimits.droppedAtOnce, at: book.worked.now)
+    for id in released {
+      if chain.holds { book.remove(id) } else { book.unpin(id) }
+    }
+    updateAccount()
+    return released.count == CoordinatorLimits.droppedAtOnce
+  }
+
+  /// Turns clients away. `QueueRemoval` does the rest.
+  func markDropped() {
+    isDropped = true
+    book.journal.ledger.remove(account)
+    notifyConsumers()
+  }
+
+  /// Calls `body` when no rotation is in progress.
+  func whenSettled(_ body: @escaping (Problem?) -> Void) {
+    guard isRotating else { return body(nil) }
+    rotation.wait { [self] failure in isRotating && failure != nil ? body(failure) : whenSettled(body) }
+  }
+}

@@ -1,0 +1,50 @@
+import Batch
+import Clockwork
+import Loop
+
+/// Cancels and deletes the segments of a dropped queue.
+///
+/// Nothing else cancels a queue's newest segment, so that cancellation is the durable record of the drop. The newest
+/// one is therefore deleted last.
+/// Guarded by: the loop's thread.
+final class QueueRemoval {
+  enum Progress {
+    /// A restart finishes the removal.
+    case durable
+    case complete
+  }
+
+  private let queue: QueueRecord
+  private let dispatcher: Dispatcher
+  private let report: (Progress) -> Void
+  private var deletionsInProgress = 0
+
+  init(_ queue: QueueRecord, _ dispatcher: Dispatcher, _ report: @escaping (Progress) -> Void) {
+    (self.queue, self.dispatcher, self.report) = (queue, dispatcher, report)
+  }
+
+  func start() {
+    let newest = queue.newest
+    for segment in queue.unfinished {
+      dispatcher.cancel(segment) { [report] in if segment === newest { report(.durable) } }
+    }
+    proceed()
+  }
+
+  /// Deletes a bounded number of finished segments.
+  func proceed() {
+    guard deletionsInProgress == 0 else { return }
+    let segments = queue.chain.segments
+    let candidates = segments.count == 1 ? segments[...] : segments.dropLast()
+    let finished = Array(candidates.lazy.filter { $0.end != nil }.prefix(CoordinatorLimits.droppedAtOnce))
+    deletionsInProgress = finished.count
+    for segment in finished { dispatcher.book.remove(segment.id) { [self] in deleted() } }
+  }
+
+  private func deleted() {
+    deletionsInProgress -= 1
+    guard deletionsInProgress == 0 else { return }
+    guard !queue.chain.segments.isEmpty else { return report(.complete) }
+    dispatcher.loop.schedule(after: .zero) { [self] in proceed() }
+  }
+}

@@ -1,0 +1,83 @@
+import Batch
+import Clockwork
+import Loop
+import Messages
+import Net
+
+/// Creates the batches of queues, and hands a queue over from one to the next.
+///
+/// Guarded by: the loop's thread.
+struct SegmentFactory {
+  /// What a segment starts with, apart from its membership.
+  struct Terms {
+    var owner: String?
+    var defaults: [UInt8]?
+    var trace: TraceParent?
+    var change = BatchChange()
+    var secrets = Secrets()
+    /// Including those whose values were lost.
+    var secretNames: [String] = []
+  }
+
+  typealias Completion = (Result<BatchRecord, Problem>) -> Void
+
+  let dispatcher: Dispatcher
+  let creator: BatchCreator
+
+  /// The secrets are durable first, so that no accepted segment lacks them.
+  ///
+  /// - Parameter membership: gets the new batch's ID.
+  func create(_ terms: Terms, membership: (UUIDv7) -> QueueMembership, _ completion: @escaping Completion) {
+    if let trouble = dispatcher.book.journal.engine.trouble { return completion(.failure(.noSpace(trouble))) }
+    let draft = creator.makeDraft()
+    draft.change = terms.change
+    var manifest = BatchManifest(id: draft.id, createdAt: WallClock.now)
+    manifest.queue = membership(draft.id)
+    (manifest.name, manifest.isOpen, manifest.owner) = (manifest.queue?.name, true, terms.owner)
+    (manifest.defaults, manifest.trace) = (terms.defaults, terms.trace)
+    manifest.secretNames = Set(terms.secretNames + terms.secrets.names).sorted()
+    dispatcher.secrets.store(terms.secrets, for: draft.id) { [manifest] failure in
+      if let failure {
+        return dispatcher.book.journal.drop(draft.id) { completion(.failure(.secretsNotStored(failure))) }
+      }
+      creator.commit(draft, as: manifest) { created in
+        switch created {
+        case .success(let segment): dispatcher.pauseIfSecretsAreMissing(segment)
+        case .failure: dispatcher.secrets.erase(draft.id)
+        }
+        completion(created)
+      }
+    }
+  }
+
+  func createSuccessor(of segment: BatchRecord, _ membership: QueueMembership, _ completion: @escaping Completion) {
+    let manifest = segment.manifest
+    let terms = Terms(
+      owner: manifest.owner, defaults: manifest.defaults, trace: manifest.trace, change: segment.change.inheritable,
+      secrets: dispatcher.secrets[segment.id] ?? Secrets(), secretNames: manifest.secretNames)
+    create(terms, membership: { _ in membership }, completion)
+  }
+
+  /// Makes the successor's terms durable, and only then closes the segment. A restart repeats this for a segment that
+  /// is still open. The terms may also have changed while the successor was being created.
+  func handOver(from segment: BatchRecord, to successor: BatchRecord, _ completion: @escaping (Problem?) -> Void) {
+    guard segment.isOpen else { return completion(nil) }
+    let close = { segment.intake?.close(completion) ?? completion(nil) }
+    // A successor gets tasks only after its terms are durable.
+    guard successor.isOpen, successor.total == 0 else { return close() }
+    let secrets = dispatcher.secrets[segment.id].flatMap { $0 == dispatcher.secrets[successor.id] ? nil : $0 }
+    dispatcher.secrets.store(secrets ?? Secrets(), for: successor.id) { failure in
+      if let failure { return completion(.secretsNotStored(failure)) }
+      dispatcher.change(successor, isPaused: segment.isPaused ? true : nil, segment.change.inheritable, close)
+    }
+  }
+}
+
+extension BatchChange {
+  /// A doubt is about the tasks of one batch.
+  fileprivate var inheritable: BatchChange {
+    var change = self
+    change.doubt = nil
+    return change
+  }
+}

@@ -1,0 +1,117 @@
+"""Two producers and a consumer pass twenty times `--keep` through a held queue, while its coordinator is killed.
+
+QUEUE_KEEP_MB sets a larger limit, and `pytest -s` prints the disk and memory in use.
+"""
+
+import collections
+import concurrent.futures
+import contextlib
+import os
+import pathlib
+import time
+
+import pytest
+from machine import TIMEOUT_S, wait_until
+from nginx import Nginx
+
+KEEP = int(os.environ.get("QUEUE_KEEP_MB", "1")) * 1_000_000
+BODY = "x" * 10_000
+PER_REQUEST = 5
+REQUESTS = 20 * KEEP // (len(BODY) * PER_REQUEST)
+
+
+class Clients:
+    def __init__(self, coordinators, url):
+        self.coordinators, self.url, self.read = coordinators, url, []
+
+    def call(self, path, body=None, key=None):
+        """Retries at each coordinator in turn, through backpressure and outages."""
+        deadline = time.monotonic() + TIMEOUT_S
+        while time.monotonic() < deadline:
+            for coordinator in self.coordinators:
+                response = coordinator.call(f"/queues/q{path}", body, key=key)
+                if response.status in (200, 202):
+                    return response.json
+                assert response.status in (0, 307, 503), response
+            time.sleep(0.02)
+        return pytest.fail(f"{path}: {response}")
+
+    def produce(self, first):
+        for request in range(first, REQUESTS, 2):
+            names = [f"{request}-{index}" for index in range(PER_REQUEST)]
+            tasks = [{"id": name, "args": {"url": f"{self.url}/{name}", "body": BODY}} for name in names]
+            self.call("/tasks", tasks, key=str(request))
+
+    def consume(self):
+        cursor, deadline = "", time.monotonic() + TIMEOUT_S
+        while len(self.read) < REQUESTS * PER_REQUEST:
+            page = self.call(f"/results?wait=1&after={cursor}")
+            self.read += [(result["id"], result["status"]) for result in page["results"]]
+            cursor = page["cursor"]
+            self.call("/ack", {"cursor": cursor})
+            deadline = time.monotonic() + TIMEOUT_S if page["results"] else deadline
+            assert time.monotonic() < deadline, "no more results"
+
+
+def disk_bytes(directory):
+    total = 0
+    for parent, _, names in os.walk(directory):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):
+                total += os.path.getsize(f"{parent}/{name}")
+    return total
+
+
+def resident_bytes(member):
+    return int(pathlib.Path(f"/proc/{member.process.pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+
+
+@pytest.mark.parametrize("journal", ["files", "postgres"])
+def test_a_held_queue_runs_and_delivers_each_task_once_in_bounded_space(group, server, name, journal):
+    flags = ["--keep", f"{KEEP // 1_000_000}MB"]
+    if journal == "files":
+        coordinators = [group.member("coordinator", "a", ["--data", "a", *flags])]
+    else:
+        coordinators = [group.coordinator(each, *flags) for each in "ab"]
+    active = coordinators[0]
+    active.command += ["--join", group.node().gossip]
+    options = {"hold": True, "defaults": {"task": "http", "args": {"method": "POST"}}}
+    assert active.call("/queues/q", options, method="PUT").status == 201
+    nginx = Nginx("access_log access.log; return 200;", tls=False)
+    clients, disk = Clients(coordinators, f"http://127.0.0.1:{nginx.port}"), []
+
+    with nginx, concurrent.futures.ThreadPoolExecutor(3) as threads:
+        jobs = [threads.submit(clients.consume), *(threads.submit(clients.produce, first) for first in (0, 1))]
+        for step in range(1, 20):
+            count = step * REQUESTS * PER_REQUEST // 20
+            wait_until(lambda count=count: len(clients.read) >= count or any(map(failed, jobs)), f"step {step} is read")
+            disk.append(disk_bytes(active.name))
+            rows = (
+                server.sql("SELECT coalesce(sum(length(bytes)), 0) FROM ignareo_changes", name)
+                if journal != "files"
+                else 0
+            )
+            print(f"{step} x --keep: disk {disk[-1]:,}, database {int(rows):,}, memory {resident_bytes(active):,}")
+            if step == 7:
+                active.stop()
+                active.start()
+                active = wait_until(
+                    lambda: next((each for each in coordinators if each.is_active()), None), "one serves"
+                )
+                # The old one may have won the election. A takeover needs the other.
+                if journal == "postgres" and active is coordinators[0]:
+                    active.stop()
+                    active = coordinators[1]
+                    active.wait_until_active()
+        for job in jobs:
+            job.result()
+
+    names = {f"{request}-{index}" for request in range(REQUESTS) for index in range(PER_REQUEST)}
+    assert collections.Counter(clients.read) == {(name, "ok"): 1 for name in names}
+    posts = [line.split()[6][1:] for line in pathlib.Path("access.log").read_text().splitlines()]
+    assert collections.Counter(posts) == dict.fromkeys(names, 1)
+    assert max(disk) < KEEP
+
+
+def failed(job):
+    return job.done() and job.exception()
