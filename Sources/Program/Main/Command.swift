@@ -35,6 +35,7 @@ struct Command: Sendable {
     Group(
       heading: "Submit and control batches",
       commands: [.submit, .add, .close, .retry, .pause, .resume, .change, .cancel, .pools, .pool]),
+    Group(heading: "Run a queue", commands: [QueueCommand.list, QueueCommand.queue]),
     Group(heading: "Inspect batches", commands: [.batches, .batch, .results, .errors, .report, .why]),
     Group(
       heading: "Operate a cluster",

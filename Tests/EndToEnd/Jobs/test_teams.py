@@ -14,12 +14,12 @@ SLEEP = {"task": "sleep", "args": {"seconds": 600}}
 
 
 class SecuredCluster(Cluster):
-    """A coordinator and a node with mTLS, the `submit` tokens `a` and `b`, and the `operate` token `admin`."""
+    """A coordinator and a node with mTLS, the `submit` tokens `a` and `b`, and the tokens `admin` and `reader`."""
 
     def __init__(self):
         self.members = []
         assert ignareo("certs", "init", "cluster").returncode == 0
-        roles = {"a": "submit", "b": "submit", "admin": "operate"}
+        roles = {"a": "submit", "b": "submit", "admin": "operate", "reader": "read"}
         self.tokens = {n: ignareo("token", "new", "--role", r, "--name", n).stdout.strip() for n, r in roles.items()}
         assert ignareo("certs", "issue", "main", "worker", "--host", "127.0.0.1").returncode == 0
         self.tls = ssl.create_default_context(cafile="cluster/authorities.pem")

@@ -94,6 +94,10 @@ struct ClusterClient: Sendable {
     return request
   }
 
+  func request(_ path: String, method: String, json: JSONValue) -> HTTPClientRequest {
+    request(path, method: method, headers: ["Content-Type": "application/json"], body: .bytes(Array(json.bytes)))
+  }
+
   /// For a request that creates something, so that `Failover` may resend it.
   static func newIdempotencyKey() -> String {
     var random = SystemRandomNumberGenerator()

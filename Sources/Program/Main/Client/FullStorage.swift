@@ -20,7 +20,8 @@ struct FullStorage {
         "Retention deletes such a batch a minute after its end or its latest read.",
       ]
     }
-    let fix = "Restart the coordinator with a larger --keep, or free space: drop a pool, or cancel a batch."
+    let fix =
+      "Restart the coordinator with a larger --keep, or free space: drop a pool, cancel a batch, or read a queue."
     let batch = largest.map {
       "The largest batch holds \(Quantity.bytes($0.bytes)). `ignareo cancel \($0.id)` gives up its unfinished tasks, "
         + "and retention may then delete its results."

@@ -10,6 +10,8 @@ struct Refusal {
     ("GET /batches/{id}/errors", "`ignareo errors ID`"), ("GET /batches", "`ignareo batches`"),
     ("GET /pools", "`ignareo pools`"), ("GET /nodes", "`ignareo nodes`"),
     ("DELETE /pools/{name}", "`ignareo pool NAME drop`"), ("POST /pools/{name}/items", "`ignareo pool NAME add`"),
+    ("GET /queues", "`ignareo queues`"), ("PUT /queues/{name}", "`ignareo queue NAME create`"),
+    ("PATCH /queues/{name}", "`ignareo queue NAME change`"),
     ("POST /batches", "`ignareo submit`"), ("?status= and ?code=", "--status and --code"),
     ("?status=unknown", "--status unknown"),
   ]

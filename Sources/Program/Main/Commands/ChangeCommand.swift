@@ -13,7 +13,7 @@ extension Command {
       "@host" it is the host of their URL, such as shop.example. The KEY @host means every key.
       """,
     flags: ClusterClient.flags + [
-      Flag("priority", .value("N"), "-100 to 100; every 10 points double the batch's share"),
+      ChangeCommand.priorityFlag,
       Flag("limit", .repeated("KEY=LIMIT"), LimitText.forms),
       LimitText.outageFlag, SecretFlag.flag,
     ]
@@ -30,6 +30,8 @@ extension Command {
 }
 
 enum ChangeCommand {
+  static let priorityFlag = Flag("priority", .value("N"), "-100 to 100; every 10 points double the batch's share")
+
   static func body(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     let priority = try flags.text("priority").map { text throws(UsageError) in
       guard let number = Int(text), -100...100 ~= number else {
@@ -55,10 +57,7 @@ extension ClusterClient {
   /// - Parameter change: what `PATCH /batches/{id}` takes.
   /// - Returns: the batch as it stands.
   func change(_ batch: some CustomStringConvertible, _ change: JSONValue) async throws(Failure) -> JSONValue {
-    let request = request(
-      "/batches/\(batch)", method: "PATCH", headers: ["Content-Type": "application/json"],
-      body: .bytes(Array(change.bytes)))
-    return try await ask(request)
+    try await ask(request("/batches/\(batch)", method: "PATCH", json: change))
   }
 
   /// - Parameter secrets: replace those of the same names first.
@@ -67,12 +66,6 @@ extension ClusterClient {
   )
     async throws(Failure) -> JSONValue
   {
-    try await change(
-      batch,
-      .object {
-        $0.member("paused", isPaused)
-        if resends { $0.member("resend", true) }
-        if !secrets.isEmpty { $0.member("secrets", secrets.json) }
-      })
+    try await change(batch, PauseCommand.body(isPaused: isPaused, secrets: secrets, resends: resends))
   }
 }

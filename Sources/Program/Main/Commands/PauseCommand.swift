@@ -7,14 +7,10 @@ extension Command {
     "pause", "pauses a batch until `ignareo resume`; tasks already dispatched continue", true)
   static let resume = pausing("resume", "resumes a paused batch", false)
 
-  private static let resend = Flag(
-    "resend", .toggle, "for a batch from a backup: send its unfinished non-repeatable tasks, which may have run",
-    isFromEnvironment: false)
-
   private static func pausing(_ name: String, _ summary: String, _ isPaused: Bool) -> Command {
     Command(
       name, "ID", summary, examples: ["ignareo \(name) ID"],
-      flags: ClusterClient.flags + (isPaused ? [] : [SecretFlag.flag, resend])
+      flags: ClusterClient.flags + (isPaused ? [] : [SecretFlag.flag, PauseCommand.resendFlag])
     ) { flags in
       let id = try BatchID(flags)
       let secrets = isPaused ? Secrets() : try SecretFlag.secrets(flags)
@@ -23,13 +19,32 @@ extension Command {
         let before = isPaused || resends ? nil : try await client.ask("/batches/\(id)")
         let answer = try await client.setPaused(isPaused, id, secrets: secrets, resends: resends)
         if before?["in_doubt"]?.string != nil {
-          Terminal.say(
-            "The batch was in doubt, so its unfinished non-repeatable tasks are not sent, and end as unknown. "
-              + "`ignareo retry \(id) --status unknown` sends them, perhaps a second time.")
+          Terminal.say(PauseCommand.abandonedNote(of: "batch", retrying: "\(id)"))
         }
         Terminal.write(wantsJSON ? answer.line : BatchStatus(answer).map(BatchCommand.text) ?? answer.line)
         return .well
       }
     }
+  }
+}
+
+enum PauseCommand {
+  static let resendFlag = Flag(
+    "resend", .toggle, "for a batch from a backup: send its unfinished non-repeatable tasks, which may have run",
+    isFromEnvironment: false)
+
+  /// The body of a `PATCH`.
+  static func body(isPaused: Bool, secrets: Secrets = Secrets(), resends: Bool = false) -> JSONValue {
+    .object {
+      $0.member("paused", isPaused)
+      if resends { $0.member("resend", true) }
+      if !secrets.isEmpty { $0.member("secrets", secrets.json) }
+    }
+  }
+
+  /// For a batch or queue in doubt that was resumed without `--resend`.
+  static func abandonedNote(of kind: String, retrying batch: String) -> String {
+    "The \(kind) was in doubt, so its unfinished non-repeatable tasks are not sent, and end as unknown. "
+      + "`ignareo retry \(batch) --status unknown` sends them, perhaps a second time."
   }
 }

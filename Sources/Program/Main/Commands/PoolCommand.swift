@@ -58,10 +58,7 @@ struct PoolPlan: Sendable {
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     guard let name = flags.operands.first, !name.isEmpty else { throw UsageError(origin: "NAME", why: "is missing") }
-    guard name.utf8.allSatisfy({ ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == 0x5f || $0 == 0x2d }) else {
-      throw UsageError(
-        origin: "NAME", why: "'\(Table.printable(name))' is not a valid pool name; use letters, digits, _ and -")
-    }
+    try Self.check(name, of: "pool")
     (self.name, wantsJSON) = (name, flags.has("json"))
     let word = flags.operands.dropFirst().first
     switch word {
@@ -82,6 +79,14 @@ struct PoolPlan: Sendable {
       for flag in ["reuse", "idempotency-key", "format", "dry-run"] where flags.has(flag) {
         throw flags.error(flag, "applies only to add")
       }
+    }
+  }
+
+  /// Makes sure that the name of a pool or queue is safe in a path. The coordinator checks the rest.
+  static func check(_ name: String, of kind: String) throws(UsageError) {
+    guard name.utf8.allSatisfy({ ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == 0x5f || $0 == 0x2d }) else {
+      throw UsageError(
+        origin: "NAME", why: "'\(Table.printable(name))' is not a valid \(kind) name; use letters, digits, _ and -")
     }
   }
 

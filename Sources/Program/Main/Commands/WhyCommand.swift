@@ -90,7 +90,8 @@ enum WhyCommand {
       lines.append("There are no items in \(pools.joined(separator: ", ")): `ignareo pool NAME add` adds some.")
     }
     if answer["open"]?.bool == true, batch.queued + batch.running == 0 {
-      lines.append("It is open: more tasks may come, until `ignareo close \(batch.id)`.")
+      let source = answer["queue"]?.string.map { "from the queue \($0)" } ?? "until `ignareo close \(batch.id)`"
+      lines.append("It is open: more tasks may come, \(source).")
     }
     if let detail = answer["detail"]?.string { lines.append(detail) }
     if let left = batch.secondsLeft, left > 0, answer["silent_lease"] == nil {

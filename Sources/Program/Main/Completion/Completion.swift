@@ -56,7 +56,7 @@ extension Command {
   }
 
   private func completion(_ operand: String) -> Completion {
-    name == "pool" && operand == "NAME" ? .column(of: "pools") : Completion(operand)
+    ["pool", "queue"].contains(name) && operand == "NAME" ? .column(of: "\(name)s") : Completion(operand)
   }
 }
 

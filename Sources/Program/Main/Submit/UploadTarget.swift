@@ -11,6 +11,7 @@ enum UploadTarget: Equatable {
     hasLinks: Bool = false)
   /// An open batch.
   case tasks(batch: String)
+  case queue(String)
   /// A pool; so many tasks at a time may hold an item that is put back, and nil is for items that are used once.
   case items(pool: String, reuse: Int?)
 
@@ -18,6 +19,7 @@ enum UploadTarget: Equatable {
     switch self {
     case .batches: "/batches"
     case .tasks(let batch): "/batches/\(batch)/tasks"
+    case .queue(let name): "/queues/\(name)/tasks"
     case .items(let pool, _): "/pools/\(pool)/items"
     }
   }
@@ -31,7 +33,7 @@ enum UploadTarget: Equatable {
         limit.map { "key=%40host&limit=\(PercentEncoding.encoded($0.text))" }, stopAfter.map { "stop_after=\($0)" },
         inherit.map { "inherit=\($0)" }, hasLinks ? "retries=true" : nil,
       ].compactMap(\.self)
-    case .tasks: []
+    case .tasks, .queue: []
     case .items(_, let reuse): reuse.map { ["reuse=\($0)"] } ?? []
     }
   }

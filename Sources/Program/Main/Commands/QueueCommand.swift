@@ -1,0 +1,49 @@
+import Flags
+import JSON
+
+enum QueueCommand {
+  static let list = Command(
+    "queues", "", "lists the queues, which take tasks and give results without end",
+    examples: ["ignareo queues"], flags: ClusterClient.flags
+  ) { flags in
+    try flags.expectOperands(atMost: 0)
+    let wantsJSON = flags.has("json")
+    return try ClusterClient.run(flags) { client in
+      let page = try await client.ask("/queues?limit=1000")
+      Terminal.write(wantsJSON ? page.line : QueueText.table(page))
+      return .well
+    }
+  }
+
+  static let queue = Command(
+    "queue", "NAME [create | add FILE|- | results | pause | resume | change | drop]",
+    "shows, creates, feeds, reads or deletes a queue",
+    examples: [
+      "ignareo queue orders create --hold --limit 20/s",
+      "ignareo queue orders add tasks.ndjson",
+      "ignareo queue orders results --cursor orders.cursor --follow >> results.ndjson",
+    ],
+    details: """
+      create: repeating it with the same options is harmless. Without --hold, the coordinator's --keep deletes old \
+      results, read or not.
+      add: FILE and its flags are as for `ignareo add`. It is added atomically, at most 64 MiB per call.
+      results: prints one result per line (NDJSON). With --cursor it continues after the last page that it printed, \
+      and acknowledges each page; a crash may repeat one page. Without it, it prints all results that are kept.
+      pause, resume, change: as for a batch, and for later tasks too.
+      drop: cancels its tasks, and deletes the queue with all results.
+      A queue is a chain of batches. `why`, `errors` and `retry` take the ID in a result's `batch`.
+      """,
+    flags: ClusterClient.flags + QueueAction.flags
+  ) { flags in
+    guard let name = flags.operands.first, !name.isEmpty else { throw UsageError(origin: "NAME", why: "is missing") }
+    try PoolPlan.check(name, of: "queue")
+    let action = try QueueAction(flags)
+    let wantsJSON = flags.has("json")
+    return try ClusterClient.run(flags) { client in
+      if let queue = try await action.run(on: name, client) {
+        Terminal.write(wantsJSON ? queue.line : QueueText.details(queue))
+      }
+      return .well
+    }
+  }
+}

@@ -1,0 +1,118 @@
+import Batch
+import Flags
+import HTTP
+import JSON
+import Messages
+import Net
+
+/// A subcommand of `ignareo queue NAME`, with its checked flags.
+enum QueueAction: Sendable {
+  case show, drop
+  case create(options: JSONValue)
+  case add(AddPlan)
+  case results(QueueReader.Options)
+  /// The body of a `PATCH`.
+  case change(JSONValue)
+
+  /// Each flag with the subcommands that take it.
+  private static let scopes: [(flag: Flag, subcommands: [String])] =
+    [
+      (Flag("hold", .toggle, "keep results until they are acknowledged, and slow producers down"), ["create"]),
+      (Flag("defaults", .value("JSON"), "fields for all tasks, such as {\"attempts\":3}"), ["create"]),
+      (Flag("stop-after", .value("N"), "pause after N consecutive 401, 402 or 403 responses of a host"), ["create"]),
+      (
+        Flag("limit", .repeated("[KEY=]LIMIT"), "for each host, or with change for KEY: \(LimitText.forms)"),
+        ["create", "change"]
+      ),
+      (LimitText.outageFlag, ["create", "change"]), (ChangeCommand.priorityFlag, ["create", "change"]),
+      (SecretFlag.flag, ["create", "change", "resume"]), (PauseCommand.resendFlag, ["resume"]),
+      (Flag("cursor", .value("FILE"), "continue from the position in FILE, save it, and acknowledge"), ["results"]),
+      (Flag("follow", .toggle, "wait for more results until interrupted"), ["results"]),
+    ] + AddPlan.flags.map { ($0, ["add"]) }
+
+  static let flags = scopes.map { flag, subcommands in
+    let summary = "\(subcommands.joined(separator: ", ")): \(flag.summary)"
+    return Flag(flag.name, flag.form, summary, isFromEnvironment: flag.isFromEnvironment)
+  }
+
+  init(_ flags: ScannedFlags) throws(UsageError) {
+    let word = flags.operands.dropFirst().first ?? ""
+    guard ["", "create", "add", "results", "pause", "resume", "change", "drop"].contains(word) else {
+      throw UsageError(
+        origin: "'\(Table.printable(word))'", why: "must be create, add, results, pause, resume, change or drop")
+    }
+    try flags.expectOperands(atMost: word == "add" ? 3 : 2)
+    for (flag, subcommands) in Self.scopes where !subcommands.contains(word) && flags.isOnCommandLine(flag.name) {
+      throw flags.error(flag.name, "applies only to \(subcommands.joined(separator: ", "))")
+    }
+    switch word {
+    case "create": self = .create(options: try Self.options(flags))
+    case "add": self = .add(try AddPlan(flags, file: flags.operands.dropFirst(2).first))
+    case "results": self = .results(try QueueReader.Options(flags))
+    case "pause": self = .change(PauseCommand.body(isPaused: true))
+    case "resume":
+      self = .change(
+        PauseCommand.body(isPaused: false, secrets: try SecretFlag.secrets(flags), resends: flags.has("resend")))
+    case "change": self = .change(try ChangeCommand.body(flags))
+    case "drop": self = .drop
+    default: self = .show
+    }
+  }
+
+  private static func options(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
+    guard var defaults = try? JSONValue.parse(flags.text("defaults") ?? "{}"), defaults.kind == .object else {
+      throw flags.error("defaults", "must be a JSON object, such as {\"attempts\":3}")
+    }
+    let limits = try LimitText.values(flags.texts("limit"), flags)
+    guard limits.count <= 1 else { throw flags.error("limit", "create takes one limit, which applies to each host") }
+    if let limit = limits.first, !limit.isNull {
+      defaults = defaults.setting("key", to: defaults["key"] ?? .string("@host")).setting("limit", to: limit)
+    }
+    if let priority = try flags.integer("priority", in: TaskLimits.priority) {
+      defaults = defaults.setting("priority", to: .int(priority))
+    }
+    let (secrets, stopAfter) = (
+      try SecretFlag.secrets(flags), try flags.integer("stop-after", in: BatchChange.stopAfterRange)
+    )
+    return .object {
+      $0.member("hold", flags.has("hold"))
+      if defaults.members?.isEmpty == false { $0.member("defaults", defaults) }
+      $0.member("stop_after", ifPresent: stopAfter)
+      if !secrets.isEmpty { $0.member("secrets", secrets.json) }
+    }
+  }
+
+  /// - Returns: the queue's document, if it is to be printed.
+  func run(on name: String, _ client: ClusterClient) async throws(Failure) -> JSONValue? {
+    let path = "/queues/\(name)"
+    do throws(Failure) {
+      switch self {
+      case .show: return try await client.ask(path)
+      case .create(let options): return try await create(path, options, client)
+      case .add(let plan): return try await plan.send(to: .queue(name), client)
+      case .change(let body): return try await change(path, body, client)
+      case .results(let options): try await QueueReader(of: name, options, client).run()
+      case .drop: try await client.order(path, method: "DELETE")
+      }
+    } catch  where error.code == "not_found" {
+      throw Failure("\(client.base) runs an older release; upgrade it to use queues")
+    }
+    return nil
+  }
+
+  private func create(_ path: String, _ options: JSONValue, _ client: ClusterClient) async throws(Failure) -> JSONValue
+  {
+    let response = try await client.send(client.request(path, method: "PUT", json: options))
+    if response.status == 200, options["secrets"] != nil {
+      Terminal.say("the queue exists, and keeps its secrets; `ignareo queue NAME change --secret …` replaces them")
+    }
+    return try client.json(response)
+  }
+
+  private func change(_ path: String, _ body: JSONValue, _ client: ClusterClient) async throws(Failure) -> JSONValue {
+    let before = body["paused"]?.bool == false && body["resend"] == nil ? try await client.ask(path) : nil
+    let queue = try await client.ask(client.request(path, method: "PATCH", json: body))
+    if before?["in_doubt"] != nil { Terminal.say(PauseCommand.abandonedNote(of: "queue", retrying: "BATCH")) }
+    return queue
+  }
+}

@@ -1,0 +1,101 @@
+import Batch
+import Flags
+import Glibc
+import JSON
+import Loop
+import Net
+
+/// `ignareo queue NAME results`: writes a page, saves its cursor, and only then acknowledges it.
+struct QueueReader {
+  struct Options: Sendable {
+    fileprivate let cursorPath: String?
+    /// Nil to start at the oldest result.
+    fileprivate private(set) var cursor: String?
+    fileprivate let follows: Bool
+
+    init(_ flags: ScannedFlags) throws(UsageError) {
+      (cursorPath, follows) = (flags.text("cursor"), flags.has("follow"))
+      guard let path = cursorPath else { return }
+      let shown = "'\(Table.printable(path))'"
+      guard let bytes = KernelFile.bytes(at: path, upTo: 16 << 10) else {
+        if errno == ENOENT { return }
+        throw flags.error("cursor", "cannot read \(shown): \(LoopError.text(of: errno))")
+      }
+      let text = String(decoding: bytes.filter { $0 > 0x20 }, as: UTF8.self)
+      // It is about to be replaced, and may be the user's data.
+      guard text.isEmpty || QueueCursor(text) != nil else {
+        throw flags.error("cursor", "\(shown) does not contain a cursor; name a new file to start at the oldest result")
+      }
+      cursor = text.isEmpty ? nil : text
+    }
+  }
+
+  /// Below `ClusterClient.silenceLimit`, so that a frozen coordinator is noticed.
+  private static let waitSeconds = 5
+  /// A page may end with one result of 256 MiB.
+  private static let pageBytes = 300 << 20
+
+  private let path: String
+  private let options: Options
+  private let client: ClusterClient
+
+  init(of queue: String, _ options: Options, _ client: ClusterClient) {
+    (path, self.options, self.client) = ("/queues/\(queue)", options, client)
+  }
+
+  func run() async throws(Failure) {
+    let holds = try await client.ask(path)["hold"]?.bool == true
+    guard let output = try? OutputFile("-") else { throw Failure("cannot write to standard output") }
+    var (cursor, acknowledges) = (options.cursor, holds && options.cursorPath != nil)
+    // A file that cannot be written must fail before the first result is printed.
+    try save(cursor)
+    while true {
+      let (results, next) = try await page(after: cursor)
+      for result in results { output.add(result.bytes) }
+      if next != cursor {
+        try output.sync()
+        try save(next)
+      }
+      cursor = next
+      // Also an unchanged one: a restarted coordinator has forgotten it.
+      if acknowledges { acknowledges = try await acknowledge(next) }
+      if results.isEmpty, !options.follows { return }
+    }
+  }
+
+  private func page(after cursor: String?) async throws(Failure) -> (results: [JSONValue], cursor: String) {
+    let query = "wait=\(options.follows ? Self.waitSeconds : 0)" + (cursor.map { "&after=\($0)" } ?? "")
+    var request = client.request("\(path)/results?\(query)")
+    (request.timeout, request.idleTimeout, request.maxBodyBytes) = (nil, ClusterClient.silenceLimit, Self.pageBytes)
+    let body: [UInt8]
+    do throws(Failure) { body = try await client.send(request).body } catch {
+      guard error.code == "cursor_gone", let file = options.cursorPath else { throw error }
+      throw Failure("\(error)\nTo continue, write a cursor into \(Table.printable(file)).")
+    }
+    // The page nests results that may be as deep as a task.
+    guard let page = try? JSONValue.parse(body, depthLimit: 2 * JSONLimits.depth),
+      let results = page["results"]?.elements, let next = page["cursor"]?.string, QueueCursor(next) != nil
+    else {
+      throw .notACoordinator(client.base)
+    }
+    return (results, next)
+  }
+
+  private func save(_ cursor: String?) throws(Failure) {
+    guard let path = options.cursorPath else { return }
+    do throws(LoopError) { _ = try FileReplacement.write(cursor.map { Array("\($0)\n".utf8) } ?? [], to: path) } catch {
+      throw Failure("cannot \(error.description)")
+    }
+  }
+
+  /// - Returns: false if the token may only read.
+  private func acknowledge(_ cursor: String) async throws(Failure) -> Bool {
+    let request = client.request("\(path)/ack", method: "POST", json: .object { $0.member("cursor", cursor) })
+    do throws(Failure) { _ = try await client.send(request) } catch {
+      guard error.code == "forbidden" else { throw error }
+      Terminal.say("results are not acknowledged, so the queue keeps them: \(error)")
+      return false
+    }
+    return true
+  }
+}

@@ -1,0 +1,64 @@
+import JSON
+
+/// Queues as tables for people.
+enum QueueText {
+  private static let shownSegments = 10
+
+  /// - Parameter page: `{"queues":[…]}`.
+  static func table(_ page: JSONValue) -> String {
+    var table = Table([
+      .left("NAME"), .left("STATE"), .left("HOLD"), .right("QUEUED"), .right("RUNNING"), .right("OK"), .right("ERROR"),
+      .right("SEGMENTS"), .right("STORED"),
+    ])
+    page["queues"]?.forEachElement { queue in
+      let counts = ["queued", "running", "ok", "error"].map { Quantity.count(queue[$0]?.int ?? 0) }
+      let segments = Quantity.count(queue["segments"]?.elements?.count ?? 0)
+      table.add(
+        [queue["name"]?.string ?? "?", state(of: queue), hold(of: queue)] + counts
+          + [segments, Quantity.bytes(queue["bytes"]?.int ?? 0)])
+    }
+    let more = page["next"]?.string.map { "and more: see GET /queues?after=\($0)\n" } ?? ""
+    return table.rows.isEmpty ? "no queues\n" : table.text() + more
+  }
+
+  static func details(_ queue: JSONValue) -> String {
+    var table = Table([.left(""), .left("")])
+    func add(_ label: String, _ value: String?) {
+      if let value { table.add([label, value]) }
+    }
+    add("queue", queue["name"]?.string)
+    add("state", state(of: queue))
+    add("stopped", queue["stop_reason"]?.string)
+    add("hold", hold(of: queue))
+    add("tasks kept", queue["total"]?.int.map(Quantity.count))
+    for key in ["ok", "error", "cancelled", "unknown", "running", "queued"] {
+      if let count = queue[key]?.int, count > 0 { add(key, Quantity.count(count)) }
+    }
+    add("priority", queue["priority"]?.int.map(String.init))
+    for limit in queue["limits"]?.members ?? [] {
+      add("limit", "\(LimitText.words(limit.value)) for \(limit.key.string)")
+    }
+    add("stored", queue["bytes"]?.int.map(Quantity.bytes))
+    add("unacknowledged", queue["unacknowledged_bytes"]?.int.map(Quantity.bytes))
+    add("added to batch", queue["batch"]?.string)
+    return table.text() + segments(queue["segments"]?.elements ?? [])
+  }
+
+  /// Unfinished ones are all shown, because they are the ones to ask `why` about.
+  private static func segments(_ all: [JSONValue]) -> String {
+    guard !all.isEmpty else { return "" }
+    var table = Table([.right("SEGMENT"), .left("BATCH"), .left("STATE"), .right("TASKS"), .right("STORED")])
+    let shown = all.dropLast(shownSegments).filter { $0["state"]?.string == "running" } + all.suffix(shownSegments)
+    for segment in shown {
+      table.add([
+        Quantity.count(segment["number"]?.int ?? 0), segment["batch"]?.string ?? "?", segment["state"]?.string ?? "?",
+        Quantity.count(segment["total"]?.int ?? 0), Quantity.bytes(segment["bytes"]?.int ?? 0),
+      ])
+    }
+    let hidden = all.count - shown.count
+    return "\n" + table.text() + (hidden > 0 ? "and \(Quantity.count(hidden)) finished ones; --json lists all\n" : "")
+  }
+
+  private static func state(of queue: JSONValue) -> String { queue["paused"]?.bool == true ? "paused" : "open" }
+  private static func hold(of queue: JSONValue) -> String { queue["hold"]?.bool == true ? "yes" : "no" }
+}
