@@ -6,10 +6,11 @@ import os
 import pathlib
 import shutil
 import socket
+import subprocess
 import time
 
 import pytest
-from harness import TIMEOUT_S, Site, finish, ignareo, start, until, write
+from harness import ENVIRONMENT, PROGRAM, TIMEOUT_S, Site, finish, ignareo, start, until, write
 from test_full_store import post, status, stored
 from test_retention import JOURNALS, submit
 from test_teams import SecuredCluster
@@ -93,6 +94,7 @@ def test_a_delayed_task_holds_up_no_later_result(cluster, journal):
             assert queue.page(wait=60) == []
             queue.acknowledge()
         assert [result["batch"] for result in queue.read(1)] == [response[1]["batch"]]
+        queue.acknowledge()
     assert len(queue.segments()) < 6
     assert queue.main.call(f"/batches/{first}", method="DELETE")[0] == 200
     assert [(result["batch"], result["status"]) for result in queue.read(1)] == [(first, "cancelled")]
@@ -166,18 +168,61 @@ def test_later_segments_get_the_secrets_and_changes_and_none_escapes_a_pause(clu
     assert [status(main, f"/batches/{each}")["paused"] for each in queue.segments()] == [True, True]
 
 
-def test_a_restored_queue_stays_in_its_segment_until_the_doubt_is_resolved(cluster):
-    main, site = cluster(nodes=0, coordinator_flags=FLAGS), Site()
-    queue = Queue(main)
-    first = queue.add(LARGE, {"task": "http", "args": {"url": site.url, "method": "POST"}})
-    assert ignareo("backup", "backup.tar", "--coordinator", main.url).returncode == 0
+def restore(main):
     main.coordinator.kill()
     main.coordinator.wait()
     shutil.rmtree("data")
     assert ignareo("restore", "backup.tar", "--data", "data").returncode == 0
     main.restart_coordinator()
+
+
+def test_after_a_restore_a_cursor_continues_only_if_its_results_are_still_there(cluster):
+    main = cluster()
+    queue = Queue(main)
+    queue.add(ECHO)
+    queue.read(1)
+    before = queue.cursor
+    assert ignareo("backup", "backup.tar", "--coordinator", main.url).returncode == 0
+    queue.add(ECHO)
+    queue.read(1)
+    restore(main)
+    queue.change(paused=False)
+    until(lambda: post(main, "/queues/q/tasks", [ECHO] * 3)[0] == 202)
+    until(lambda: status(main, queue.path)["ok"] == 4)
+    assert main.call(f"/queues/q/results?after={queue.cursor}")[0] == 410
+    queue.cursor = before
+    assert [result["seq"] for result in queue.page()] == [2, 3, 4]
+
+
+def test_rejected_credentials_in_one_segment_pause_all(cluster):
+    async def reject(_):
+        await site.gate.wait()
+        return 401
+
+    main, site = cluster(coordinator_flags=FLAGS), Site(reject)
+    queue = Queue(main, stop_after=2)
+    queue.add(LARGE, LATE, *[{"task": "http", "args": {"url": site.url}}] * 3)
+    newest = queue.add(ECHO)
+    site.open_gate()
+    until(lambda: "stop_reason" in status(main, queue.path))
+    assert status(main, f"/batches/{newest}")["paused"]
+
+
+def test_an_idle_queue_rotates_so_that_its_segment_can_finish(cluster):
+    queue = Queue(cluster(coordinator_flags=("--keep", "1s,1MB")))
+    first = queue.add(LARGE)
+    until(lambda: queue.segments("done") == [first])
+
+
+def test_a_restored_queue_stays_in_its_segment_until_the_doubt_is_resolved(cluster):
+    main, site = cluster(nodes=0, coordinator_flags=FLAGS), Site()
+    queue = Queue(main)
+    first = queue.add(LARGE, {"task": "http", "args": {"url": site.url, "method": "POST"}})
+    assert ignareo("backup", "backup.tar", "--coordinator", main.url).returncode == 0
+    restore(main)
     main.member("node", "--join", main.gossip)
     assert (queue.add(ECHO), status(main, queue.path)["in_doubt"]) == (first, "restored")
+    assert "ignareo queue q resume" in status(main, queue.path)["stop_reason"]
     assert "was in doubt" in ignareo("queue", "q", "resume", "--coordinator", main.url).stderr
     assert queue.add(ECHO) != first
     assert (sorted(result["status"] for result in queue.read(4)), site.requests) == (["ok"] * 3 + ["unknown"], [])
@@ -203,15 +248,26 @@ def test_a_held_queue_refuses_only_its_own_producers_until_it_is_acknowledged(cl
     queue.add(ECHO)
 
 
-def test_a_waiting_consumer_is_woken_to_free_the_producers(cluster):
+def test_a_refused_addition_rotates_first(cluster):
+    queue = Queue(cluster(nodes=0, coordinator_flags=FLAGS), hold=True)
+    first = queue.add(*[LARGE] * 5)
+    assert post(queue.main, "/queues/q/tasks", [ECHO])[0] == 503
+    until(lambda: not status(queue.main, f"/batches/{first}")["open"])
+
+
+def test_a_page_does_not_wait_if_its_acknowledgement_frees_the_producers(cluster):
     main = cluster(coordinator_flags=FLAGS)
     queue = Queue(main, hold=True)
-    queue.add(*[LARGE] * 5)
-    queue.read(5)
-    with concurrent.futures.ThreadPoolExecutor(1) as consumer:
-        page = consumer.submit(queue.page, wait=80)
-        assert post(main, "/queues/q/tasks", [ECHO])[0] == 503
-        assert page.result(30) == []
+    first = queue.add(LARGE)
+    queue.read(1)
+    # The cursor lists the first segment, which finishes without another result.
+    queue.add(LATE, *[{**LARGE, **LATE}] * 3)
+    until(lambda: queue.segments("done") == [first])
+    assert post(main, "/queues/q/tasks", [ECHO])[0] == 503
+    begun = time.monotonic()
+    assert (queue.page(wait=80), time.monotonic() - begun < 40) == ([], True)
+    queue.acknowledge()
+    queue.add(ECHO)
 
 
 def test_without_hold_retention_deletes_segments_and_a_late_cursor_is_told(cluster):
@@ -314,13 +370,14 @@ def test_the_commands(cluster):
     assert sorted((each.path, each.headers.get("x-key")) for each in site.requests) == expected
 
     assert "does not contain a cursor" in queue("results", "--cursor", "urls.txt", code=2).stderr
-    assert queue("results", "--cursor", "missing/cursor", code=1).stdout == ""
+    assert queue("results", "--cursor", "missing/cursor", code=2).stdout == ""
     assert [len(queue("results", "--cursor", "cursor").stdout.splitlines()) for _ in range(2)] == [3, 0]
     follower = start("queue", "q", "results", "--cursor", "cursor", "--follow", env=env)
     for name in "de":
         queue("add", "--task", "http", "--arg", f"url={site.url}/{name}")
         assert json.loads(follower.stdout.readline())["value"]["url"].endswith(name)
         if name == "d":
+            assert "another command" in queue("results", "--cursor", "cursor", code=2).stderr
             main.restart_coordinator()
     assert len(queue("results").stdout.splitlines()) == 5
     assert ignareo("queues", env=env).stdout.splitlines()[1].split()[:3] == ["q", "open", "yes"]
@@ -338,7 +395,12 @@ def test_the_command_acknowledges_only_what_it_has_written(cluster):
     words = ("queue", "q", "results", "--cursor", "cursor", "--coordinator", main.url)
     broken = start(*words)
     broken.stdout.close()
-    assert (broken.wait(TIMEOUT_S) != 0, pathlib.Path("cursor").read_text(), queue.segments()[0]) == (True, "", first)
+    assert (broken.wait(TIMEOUT_S) != 0, os.path.exists("cursor"), queue.segments()[0]) == (True, False, first)
     broken.stderr.close()
-    assert len(ignareo(*words).stdout.splitlines()) >= 2
+    until(lambda: status(main, queue.path)["ok"] == 3)
+    with open("out.ndjson", "a") as output:
+        print('{"torn', end="", file=output, flush=True)
+        subprocess.run([PROGRAM, *words], stdout=output, env=ENVIRONMENT, timeout=TIMEOUT_S, check=True)
+    torn, *lines = pathlib.Path("out.ndjson").read_text().splitlines()
+    assert (torn, [json.loads(line)["status"] for line in lines]) == ('{"torn', ["ok"] * 3)
     assert first not in queue.segments()

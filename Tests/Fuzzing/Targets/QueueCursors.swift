@@ -11,17 +11,18 @@ func fuzzQueueCursors(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   guard var cursor = QueueCursor(text) else { return 0 }
   require(cursor.text == text, "a cursor has two spellings")
   func id(_ number: Int) -> UUIDv7 { UUIDv7(at: Timestamp(milliseconds: 1), random: 0, UInt64(number) << 2) }
-  var chain = QueueChain(id: id(1), holds: true, limits: QueueChain.Limits(keepBytes: 1 << 20))
+  var chain = QueueChain(id: id(1), holds: true, limits: QueueChain.Limits(keepBytes: 1 << 20), generation: 1)
   for number in [2, 3, 5, 6] {
     chain.insert(id(number), number: number, at: 0)
     chain.publish(number, results: 3)
   }
   for number in [2, 5] { chain.finish(number, QueueChain.End(counts: TaskCounts(), isCancelled: false, bytes: 1)) }
+  require(chain.verification(of: cursor).marks.allSatisfy { (1...3).contains($0.seq) }, "a mark has no result")
   var reads = 0
   while let read = try? chain.nextRead(&cursor) {
     reads += 1
     require(reads <= 4 && (0..<3).contains(read.after) && read.through == 3, "a read is outside the results")
-    chain.advance(&cursor, in: read, through: read.through)
+    chain.advance(&cursor, in: read, through: read.through, line: [])
   }
   try? chain.acknowledge(cursor)
   require(Set(chain.release(upTo: 9, at: 1 << 40)).isSubset(of: [id(2), id(5)]), "an unfinished segment is released")

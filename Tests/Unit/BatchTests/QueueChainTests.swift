@@ -21,7 +21,7 @@ import Testing
 
   @Test("a segment rotates by tasks, bytes or age, but not while it is paused")
   func rotation() {
-    var chain = QueueChain(id: QueueWorld.id(1), holds: false, limits: .init(keepBytes: 20 << 30))
+    var chain = QueueChain(id: QueueWorld.id(1), holds: false, limits: .init(keepBytes: 20 << 30), generation: 1)
     func decide(tasks: Int = 99_999, bytes: Int = (64 << 20) - 1, age: Int64 = 86_399_999, isPaused: Bool = false)
       -> QueueChain.Rotation
     {
@@ -37,7 +37,7 @@ import Testing
   @Test("a cursor that is ahead of a restored chain, or from another queue, neither reads nor acknowledges")
   func foreign() throws {
     func chain(queue: Int = 1, _ segments: [(id: Int, results: Int, isFinished: Bool)]) -> QueueChain {
-      var chain = QueueChain(id: QueueWorld.id(queue), holds: true, limits: .init(keepBytes: 1 << 20))
+      var chain = QueueChain(id: QueueWorld.id(queue), holds: true, limits: .init(keepBytes: 1 << 20), generation: 1)
       for (number, segment) in zip(1..., segments) {
         chain.insert(QueueWorld.id(segment.id), number: number, at: 0)
         chain.publish(number, results: segment.results)
@@ -47,7 +47,9 @@ import Testing
     }
     let original = chain([(1, 5, true), (2, 5, false)])
     var cursor = original.oldestCursor
-    while let read = try original.nextRead(&cursor) { original.advance(&cursor, in: read, through: read.through) }
+    while let read = try original.nextRead(&cursor) {
+      original.advance(&cursor, in: read, through: read.through, line: [])
+    }
     let others = [
       chain(queue: 9, [(1, 5, true), (2, 5, false)]), chain([(1, 5, true)]), chain([(1, 5, true), (2, 4, false)]),
       chain([(1, 5, true), (7, 5, false)]), chain([(1, 3, false), (2, 5, false)]),
@@ -93,9 +95,13 @@ private struct QueueWorld {
 
   static func id(_ number: Int) -> UUIDv7 { UUIDv7(at: Timestamp(milliseconds: 1), random: 0, UInt64(number) << 2) }
 
+  private static func line(_ segment: UUIDv7, _ seq: Int) -> ArraySlice<UInt8> {
+    Array("\(segment.text) \(seq)".utf8)[...]
+  }
+
   init(seed: UInt64, holds: Bool) {
     (limits.segmentTasks, limits.unfinishedSegments, limits.predecessorKept) = (5, 4, 30)
-    (random, chain) = (SplitMix64(seed: seed), QueueChain(id: Self.id(1), holds: holds, limits: limits))
+    (random, chain) = (SplitMix64(seed: seed), QueueChain(id: Self.id(1), holds: holds, limits: limits, generation: 0))
     cursor = chain.oldestCursor
     rotate()
   }
@@ -166,7 +172,7 @@ private struct QueueWorld {
   }
 
   private mutating func restart() {
-    (chain, released) = (QueueChain(id: Self.id(1), holds: chain.holds, limits: limits), [])
+    (chain, released) = (QueueChain(id: Self.id(1), holds: chain.holds, limits: limits, generation: UInt32(now)), [])
     for number in kept.shuffled(using: &random) {
       chain.insert(Self.id(number), number: number, at: now)
       report(number)
@@ -175,12 +181,16 @@ private struct QueueWorld {
 
   private mutating func consume(upTo count: Int) throws {
     var left = count
+    let (marks, verified) = chain.verification(of: cursor)
+    #expect(marks.allSatisfy { $0.matches(Self.line($0.segment, $0.seq)) && !$0.matches(Self.line($0.segment, 0)) })
+    #expect(chain.verification(of: verified).marks.isEmpty)
+    cursor = verified
     do throws(QueueChain.CursorError) {
       while left > 0, let next = try chain.nextRead(&cursor) {
         let last = next.after + min(left, next.through - next.after)
         for seq in next.after + 1...last { #expect(read.insert([Int(next.segment.low & 0xffff), seq]).inserted) }
         left -= last - next.after
-        chain.advance(&cursor, in: next, through: last)
+        chain.advance(&cursor, in: next, through: last, line: Self.line(next.segment, last))
       }
       #expect(unreported == 0, "a page has skipped deleted results")
       if left > 0 { #expect(read.union(lost) == produced, "a result is held up") }

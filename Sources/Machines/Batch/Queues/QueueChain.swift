@@ -76,6 +76,15 @@ package struct QueueChain: Sendable {
     fileprivate let number: Int
   }
 
+  /// The last result that a cursor has read in one segment.
+  package struct Mark: Sendable {
+    package let segment: UUIDv7
+    package let seq: Int
+    fileprivate let fingerprint: Int
+
+    package func matches(_ line: ArraySlice<UInt8>) -> Bool { QueueCursor.fingerprint(of: line) == fingerprint }
+  }
+
   package enum CursorError: Error, Equatable {
     /// It belongs to another queue, or is ahead of this one, which has lost commits.
     case foreign
@@ -93,12 +102,16 @@ package struct QueueChain: Sendable {
   package private(set) var finished = Totals()
   private let id: UUIDv7
   private let limits: Limits
+  private let generation: Int
   /// When the newest segment was created or restored.
   private var rotatedAt: Int64 = 0
   /// The last segments that were deleted. A cursor that had read all results of one has lost nothing.
-  private var deleted: [QueueCursor.Position] = []
+  private var deleted: [(number: Int, results: Int)] = []
 
-  package init(id: UUIDv7, holds: Bool, limits: Limits) { (self.id, self.holds, self.limits) = (id, holds, limits) }
+  /// - Parameter generation: random, and another one each time that the chain is restored.
+  package init(id: UUIDv7, holds: Bool, limits: Limits, generation: UInt32) {
+    (self.id, self.holds, self.limits, self.generation) = (id, holds, limits, Int(generation))
+  }
 
   package subscript(number: Int) -> Segment? { index(of: number).map { segments[$0] } }
 
@@ -126,7 +139,7 @@ package struct QueueChain: Sendable {
     let segment = segments.remove(at: index)
     unfinished.removeAll { $0 == number }
     count(segment, sign: -1)
-    deleted.append(QueueCursor.Position(number: number, seq: segment.results))
+    deleted.append((number, segment.results))
     if deleted.count > Self.remembersDeleted { deleted.removeFirst() }
   }
 
@@ -147,7 +160,21 @@ package struct QueueChain: Sendable {
   // MARK: Reading
 
   /// Starts at the oldest result that is kept.
-  package var oldestCursor: QueueCursor { skippingDeleted(QueueCursor(queue: id)) }
+  package var oldestCursor: QueueCursor { skippingDeleted(QueueCursor(queue: id, generation: generation)) }
+
+  /// Results change only between generations, so a cursor is compared with them once in each.
+  ///
+  /// - Returns: the results to compare, and the cursor to continue with if they all match.
+  package func verification(of cursor: QueueCursor) -> (marks: [Mark], verified: QueueCursor) {
+    guard cursor.generation != generation else { return ([], cursor) }
+    let marks = cursor.positions.compactMap { position -> Mark? in
+      guard let segment = self[position.number], position.seq > 0, position.seq <= segment.results else { return nil }
+      return Mark(segment: segment.id, seq: position.seq, fingerprint: position.result)
+    }
+    var verified = cursor
+    verified.generation = generation
+    return (marks, verified)
+  }
 
   /// Moves the cursor past all that holds no result for it.
   ///
@@ -161,17 +188,17 @@ package struct QueueChain: Sendable {
     for segment in segments[firstIndex(from: cursor.next)...] {
       cursor.skipped -= segment.number - cursor.next
       (cursor.next, cursor.previous) = (segment.number + 1, QueueCursor.fingerprint(of: segment.id))
-      let position = QueueCursor.Position(number: segment.number, seq: 0)
+      let position = QueueCursor.Position(number: segment.number)
       if !isExhausted(position) { cursor.positions.append(position) }
       if let read = unread(position) { return read }
     }
     return nil
   }
 
-  /// Moves the cursor past the results of a read up to `seq`.
-  package func advance(_ cursor: inout QueueCursor, in read: Read, through seq: Int) {
+  /// Moves the cursor past the results of a read up to `seq`, which has that line.
+  package func advance(_ cursor: inout QueueCursor, in read: Read, through seq: Int, line: ArraySlice<UInt8>) {
     guard let index = cursor.positions.firstIndex(where: { $0.number == read.number }) else { return }
-    cursor.positions[index].seq = seq
+    cursor.positions[index] = .init(number: read.number, seq: seq, result: QueueCursor.fingerprint(of: line))
     if isExhausted(cursor.positions[index]) { cursor.positions.remove(at: index) }
   }
 
@@ -181,7 +208,8 @@ package struct QueueChain: Sendable {
   }
 
   private func isExhausted(_ position: QueueCursor.Position) -> Bool {
-    self[position.number].map { $0.end != nil && $0.results == position.seq } ?? deleted.contains(position)
+    self[position.number].map { $0.end != nil && $0.results == position.seq }
+      ?? deleted.contains { $0 == (position.number, position.seq) }
   }
 
   private func checkOrigin(of cursor: QueueCursor) throws(CursorError) {

@@ -7,8 +7,9 @@ import Clockwork
 package struct QueueCursor: Sendable, Equatable {
   struct Position: Sendable, Equatable {
     let number: Int
-    /// Of the last result that was read.
-    var seq: Int
+    /// The `seq` and the fingerprint of the last result that was read.
+    var seq = 0
+    var result = 0
   }
 
   /// Sums of these cannot overflow.
@@ -17,6 +18,8 @@ package struct QueueCursor: Sendable, Equatable {
 
   /// The fingerprint of the queue's ID.
   let queue: Int
+  /// The `generation` of the chain that last compared the positions with its results.
+  var generation: Int
   var next = 1
   /// The fingerprint of the segment before `next`. A restored backup gives its number to another batch.
   var previous = 0
@@ -25,15 +28,20 @@ package struct QueueCursor: Sendable, Equatable {
   /// Ascending.
   var positions: [Position] = []
 
-  init(queue: UUIDv7) { self.queue = Self.fingerprint(of: queue) }
+  init(queue: UUIDv7, generation: Int) { (self.queue, self.generation) = (Self.fingerprint(of: queue), generation) }
 
   /// The low bits of an ID are random.
   static func fingerprint(of id: UUIDv7) -> Int { Int(UInt32(truncatingIfNeeded: id.low)) }
 
+  /// A result's line begins with its task's index, and ends with its node and times.
+  static func fingerprint(of line: ArraySlice<UInt8>) -> Int {
+    Int(CRC32C.checksum(line.prefix(64) + line.suffix(256)))
+  }
+
   /// Numbers in base 36 between dots. The last is a checksum: a cursor that is cut short would acknowledge segments
   /// whose positions it has lost.
   package var text: String {
-    let numbers = [queue, next, previous, skipped] + positions.flatMap { [$0.number, $0.seq] }
+    let numbers = [queue, generation, next, previous, skipped] + positions.flatMap { [$0.number, $0.seq, $0.result] }
     let body = numbers.map { String($0, radix: 36) }.joined(separator: ".")
     return "\(body).\(String(CRC32C.checksum(Array(body.utf8)[...]), radix: 36))"
   }
@@ -41,11 +49,13 @@ package struct QueueCursor: Sendable, Equatable {
   package init?(_ text: String) {
     guard text.utf8.count <= Self.mostBytes else { return nil }
     let fields = text.split(separator: ".").dropLast().compactMap { Int($0, radix: 36) }
-    guard fields.count >= 4, fields.count.isMultiple(of: 2),
+    guard fields.count >= 5, (fields.count - 5).isMultiple(of: 3),
       fields.allSatisfy({ (0...Self.numbers.upperBound).contains($0) })
     else { return nil }
-    (queue, next, previous, skipped) = (fields[0], fields[1], fields[2], fields[3])
-    positions = stride(from: 4, to: fields.count, by: 2).map { Position(number: fields[$0], seq: fields[$0 + 1]) }
+    (queue, generation, next, previous, skipped) = (fields[0], fields[1], fields[2], fields[3], fields[4])
+    positions = stride(from: 5, to: fields.count, by: 3).map {
+      Position(number: fields[$0], seq: fields[$0 + 1], result: fields[$0 + 2])
+    }
     let numbers = [0] + positions.map(\.number) + [next]
     guard zip(numbers, numbers.dropFirst()).allSatisfy(<), self.text == text else { return nil }
   }

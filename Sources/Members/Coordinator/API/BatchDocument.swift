@@ -137,6 +137,7 @@ enum BatchDocument {
     let largest = book.running.max { $0.journal.account.footprint.stored < $1.journal.account.footprint.stored }
     writer.object("storage_full") {
       StorageUsage(book).write(into: &$0)
+      if let pinned = book.queues?.pinnedBytes, pinned > 0 { $0.member("queue_bytes", pinned) }
       $0.member("largest_batch", ifPresent: largest?.id.text)
       $0.member("largest_batch_bytes", ifPresent: largest?.journal.account.footprint.stored)
     }

@@ -122,7 +122,7 @@ final class BatchRecord {
   var pendingDoubt: BatchDoubt? { change.doubt.flatMap { $0.decision == .pending ? $0 : nil } }
   var isPaused: Bool { last.isPaused || pendingDoubt != nil }
   /// Why the coordinator has paused it, also for a doubt.
-  var shownStopReason: String? { pendingDoubt?.stopReason(of: id.text) ?? stopReason }
+  var shownStopReason: String? { pendingDoubt?.stopReason(of: manifest) ?? stopReason }
   var growth: BatchGrowth { outcome?.growth ?? journal.writer?.machine.growth(of: id) ?? BatchGrowth() }
   /// Whether a retry has a `GrowthHistory` to inherit.
   var hasHistory: Bool { outcome?.growth != nil || journal.writer?.machine.hasHistory(id) == true }

@@ -34,6 +34,7 @@ extension Dispatcher {
     (batch.last.isPaused, batch.stopReason) = (true, Redactor().text(reason))
     batch.marks.add(Mark(at: loop.now, kind: .paused))
     batch.tellFollowers()
+    book.queues?.batchStopped(batch.id)
   }
 
   /// - Parameters:

@@ -1,4 +1,5 @@
 import Batch
+import Clockwork
 import Net
 
 /// What operators and clients read about fencing.
@@ -81,8 +82,14 @@ extension BatchDoubt {
       + "sends them all, perhaps a second time; and `ignareo cancel \(id)` sends none"
   }
 
-  func stopReason(of id: String) -> String {
-    "\(cause.text), so its unfinished tasks may have run already; \(Self.choices(for: id))"
+  private static func choices(forQueue name: String) -> String {
+    "`ignareo queue \(name) resume` ends its unfinished non-repeatable tasks as unknown and runs the others; with "
+      + "--resend it sends them all, perhaps a second time"
+  }
+
+  func stopReason(of batch: BatchManifest) -> String {
+    let choices = batch.queue.map { Self.choices(forQueue: $0.name) } ?? Self.choices(for: batch.id.text)
+    return "\(cause.text), so its unfinished tasks may have run already; \(choices)"
   }
 }
 

@@ -49,9 +49,10 @@ enum QueueProblem {
   }
 
   static func overQuota(_ queue: QueueRecord) -> Problem {
-    AdditionQuota.refusal(
+    let acknowledge = queue.chain.holds ? "acknowledge this queue's results, and " : ""
+    return AdditionQuota.refusal(
       instance: "/queues/\(queue.name)",
-      fix: queue.chain.holds ? "read and acknowledge this queue's results" : "add fewer tasks at a time")
+      fix: "\(acknowledge)wait up to ten minutes for its last closed segment to expire")
   }
 
   private static func oldest(of queue: QueueRecord) -> String {

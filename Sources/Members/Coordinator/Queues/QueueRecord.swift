@@ -23,6 +23,8 @@ final class QueueRecord: BatchFollower {
   private var book: BatchBook { dispatcher.book }
   /// Finished segments that retention may not delete count as running.
   private let account = StorageAccount()
+  /// Until then, later segments may still be restored.
+  private var isStarted = false
   private var isRotating = false
   private let rotation: WaitList
   private var consumers: [ObjectIdentifier: any QueueConsumer] = [:]
@@ -31,7 +33,8 @@ final class QueueRecord: BatchFollower {
     (self.membership, self.owner, self.factory, dispatcher) = (membership, owner, factory, factory.dispatcher)
     (keys, rotation) = (QueueKeys(dispatcher), WaitList(on: dispatcher.loop))
     let limits = QueueChain.Limits(keepBytes: dispatcher.book.keep.bytes)
-    chain = QueueChain(id: membership.queue, holds: membership.holds, limits: limits)
+    chain = QueueChain(
+      id: membership.queue, holds: membership.holds, limits: limits, generation: .random(in: 0...UInt32.max))
     book.journal.ledger.add(account)
   }
 
@@ -66,6 +69,13 @@ final class QueueRecord: BatchFollower {
     guard let number = segment.manifest.queue?.number, chain[number]?.results != segment.resultCount else { return }
     chain.publish(number, results: segment.resultCount)
     notifyConsumers()
+    // Otherwise a consumer could read everything, and still free nothing for the next addition.
+    if isStarted, exceedsShare { rotateIfDue() }
+  }
+
+  /// Later segments have the same secrets and targets, so they must stop too.
+  func segmentStopped() {
+    for segment in unfinished where !segment.isPaused { dispatcher.change(segment, isPaused: true, BatchChange()) {} }
   }
 
   func finish(_ number: Int, _ summary: SegmentSummary) {
@@ -136,8 +146,20 @@ final class QueueRecord: BatchFollower {
     }
   }
 
+  /// Call it once all segments are inserted.
+  func start() {
+    isStarted = true
+    resumeRotation()
+  }
+
+  /// Lets retention free the newest segment of a queue that gets no more additions.
+  func maintain() {
+    if newest?.total != 0 { rotateIfDue() }
+    resumeRotation()
+  }
+
   /// A crash or a failed write may have interrupted the last rotation.
-  func resumeRotation() {
+  private func resumeRotation() {
     guard !isRotating, !isDropped else { return }
     isRotating = true
     closeOlderSegments()

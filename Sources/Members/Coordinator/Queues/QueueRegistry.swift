@@ -25,6 +25,9 @@ final class QueueRegistry {
   subscript(name: String) -> QueueRecord? { named[name] }
   var sortedByName: [QueueRecord] { named.values.sorted { $0.name < $1.name } }
 
+  /// Of finished segments that retention may not delete.
+  var pinnedBytes: Int { named.values.reduce(0) { $0 + $1.chain.finished.pinnedBytes } }
+
   /// The queue whose newest segment this batch is.
   func queue(endingWith batch: UUIDv7) -> QueueRecord? {
     segments[batch].flatMap { !$0.queue.isDropped && $0.queue.chain.segments.last?.id == batch ? $0.queue : nil }
@@ -53,6 +56,7 @@ final class QueueRegistry {
       case .failure(let problem): creation.resumeAll(problem)
       case .success(let segment):
         named[name] = queues[segment.id]
+        named[name]?.start()
         creation.resumeAll(nil)
       }
     }
@@ -90,6 +94,9 @@ final class QueueRegistry {
     if let removal = removals[queue.membership.queue] { removal.proceed() } else { queue.releaseSegments() }
   }
 
+  /// The coordinator has paused the batch.
+  func batchStopped(_ id: UUIDv7) { segments[id]?.queue.segmentStopped() }
+
   func batchRemoved(_ id: UUIDv7) {
     guard let (queue, number) = segments.removeValue(forKey: id) else { return }
     queue.remove(number)
@@ -111,7 +118,7 @@ final class QueueRegistry {
     }
     for queue in named.values {
       queue.keys.restore(from: queue.chain)
-      queue.resumeRotation()
+      queue.start()
     }
   }
 
@@ -131,7 +138,7 @@ final class QueueRegistry {
     var hasMore = false
     for queue in named.values {
       hasMore = queue.releaseSegments() || hasMore
-      queue.resumeRotation()
+      queue.maintain()
     }
     return hasMore
   }

@@ -130,7 +130,7 @@ final class CoordinatorService: @unchecked Sendable {
     let pause = hasMore ? CoordinatorLimits.retentionStep : dispatcher.book.keep.interval
     retention = loop.schedule(after: pause) { [weak self] in
       guard let self else { return }
-      let hasMoreSegments = queues.sweep()
+      let hasMoreSegments = !dispatcher.isFenced && queues.sweep()
       let hasMore = dispatcher.book.dropOld() || hasMoreSegments
       // An idle coordinator must also free a batch that is no longer spared.
       _ = dispatcher.book.makeRoom()

@@ -4,10 +4,12 @@ import JSON
 struct FullStorage {
   private let limit: Int
   private let running: Int
+  private let queues: Int?
   private let largest: (id: String, bytes: Int)?
 
   init(_ json: JSONValue) {
     (limit, running) = (json["limit_bytes"]?.int ?? 0, json["running_bytes"]?.int ?? 0)
+    queues = json["queue_bytes"]?.int
     largest = json["largest_batch"]?.string.map { ($0, json["largest_batch_bytes"]?.int ?? 0) }
   }
 
@@ -21,12 +23,16 @@ struct FullStorage {
       ]
     }
     let fix =
-      "Restart the coordinator with a larger --keep, or free space: drop a pool, cancel a batch, or read a queue."
+      "Restart the coordinator with a larger --keep, or free space: drop a pool, or cancel a batch."
     let batch = largest.map {
       "The largest batch holds \(Quantity.bytes($0.bytes)). `ignareo cancel \($0.id)` gives up its unfinished tasks, "
         + "and retention may then delete its results."
     }
+    let pinned = queues.map {
+      "Finished segments of queues hold \(Quantity.bytes($0)) of that. They stay until they are acknowledged, and the "
+        + "last one of a queue for up to ten minutes."
+    }
     return ["\(cause), and running batches and pools hold \(Quantity.bytes(running)).", fix]
-      + [batch].compactMap(\.self)
+      + [pinned, batch].compactMap(\.self)
   }
 }

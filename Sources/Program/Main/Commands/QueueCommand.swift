@@ -26,12 +26,13 @@ enum QueueCommand {
     details: """
       create: repeating it with the same options is harmless. Without --hold, the coordinator's --keep deletes old \
       results, read or not.
-      add: FILE and its flags are as for `ignareo add`. It is added atomically, at most 64 MiB per call.
+      add: FILE and its flags are as for `ignareo add`. It is added atomically, at most 64 MiB per call. An \
+      --idempotency-key is certain to be remembered only in the two newest batches.
       results: prints one result per line (NDJSON). With --cursor it continues after the last page that it printed, \
       and acknowledges each page; a crash may repeat one page. Without it, it prints all results that are kept.
-      pause, resume, change: as for a batch, and for later tasks too.
+      pause, resume, change: as for a batch, and for later tasks too. The KEY @host means every host.
       drop: cancels its tasks, and deletes the queue with all results.
-      A queue is a chain of batches. `why`, `errors` and `retry` take the ID in a result's `batch`.
+      A queue is a chain of batches. `why`, `errors` and `retry` take the ID in a result's `batch` while it is kept.
       """,
     flags: ClusterClient.flags + QueueAction.flags
   ) { flags in

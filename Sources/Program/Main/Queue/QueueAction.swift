@@ -21,7 +21,8 @@ enum QueueAction: Sendable {
       (Flag("defaults", .value("JSON"), "fields for all tasks, such as {\"attempts\":3}"), ["create"]),
       (Flag("stop-after", .value("N"), "pause after N consecutive 401, 402 or 403 responses of a host"), ["create"]),
       (
-        Flag("limit", .repeated("[KEY=]LIMIT"), "for each host, or with change for KEY: \(LimitText.forms)"),
+        Flag(
+          "limit", .repeated("LIMIT"), "for each URL's host; change takes KEY=LIMIT: \(LimitText.forms)"),
         ["create", "change"]
       ),
       (LimitText.outageFlag, ["create", "change"]), (ChangeCommand.priorityFlag, ["create", "change"]),

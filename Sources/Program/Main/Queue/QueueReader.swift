@@ -12,10 +12,13 @@ struct QueueReader {
     /// Nil to start at the oldest result.
     fileprivate private(set) var cursor: String?
     fileprivate let follows: Bool
+    /// Keeps a second command, as from cron, from printing the same results. The cursor's own file is replaced.
+    private var lock: OutputFile?
 
     init(_ flags: ScannedFlags) throws(UsageError) {
       (cursorPath, follows) = (flags.text("cursor"), flags.has("follow"))
       guard let path = cursorPath else { return }
+      lock = try OutputFile("\(path).lock", flag: "cursor")
       let shown = "'\(Table.printable(path))'"
       guard let bytes = KernelFile.bytes(at: path, upTo: 16 << 10) else {
         if errno == ENOENT { return }
@@ -47,8 +50,7 @@ struct QueueReader {
     let holds = try await client.ask(path)["hold"]?.bool == true
     guard let output = try? OutputFile("-") else { throw Failure("cannot write to standard output") }
     var (cursor, acknowledges) = (options.cursor, holds && options.cursorPath != nil)
-    // A file that cannot be written must fail before the first result is printed.
-    try save(cursor)
+    if Self.endsInPartialLine { output.add([]) }
     while true {
       let (results, next) = try await page(after: cursor)
       for result in results { output.add(result.bytes) }
@@ -61,6 +63,17 @@ struct QueueReader {
       if acknowledges { acknowledges = try await acknowledge(next) }
       if results.isEmpty, !options.follows { return }
     }
+  }
+
+  /// Whether standard output is a file in which a killed command has left part of a result.
+  private static var endsInPartialLine: Bool {
+    var (facts, last) = (stat(), UInt8(ascii: "\n"))
+    guard fstat(STDOUT_FILENO, &facts) == 0, facts.st_mode & S_IFMT == S_IFREG, facts.st_size > 0 else { return false }
+    // The shell has opened it only for writing.
+    let file = open("/proc/self/fd/1", O_RDONLY | O_CLOEXEC)
+    guard file >= 0 else { return false }
+    defer { close(file) }
+    return pread(file, &last, 1, facts.st_size - 1) == 1 && last != UInt8(ascii: "\n")
   }
 
   private func page(after cursor: String?) async throws(Failure) -> (results: [JSONValue], cursor: String) {
@@ -81,9 +94,9 @@ struct QueueReader {
     return (results, next)
   }
 
-  private func save(_ cursor: String?) throws(Failure) {
+  private func save(_ cursor: String) throws(Failure) {
     guard let path = options.cursorPath else { return }
-    do throws(LoopError) { _ = try FileReplacement.write(cursor.map { Array("\($0)\n".utf8) } ?? [], to: path) } catch {
+    do throws(LoopError) { _ = try FileReplacement.write(Array("\(cursor)\n".utf8), to: path) } catch {
       throw Failure("cannot \(error.description)")
     }
   }

@@ -146,7 +146,15 @@ final class QueueEndpoints {
     guard let cursor = after.isEmpty ? queue.chain.oldestCursor : QueueCursor(after) else {
       throw .badParameter("after", String(after.prefix(60)), "the cursor of an earlier page")
     }
-    QueuePage(of: queue, after: cursor, wait: .seconds(seconds), dispatcher, exchange).read()
+    // Stale data would make a valid cursor look foreign.
+    if let refusal = dispatcher.fencing.refusal { throw refusal }
+    CursorCheck(queue: queue, book: dispatcher.book).verify(cursor) { [dispatcher] checked in
+      switch checked {
+      case .failure(let problem): exchange.respond(problem)
+      case .success(let cursor):
+        QueuePage(of: queue, after: cursor, wait: .seconds(seconds), dispatcher, exchange).read()
+      }
+    }
   }
 
   private func acknowledge(_ name: String, _ exchange: HTTPExchange) throws(Problem) {

@@ -36,7 +36,6 @@ final class QueuePage: QueueConsumer {
   func read() {
     stopWaiting()
     guard exchange.isOpen else { return }
-    // Stale data would make a valid cursor look foreign.
     if let refusal = dispatcher.fencing.refusal { return fail(refusal) }
     guard !queue.isDropped else { return fail(QueueProblem.missing(queue.name)) }
     let next: QueueChain.Read?
@@ -66,35 +65,38 @@ final class QueuePage: QueueConsumer {
       // Retention spares a batch that is being read.
       segment.reads.streams += 1
       lines(of: segment, next) { [self] lines in
-        defer { segment.reads.streams -= 1 }
-        guard let (lines, last) = lines else { return fetchFailed(next) }
-        segment.reads.latest = dispatcher.book.worked.now
-        if segment.outcome != nil, last == segment.resultCount { segment.reads.reachedEnd = true }
-        dispatcher.keeper.didRead(segment, through: last)
-        append(lines, of: segment.id)
-        queue.chain.advance(&cursor, in: next, through: last)
-        timer = dispatcher.loop.schedule(after: .zero) { [self] in read() }
+        guard let lines else { return finishFetch(next, of: segment, nil) }
+        guard exchange.needsRedaction else { return finishFetch(next, of: segment, (lines, lines)) }
+        ResultRedaction(lines: lines, of: segment, on: exchange.loop) { [self] redacted in
+          finishFetch(next, of: segment, redacted.map { (lines, $0) })
+        }.run()
       }
     }
   }
 
-  /// - Parameter completion: gets nil if the journal cannot be read. Corrupt records may leave gaps before `last`.
-  private func lines(
-    of segment: BatchRecord, _ next: QueueChain.Read,
-    _ completion: @escaping ((lines: [ResultLine], last: Int)?) -> Void
-  ) {
+  /// - Parameter completion: gets nil if the journal cannot be read.
+  private func lines(of segment: BatchRecord, _ next: QueueChain.Read, _ completion: @escaping ([ResultLine]?) -> Void)
+  {
     let bytes = Self.pageBytes - byteCount
-    let finish = { [exchange] (lines: [ResultLine]) in
-      let last = lines.last?.seq ?? next.through
-      guard exchange.needsRedaction else { return completion((lines, last)) }
-      ResultRedaction(lines: lines, of: segment, on: exchange.loop) { completion($0.map { ($0, last) }) }.run()
-    }
     if let lines = dispatcher.keeper.recent.lines(of: segment.id, after: next.after, upTo: bytes) {
-      return finish(lines)
+      return completion(lines)
     }
-    segment.journal.readResults(after: next.after, through: next.through, upTo: bytes) { read in
-      if case .success(let lines) = read { finish(lines) } else { completion(nil) }
-    }
+    segment.journal.readResults(after: next.after, through: next.through, upTo: bytes) { completion(try? $0.get()) }
+  }
+
+  private func finishFetch(
+    _ next: QueueChain.Read, of segment: BatchRecord, _ lines: (stored: [ResultLine], shown: [ResultLine])?
+  ) {
+    defer { segment.reads.streams -= 1 }
+    guard let lines else { return fetchFailed(next) }
+    // Without a line, all remaining records are corrupt.
+    let last = lines.stored.last?.seq ?? next.through
+    segment.reads.latest = dispatcher.book.worked.now
+    if segment.outcome != nil, last == segment.resultCount { segment.reads.reachedEnd = true }
+    dispatcher.keeper.didRead(segment, through: last)
+    append(lines.shown, of: segment.id)
+    queue.chain.advance(&cursor, in: next, through: last, line: lines.stored.last?.bytes ?? [])
+    timer = dispatcher.loop.schedule(after: .zero) { [self] in read() }
   }
 
   /// The segment may have been deleted meanwhile, which the chain reports.
