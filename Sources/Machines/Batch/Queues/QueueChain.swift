@@ -45,7 +45,7 @@ package struct QueueChain: Sendable {
     package fileprivate(set) var counts = TaskCounts()
     package fileprivate(set) var bytes = 0
     package fileprivate(set) var unacknowledgedBytes = 0
-    /// Of those that are not released.
+    /// The size of the finished segments that are not released.
     package fileprivate(set) var pinnedBytes = 0
   }
 

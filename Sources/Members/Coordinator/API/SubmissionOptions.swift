@@ -43,7 +43,7 @@ struct SubmissionOptions {
     try self.init(headers, RequestQuery(exchange), form, coding)
   }
 
-  /// Those of a request that adds tasks to an open batch or a queue.
+  /// The options of a request that adds tasks to an open batch or a queue.
   init(ofAddition exchange: HTTPExchange) throws(Problem) {
     try self.init(exchange)
     guard name == nil, callbackURL == nil, resultsTo == nil, !follows, !isOpen else {
@@ -53,7 +53,7 @@ struct SubmissionOptions {
     }
   }
 
-  /// Those of a new queue, whose body is optional.
+  /// The options of a new queue, whose body is optional.
   init(ofQueue exchange: HTTPExchange) throws(Problem) {
     try self.init(exchange.request.headers, RequestQuery(exchange), .document, .identity, ignoring: ["hold"])
   }

@@ -25,7 +25,7 @@ final class QueueRegistry {
   subscript(name: String) -> QueueRecord? { named[name] }
   var sortedByName: [QueueRecord] { named.values.sorted { $0.name < $1.name } }
 
-  /// Of finished segments that retention may not delete.
+  /// The size of the finished segments that retention may not delete.
   var pinnedBytes: Int { named.values.reduce(0) { $0 + $1.chain.finished.pinnedBytes } }
 
   /// The queue whose newest segment this batch is.

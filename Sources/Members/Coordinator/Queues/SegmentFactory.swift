@@ -8,7 +8,7 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 struct SegmentFactory {
-  /// What a segment starts with, apart from its membership.
+  /// The initial settings of a segment, apart from its membership.
   struct Terms {
     var owner: String?
     var defaults: [UInt8]?
