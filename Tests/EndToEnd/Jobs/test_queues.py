@@ -18,7 +18,7 @@ from test_teams import SecuredCluster
 KEEP = 1_000_000
 FLAGS = ("--keep", "1MB")
 ECHO = {"task": "echo", "args": 1}
-# The next addition after it rotates.
+# The next addition after it rotates. Two of them, with their results, exceed a held queue's share.
 LARGE = {"task": "echo", "args": "x" * (KEEP // 16)}
 LATE = {"task": "echo", "delay_s": 3_600}
 
@@ -291,9 +291,11 @@ def test_a_drop_cancels_and_deletes_everything_also_across_a_crash(cluster):
     main = cluster(coordinator_flags=FLAGS)
     queue = Queue(main, hold=True, secrets={"KEY": "some-value"})
     queue.add(LARGE)
-    queue.add(LATE, LARGE)
+    queue.add({**LARGE, **LATE}, ECHO)
     newest = queue.add({"task": "sleep", "args": {"seconds": 600}})
     queue.read(2)
+    # Beyond its share, the queue would send the waiting consumer an empty page to acknowledge.
+    assert status(main, queue.path)["unacknowledged_bytes"] < KEEP / 4
     os.link(f"data/batches/{newest}/results.log", "cancelled.log")
     shutil.copytree("data", "before")
     with concurrent.futures.ThreadPoolExecutor(1) as consumer:
@@ -386,11 +388,13 @@ def test_the_commands(cluster):
 
 
 def test_the_command_acknowledges_only_what_it_has_written(cluster):
-    main = cluster(coordinator_flags=FLAGS)
+    main = cluster(nodes=0, coordinator_flags=FLAGS)
     queue = Queue(main, hold=True)
     first = queue.add(LARGE)
     for task in (LARGE, ECHO):
         queue.add(task)
+    # Only after the additions, because the results exceed the queue's share.
+    main.member("node", "--join", main.gossip)
     queue.settle()
     words = ("queue", "q", "results", "--cursor", "cursor", "--coordinator", main.url)
     broken = start(*words)
