@@ -18,6 +18,8 @@ KEEP = int(os.environ.get("QUEUE_KEEP_MB", "1")) * 1_000_000
 BODY = "x" * 10_000
 PER_REQUEST = 5
 REQUESTS = 20 * KEEP // (len(BODY) * PER_REQUEST)
+# Idempotency keys take that much when a queue has all that it remembers. Nothing else may grow.
+MEMORY_GROWTH = 32_000_000
 
 
 class Clients:
@@ -78,7 +80,7 @@ def test_a_held_queue_runs_and_delivers_each_task_once_in_bounded_space(group, s
     options = {"hold": True, "defaults": {"task": "http", "args": {"method": "POST"}}}
     assert active.call("/queues/q", options, method="PUT").status == 201
     nginx = Nginx("access_log access.log; return 200;", tls=False)
-    clients, disk = Clients(coordinators, f"http://127.0.0.1:{nginx.port}"), []
+    clients, disk, memory = Clients(coordinators, f"http://127.0.0.1:{nginx.port}"), [], []
 
     with nginx, concurrent.futures.ThreadPoolExecutor(3) as threads:
         jobs = [threads.submit(clients.consume), *(threads.submit(clients.produce, first) for first in (0, 1))]
@@ -86,12 +88,13 @@ def test_a_held_queue_runs_and_delivers_each_task_once_in_bounded_space(group, s
             count = step * REQUESTS * PER_REQUEST // 20
             wait_until(lambda count=count: len(clients.read) >= count or any(map(failed, jobs)), f"step {step} is read")
             disk.append(disk_bytes(active.name))
+            memory.append(resident_bytes(active))
             rows = (
                 server.sql("SELECT coalesce(sum(length(bytes)), 0) FROM ignareo_changes", name)
                 if journal != "files"
                 else 0
             )
-            print(f"{step} x --keep: disk {disk[-1]:,}, database {int(rows):,}, memory {resident_bytes(active):,}")
+            print(f"{step} x --keep: disk {disk[-1]:,}, database {int(rows):,}, memory {memory[-1]:,}")
             if step == 7:
                 active.stop()
                 active.start()
@@ -111,6 +114,7 @@ def test_a_held_queue_runs_and_delivers_each_task_once_in_bounded_space(group, s
     posts = [line.split()[6][1:] for line in pathlib.Path("access.log").read_text().splitlines()]
     assert collections.Counter(posts) == dict.fromkeys(names, 1)
     assert max(disk) < KEEP
+    assert memory[-1] - memory[9] < MEMORY_GROWTH
 
 
 def failed(job):

@@ -1,6 +1,8 @@
 """A queue takes tasks and gives each result once, across rotations, restarts and a full store."""
 
 import concurrent.futures
+import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -113,6 +115,19 @@ def test_a_page_waits_for_its_first_result(cluster):
     assert queue.main.call(f"{Queue(queue.main, 'other').path}/results?after={queue.cursor}")[0] == 410
 
 
+def test_a_waiting_consumer_gets_an_empty_page_when_the_coordinator_stops(cluster):
+    main = cluster()
+    queue = Queue(main)
+    assert queue.page() == []
+    with contextlib.closing(http.client.HTTPConnection(main.url.removeprefix("http://"), timeout=TIMEOUT_S)) as client:
+        client.request("GET", f"/queues/q/results?wait=300&after={queue.cursor}")
+        # By the response to a later request, the coordinator has read this one.
+        assert queue.page(wait=0.1) == []
+        main.coordinator.terminate()
+        assert json.load(client.getresponse()) == {"results": [], "cursor": queue.cursor}
+    assert main.coordinator.wait(TIMEOUT_S) == 0
+
+
 def test_a_repeated_addition_is_not_run_twice_across_a_rotation_and_a_restart(cluster):
     main = cluster(coordinator_flags=FLAGS)
     queue = Queue(main, hold=True)
@@ -166,6 +181,22 @@ def test_later_segments_get_the_secrets_and_changes_and_none_escapes_a_pause(clu
     assert [request.headers["x-key"] for request in site.requests] == ["second-value"] * 2
     queue.change(paused=True)
     assert [status(main, f"/batches/{each}")["paused"] for each in queue.segments()] == [True, True]
+
+
+def test_a_rotation_that_cannot_store_the_secrets_refuses_the_addition_and_is_repeated(cluster):
+    main, site = cluster(coordinator_flags=FLAGS), Site()
+    queue = Queue(main, secrets={"KEY": "some-value"})
+    first = queue.add(LARGE)
+    fetch = {"task": "http", "args": {"url": site.url, "headers": {"X-Key": "{{$secret.KEY}}"}}}
+    os.rename("data/secrets", "secrets")
+    write("data/secrets", [])
+    code, _, headers = post(main, "/queues/q/tasks", [fetch], "k")
+    assert (code, headers["Retry-After"], os.listdir("data/batches")) == (507, "10", [first])
+    os.remove("data/secrets")
+    os.rename("secrets", "data/secrets")
+    assert queue.add(fetch, key="k") != first
+    queue.read(2)
+    assert [request.headers["x-key"] for request in site.requests] == ["some-value"]
 
 
 def restore(main):

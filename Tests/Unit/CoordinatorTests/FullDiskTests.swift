@@ -54,6 +54,39 @@ import Testing
       #expect(try await coordinator.get("/batches").json["batches"]?.elements?.count == 2)
     }
   }
+
+  @Test(
+    "a queue whose rotation meets a full disk refuses the addition, and takes it once when there is space",
+    .enabled(if: SmallDisk.refusal == nil, "\(SmallDisk.refusal ?? "")"))
+  func rotation() async throws {
+    let disk = try SmallDisk()
+    defer { disk.remove() }
+    @Sendable func add(to coordinator: TestCoordinator) async throws -> TestCoordinator.Answer {
+      try await coordinator.send(
+        "POST", "/queues/q/tasks", body: #"[{"task":"echo"}]"#, headers: ["Idempotency-Key": "k"])
+    }
+    let keep = 1_000_000
+    try await TestCoordinator.run(in: disk.path, journalBytes: keep) { coordinator in
+      #expect(try await coordinator.send("PUT", "/queues/q", body: "{}").status == 201)
+      let large = #"[{"task":"echo","args":"\#(String(repeating: "x", count: keep / 16))"}]"#
+      #expect(try await coordinator.send("POST", "/queues/q/tasks", body: large).status == 202)
+
+      disk.fill()
+      let refused = try await add(to: coordinator)
+      #expect(refused.status == 507 && refused.headers["Retry-After"] != nil, "\(refused.text)")
+      #expect(try await coordinator.get("/queues/q").json["segments"]?.elements?.count == 1)
+
+      disk.empty()
+      try await coordinator.until { coordinator.service.dispatcher.book.journal.engine.trouble == nil }
+      #expect(try await add(to: coordinator).status == 202)
+    }
+    try await TestCoordinator.run(in: disk.path, journalBytes: keep) { coordinator in
+      #expect(try await add(to: coordinator).status == 200)
+      let queue = try await coordinator.get("/queues/q").json
+      #expect(queue["segments"]?.elements?.map { $0["total"]?.int } == [1, 1] && queue["paused"] == nil, "\(queue)")
+      #expect(try await coordinator.get("/batches").json["batches"]?.elements?.count == 2)
+    }
+  }
 }
 
 /// A file system a little larger than what a journal leaves free, which a test can fill.

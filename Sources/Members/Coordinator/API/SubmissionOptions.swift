@@ -263,7 +263,7 @@ extension Problem {
   static func secretsNotStored(_ failure: VaultFailure) -> Problem {
     let title = "The secrets could not be stored"
     return switch failure {
-    case .disk(let cause): Problem(status: 507, code: "no_space", title: title, detail: "\(cause).")
+    case .disk(let cause): Problem(status: 507, code: "no_space", title: title, detail: "\(cause).", retryAfter: 10)
     case .database(let cause): .noSpace(.failing(cause))
     case .noKey:
       Problem(

@@ -6,6 +6,8 @@ import Net
 /// A client that waits for a queue's results.
 protocol QueueConsumer: AnyObject {
   func queueChanged()
+  /// The coordinator is about to close its connections.
+  func endWait()
 }
 
 /// The shell of a `QueueChain`: reports the segments' progress to it, and rotates and deletes them as it decides.
@@ -184,6 +186,10 @@ final class QueueRecord: BatchFollower {
 
   func subscribe(_ consumer: some QueueConsumer) { consumers[ObjectIdentifier(consumer)] = consumer }
   func unsubscribe(_ consumer: some QueueConsumer) { consumers[ObjectIdentifier(consumer)] = nil }
+
+  func endWaits() {
+    for consumer in exchange(&consumers, with: [:]).values { consumer.endWait() }
+  }
 
   private func notifyConsumers() {
     for consumer in exchange(&consumers, with: [:]).values { consumer.queueChanged() }

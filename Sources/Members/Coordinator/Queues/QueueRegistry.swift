@@ -133,6 +133,11 @@ final class QueueRegistry {
     queues[queue.membership.queue] = nil
   }
 
+  /// Waiting consumers get an empty page, because a proxy would report a closed connection as an error.
+  func close() {
+    for queue in named.values { queue.endWaits() }
+  }
+
   /// - Returns: whether there may be more segments to release.
   func sweep() -> Bool {
     var hasMore = false

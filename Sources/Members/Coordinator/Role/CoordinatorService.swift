@@ -193,6 +193,7 @@ final class CoordinatorService: @unchecked Sendable {
           journal.engine.keep(workedTime: dispatcher.book.worked.now)
         }
         pools.close()
+        queues.close()
         feed.close()
         dispatcher.close()
         callbacks.close()

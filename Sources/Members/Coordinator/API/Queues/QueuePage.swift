@@ -54,6 +54,11 @@ final class QueuePage: QueueConsumer {
     timer = dispatcher.loop.schedule(after: .zero) { [self] in read() }
   }
 
+  func endWait() {
+    stopWaiting()
+    respond()
+  }
+
   private func stopWaiting() {
     queue.unsubscribe(self)
     timer.take()?.cancel()
