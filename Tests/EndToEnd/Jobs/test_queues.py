@@ -99,6 +99,7 @@ def test_a_delayed_task_holds_up_no_later_result(cluster, journal):
         queue.acknowledge()
     assert len(queue.segments()) < 6
     assert queue.main.call(f"/batches/{first}", method="DELETE")[0] == 200
+    until(lambda: first in queue.segments("cancelled"))
     assert [(result["batch"], result["status"]) for result in queue.read(1)] == [(first, "cancelled")]
 
 
@@ -124,7 +125,8 @@ def test_a_waiting_consumer_gets_an_empty_page_when_the_coordinator_stops(cluste
         # By the response to a later request, the coordinator has read this one.
         assert queue.page(wait=0.1) == []
         main.coordinator.terminate()
-        assert json.load(client.getresponse()) == {"results": [], "cursor": queue.cursor}
+        response = client.getresponse()
+        assert (json.load(response), response.will_close) == ({"results": [], "cursor": queue.cursor}, True)
     assert main.coordinator.wait(TIMEOUT_S) == 0
 
 
@@ -268,6 +270,7 @@ def test_a_held_queue_refuses_only_its_own_producers_until_it_is_acknowledged(cl
         until(lambda count=accepted: status(main, queue.path)["ok"] == count)
     assert (response[0], response[1]["instance"], response[2]["Retry-After"]) == (503, "/queues/q", "1")
     assert KEEP / 4 < status(main, queue.path)["unacknowledged_bytes"] <= stored(main)["running"]
+    until(lambda: status(main, queue.path)["segments"][-1]["total"] == 0)
     queue.settle()
     main.restart_coordinator()
     other = submit(main, ECHO)
@@ -328,7 +331,7 @@ def test_a_drop_cancels_and_deletes_everything_also_across_a_crash(cluster):
     # Beyond its share, the queue would send the waiting consumer an empty page to acknowledge.
     assert status(main, queue.path)["unacknowledged_bytes"] < KEEP / 4
     os.link(f"data/batches/{newest}/results.log", "cancelled.log")
-    shutil.copytree("data", "before")
+    shutil.copytree("data/batches", "before/batches")
     with concurrent.futures.ThreadPoolExecutor(1) as consumer:
         waiting = consumer.submit(main.call, f"/queues/q/results?wait=80&after={queue.cursor}")
         assert main.call("/queues/q", method="DELETE")[0] == 204

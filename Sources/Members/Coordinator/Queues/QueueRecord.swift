@@ -6,7 +6,7 @@ import Net
 /// A client that waits for a queue's results.
 protocol QueueConsumer: AnyObject {
   func queueChanged()
-  /// The coordinator is about to close its connections.
+  /// Responds at once.
   func endWait()
 }
 
@@ -20,6 +20,8 @@ final class QueueRecord: BatchFollower {
   let keys: QueueKeys
   private(set) var chain: QueueChain
   private(set) var isDropped = false
+  /// False once the coordinator is about to close its connections.
+  private(set) var allowsWaits = true
   private let factory: SegmentFactory
   private let dispatcher: Dispatcher
   private var book: BatchBook { dispatcher.book }
@@ -188,6 +190,7 @@ final class QueueRecord: BatchFollower {
   func unsubscribe(_ consumer: some QueueConsumer) { consumers[ObjectIdentifier(consumer)] = nil }
 
   func endWaits() {
+    allowsWaits = false
     for consumer in exchange(&consumers, with: [:]).values { consumer.endWait() }
   }
 

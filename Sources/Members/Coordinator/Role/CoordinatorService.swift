@@ -193,11 +193,12 @@ final class CoordinatorService: @unchecked Sendable {
           journal.engine.keep(workedTime: dispatcher.book.worked.now)
         }
         pools.close()
-        queues.close()
         feed.close()
         dispatcher.close()
         callbacks.close()
         server?.stopAccepting()
+        // Afterwards, so that its responses say that their connections close.
+        queues.close()
         continuation.resume()
       }
     }

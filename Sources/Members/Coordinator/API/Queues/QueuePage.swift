@@ -43,7 +43,7 @@ final class QueuePage: QueueConsumer {
     if let next, byteCount < Self.pageBytes { return fetch(next) }
     // Refused producers wait for the acknowledgement of this cursor.
     let freesSpace = cursor != start && queue.exceedsShare && queue.chain.isWorthAcknowledging(cursor)
-    guard byteCount == 0, dispatcher.loop.now < deadline, !freesSpace else { return respond() }
+    guard byteCount == 0, dispatcher.loop.now < deadline, queue.allowsWaits, !freesSpace else { return respond() }
     queue.subscribe(self)
     timer = dispatcher.loop.schedule(at: deadline) { [self] in read() }
   }
