@@ -11,6 +11,12 @@ final class BlockingThread: Sendable {
 
   /// - Returns: 0, or why there is no thread.
   func start() -> Int32 {
+    // The thread inherits the mask. A store starts its threads before the role blocks these signals, and the kernel
+    // would end the whole process by delivering one to them.
+    var mask = sigset_t()
+    pthread_sigmask(SIG_BLOCK, nil, &mask)
+    Signals.block([SIGTERM, SIGINT, SIGHUP])
+    defer { pthread_sigmask(SIG_SETMASK, &mask, nil) }
     var handle = pthread_t()
     let argument = Unmanaged.passRetained(self).toOpaque()  // Guarded by: handed to the new thread alone.
     let failure = pthread_create(
