@@ -32,6 +32,13 @@ STATUS = {
     "task_types": ["echo", "fail", "flow", "http", "sleep"],
     "repeatable_types": [],
     "connections_per_host": 256,
+    "resources": {
+        "cpu": 0.012,
+        "cpu_limit": 2,
+        "memory_bytes": 30453760,
+        "memory_limit_bytes": 8589934592,
+        "stores": {"files": {"free_bytes": 41234567168, "total_bytes": 107374182400}},
+    },
     "open": False,
     "connections": 3,
     "rss_bytes": 30453760,

@@ -93,6 +93,9 @@ BYTES(problemtexts_js) = {
 BYTES(report_js) = {
 #embed "Files/report.js"
 };
+BYTES(resources_js) = {
+#embed "Files/resources.js"
+};
 BYTES(results_js) = {
 #embed "Files/results.js"
 };
@@ -150,6 +153,7 @@ static const struct PageFile files[] = {
     FILE("problems.js", problems_js),
     FILE("problemtexts.js", problemtexts_js),
     FILE("report.js", report_js),
+    FILE("resources.js", resources_js),
     FILE("results.js", results_js),
     FILE("storage.js", storage_js),
     FILE("style.css", style_css),

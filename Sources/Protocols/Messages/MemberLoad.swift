@@ -32,6 +32,8 @@ package struct MemberLoad: Equatable, Sendable {
   package var shardHistory: UInt64?
   /// Its wall clock when it responded, since 1970; nil for older releases.
   package var clockMicroseconds: Int64?
+  /// Nil for older releases.
+  package var resources: MemberResources?
 
   package init(
     capacity: Int, running: Int, queued: Int = 0, coordinators: Int = 0, done: Int = 0, failed: Int = 0,
@@ -88,6 +90,7 @@ package struct MemberLoad: Equatable, Sendable {
     case "stores": stores = strings
     case "read_stores": readStores = strings
     case "connections_per_host": connectionsPerHost = value.int.map { max(1, Self.sane($0)) }
+    case "resources": resources = MemberResources(value)
     case "workers": places = Self.slots(ofWorkers: value)
     default: break
     }
@@ -114,6 +117,7 @@ package struct MemberLoad: Equatable, Sendable {
     if !stores.isEmpty { object.member("stores", stores) }
     if !readStores.isEmpty { object.member("read_stores", readStores) }
     if let connectionsPerHost { object.member("connections_per_host", connectionsPerHost) }
+    resources?.write(into: &object)
   }
 
   /// Continues an object with what changes all the time.

@@ -155,6 +155,46 @@ import Testing
     }
   }
 
+  private static func report(_ resources: [String: MemberResources]) -> NodesReport {
+    let loads = resources.mapValues {
+      var load = current(MemberLoad(capacity: 1, running: 0))
+      load.resources = $0
+      return load
+    }
+    return NodesReport(members: (resources.keys + ["old"]).sorted().map { member($0, .alive) }, loads: loads)
+  }
+
+  @Test("pages by CPU and by memory begin with the highest use, and end with members that report none")
+  func resourceOrders() throws {
+    let uses = ["a": (0.5, 10), "b": (1.25, 20), "c": (0, 30), "d": (0.5, 0)]
+    let report = Self.report(
+      uses.mapValues { MemberResources(cpu: $0, cpuLimit: 2, memoryBytes: $1, memoryLimitBytes: 100) })
+    for (order, expected) in ["cpu": ["b", "a", "d", "c", "old"], "memory": ["c", "b", "a", "d", "old"]] {
+      var (names, after): ([String], String?) = ([], "")
+      while let cursor = after {
+        let query = Query(Array("order=\(order)&limit=2\(cursor)".utf8))
+        let page = try JSONValue.parse(report.json(.everything, NodesPaging(query)))
+        names += page["nodes"]?.elements?.compactMap { $0["name"]?.string } ?? []
+        after = page["next"]?.string.map { "&after=\($0)" }
+      }
+      #expect(names == expected)
+    }
+  }
+
+  @Test(
+    "memory above 90% is a warning, and so is a store below both 2% and 1 GiB",
+    arguments: [
+      (90, 1 << 30, 1 << 40, nil), (91, 1 << 30, 1 << 40, "90%"), (0, 1 << 30 - 1, 1 << 40, "'files'"),
+      (0, 20, 1_000, nil), (0, 19, 1_000, "'files'"), (0, .max, .max, nil),
+    ] as [(Int, Int, Int, String?)])
+  func shortages(memory: Int, free: Int, total: Int, expected: String?) throws {
+    let store = MemberResources.Store(name: "files", freeBytes: free, totalBytes: total)
+    let resources = MemberResources(cpu: 2, cpuLimit: 2, memoryBytes: memory, memoryLimitBytes: 100, stores: [store])
+    let node = try JSONValue.parse(try #require(Self.report(["n": resources]).json(of: "n")))
+    #expect(node["problem_severity"]?.string == expected.map { _ in "warning" })
+    if let expected { #expect(node["problem"]?.string?.contains(expected) == true) }
+  }
+
   @Test("what speaks for a suspect stands beside what speaks against it")
   func evidence() throws {
     let suspect = ClusterMember(

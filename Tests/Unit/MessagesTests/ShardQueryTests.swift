@@ -102,10 +102,14 @@ import Testing
       capacity: 10, running: 3, queued: 1, coordinators: 2, done: 5, failed: 1, ratePerSecond: 2.5,
       loopLagMilliseconds: 0.125, isSlow: true, isDraining: true, taskTypes: ["echo", "order"])
     (load.version, load.repeatableTypes, load.connectionsPerHost) = (2, ["order"], 256)
+    load.resources = MemberResources(
+      cpu: 1.25, cpuLimit: 2, memoryBytes: 5, memoryLimitBytes: 9,
+      stores: [.init(name: "files", freeBytes: 1, totalBytes: .max)])
     var writer = JSONWriter()
     writer.object { load.write(into: &$0) }
     #expect(MemberLoad(status: writer.bytes) == load)
     let first = MemberLoad(status: Array(#"{"capacity":4,"running":0,"task_types":["echo"]}"#.utf8))
     #expect(first?.version == 1 && first?.connectionsPerHost == nil && first?.repeatableTypes == [])
+    #expect(first?.resources == nil)
   }
 }

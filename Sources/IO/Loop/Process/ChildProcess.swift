@@ -35,6 +35,10 @@ package final class ChildProcess: @unchecked Sendable {
     case over
   }
 
+  private static let starts = Lock(0)
+  /// How many children this process has started. Any thread may read it.
+  static var startCount: Int { starts.withLock { $0 } }
+
   package let loop: EventLoop
   package let pid: Int32
   /// Its owner; the process does not keep it alive.
@@ -61,6 +65,7 @@ package final class ChildProcess: @unchecked Sendable {
       streams.close()
       throw error
     }
+    Self.starts.withLock { $0 += 1 }
     lifeline = streams.lifeline?.ours
     if let lifeline = streams.lifeline, let signal = command.signalAtOurEnd {
       // It stays set for the end that the process has. Where the kernel refuses, the end of its input still tells.

@@ -111,7 +111,7 @@ struct DashboardFrame {
         object.member(part.name, raw: part.json[...])
       }
       writeBatchChanges(into: &object)
-      nodes.writeChanges(upTo: CoordinatorLimits.frameBytes - object.bytes.count, into: &object)
+      nodes.writeChanges(upTo: CoordinatorLimits.frameBytes, into: &object)
     }
     return writer.bytes
   }

@@ -11,6 +11,8 @@ struct NodeCells {
   private var names: [String?] = []
   private var toldNames: [String?] = []
   private var rows = ToldRows<Int>()
+  /// Separate from `rows`, because a released `ignareo top` ignores a row of more than four numbers.
+  private var usage = ToldRows<Int>()
 
   mutating func take(_ report: NodesReport) {
     let nodes = report.members.filter { $0.meta.role == .node }
@@ -19,6 +21,11 @@ struct NodeCells {
       by: nodes.map { node in
         let (place, state) = (place(of: node.name), report.condition(of: node))
         return (place, ToldRows.Row(state: state.rawValue, json: Self.row(place, state, report.load(of: node))))
+      })
+    usage.replace(
+      by: nodes.map { node in
+        let (slot, severity) = (place(of: node.name), Self.number(of: report.problem(of: node)?.severity))
+        return (slot, ToldRows.Row(state: severity, json: Self.usageRow(slot, severity, report.load(of: node))))
       })
   }
 
@@ -44,10 +51,35 @@ struct NodeCells {
     return writer.bytes
   }
 
+  private static func number(of severity: NodeProblem.Severity?) -> Int {
+    switch severity {
+    case nil: 0
+    case .warning: 1
+    case .error: 2
+    }
+  }
+
+  /// The row ends after the last figure that the node reports.
+  private static func usageRow(_ slot: Int, _ severity: Int, _ load: MemberLoad?) -> [UInt8] {
+    var writer = JSONWriter()
+    writer.array { row in
+      row.int(slot)
+      row.int(severity)
+      guard let load else { return }
+      row.double(load.ratePerSecond < 100 ? DashboardFrame.tenths(load.ratePerSecond) : load.ratePerSecond.rounded())
+      guard let resources = load.resources else { return }
+      row.int(Int((resources.cpu * 100).rounded()))
+      row.int(resources.memoryBytes / 1_000_000)
+      if let free = resources.stores.map(\.freeBytes).min() { row.int(free / 1_000_000) }
+    }
+    return writer.bytes
+  }
+
   // MARK: As JSON
 
   func writeAll(into object: inout JSONWriter) {
     object.array("nodes") { array in for row in rows.all { array.raw(row[...]) } }
+    object.array("usage") { array in for row in usage.all { array.raw(row[...]) } }
     object.array("names") { array in
       for name in names { if let name { array.string(name) } else { array.null() } }
     }
@@ -55,14 +87,20 @@ struct NodeCells {
 
   mutating func noteAllTold() {
     rows.noteAllTold()
+    usage.noteAllTold()
     toldNames = names
   }
 
-  mutating func writeChanges(upTo bytes: Int, into object: inout JSONWriter) {
+  /// - Parameter end: the size that `object` may reach.
+  mutating func writeChanges(upTo end: Int, into object: inout JSONWriter) {
     let changed = names.indices.filter { $0 >= toldNames.count || names[$0] != toldNames[$0] }
     if !changed.isEmpty { writeNames(at: changed.prefix(Self.mostNewNames), into: &object) }
-    let cells = rows.takeChanges(upTo: bytes).rows
-    if !cells.isEmpty { object.array("nodes") { array in for cell in cells { array.raw(cell[...]) } } }
+    Self.write(rows.takeChanges(upTo: (end - object.bytes.count) / 2).rows, as: "nodes", into: &object)
+    Self.write(usage.takeChanges(upTo: end - object.bytes.count).rows, as: "usage", into: &object)
+  }
+
+  private static func write(_ rows: [[UInt8]], as name: String, into object: inout JSONWriter) {
+    if !rows.isEmpty { object.array(name) { array in for row in rows { array.raw(row[...]) } } }
   }
 
   private mutating func writeNames(at places: ArraySlice<Int>, into object: inout JSONWriter) {

@@ -79,6 +79,7 @@ extension ClusterView {
       "ignareo_loop_lag_peak_seconds", "Maximum event loop lag, sampled each second."
     ) { $0.sample(lags, ["loop": "0"]) }
     ProcessUsage().write(into: &metrics)
+    resources.write(into: &metrics)
     membership.write(into: &metrics)
   }
 

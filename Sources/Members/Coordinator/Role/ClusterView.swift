@@ -14,6 +14,7 @@ final class ClusterView: @unchecked Sendable {
   let service: CoordinatorService
   let membership: Membership
   var groupMetrics = GroupMetrics()
+  let resources = ResourceMonitor()
   private let board: LoadBoard
   private let nodes: NodesView
   private let keys: KeysView
@@ -31,7 +32,7 @@ final class ClusterView: @unchecked Sendable {
       membership: membership, client: service.client, calls: service.dispatcher.calls, mode: .follow)
     watch = NodeWatch(membership: membership, board: board, dispatcher: service.dispatcher)
     nodes = NodesView(
-      membership: membership, board: board,
+      membership: membership, board: board, ownResources: resources,
       faults: { [dispatcher = service.dispatcher, watch] members in
         let scheduler = dispatcher.machine.scheduler
         var faults: [String: NodeFault] = [:]

@@ -1,3 +1,5 @@
+import Messages
+
 /// The `problem` of a member in `/nodes`.
 package struct NodeProblem: Equatable, Sendable {
   package enum Severity: String, Sendable {
@@ -29,7 +31,9 @@ package struct NodeFault: Sendable {
   var isEjected: Bool { ejection != nil }
 
   /// - Parameter observer: this process. Only a coordinator must reach the nodes.
-  func problem(of member: ClusterMember, seenBy observer: ClusterMember?) -> NodeProblem? {
+  func problem(of member: ClusterMember, using resources: MemberResources?, seenBy observer: ClusterMember?)
+    -> NodeProblem?
+  {
     if let text = member.problem { return NodeProblem(text: text, severity: .error) }
     if let silence {
       guard observer?.meta.role == .coordinator else {
@@ -39,7 +43,9 @@ package struct NodeFault: Sendable {
       return NodeProblem(text: text, severity: member.isListening ? .error : .warning)
     }
     let errors = member.isListening ? [ejectionText, impairment].compactMap(\.self) : []
-    let warnings = [gossip, Self.udpText(member, observer), member.isListening ? clockText : nil].compactMap(\.self)
+    let warnings =
+      [gossip, Self.udpText(member, observer), member.isListening ? clockText : nil].compactMap(\.self)
+      + (resources.map(Self.shortages) ?? [])
     let text = (errors + warnings).joined(separator: ". Also, ")
     return text.isEmpty ? nil : NodeProblem(text: text, severity: errors.isEmpty ? .warning : .error)
   }
@@ -55,6 +61,18 @@ package struct NodeFault: Sendable {
     clock?.discrepancy.map {
       "its clock is \($0) the coordinator's, so they disagree about start times. Synchronize both machines with NTP"
     }
+  }
+
+  /// The texts have no measured figures, so that `ignareo nodes` can group the members with the same shortage.
+  private static func shortages(of resources: MemberResources) -> [String] {
+    let memory =
+      "it uses over 90% of its machine's or container's memory, so the kernel may kill it or a worker. Give it more "
+      + "memory, or lower --memory, --capacity or --worker-processes"
+    let stores = resources.stores.filter(\.isNearlyFull).map {
+      "its store '\($0.name)' has less than 2% of free space, so downloads may soon fail. Move files off that disk, "
+        + "or enlarge it"
+    }
+    return (resources.isShortOfMemory ? [memory] : []) + stores
   }
 
   private static func udpText(_ member: ClusterMember, _ observer: ClusterMember?) -> String? {

@@ -32,23 +32,30 @@ struct NodesPage {
       isAccused && !member.suspectedBy.isEmpty ? " by \(member.suspectedBy.joined(separator: ", "))" : ""
     let problem = report.problem(of: member).map { ": \($0.text)" } ?? ""
     let tags = member.meta.tags.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
-    let cells: [String] = [
-      member.name, member.meta.roleName, "\(member.state)\(marks)\(accusers)\(problem)",
-      member.meta.http?.description ?? "",
-      member.gossip.description, load.map { "\($0.running)" } ?? "", load.map { "\($0.queued)" } ?? "",
-      load.map { "\($0.capacity)" } ?? "", load.map { "\($0.done)" } ?? "", load.map { "\($0.failed)" } ?? "",
-      load.map { "\($0.ratePerSecond)" } ?? "",
-      member.roundTrip.map { "\(NodesReport.rounded($0.inMilliseconds))" } ?? "",
-      load.map { "\($0.loopLagMilliseconds)" } ?? "", member.since.rfc3339, tags,
-    ]
+    let cells: [String] =
+      [
+        member.name, member.meta.roleName, "\(member.state)\(marks)\(accusers)\(problem)",
+        member.meta.http?.description ?? "",
+        member.gossip.description, load.map { "\($0.running)" } ?? "", load.map { "\($0.queued)" } ?? "",
+        load.map { "\($0.capacity)" } ?? "", load.map { "\($0.done)" } ?? "", load.map { "\($0.failed)" } ?? "",
+        load.map { "\($0.ratePerSecond)" } ?? "",
+        member.roundTrip.map { "\(NodesReport.rounded($0.inMilliseconds))" } ?? "",
+        load.map { "\($0.loopLagMilliseconds)" } ?? "", member.since.rfc3339, tags,
+      ] + Self.cells(report.resources(of: member))
     return "<tr class=\"\(member.state)\">" + cells.map { "<td>\(HTMLText.escaped($0))</td>" }.joined() + "</tr>\n"
+  }
+
+  private static func cells(_ resources: MemberResources?) -> [String] {
+    guard let resources else { return ["", "", ""] }
+    let stores = resources.stores.map { "\($0.name)=\($0.freeBytes / 1_000_000)" }
+    return ["\(resources.cpu)", "\(resources.memoryBytes / 1_000_000)", stores.joined(separator: " ")]
   }
 
   private static let columns =
     "<tr>"
     + [
       "name", "role", "state", "http", "gossip", "running", "queued", "capacity", "done", "failed", "tasks/s", "rtt ms",
-      "lag ms", "since", "tags",
+      "lag ms", "since", "tags", "cpu", "memory MB", "free MB",
     ].map { "<th>\($0)</th>" }.joined() + "</tr>\n"
 
   private static let head = """

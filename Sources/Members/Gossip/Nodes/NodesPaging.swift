@@ -1,5 +1,6 @@
 package import HTTP
 import JSON
+import Messages
 
 /// Which part of the members a request for `/nodes` wants, and in what order: `?order=trouble&limit=100&after=…`.
 /// Without `limit` all of them come.
@@ -8,6 +9,8 @@ package struct NodesPaging: Equatable, Sendable {
     case name
     /// Nodes that are ill first; coordinators and foreign peers behind the nodes that are as well as they.
     case trouble
+    /// The highest use first, and members that do not report it last.
+    case cpu, memory
   }
 
   /// Where the page before ended. Members come and go: a place in the list would be another one's by then.
@@ -34,7 +37,8 @@ package struct NodesPaging: Equatable, Sendable {
   package init(_ query: Query) throws(NodesFilterError) {
     if let text = query["order"] {
       guard let order = Order(rawValue: text) else {
-        throw NodesFilterError(text: "order '\(text)' is not one of name, trouble")
+        throw NodesFilterError(
+          text: "order '\(text)' is not one of \(Order.allCases.map(\.rawValue).joined(separator: ", "))")
       }
       self.order = order
     }
@@ -65,7 +69,17 @@ package struct NodesPaging: Equatable, Sendable {
   }
 
   private func rank(of member: ClusterMember, in report: NodesReport) -> Int {
-    guard order == .trouble else { return 0 }
+    // A rank cannot be negative, because a hyphen ends it in a cursor.
+    func descending(_ amount: Int?) -> Int { amount.map { 1 << 53 - $0 } ?? .max }
+    return switch order {
+    case .name: 0
+    case .trouble: troubleRank(of: member, in: report)
+    case .cpu: descending(report.resources(of: member).map { Int(($0.cpu * 1_000).rounded()) })
+    case .memory: descending(report.resources(of: member)?.memoryBytes)
+    }
+  }
+
+  private func troubleRank(of member: ClusterMember, in report: NodesReport) -> Int {
     let rank =
       switch report.condition(of: member) {
       case .suspect: 0

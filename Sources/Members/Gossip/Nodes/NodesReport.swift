@@ -15,17 +15,24 @@ package struct NodesReport: Sendable {
   private let faults: [String: NodeFault]
   /// This process.
   private let observer: ClusterMember?
+  /// Of this process, if it is a coordinator, which has no load.
+  private let ownResources: MemberResources?
 
   package init(
     members: [ClusterMember], loads: [String: MemberLoad], answers: [String: Duration] = [:],
-    faults: [String: NodeFault] = [:]
+    faults: [String: NodeFault] = [:], ownResources: MemberResources? = nil
   ) {
     (self.members, self.loads, self.answers, self.faults) = (members, loads, answers, faults)
     observer = members.first(where: \.isSelf)
+    self.ownResources = ownResources
   }
 
   package func problem(of member: ClusterMember) -> NodeProblem? {
-    (faults[member.name] ?? NodeFault()).problem(of: member, seenBy: observer)
+    (faults[member.name] ?? NodeFault()).problem(of: member, using: resources(of: member), seenBy: observer)
+  }
+
+  package func resources(of member: ClusterMember) -> MemberResources? {
+    load(of: member)?.resources ?? (member.isSelf ? ownResources : nil)
   }
 
   /// How many nodes are in which state, and what the living ones can do and do now.
@@ -138,6 +145,7 @@ package struct NodesReport: Sendable {
       }
       let load = load(of: member)
       if let load { Self.write(load, into: &object) }
+      resources(of: member)?.write(into: &object)
       if load != nil || (member.meta.role == .node && member.isListening) { object.member("slow", isSlow(member)) }
       for expiry in member.meta.expiries { object.member(expiry.kind.field, expiry.time.rfc3339) }
       if member.isListening, faults[member.name]?.isEjected == true { object.member("ejected", true) }

@@ -11,16 +11,19 @@ package final class NodesView: @unchecked Sendable {
   let membership: Membership
   private let board: LoadBoard
   private let ownStatus: (() -> [UInt8])?
+  private let ownResources: ResourceMonitor?
   private let faults: ([ClusterMember]) -> [String: NodeFault]
 
   /// - Parameters:
   ///   - ownStatus: the body of this process's own `GET /status`, if it is a node; it is not asked over HTTP.
+  ///   - ownResources: of a coordinator; a node's are in its status.
   ///   - faults: by name, what this process has found wrong with nodes, if it is a coordinator.
   package init(
-    membership: Membership, board: LoadBoard, ownStatus: (() -> [UInt8])? = nil,
+    membership: Membership, board: LoadBoard, ownStatus: (() -> [UInt8])? = nil, ownResources: ResourceMonitor? = nil,
     faults: @escaping ([ClusterMember]) -> [String: NodeFault] = { _ in [:] }
   ) {
     (self.membership, self.board, self.ownStatus, self.faults) = (membership, board, ownStatus, faults)
+    self.ownResources = ownResources
   }
 
   /// The cluster as this process sees it now.
@@ -34,7 +37,9 @@ package final class NodesView: @unchecked Sendable {
       faults[member.name, default: NodeFault()].silence = board.silence(of: member)?.reason
       faults[member.name]?.clock = board.clockOffset(of: member.name)
     }
-    return NodesReport(members: members, loads: loads, answers: board.answers(of: suspects), faults: faults)
+    return NodesReport(
+      members: members, loads: loads, answers: board.answers(of: suspects), faults: faults,
+      ownResources: ownResources?.latest)
   }
 
   /// `GET /nodes`: JSON, or a page where HTML is more welcome.

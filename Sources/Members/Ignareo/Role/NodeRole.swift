@@ -21,6 +21,7 @@ package enum NodeRole {
         connectionsPerHost: configuration.connectionsPerHost, memory: configuration.cluster.memory,
         grace: configuration.cluster.grace, targets: lifecycle.targets, stores: configuration.stores, log: lifecycle.log
       )
+      let resources = ResourceMonitor(stores: configuration.stores.directories)
       let http = try await lifecycle.listen { address throws(LoopError) in
         try service.listen(address, names: configuration.cluster.ownNames, lockedBy: lifecycle.locks)
       }
@@ -28,7 +29,7 @@ package enum NodeRole {
         lifecycle.options.membership, role: .node, http: http, tags: configuration.tags, on: lifecycle.loop,
         log: lifecycle.log)
       service.isOpen = lifecycle.isOpen(at: http)
-      serve(service, membership, lifecycle)
+      serve(service, membership, resources, lifecycle)
       started(Node(name: membership.name, httpAddress: http.description, lifecycle: lifecycle))
       return RoleLifecycle.Running(
         membership: membership, http: http, drain: { await service.drain() }, close: { await service.close() })
@@ -74,8 +75,10 @@ package enum NodeRole {
     return loops
   }
 
-  private static func serve(_ service: NodeService, _ membership: Membership, _ lifecycle: RoleLifecycle) {
-    let status = { service.status(name: membership.name, version: Release.version) }
+  private static func serve(
+    _ service: NodeService, _ membership: Membership, _ resources: ResourceMonitor, _ lifecycle: RoleLifecycle
+  ) {
+    let status = { service.status(name: membership.name, version: Release.version, resources: resources.latest) }
     service.onSlowness = { isSlow in membership.updateMeta { $0.isSlow = isSlow } }
     let board = LoadBoard(
       membership: membership, client: service.client, calls: lifecycle.locks.calls, mode: .onDemand)
@@ -86,6 +89,7 @@ package enum NodeRole {
         status: status,
         metrics: { metrics in
           service.write(into: &metrics)
+          resources.write(into: &metrics)
           membership.write(into: &metrics)
         },
         nodes: { nodes.respond(to: $0) }, node: { nodes.respond(to: $0, name: $1) },

@@ -1,7 +1,7 @@
 internal import Clockwork
 internal import JSON
 package import Loop
-internal import Messages
+package import Messages
 package import Net
 package import Role
 
@@ -123,7 +123,7 @@ package final class NodeService: @unchecked Sendable {
   }
 
   /// `GET /status`.
-  package func status(name: String, version: String) -> [UInt8] {
+  package func status(name: String, version: String, resources: MemberResources? = nil) -> [UInt8] {
     let load = load
     var told = load.told
     (told.version, told.connectionsPerHost) = (MessageVersion.current, connectionsPerHost)
@@ -131,6 +131,7 @@ package final class NodeService: @unchecked Sendable {
     (told.stores, told.process) = (runners[0].stores.names, process.update(lag: loop.lag))
     (told.shardHistory, told.clockMicroseconds) = (api.shardHistory, WallClock.microseconds)
     (told.taskTypes, told.repeatableTypes) = (pool.types.names, pool.types.repeatableNames)
+    told.resources = resources
     var writer = JSONWriter()
     writer.object { object in
       object.member("name", name)

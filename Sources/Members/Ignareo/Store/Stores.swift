@@ -38,6 +38,9 @@ package struct Stores: Sendable {
   }
 
   package var names: [String] { stores.keys.sorted() }
+  var directories: [(name: String, path: String)] {
+    names.compactMap { name in (stores[name] as? DirectoryStore).map { (name, $0.root) } }
+  }
   var readableNames: [String] { readable.keys.sorted() }
 
   subscript(name: String) -> (any Store)? { stores[name] }

@@ -102,21 +102,23 @@ export function axis(direction) {
 
 const setLabel = (item, label) => text(item.firstChild, label);
 
-/** A scale for rates from zero to a round number at or above `highest`, with its labels from the top down. */
-export function rateScale(highest) {
+/** A scale from zero to a round number at or above `highest`, with its labels from the top down. */
+export function roundScale(highest, format) {
   const power = 10 ** Math.floor(Math.log10(Math.max(1, highest)));
   const top = [1, 2, 4, 6, 8, 10].map(factor => factor * power).find(value => value >= highest);
-  return { top, labels: [top, top / 2].map(value => compact.format(value) + "/s").concat("0") };
+  return { top, labels: [format(top), format(top / 2), "0"] };
 }
 
-/** One horizontal line for each label of `rateScale`. */
+export const rateScale = highest => roundScale(highest, value => compact.format(value) + "/s");
+
+/** One horizontal line for each label of `roundScale`. */
 export function gridLines(pen, width, top, bottom) {
   pen.fillStyle = colour("line");
   for (const y of [top, (top + bottom) / 2, bottom]) pen.fillRect(0, Math.round(y), width, 1);
 }
 
-/** Results per second over the last five minutes: `values()` has one for each five seconds. */
-export function rateLine(context, label, values) {
+/** The last five minutes: `values()` has one for each five seconds, or null where none is known. */
+export function timeChart(context, label, values, scale) {
   const [side, bottom] = [axis("y"), axis("x")];
   bottom.update([5, 4, 3, 2, 1].map(n => "−" + t("minutes", { n })).concat(t("now")));
   const chart = canvas(context, {
@@ -124,25 +126,36 @@ export function rateLine(context, label, values) {
     height: () => 96,
     draw(pen, width, height) {
       const all = values();
-      const { top, labels } = rateScale(Math.max(0, ...all));
+      const { top, labels } = scale(Math.max(0, ...all));
       side.update(labels);
       gridLines(pen, width, 0, height - 1);
-      if (all.length < 2) return;
       const step = width / 59;
-      const at = (value, index) => [(60 - all.length + index) * step, height - 1 - (value / top) * (height - 2)];
-      pen.beginPath();
-      all.forEach((value, index) => pen.lineTo(...at(value, index)));
-      pen.strokeStyle = colour("accent");
-      pen.lineWidth = 1.5;
-      pen.lineJoin = "round";
-      pen.stroke();
-      pen.lineTo(width, height);
-      pen.lineTo((60 - all.length) * step, height);
-      pen.globalAlpha = 0.1;
-      pen.fillStyle = colour("accent");
-      pen.fill();
-      pen.globalAlpha = 1;
+      const runs = [[]];
+      all.forEach((value, index) => {
+        if (value === null) runs.push([]);
+        else runs.at(-1).push([(60 - all.length + index) * step, height - 1 - (value / top) * (height - 2)]);
+      });
+      for (const points of runs) {
+        // A single point would have no extent.
+        if (points.length === 1) points.unshift([points[0][0] - step, points[0][1]]);
+        if (points.length) filledLine(pen, points, height);
+      }
     },
   });
   return { node: h("div.plot", side.node, chart.node, bottom.node), paint: chart.paint };
+}
+
+function filledLine(pen, points, floor) {
+  pen.beginPath();
+  for (const point of points) pen.lineTo(...point);
+  pen.strokeStyle = colour("accent");
+  pen.lineWidth = 1.5;
+  pen.lineJoin = "round";
+  pen.stroke();
+  pen.lineTo(points.at(-1)[0], floor);
+  pen.lineTo(points[0][0], floor);
+  pen.globalAlpha = 0.1;
+  pen.fillStyle = colour("accent");
+  pen.fill();
+  pen.globalAlpha = 1;
 }

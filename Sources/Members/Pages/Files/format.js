@@ -24,10 +24,13 @@ export function share(part, total) {
 
 /** In decimal units, as the command line prints sizes. */
 export function bytes(value) {
+  if (value === null || value === undefined) return "–";
   const units = ["B", "kB", "MB", "GB", "TB"];
   const power = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, value)) / 3));
   return `${(power ? tenth : whole).format(value / 1000 ** power)} ${units[power]}`;
 }
+
+export const cores = value => (value === null || value === undefined ? "–" : value.toFixed(2));
 
 export function milliseconds(value) {
   if (value === null || value === undefined) return "–";

@@ -17,6 +17,7 @@ export const live = {
   problems: [],
   batches: { count: 0, rows: new Map(), order: [] },
   nodes: [],
+  usage: [],
   names: [],
 };
 
@@ -119,7 +120,7 @@ function followActive(status) {
 export function take(frame) {
   if (frame.full) {
     live.batches = { count: 0, rows: new Map(), order: [] };
-    [live.nodes, live.names, live.waiting, live.problems] = [[], [], {}, []];
+    [live.nodes, live.usage, live.names, live.waiting, live.problems] = [[], [], [], {}, []];
     sums = { seconds: 0, results: 0 };
   }
   live.at = frame.at ?? live.at;
@@ -130,6 +131,9 @@ export function take(frame) {
   if (!frame.full) takeRate();
   if (frame.names) takeNames(frame.names);
   for (const node of frame.nodes ?? []) live.nodes[node[0]] = node;
+  for (const [slot, severity, rate, cpu, memory] of frame.usage ?? []) {
+    live.usage[slot] = { severity, rate, cores: cpu && cpu / 100, memory: memory && memory * 1e6 };
+  }
   if (frame.batches) takeBatches(frame.batches);
 }
 
@@ -137,7 +141,7 @@ function takeNames(names) {
   if (Array.isArray(names)) live.names = names;
   else for (const [place, name] of Object.entries(names)) live.names[place] = name;
   // Whose name has gone has left the list, and its place is free.
-  live.names.forEach((name, place) => name === null && (live.nodes[place] = null));
+  live.names.forEach((name, place) => name === null && (live.nodes[place] = live.usage[place] = null));
 }
 
 function takeBatches({ count, rows = [], gone = [] }) {

@@ -5,16 +5,19 @@ import { nodeCells } from "./cells.js";
 import { form, notice, trouble } from "./dialog.js";
 import { attribute, h, list, show, table, text } from "./dom.js";
 import { expiry } from "./expiry.js";
-import { count, milliseconds, rate, since, span } from "./format.js";
+import { bytes, cores, count, milliseconds, rate, since, span } from "./format.js";
 import { live, nodeCounts } from "./live.js";
 import { outdatedText } from "./problems.js";
+import { resourceCharts } from "./resources.js";
 import { t } from "./texts.js";
 
 const onePage = 50;
 const states = ["alive", "suspect", "dead", "left"];
+const orders = ["trouble", "name", "cpu", "memory"];
 const columns = () => ({
   name: t("name"), state: t("state"), running: t("running"), queued: t("queued"), rate: t("rate"),
-  failed: t("failed"), lag: t("loop_lag"), rtt: t("round_trip"), actions: "",
+  cpu: t("cpu"), memory: t("memory"), disk: t("disk_free"), failed: t("failed"), lag: t("loop_lag"),
+  rtt: t("round_trip"), actions: "",
 });
 
 /** One word for what counts first. */
@@ -34,8 +37,12 @@ export function nodes(context, name) {
   const state = h("select", { "aria-label": t("state") }, h("option", { value: "" }, t("any_state")),
     states.map(word => h("option", { value: word }, t(word))));
   state.value = given.get("state") ?? "";
-  const numbers = ["running", "queued", "rate", "failed", "lag", "rtt"];
-  const wide = ["queued", "rate", "failed", "lag", "rtt"];
+  const order = h("select", { "aria-label": t("order") },
+    orders.map(word => h("option", { value: word }, t("order_" + word))));
+  order.value = orders.includes(given.get("order")) ? given.get("order") : orders[0];
+  const charts = resourceCharts(context);
+  const wide = ["running", "queued", "rate", "disk", "failed", "lag", "rtt"];
+  const numbers = [...wide, "cpu", "memory"];
   const { node, body, make } = table(t("nodes"), columns(), { numbers, wide });
   // A body a member: its row, and under it what speaks for and against it.
   const groups = body.parentNode;
@@ -50,9 +57,11 @@ export function nodes(context, name) {
   const next = h("button.quiet", { type: "button", onclick: () => pages.push(following) && refresh() }, t("next"));
   search.addEventListener("input", choose);
   state.addEventListener("change", choose);
+  order.addEventListener("change", choose);
   /** What is chosen stands in the address, so that it is there when one comes back. */
   function choose() {
-    for (const [key, value] of [["find", search.value.trim()], ["state", state.value]]) {
+    const chosen = { find: search.value.trim(), state: state.value, order: order.selectedIndex > 0 && order.value };
+    for (const [key, value] of Object.entries(chosen)) {
       if (value) given.set(key, value);
       else given.delete(key);
     }
@@ -90,6 +99,10 @@ export function nodes(context, name) {
     text(parts.running.lastChild, member.capacity ? ` / ${count(member.capacity)}` : "");
     text(parts.queued, count(member.queued));
     text(parts.rate, member.rate_per_s === undefined ? "–" : rate(member.rate_per_s));
+    const free = Object.values(member.resources?.stores ?? {}).map(store => store.free_bytes);
+    text(parts.cpu, cores(member.resources?.cpu));
+    text(parts.memory, bytes(member.resources?.memory_bytes));
+    text(parts.disk, bytes(free.length ? Math.min(...free) : null));
     text(parts.failed, count(member.failed));
     text(parts.lag, milliseconds(member.loop_lag_ms));
     text(parts.rtt, milliseconds(member.rtt_ms));
@@ -110,9 +123,12 @@ export function nodes(context, name) {
     if (name && search.value === name && !state.value) {
       const member = await ask(path("nodes", name), { signal });
       text(verdict, t("node_is", { node: name, state: t(condition(member)) }));
+      charts.update(member);
       return { nodes: [member], count: 1 };
     }
-    const query = new URLSearchParams([...given, ["order", "trouble"], ["limit", onePage]]);
+    show(charts.node, false);
+    const query = new URLSearchParams([...given, ["limit", onePage]]);
+    query.set("order", order.value);
     if (pages.at(-1)) query.set("after", pages.at(-1));
     const answer = await ask(`${path("nodes")}?${query}`, { signal });
     text(verdict, judged(answer));
@@ -150,21 +166,24 @@ export function nodes(context, name) {
   });
   context.title(name ?? t("nodes"));
 
+  const tiles = h("section", cells.node);
+  const members = h("section.members", h("div.heading", search, state, order, range, h("div.pager", back, next)), node);
   const page = h("div",
     h("section.verdict", verdict, outdated),
-    h("section", cells.node),
-    h("section", h("div.heading", search, state, range, h("div.pager", back, next)), node));
+    name ? [members, charts.node, tiles] : [tiles, members]);
   show(page, false);
   return h("div", problem.node, page);
 }
 
-/** Counts all nodes, listed or not. The stream knows the slow ones; those with a problem are listed first. */
+/** Counts all nodes, listed or not. The stream knows the slow ones and those with a problem. */
 function judged({ cluster: { alive, suspect, dead }, nodes }) {
   const hasExpired = ({ certificate_expires_at: at }) => at && expiry({ kind: "member", expires_at: at }).hasExpired;
   const faulty = nodes.filter(member => member.role === "node" && ["alive", "ejected"].includes(condition(member)))
-    .filter(member => member.problem || hasExpired(member));
+    .filter(member => member.problem || hasExpired(member)).map(member => member.name);
+  const unlisted = live.nodes.filter(node => node?.[1] === 0 && live.usage[node[0]]?.severity)
+    .map(([slot]) => live.names[slot]).filter(name => !nodes.some(member => member.name === name));
   const slow = live.nodes.length ? nodeCounts()[1] : 0;
-  const ill = slow + suspect + dead + faulty.length;
+  const ill = slow + suspect + dead + faulty.length + unlisted.length;
   const said = ill === 1 ? "one_ill" : ill ? "n_ill" : alive ? "all_nodes_well" : "no_nodes";
   return t(said, { n: count(ill || alive), all: count(alive + suspect + dead) });
 }

@@ -2,7 +2,7 @@
 import { may } from "./access.js";
 import { path } from "./api.js";
 import { batchTable } from "./batchtable.js";
-import { rateLine } from "./canvas.js";
+import { rateScale, timeChart } from "./canvas.js";
 import { nodeCells } from "./cells.js";
 import { copyButton, trouble } from "./dialog.js";
 import { h, show, text } from "./dom.js";
@@ -17,7 +17,7 @@ import { t } from "./texts.js";
 export function overview(context) {
   const verdict = problems();
   const totals = sum();
-  const line = rateLine(context, t("rate_chart"), () => live.rates);
+  const line = timeChart(context, t("rate_chart"), () => live.rates, rateScale);
   const now = h("strong.figure");
   const idle = h("span.soft", t("nothing_left"));
   const cells = nodeCells(context);

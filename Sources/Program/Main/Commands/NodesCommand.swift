@@ -10,6 +10,7 @@ extension Command {
     "nodes", "", "lists the cluster's members with their state and load",
     examples: ["ignareo nodes", "ignareo nodes --state suspect,dead"],
     details: """
+      CPU is the number of cores in use, and DISK FREE is that of the fullest directory store.
       A terminal shows the columns that fit, and only the latest of the members that are dead or have
       left. --json and redirected output have everything.
       """,
@@ -40,6 +41,28 @@ extension Command {
   }
 }
 
+/// A column of `ignareo nodes` that appears once a member reports its figure.
+private enum ResourceColumn: CaseIterable {
+  case cpu, memory, disk
+
+  var column: Table.Column {
+    switch self {
+    case .cpu: .right("CPU", .goes(2))
+    case .memory: .right("MEMORY", .goes(2))
+    case .disk: .right("DISK FREE", .goes(4))
+    }
+  }
+
+  func cell(of member: JSONValue) -> String? {
+    let resources = member["resources"]
+    return switch self {
+    case .cpu: resources?["cpu"]?.double.map(Quantity.cores)
+    case .memory: resources?["memory_bytes"]?.int.map(Quantity.bytes)
+    case .disk: resources?["stores"]?.members?.compactMap { $0.value["free_bytes"]?.int }.min().map(Quantity.bytes)
+    }
+  }
+}
+
 enum NodesCommand {
   /// A longer table is hard to sum up by eye.
   private static let shortTable = 10
@@ -64,13 +87,14 @@ enum NodesCommand {
     let hasTags = nodes.contains { $0["tags"]?.members?.isEmpty == false }
     let failed = hasFailures ? [Table.Column.right("FAILED", .goes(1))] : []
     let tags = hasTags ? [Table.Column.left("TAGS", .goes(2))] : []
+    let resources = ResourceColumn.allCases.filter { column in nodes.contains { column.cell(of: $0) != nil } }
     var table = Table(
       [
         .left("NAME"), .left("ROLE"), .left("STATE", .cut), .left("HTTP"), .left("GOSSIP", .goes(6)),
         .right("CAPACITY", .goes(5)), .right("RUNNING"), .right("QUEUED", .goes(3)), .right("DONE", .goes(0)),
         .right("RATE", .goes(4)), .left("SINCE", .goes(7)), .right("RTT MS", .goes(8)), .right("LAG MS", .goes(9)),
         .right("VERSION", .goes(10)),
-      ] + failed + tags)
+      ] + failed + resources.map(\.column) + tags)
     for node in nodes {
       func text(_ key: String) -> String { node[key]?.string ?? "-" }
       func count(_ key: String) -> String { node[key]?.int.map(Quantity.count) ?? "-" }
@@ -82,7 +106,7 @@ enum NodesCommand {
           count("capacity"), count("running"),
           count("queued"), count("done"), number("rate_per_s", Quantity.rate), text("since"), number("rtt_ms", brief),
           number("loop_lag_ms", brief), text("version"),
-        ] + (hasFailures ? [count("failed")] : [])
+        ] + (hasFailures ? [count("failed")] : []) + resources.map { $0.cell(of: node) ?? "-" }
           + (hasTags ? [pairs.isEmpty ? "-" : pairs.joined(separator: " ")] : []))
     }
     return table.text(width: width)

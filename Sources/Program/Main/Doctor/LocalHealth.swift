@@ -50,13 +50,12 @@ enum LocalHealth {
   }
 
   private static func disk(_ folder: String) -> Diagnosis {
-    var facts = statvfs()
     // One that is not there yet will lie beside what is.
-    guard statvfs(folder, &facts) == 0 || statvfs(".", &facts) == 0 else {
+    guard let space = DiskSpace(at: folder) ?? DiskSpace(at: ".") else {
       return .ill(
         "disk", "\(folder) cannot be read: \(String(cString: strerror(errno)))", "specify a directory with --data DIR")
     }
-    return disk(folder, free: Int(facts.f_bavail) * Int(facts.f_frsize))
+    return disk(folder, free: space.freeBytes)
   }
 
   static func disk(_ folder: String, free: Int) -> Diagnosis {

@@ -24,6 +24,13 @@ enum Quantity {
     return "\(decimal(value)) \(units[units.startIndex])"
   }
 
+  /// CPU cores, to a hundredth: `0.05`, `1.50`.
+  static func cores(_ value: Double) -> String {
+    guard value.isFinite, value >= 0, value < 1e15 else { return "-" }
+    let hundredths = Int((value * 100).rounded())
+    return "\(count(hundredths / 100)).\(twoDigits(hundredths % 100))"
+  }
+
   /// A latency: three digits or so, in the unit that fits.
   static func milliseconds(_ value: Double) -> String {
     guard value.isFinite, value >= 0, value < 1e15 else { return "-" }

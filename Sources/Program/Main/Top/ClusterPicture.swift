@@ -10,6 +10,7 @@ struct ClusterPicture {
   private(set) var batchCount = 0
   /// By place: state, load in percent, lag in milliseconds.
   private var nodes: [Int: [Int]] = [:]
+  private var usage: [Int: NodeUsage] = [:]
   private var names: [Int: String] = [:]
   private(set) var rates: [Double] = []
   private var framesSinceRate = 0
@@ -22,6 +23,7 @@ struct ClusterPicture {
       switch name.string {
       case "batches": takeBatches(value)
       case "nodes": value.forEachElement { takeNode($0.elements?.compactMap(\.int) ?? []) }
+      case "usage": value.forEachElement { row in if let row = NodeUsage(row) { usage[row.slot] = row } }
       case "names": takeNames(value)
       case "rates": rates = value.elements?.compactMap(\.double) ?? []
       default: members[name.string] = value
@@ -71,6 +73,13 @@ struct ClusterPicture {
       if let state = nodes[place]?.first, states.indices.contains(state) { states[state].append(name) }
     }
     return states
+  }
+
+  /// The nodes that report a rate: those with a problem first, then by CPU.
+  var busiestNodes: [(name: String, usage: NodeUsage)] {
+    names.compactMap { slot, name in usage[slot].flatMap { $0.rate == nil ? nil : (name: name, usage: $0) } }.sorted {
+      ($1.usage.severity, $1.usage.cores ?? 0, $0.name) < ($0.usage.severity, $0.usage.cores ?? 0, $1.name)
+    }
   }
 
   static let stateNames = ["alive", "slow", "draining", "suspect", "dead", "left"]

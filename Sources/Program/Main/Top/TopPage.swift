@@ -3,6 +3,8 @@ import JSON
 
 /// The cluster on one page of a terminal: whether all is well, how much there is to do, the batches, the nodes.
 struct TopPage {
+  private static let nodesShown = 5
+
   let picture: ClusterPicture
   /// Why it may be old; nil while news come.
   var doubt: String?
@@ -11,7 +13,7 @@ struct TopPage {
   ///   - width: the columns that there are.
   ///   - height: the lines; the last batches go first where they do not fit.
   func lines(width: Int = .max, height: Int = .max) -> [String] {
-    let head = verdict + [""] + sums + [""]
+    let head = verdict + [""] + sums + nodeLines(width: width, height: height) + [""]
     let table = batches.text(width: width).split(separator: "\n").map(String.init)
     let room = max(0, height - head.count)
     let shown = head + (batches.rows.isEmpty ? ["no batches"] : Array(table.prefix(room)))
@@ -100,6 +102,27 @@ struct TopPage {
     let pairs = stride(from: rates.count % 2, to: rates.count, by: 2).map { (rates[$0] + rates[$0 + 1]) / 2 }
     let most = pairs.max() ?? 0
     return String(pairs.map { most > 0 ? signs[min(7, Int($0 / most * 7.99))] : signs[0] })
+  }
+
+  // MARK: Nodes
+
+  /// A table of the busiest nodes, which leaves most of a low terminal to the batches.
+  private func nodeLines(width: Int, height: Int) -> [String] {
+    let all = picture.busiestNodes
+    let shown = all.prefix(min(Self.nodesShown, height / 6))
+    guard !shown.isEmpty else { return [] }
+    var table = Table([
+      .left(shown.count < all.count ? "NODE (\(shown.count) of \(Quantity.count(all.count)))" : "NODE"),
+      .right("RATE"), .right("CPU"), .right("MEMORY"), .right("DISK FREE", .goes(1)), .left("PROBLEM", .goes(0)),
+    ])
+    for (name, usage) in shown {
+      let figures = [
+        usage.rate.map(Quantity.rate), usage.cores.map(Quantity.cores), usage.memoryBytes.map(Quantity.bytes),
+        usage.freeBytes.map(Quantity.bytes), [1: "warning", 2: "error"][usage.severity],
+      ]
+      table.add([name] + figures.map { $0 ?? "-" })
+    }
+    return [""] + table.text(width: width).split(separator: "\n").map(String.init)
   }
 
   // MARK: Batches

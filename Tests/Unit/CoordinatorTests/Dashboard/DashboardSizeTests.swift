@@ -18,7 +18,13 @@ import Testing
         incarnation: 1, since: Timestamp(milliseconds: 0), meta: MemberMeta(role: .node, http: nil))
     }
     let loads = names.enumerated().map { place, name in
-      (name, MemberLoad(capacity: 100, running: (place + round) % 100, loopLagMilliseconds: Double(round % 7)))
+      var load = MemberLoad(
+        capacity: 100, running: (place + round) % 100, ratePerSecond: Double(1_000 + place + round),
+        loopLagMilliseconds: Double(round % 7))
+      load.resources = MemberResources(
+        cpu: 1.25, cpuLimit: 8, memoryBytes: 2 << 30, memoryLimitBytes: 16 << 30,
+        stores: [.init(name: "files", freeBytes: place == 900 && round > 0 ? 0 : 4 << 40, totalBytes: 8 << 40)])
+      return (name, load)
     }
     return NodesReport(members: members, loads: Dictionary(uniqueKeysWithValues: loads))
   }
@@ -38,9 +44,18 @@ import Testing
         frame.take(dispatcher, Self.cluster(round: round), problems: Array("[]".utf8))
         let changes = frame.takeChanges()
         #expect(changes.count <= 8 << 10)
+        let first = try JSONValue.parse(changes)["usage"]?.elements?.first?.elements?.prefix(2).map(\.int)
+        if round == 1 { #expect(first == [900, 1], "a new problem comes before new figures") }
         told.formUnion(try JSONValue.parse(changes)["nodes"]?.elements?.compactMap { $0.elements?.first?.int } ?? [])
       }
       #expect(told.count == 1_000 - 1, "the dead one stays as it was")
+      var usage: [Int] = []
+      for round in 7...16 {
+        frame.take(dispatcher, Self.cluster(round: round), problems: Array("[]".utf8))
+        usage +=
+          try JSONValue.parse(frame.takeChanges())["usage"]?.elements?.compactMap { $0.elements?.first?.int } ?? []
+      }
+      #expect(Set(usage).count == 1_000 - 1)
     }
   }
 }

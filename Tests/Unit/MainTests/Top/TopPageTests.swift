@@ -39,6 +39,22 @@ import Testing
     #expect(lines[7].hasPrefix("BATCH  NAME    STATE    DONE") && lines[8].contains("46%") && lines.count == 10)
   }
 
+  @Test("nodes with a problem come first, then the busiest, and a low terminal gets fewer")
+  func nodes() throws {
+    let frame = #"""
+      {"full":true,"names":["idle","busy","dead","old","full"],
+       "usage":[[0,0,0,1,30],[1,0,120.5,150,2048,5000],[2,0],[3,0,7],[4,1,0,2,31,0]]}
+      """#
+    let page = TopPage(picture: try Self.picture(frame))
+    let rows = page.lines().drop { !$0.hasPrefix("NODE") }.prefix(5).map { $0.split(separator: " ") }
+    #expect(
+      rows.map { $0.joined(separator: " ") } == [
+        "NODE RATE CPU MEMORY DISK FREE PROBLEM", "full 0.0/s 0.02 31.0 MB 0 B warning",
+        "busy 121/s 1.50 2.0 GB 5.0 GB -", "idle 0.0/s 0.01 30.0 MB - -", "old 7.0/s - - - -",
+      ])
+    #expect(page.lines(height: 12).contains { $0.hasPrefix("NODE (2 of 4)") })
+  }
+
   @Test("a growing batch has counts instead of a percentage and an estimate")
   func growing() throws {
     let row = #"{"id":"b","state":"running","total":9,"added":8,"queued":2,"eta_s":40}"#

@@ -170,11 +170,7 @@ struct JournalFolder: Sendable {
   }
 
   /// What is left for this process on the disk; very much where the disk does not say.
-  var freeBytes: Int {
-    var disk = statvfs()
-    guard statvfs(path, &disk) == 0 else { return .max }
-    return Int(disk.f_bavail) * Int(disk.f_frsize)
-  }
+  var freeBytes: Int { DiskSpace(at: path)?.freeBytes ?? .max }
 
   /// Takes the end of a log away, for good: a crash must not bring back what nobody was promised.
   func cut(_ log: LogID, at offset: Int) throws(JournalError) {

@@ -4,7 +4,7 @@ internal import Loop
 /// A store in a directory of the node. Two threads do its I/O and hashing, however many downloads there are.
 final class DirectoryStore: Store {
   private let name: String
-  private let root: String
+  let root: String
   private let area: StagingArea
   /// Separate from the commit thread, so that large files keep streaming during a sync.
   private let writer: SideThread

@@ -1,0 +1,47 @@
+import Loop
+package import Messages
+package import Net
+
+/// Samples this member's CPU, memory and disks every five seconds. Reading it never blocks.
+package struct ResourceMonitor: Sendable {
+  private static let period = Duration.seconds(5)
+
+  private let process: Sampler<ResourceMeter.Reading>
+  /// Each has a thread, so that a hanging mount holds up no other measurement.
+  private let stores: [Sampler<MemberResources.Store>]
+
+  /// - Parameter stores: the directory stores.
+  package init(stores: [(name: String, path: String)] = []) {
+    process = Sampler("resources", every: Self.period, state: ResourceMeter()) { $0.measure() }
+    self.stores = stores.map { name, path in
+      Sampler("store-space", every: Self.period, state: ()) { _ in
+        // A file system without a size has no known free space either.
+        guard let space = DiskSpace(at: path), space.totalBytes > 0 else { return nil }
+        return MemberResources.Store(name: name, freeBytes: space.freeBytes, totalBytes: space.totalBytes)
+      }
+    }
+  }
+
+  package var latest: MemberResources? {
+    process.latest.map {
+      MemberResources(
+        cpu: $0.cores, cpuLimit: MachineCores.count, memoryBytes: $0.residentBytes,
+        memoryLimitBytes: MachineMemory.bytes, stores: stores.compactMap(\.latest))
+    }
+  }
+
+  package func write(into metrics: inout MetricsWriter) {
+    guard let resources = latest else { return }
+    metrics.gauge("ignareo_cpu_cores", "Cores in use over five seconds, with worker processes.", resources.cpu)
+    metrics.gauge("ignareo_cpu_limit_cores", "Cores that this member may use.", resources.cpuLimit)
+    metrics.gauge("ignareo_memory_bytes", "Resident memory, with worker processes.", resources.memoryBytes)
+    metrics.gauge("ignareo_memory_limit_bytes", "Memory of the machine or container.", resources.memoryLimitBytes)
+    guard !resources.stores.isEmpty else { return }
+    metrics.gauge("ignareo_store_free_bytes", "Free space of each directory store.") {
+      for store in resources.stores { $0.sample(store.freeBytes, ["store": store.name]) }
+    }
+    metrics.gauge("ignareo_store_total_bytes", "Size of each directory store's file system.") {
+      for store in resources.stores { $0.sample(store.totalBytes, ["store": store.name]) }
+    }
+  }
+}

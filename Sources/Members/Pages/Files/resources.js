@@ -1,0 +1,63 @@
+// A member's throughput, CPU, memory and disks over time. The coordinator keeps no history, so the page collects it.
+import { rateScale, roundScale, timeChart } from "./canvas.js";
+import { h, list, show, text } from "./dom.js";
+import { bytes, cores, rate } from "./format.js";
+import { t } from "./texts.js";
+
+/** Members take a sample every five seconds. */
+const period = 5000;
+const samplesKept = 60;
+const coreScale = highest => roundScale(highest, String);
+const byteScale = highest => roundScale(Math.max(1000, highest), value => bytes(value).replace(".0", ""));
+
+export function resourceCharts(context) {
+  const charts = h("div.resources");
+  const node = h("section", { hidden: true }, charts, h("p.soft.small", t("history_note")));
+
+  function begin({ title, scale }) {
+    const samples = new Map();
+    const chart = timeChart(context, title, () => series(samples), scale);
+    const now = h("strong.figure");
+    const made = h("div", h("div.heading", h("h2", title), now), chart.node);
+    made.add = ({ value, words }) => {
+      if (value !== null) samples.set(currentSlot(), value);
+      for (const slot of samples.keys()) if (slot <= currentSlot() - samplesKept) samples.delete(slot);
+      text(now, words);
+      chart.paint();
+    };
+    return made;
+  }
+
+  /** A chart stays when its figure is no longer reported: the minutes before a crash may explain it. */
+  const known = new Map();
+  function update(member) {
+    for (const [title, figure] of known) known.set(title, { ...figure, value: null, words: "–" });
+    for (const figure of figuresOf(member)) known.set(figure.title, figure);
+    show(node, known.size > 0);
+    list(charts, [...known.values()], figure => figure.title, begin, (chart, figure) => chart.add(figure));
+  }
+  return { node, update };
+}
+
+const currentSlot = () => Math.floor(performance.now() / period);
+
+/** A hidden tab requests nothing, which leaves gaps. */
+function series(samples) {
+  const first = currentSlot() - samplesKept + 1;
+  return Array.from({ length: samplesKept }, (_, index) => samples.get(first + index) ?? null);
+}
+
+function figuresOf({ rate_per_s: speed, resources }) {
+  const throughput = { title: t("throughput"), value: speed, words: rate(speed), scale: rateScale };
+  const figures = speed === undefined ? [] : [throughput];
+  if (!resources) return figures;
+  const { cpu, cpu_limit: limit, memory_bytes: used, memory_limit_bytes: total, stores } = resources;
+  const size = (title, value, whole) =>
+    ({ title, value, words: t("part_of", { part: bytes(value), whole: bytes(whole) }), scale: byteScale });
+  return [
+    ...figures,
+    { title: t("cpu"), value: cpu, words: t("cores_of", { part: cores(cpu), whole: limit }), scale: coreScale },
+    size(t("memory"), used, total),
+    ...Object.entries(stores).map(([name, disk]) => size(t("store_free", { name }), disk.free_bytes, disk.total_bytes)),
+  ];
+}

@@ -1,0 +1,38 @@
+"""What each machine is doing: the table of nodes, a node's charts, and the tiles."""
+
+import re
+
+
+def test_nodes_are_sorted_by_memory_and_the_order_is_kept(solo, fresh):
+    page, _ = solo
+    hog = "hog=exec python3 -c 'import sys; held = b\"x\" * (300 << 20); sys.stdin.read()'"
+    fresh.member("node", "--join", fresh.gossip, "--name", "zebra", "--worker", hog, "--worker-processes", "hog=1")
+    page.open("/nodes")
+    page.until(lambda: page.column("td.name a").index("zebra") == 1)
+    page.click(".members option", "by memory")
+    page.until(lambda: page.column("td.name a")[0] == "zebra")
+    page.driver.refresh()
+    page.until(lambda: page.column("td.name a")[0] == "zebra")
+    assert re.fullmatch(r"[34]\d\d\.\d MB", page.column("td.memory")[0])
+    page.click(".members option", "by CPU")
+    page.until(lambda: "order=cpu" in page.driver.current_url)
+    assert all(re.fullmatch(r"\d\.\d\d", cell) for cell in page.column("td.cpu"))
+
+
+PAINTED = """return [...document.querySelectorAll(".resources canvas")].map(canvas => {
+  const { data } = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
+  return data.some((red, index) => index % 4 === 0 && data[index + 2] - red > 100);
+})"""
+
+
+def test_a_node_page_draws_its_resources_and_keeps_them_after_its_end(solo, fresh):
+    page, _ = solo
+    node, _ = fresh.member("node", "--join", fresh.gossip, "--name", "n", "--store", "files=store")
+    page.open("/nodes/n")
+    page.until(lambda: page.column(".resources h2") == ["Throughput", "CPU", "Memory", "Free space of files"])
+    assert re.fullmatch(r"\d\.\d\d of \d+ cores", page.column(".resources .figure")[1])
+    assert page.driver.execute_script(PAINTED) == [True] * 4
+    node.terminate()
+    page.sees("h1", "n is left")
+    assert page.column(".resources .figure") == ["\N{EN DASH}"] * 4
+    assert page.count(".resources canvas") == 4
