@@ -11,7 +11,7 @@ import subprocess
 import time
 
 import pytest
-from harness import ENVIRONMENT, PROGRAM, TIMEOUT_S, ignareo, results, until
+from harness import ENVIRONMENT, PROGRAM, TIMEOUT_S, Site, ignareo, results, until
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 ALERTS = ROOT / "Cluster/monitoring/alerts.yml"
@@ -198,6 +198,18 @@ def test_a_rate_limit_caps_the_runnable_backlog_while_no_node_has_the_type(clust
     submit(cluster, [{"task": "resize", "key": "k", "limit": {"rate_per_s": 2}}] * 100)
     until(lambda: backlog(cluster).get(("resize", "blocked")) == 98)
     assert backlog(cluster)["resize", "runnable"] == 2
+
+
+@pytest.mark.parametrize("limit", [None, {"auto": True}, {"rate_per_s": 10_000}])
+def test_a_backlog_for_one_host_is_runnable_only_without_a_limit(cluster, limit):
+    cluster = cluster(node_flags=["--connections-per-host", "2"])
+    site = Site(lambda _: site.gate.wait())
+    task = {"task": "http", "args": {"url": site.url}, **({"key": "@host", "limit": limit} if limit else {})}
+    submit(cluster, [task] * 500)
+    site.wait_for(1)
+    waiting, other = ("blocked", "runnable") if limit else ("runnable", "blocked")
+    until(lambda: backlog(cluster)["http", waiting] > 400)
+    assert backlog(cluster)["http", other] == 0
 
 
 def test_queue_time_counts_from_a_tasks_arrival(cluster):

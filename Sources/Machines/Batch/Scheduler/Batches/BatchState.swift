@@ -211,7 +211,7 @@ struct BatchState: Sendable {
   }
 
   private mutating func countRunnable(in lane: Lane, from before: Int, to after: Int) {
-    guard lane.state.isRunnable else { return }
+    guard lane.isRunnable else { return }
     let kind = kinds[Int(lane.kind)]
     types[Int(kind.type)].runnable += kind.runnable(of: after) - kind.runnable(of: before)
   }
@@ -359,6 +359,7 @@ struct BatchState: Sendable {
     queued.add(Int(lane.count), in: state)
     countRunnable(in: lane, from: Int(lane.count), to: 0)
     lanes[id.offset].state = state
+    if state == .parked(.connection) { lanes[id.offset].wasLimited = profile(of: id).limit != nil }
     countRunnable(in: lanes[id.offset], from: 0, to: Int(lane.count))
   }
 

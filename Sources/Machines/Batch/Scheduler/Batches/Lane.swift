@@ -39,14 +39,6 @@ struct Lane: Sendable {
     case unroutable
     /// In the wait queue of its key or host.
     case parked(HoldReason)
-
-    /// Whether its tasks lack only a node with a free slot.
-    var isRunnable: Bool {
-      switch self {
-      case .pending, .ready, .unroutable, .parked(.capacity): true
-      case .idle, .parked: false
-      }
-    }
   }
 
   let target: TaskTarget
@@ -57,11 +49,22 @@ struct Lane: Sendable {
   var count: UInt32 = 0
   let port: UInt16
   var state = State.idle
+  /// Whether it had a limit when it last began to wait for a connection. A change of limits does not visit the lanes.
+  var wasLimited = false
 
   init(_ identity: Identity) { (target, kind, port) = (identity.target, identity.kind, identity.port) }
 
   var identity: Identity { Identity(target: target, port: port, kind: kind) }
   var host: HostAddress? { target.host.map { HostAddress(key: $0, port: port) } }
+
+  /// Whether another node would start its tasks. Each node has its own connections to a host, but all share a limit.
+  var isRunnable: Bool {
+    switch state {
+    case .pending, .ready, .unroutable, .parked(.capacity): true
+    case .parked(.connection): !wasLimited
+    case .idle, .parked: false
+    }
+  }
 }
 
 /// Everything that decides where and when the tasks of a lane may be sent.

@@ -29,7 +29,7 @@ enum Audit {
       guard lane.state != .idle || lane.count == 0 else { return false }
       tally.add(Int(lane.count), in: lane.state)
       inLanes += Int(lane.count)
-      if lane.state.isRunnable { runnable += batch.kinds[Int(lane.kind)].runnable(of: Int(lane.count)) }
+      if lane.isRunnable { runnable += batch.kinds[Int(lane.kind)].runnable(of: Int(lane.count)) }
     }
     let byType = batch.types.reduce(SIMD3<Int>.zero) { $0 &+ SIMD3($1.waiting, $1.runnable, $1.dispatched) }
     guard byType == SIMD3(counts.waiting, runnable, counts.running) else { return false }

@@ -1,6 +1,6 @@
 /// The unfinished tasks of one task type, over all batches.
 package struct TypeBacklog: Sendable {
-  /// They lack only a node with a free slot, so more nodes would start them.
+  /// They lack only a free slot or connection on a node, so more nodes would start them.
   package fileprivate(set) var runnable = 0
   /// They wait for something else: a limit, a backoff, a delay or a paused batch.
   package fileprivate(set) var blocked = 0
