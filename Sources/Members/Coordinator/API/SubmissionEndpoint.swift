@@ -74,7 +74,9 @@ final class SubmissionEndpoint {
     let hasLinks = try RequestQuery(exchange).flag("retries")
     try open(exchange, SubmissionOptions(exchange)) { [self] options, draft in
       draft.ancestor = ancestor
-      (draft.name, draft.callbackURL, draft.isOpen) = (options.name, options.callbackURL, options.isOpen)
+      (draft.name, draft.callbackURL, draft.isOpen) = (
+        options.name ?? options.defaultName, options.callbackURL, options.isOpen
+      )
       (draft.resultsTo, draft.tasks.defaults) = (options.resultsTo, options.defaults)
       (draft.secrets, draft.change.stopAfter) = (options.secrets, options.stopAfter)
       func read(by lines: some LineDraft) {
@@ -131,7 +133,9 @@ final class SubmissionEndpoint {
     try withAncestor(exchange) { [self] ancestor throws(Problem) in
       let choice = try RetryChoice(RequestQuery(exchange), dispatcher.book.retries.ranAgain(of: batch.manifest))
       try open(exchange, options) { [self] options, draft in
-        (draft.name, draft.secrets, draft.ancestor) = (options.name ?? batch.name, secrets, ancestor)
+        (draft.name, draft.secrets, draft.ancestor) = (
+          options.name ?? batch.name ?? options.defaultName, secrets, ancestor
+        )
         let retry = choice.retry(of: batch, isListed: list != nil)
         (draft.retry, draft.change, draft.trace) = (retry, batch.change, batch.manifest.trace)
         draft.resultsTo = batch.manifest.resultsTo.map(\.name).flatMap { name in

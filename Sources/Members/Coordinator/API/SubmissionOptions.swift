@@ -20,6 +20,8 @@ struct SubmissionOptions {
   let coding: ContentCoding
   let follows: Bool
   let name: String?
+  /// From its header, and not part of `signature`.
+  private(set) var defaultName: String?
   let callbackURL: String?
   /// The name of the pool that gets the values of its results.
   let resultsTo: String?
@@ -72,6 +74,7 @@ struct SubmissionOptions {
       try query.whole("stop_after", in: BatchChange.stopAfterRange, otherwise: 0)
     }
     secrets = try Self.secrets(headers)
+    defaultName = try Self.defaultName(headers)
     idempotencyKey = try Self.key(headers)
     signature = Self.signature(form, query)
   }
@@ -104,7 +107,14 @@ struct SubmissionOptions {
     name = try query["name"].map { name throws(Problem) in try Self.checked(name: name) }
     idempotencyKey = try Self.key(headers)
     secrets = try Self.secrets(headers)
+    defaultName = try Self.defaultName(headers)
     signature = "\(exchange.request.path) " + Self.signature(form, query)
+  }
+
+  private static func defaultName(_ headers: HTTPHeaders) throws(Problem) -> String? {
+    guard let text = headers[DefaultName.header] else { return nil }
+    let bytes = PercentEncoding.decoded(Array(text.utf8), plusIsSpace: false)
+    return try checked(name: String(decoding: bytes, as: UTF8.self))
   }
 
   private static func secrets(_ headers: HTTPHeaders) throws(Problem) -> Secrets {

@@ -139,7 +139,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         inherit: request.inherits, hasLinks: linked != nil)
       let upload = Upload(
         client, InputFile(holding: "".utf8, name: inputName), submit.source.order, name: submit.name,
-        idempotencyKey: request.key, sums: submit.summaryBy, secrets: submit.secrets, to: target, view: view)
+        defaultName: JobName(submit), idempotencyKey: request.key, sums: submit.summaryBy, secrets: submit.secrets,
+        to: target, view: view)
       do {
         // Not for the rows that keep their results, whose files may be gone.
         let reader = LineFile.Reader(lines)
@@ -156,6 +157,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     }
     (retry.headers["Idempotency-Key"], retry.timeout) = (request.key, nil)
     SecretFlag.attach(submit.secrets, to: &retry)
+    JobName(submit)?.attach(to: &retry)
     return (try await client.ask(retry), true)
   }
 

@@ -7,7 +7,7 @@ import Tables
 /// Where tasks come from, and what is to be made of them.
 struct SourcePlan: Sendable {
   /// nil where the command line holds the one task.
-  private let file: String?
+  let file: String?
   private let task: JSONValue?
   /// URLs from the command line, in place of a file.
   private(set) var urls: [String] = []

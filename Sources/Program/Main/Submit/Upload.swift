@@ -16,6 +16,7 @@ final class Upload: @unchecked Sendable {
   private let input: InputFile
   private let order: TaskMaker.Order
   private let name: String?
+  private let defaultName: JobName?
   /// The user's; without one the upload makes its own, so that it can be resent.
   private let idempotencyKey: String?
   /// The field by which the results are to be counted.
@@ -36,11 +37,12 @@ final class Upload: @unchecked Sendable {
 
   init(
     _ client: ClusterClient, _ input: InputFile, _ order: TaskMaker.Order = TaskMaker.Order(), name: String? = nil,
-    idempotencyKey: String?, sums: String? = nil, secrets: Secrets = Secrets(), preflight: Preflight? = nil,
+    defaultName: JobName? = nil, idempotencyKey: String?, sums: String? = nil, secrets: Secrets = Secrets(),
+    preflight: Preflight? = nil,
     to target: UploadTarget = .batches(isOpen: false), view: any NoticeView = NoticePrinter()
   ) {
     (self.client, self.input, self.order, self.view) = (client, input, order, view)
-    (self.name, self.idempotencyKey, self.sums) = (name, idempotencyKey, sums)
+    (self.name, self.defaultName, self.idempotencyKey, self.sums) = (name, defaultName, idempotencyKey, sums)
     (self.secrets, self.preflight, self.target) = (secrets, preflight, target)
   }
 
@@ -252,6 +254,7 @@ final class Upload: @unchecked Sendable {
     headers["Idempotency-Key"] = idempotencyKey ?? ClusterClient.newIdempotencyKey()
     var request = client.request(path, method: "POST", headers: headers, body: body)
     SecretFlag.attach(secrets, to: &request)
+    defaultName?.attach(to: &request)
     // As long as the file takes; silence ends it, unless it is the silence of who writes into a pipe.
     request.timeout = nil
     request.idleTimeout = input.keepsWaiting ? nil : ClusterClient.answerTimeout

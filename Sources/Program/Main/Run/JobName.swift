@@ -1,0 +1,30 @@
+import HTTP
+import Messages
+import Net
+
+/// The name of the batches of a job without `--name`.
+struct JobName: Sendable {
+  /// Within the coordinator's 256 bytes, at four for each.
+  private static let scalarLimit = 64
+
+  private let text: String
+
+  /// The base name of the output file, or else of the input file, or else the host of the first URL.
+  init?(_ submit: SubmitPlan) {
+    // With URLs, `file` is the first of them, whose path and query may hold a secret.
+    let source = submit.source.urls.first.map { ParsedURL($0)?.host } ?? submit.source.file.flatMap(Self.baseName)
+    guard let name = submit.output.path.flatMap(Self.baseName) ?? source, !name.isEmpty else { return nil }
+    text = String(name.unicodeScalars.prefix(Self.scalarLimit))
+  }
+
+  /// Nil for the standard streams and for the pipes of a shell, whose names say nothing about the job.
+  private static func baseName(_ path: String) -> String? {
+    guard path != "-", let last = path.split(separator: "/").last else { return nil }
+    let isStream = ["/dev/std", "/dev/null", "/dev/fd/", "/proc/self/fd/"].contains(where: path.hasPrefix)
+    return isStream ? nil : String(last)
+  }
+
+  func attach(to request: inout HTTPClientRequest) {
+    request.headers[DefaultName.header] = PercentEncoding.encoded(text)
+  }
+}
