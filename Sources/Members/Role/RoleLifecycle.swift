@@ -21,11 +21,14 @@ package final class RoleLifecycle: @unchecked Sendable {
     package let drain: @Sendable () async -> Void
     /// Closes what is still open, after the cluster was left.
     package let close: @Sendable () async -> Void
+    /// Counts the unfinished tasks that only this member knows. Called on the loop.
+    package let directTasks: @Sendable () -> Int
 
     package init(
       membership: Membership, http: SocketAddress, drain: @escaping @Sendable () async -> Void,
-      close: @escaping @Sendable () async -> Void
+      close: @escaping @Sendable () async -> Void, directTasks: @escaping @Sendable () -> Int = { 0 }
     ) {
+      self.directTasks = directTasks
       (self.membership, self.http, self.drain, self.close) = (membership, http, drain, close)
     }
   }
@@ -286,6 +289,7 @@ package final class RoleLifecycle: @unchecked Sendable {
       log.info("draining", ["cause": cause, "timeout_s": "\(options.drainTimeout.inSeconds)"])
       loop.spawn { [self] in
         await drain(running)
+        await announceLostTasks(running)
         await running.membership.leave()
         await running.close()
         running.membership.close()
@@ -313,6 +317,13 @@ package final class RoleLifecycle: @unchecked Sendable {
         first.call()
       }
     }
+  }
+
+  /// The leave message replaces this announcement in gossip's queue, so it has to spread first.
+  private func announceLostTasks(_ running: Running) async {
+    guard case let count = running.directTasks(), count > 0 else { return }
+    running.membership.updateMeta { $0.lostTasks = count }
+    try? await loop.sleep(for: running.membership.gossipInterval * 3)
   }
 
   private func end(exitStatus: Int32) {

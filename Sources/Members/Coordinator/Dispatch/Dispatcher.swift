@@ -25,6 +25,7 @@ final class Dispatcher: @unchecked Sendable {
   let distributor: CodeDistributor
   /// Otherwise no node gets code to run from here.
   var authenticatesClients = false
+  var lostTasks = LostTasks()
   private(set) lazy var receipts = makeReceipts()
   private(set) lazy var leases = LeaseBroker(
     on: loop, client: control, calls: calls, log: log,
@@ -250,7 +251,9 @@ final class Dispatcher: @unchecked Sendable {
 
   private func perform(_ effect: DispatchMachine.Effect) {
     switch effect {
-    case .ended(let ends): if let batch = ends.first.flatMap({ book[$0.batch] }) { keeper.store(ends, of: batch) }
+    case .ended(let ends):
+      lostTasks.add(ends)
+      if let batch = ends.first.flatMap({ book[$0.batch] }) { keeper.store(ends, of: batch) }
     case .attemptFailed(let attempt, let shard):
       if let batch = book[attempt.batch] { keeper.note(attempt, toldBy: shard, of: batch) }
     case .stopped(let id, let reason): if let batch = book[id] { recordStop(of: batch, reason) }

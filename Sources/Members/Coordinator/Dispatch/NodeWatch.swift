@@ -129,6 +129,7 @@ final class NodeWatch: @unchecked Sendable {
       // A full table forgets members early, even before their death has applied.
       feed(.removed(member.name))
       apply(.dead, to: member.name)
+      dispatcher.lostTasks.removeAll { membership.member(named: $0) != nil }
     case .suspected, .died:
       guard member.meta.role == .node else { return }
       feed(.gossip(member.name, change == .died ? .dead : .suspect))

@@ -6,6 +6,7 @@ import JSON
 import Loop
 import Messages
 import Net
+import Swim
 
 /// The cluster as the coordinator's API shows it: nodes, task types and the coordinator's own status.
 ///
@@ -40,6 +41,10 @@ final class ClusterView: @unchecked Sendable {
         for node in scheduler.impairedNodes { faults[node.name, default: NodeFault()].impairment = node.problem }
         for member in members {
           if let text = watch.gossipProblem(of: member) { faults[member.name, default: NodeFault()].gossip = text }
+          // A node that has left is forgotten once all its shards have ended.
+          if member.meta.role == .node, member.state != .left || dispatcher.authorities[member.name] == nil {
+            faults[member.name, default: NodeFault()].lostTasks = dispatcher.lostTasks[member.name]
+          }
         }
         return faults
       })

@@ -7,8 +7,8 @@ import Messages
 ///
 ///     {"ignareo":"0.5.0","role":"node","http":"10.0.0.7:55568","started":1767225600000000,"slow":true}
 ///
-/// `tags`, `draining`, `slow`, `standby` and `open` are left out when empty or false. JSON, because other memberlist
-/// programs show meta as text. A member with TLS adds `"expires":{"member":1838505600,"ca":2082585600}`.
+/// `tags`, `draining`, `slow`, `standby`, `open` and `lost` are left out when empty, false or zero. JSON, because other
+/// memberlist programs show meta as text. A member with TLS adds `"expires":{"member":1838505600,"ca":2082585600}`.
 package struct MemberMeta: Hashable, Sendable {
   /// memberlist's bound on a member's meta.
   package static let limitBytes = 512
@@ -29,6 +29,8 @@ package struct MemberMeta: Hashable, Sendable {
   package var isStandby = false
   /// Others reach its API, and it asks nobody who he is.
   package var isOpen = false
+  /// A node's direct tasks, which no coordinator knows, that were unfinished when its drain timed out.
+  package var lostTasks = 0
   /// Empty without TLS.
   package var expiries: [CertificateExpiry] = []
 
@@ -63,6 +65,7 @@ package struct MemberMeta: Hashable, Sendable {
     isSlow = value["slow"]?.bool ?? false
     isStandby = value["standby"]?.bool ?? false
     isOpen = value["open"]?.bool ?? false
+    lostTasks = max(0, min(value["lost"]?.int ?? 0, 1 << 32))
     expiries = CertificateExpiry.Kind.allCases.compactMap { kind in
       value["expires"]?[kind.rawValue]?.int.map { CertificateExpiry(kind, seconds: $0) }
     }
@@ -92,6 +95,7 @@ package struct MemberMeta: Hashable, Sendable {
       if isSlow { writer.member("slow", true) }
       if isStandby { writer.member("standby", true) }
       if isOpen { writer.member("open", true) }
+      if lostTasks > 0 { writer.member("lost", lostTasks) }
       guard !expiries.isEmpty else { return }
       writer.object("expires") { for expiry in expiries { $0.member(expiry.kind.rawValue, expiry.seconds) } }
     }

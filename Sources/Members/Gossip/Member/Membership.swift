@@ -226,6 +226,7 @@ package final class Membership: @unchecked Sendable {
   }
 
   package var probeInterval: Duration { machine.configuration.probeInterval }
+  package var gossipInterval: Duration { machine.configuration.gossipInterval }
   var pushPullInterval: Duration { machine.pushPullInterval }
 
   /// Asks a suspect or dead member to refute; see `Swim.Input.challenge`.

@@ -22,6 +22,8 @@ package struct NodeFault: Sendable {
   package var impairment: String?
   /// Why gossip fails although the node responds, with the fix.
   package var gossip: String?
+  /// The tasks of batches that were lost with it; nil while that is not known.
+  package var lostTasks: Int?
   /// Why it does not respond over HTTP, with the fix.
   var silence: String?
   var clock: ClockOffset?

@@ -145,6 +145,8 @@ package struct NodesReport: Sendable {
       }
       let load = load(of: member)
       if let load { Self.write(load, into: &object) }
+      object.member("lost_tasks", ifPresent: faults[member.name]?.lostTasks)
+      if member.meta.lostTasks > 0 { object.member("lost_direct_tasks", member.meta.lostTasks) }
       resources(of: member)?.write(into: &object)
       if load != nil || (member.meta.role == .node && member.isListening) { object.member("slow", isSlow(member)) }
       for expiry in member.meta.expiries { object.member(expiry.kind.field, expiry.time.rfc3339) }

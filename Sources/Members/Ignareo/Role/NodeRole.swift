@@ -32,7 +32,8 @@ package enum NodeRole {
       serve(service, membership, resources, lifecycle)
       started(Node(name: membership.name, httpAddress: http.description, lifecycle: lifecycle))
       return RoleLifecycle.Running(
-        membership: membership, http: http, drain: { await service.drain() }, close: { await service.close() })
+        membership: membership, http: http, drain: { await service.drain() }, close: { await service.close() },
+        directTasks: { service.directTasks })
     }
   }
 

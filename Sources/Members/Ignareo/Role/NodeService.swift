@@ -188,6 +188,9 @@ package final class NodeService: @unchecked Sendable {
     }
   }
 
+  /// The unfinished tasks that clients have registered with this node, rather than with a coordinator.
+  var directTasks: Int { pool.table.unended.count { if case .node = $0.owner { true } else { false } } }
+
   /// Cancels what is left, gives its clean-up its time, and closes everything. The loops but the first are stopped.
   ///
   /// A shard's exchange breaks without an end, which tells its coordinator to run elsewhere what may run again.

@@ -1,0 +1,45 @@
+import JSON
+import Testing
+
+@testable import Main
+
+@Suite struct DrainProgressTests {
+  /// - Parameter rows: the node before the drain, and then after each second.
+  private func follow(_ rows: [String]) throws -> (end: DrainProgress.End?, seconds: Int, lost: Int?) {
+    var progress = DrainProgress(before: try JSONValue.parse("{\(rows[0])}"))
+    for (second, row) in rows.enumerated().dropFirst() {
+      guard let end = progress.update(try JSONValue.parse("{\(row)}"), elapsed: .seconds(second)) else { continue }
+      return (end, second, progress.lostTasks)
+    }
+    return (nil, rows.count, progress.lostTasks)
+  }
+
+  private let (alive, draining) = (#""state":"alive""#, #""state":"alive","draining":true"#)
+  private let (left, dead) = (#""state":"left""#, #""state":"dead""#)
+
+  @Test("it waits for the coordinator's final count, and earlier losses do not count")
+  func settles() throws {
+    #expect(try follow([alive + #","lost_tasks":5"#, draining, left, left + #","lost_tasks":7"#]) == (.left, 3, 2))
+    #expect(
+      try follow([alive + #","lost_tasks":5"#, left + #","lost_tasks":1"#]) == (.left, 1, 1), "a new coordinator")
+  }
+
+  @Test("a member that counts no losses is not waited for, and gives no count")
+  func uncounted() throws {
+    #expect(try follow([alive, left]) == (.left, 1, nil))
+    #expect(try follow([alive, left + #","lost_direct_tasks":4"#]) == (.left, 1, 4))
+  }
+
+  @Test("a death that is refuted is not the end")
+  func deaths() throws {
+    #expect(try follow([alive, dead, dead, draining, left]) == (.left, 4, nil))
+    #expect(try follow([alive] + Array(repeating: dead, count: 9)).end == .died)
+  }
+
+  @Test("a node that serves again has restarted, also if its drain was never seen")
+  func restarts() throws {
+    #expect(try follow([alive, alive, draining, alive]) == (.restarted, 3, nil))
+    #expect(try follow(Array(repeating: alive, count: 60)).end == .restarted)
+    #expect(try follow([alive] + Array(repeating: draining, count: 600)).end == nil)
+  }
+}
