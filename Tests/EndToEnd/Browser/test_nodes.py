@@ -1,6 +1,7 @@
 """What each machine is doing: the table of nodes, a node's charts, and the tiles."""
 
 import re
+import socket
 
 
 def test_nodes_are_sorted_by_memory_and_the_order_is_kept(solo, fresh):
@@ -36,3 +37,33 @@ def test_a_node_page_draws_its_resources_and_keeps_them_after_its_end(solo, fres
     page.sees("h1", "n is left")
     assert page.column(".resources .figure") == ["\N{EN DASH}"] * 4
     assert page.count(".resources canvas") == 4
+
+
+RECORD_TEXTS = """
+const fillText = CanvasRenderingContext2D.prototype.fillText;
+window.drawn = [];
+CanvasRenderingContext2D.prototype.fillText = function (text, ...rest) {
+  window.drawn.push(text);
+  fillText.call(this, text, ...rest);
+};
+"""
+
+
+def test_a_tile_shows_throughput_and_a_problem(solo, fresh):
+    page, api = solo
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        api.submit(*[{"task": "echo", "key": "k", "limit": {"rate_per_s": 20}}] * 2000)
+        page.open("/nodes?find=no-such-name")
+        page.driver.execute_script(RECORD_TEXTS)
+
+        def drawn():
+            return "\n".join(page.driver.execute_script("return window.drawn"))
+
+        page.until(lambda: re.search(r"^[1-9][\d.]*/s · CPU \d\.\d\d · \d+ MB$", drawn(), re.MULTILINE))
+        assert "!" not in drawn()
+        fresh.member("node", "--join", fresh.gossip, "--advertise-http", address)
+        page.sees(".legend", "1 with a problem")
+        assert "!" in drawn()
+        page.sees("h1", "1 of 2 nodes is unhealthy")

@@ -1,16 +1,19 @@
-// One cell a node: its colour is the state, its depth the load.
+// One tile for each node: its colour is the state or problem, and its depth how busy the node is.
 import { canvas, colour } from "./canvas.js";
 import { path } from "./api.js";
 import { h, list, text } from "./dom.js";
-import { count, milliseconds } from "./format.js";
-import { live, nodeCounts, nodeStates } from "./live.js";
+import { bytes, cores, count, milliseconds, rate } from "./format.js";
+import { live, nodeStates } from "./live.js";
 import { t } from "./texts.js";
 
-const signs = ["", "~", "–", "?", "×", ""];
+/** The states of the stream, and the severities of a live node's `problem`, in the order of the legend. */
+const signs = { alive: "", warning: "!", error: "!", slow: "~", draining: "–", suspect: "?", dead: "×", left: "" };
+const severities = ["alive", "warning", "error"];
+const title = condition => t(condition === "warning" || condition === "error" ? "with_" + condition : condition);
 const named = 60;
 const font = "500 12.5px system-ui, sans-serif";
-/** The part of a named cell that its padding and its load take. */
-const reserved = 62;
+/** The part of a named tile's first line that its padding and its sign take. */
+const reserved = 28;
 const ruler = document.createElement("canvas").getContext("2d");
 
 /** A few nodes get cells as wide as their names, at least two in a row; a thousand are small squares. */
@@ -18,11 +21,11 @@ function grid(width) {
   const amount = live.nodes.length;
   const isNamed = amount <= named;
   const gap = isNamed ? 6 : 3;
-  const fitting = () => Math.max(132, Math.min(widestName() + reserved, 300, Math.floor((width - gap) / 2)));
+  const fitting = () => Math.min(Math.max(216, widestName() + reserved), 300, Math.floor((width - gap) / 2));
   const least = isNamed ? fitting() : amount <= 300 ? 20 : 13;
   const columns = Math.max(1, Math.floor((width + gap) / (least + gap)));
-  const wide = isNamed ? Math.min(Math.max(200, least), (width + gap) / columns - gap) : least;
-  return { columns, gap, wide, tall: isNamed ? 34 : least, isNamed };
+  const wide = isNamed ? Math.min(Math.max(240, least), (width + gap) / columns - gap) : least;
+  return { columns, gap, wide, tall: isNamed ? 48 : least, isNamed };
 }
 
 function widestName() {
@@ -46,7 +49,8 @@ export function nodeCells(context) {
       ruler.font = font;
       const fits = name => ruler.measureText(name).width <= shape.wide - reserved;
       const names = shape.isNamed ? live.names.map(name => shortened(name ?? "", fits)) : [];
-      live.nodes.forEach((node, place) => node && cell(pen, node, box(place), names[place]));
+      const fastest = Math.max(1, ...live.usage.filter(Boolean).map(usage => usage.rate ?? 0));
+      live.nodes.forEach((node, place) => node && cell(pen, node, box(place), names[place], fastest));
     },
     cells: {
       hint: "",
@@ -70,60 +74,67 @@ export function nodeCells(context) {
     node: h("div", legend, chart.node),
     update() {
       chart.paint();
-      const counts = nodeCounts();
-      const words = nodeStates.map((state, place) => [state, counts[place]]).filter(([, value]) => value > 0);
-      chart.name(t("nodes") + ": " + words.map(([state, value]) => `${value} ${t(state)}`).join(", "));
-      const make = ([state]) => h("li", h("i." + state, { "aria-hidden": "true" }), h("span"));
+      const conditions = live.nodes.filter(Boolean).map(conditionOf);
+      const words = Object.keys(signs).map(state => [state, conditions.filter(other => other === state).length])
+        .filter(([, value]) => value > 0);
+      chart.name(t("nodes") + ": " + words.map(([state, value]) => `${value} ${title(state)}`).join(", "));
+      const make = ([state]) => h("li", h("i.node-" + state, { "aria-hidden": "true" }), h("span"));
       list(legend, words, ([state]) => state, make, (item, [state, value]) =>
-        text(item.lastChild, `${count(value)} ${t(state)}`));
+        text(item.lastChild, `${count(value)} ${title(state)}`));
     },
   };
+}
+
+const conditionOf = ([slot, state]) => (state === 0 ? severities[live.usage[slot]?.severity ?? 0] : nodeStates[state]);
+
+/** Tasks per second, CPU and memory, as far as the node reports them. */
+function usageTexts(slot) {
+  const usage = live.usage[slot] ?? {};
+  if (usage.cores === undefined) return usage.rate === undefined ? [] : [rate(usage.rate)];
+  return [rate(usage.rate), `${t("cpu")} ${cores(usage.cores)}`, bytes(usage.memory).replace(".0", "")];
 }
 
 function tell(node) {
   if (!node) return "";
   const [place, state, load, lag] = node;
-  const words = [live.names[place], t(nodeStates[state])];
+  const words = [live.names[place], title(conditionOf(node)), ...usageTexts(place)];
   if (state < 4) words.push(t("load_of", { n: load }), t("lag_of", { time: milliseconds(lag) }));
   return words.join(" · ");
 }
 
-function cell(pen, [, state, load], [x, y, wide, tall], label) {
-  const isNamed = label !== undefined;
-  const name = "node-" + nodeStates[state];
+function cell(pen, node, [x, y, wide, tall], label, fastest) {
+  const [slot, , load] = node;
+  const condition = conditionOf(node);
+  const isStrong = signs[condition] !== "";
+  // A node has thousands of slots, so the share in use says little about one that finishes its tasks quickly.
+  const activity = Math.min(1, Math.max(load / 100, (live.usage[slot]?.rate ?? 0) / fastest));
+  const depth = label === undefined ? 0.14 + 0.86 * activity : 0.1 + 0.24 * activity;
   pen.fillStyle = colour("panel");
   pen.beginPath();
-  pen.roundRect(x, y, wide, tall, isNamed ? 5 : 2);
+  pen.roundRect(x, y, wide, tall, label === undefined ? 2 : 5);
   pen.fill();
-  pen.globalAlpha = state === 5 ? 0.25 : state === 0 ? 0.14 + 0.0086 * Math.min(100, load) : 1;
-  pen.fillStyle = colour(name);
-  if (isNamed && state === 0) {
-    // The part that works, from the left.
-    pen.save();
-    pen.clip();
-    pen.globalAlpha = 0.1;
-    pen.fillRect(x, y, wide, tall);
-    pen.globalAlpha = 0.28;
-    pen.fillRect(x, y, (wide * Math.min(100, load)) / 100, tall);
-    pen.restore();
-  } else {
-    pen.fill();
-  }
+  pen.globalAlpha = isStrong ? 1 : condition === "left" ? 0.25 : depth;
+  pen.fillStyle = colour("node-" + condition);
+  pen.fill();
   pen.globalAlpha = 1;
-  const isStrong = state > 0 && state < 5;
   pen.fillStyle = colour(isStrong ? "on-strong" : "text");
   pen.textBaseline = "middle";
-  if (isNamed) {
-    pen.font = font;
-    pen.textAlign = "left";
-    pen.fillText(label, x + 8, y + tall / 2 + 1);
-    pen.textAlign = "right";
-    pen.fillText([signs[state], state < 4 && load + "%"].filter(Boolean).join(" "), x + wide - 7, y + tall / 2 + 1);
-  } else if (isStrong) {
-    pen.font = `700 ${Math.round(tall * 0.8)}px system-ui, sans-serif`;
-    pen.textAlign = "center";
-    pen.fillText(signs[state], x + wide / 2, y + tall / 2 + 0.5);
-  }
+  pen.textAlign = "center";
+  pen.font = `700 ${label === undefined ? Math.round(tall * 0.8) : 14}px system-ui, sans-serif`;
+  const centre = label === undefined ? [x + wide / 2, y + tall / 2 + 0.5] : [x + wide - 11, y + 15];
+  if (isStrong) pen.fillText(signs[condition], ...centre);
+  if (label !== undefined) caption(pen, label, usageTexts(slot), title(condition), [x, y, wide]);
+}
+
+/** The name, and below it the figures that fit, or the state of a node without any. */
+function caption(pen, label, texts, state, [x, y, wide]) {
+  pen.textAlign = "start";
+  pen.font = "12px system-ui, sans-serif";
+  while (texts.length > 1 && pen.measureText(texts.join(" · ")).width > wide - 16) texts.pop();
+  pen.fillText(texts.join(" · ") || state, x + 8, y + 34);
+  pen.textAlign = "left";
+  pen.font = font;
+  pen.fillText(label, x + 8, y + 15);
 }
 
 /** Keeps the part that tells a name from the most similar ones: host-10-0-3-17-7947 may differ only in its middle. */
