@@ -72,6 +72,9 @@ BYTES(lines_js) = {
 BYTES(live_js) = {
 #embed "Files/live.js"
 };
+BYTES(names_js) = {
+#embed "Files/names.js"
+};
 BYTES(nodes_js) = {
 #embed "Files/nodes.js"
 };
@@ -146,6 +149,7 @@ static const struct PageFile files[] = {
     FILE("input.js", input_js),
     FILE("lines.js", lines_js),
     FILE("live.js", live_js),
+    FILE("names.js", names_js),
     FILE("nodes.js", nodes_js),
     FILE("overview.js", overview_js),
     FILE("paging.js", paging_js),

@@ -96,3 +96,16 @@ def test_a_page_does_not_read_the_whole_batch(solo):
     assert page.count(ROWS) == 50
     # All results together have over 30 MB.
     assert 0 < page.driver.execute_script("return window.received") < 5_000_000
+
+
+def test_shortened_node_names_keep_the_part_that_differs(solo, fresh):
+    page, api = solo
+    for number in 17, 18:
+        name = f"node-host-10-0-3-{number}.internal.example-7947"
+        fresh.member("node", "--join", fresh.gossip, "--name", name, "--tag", f"number={number}")
+    open_finished(page, api.submit(*[{"task": "echo", "where": {"number": number}} for number in ("17", "18")]))
+    first, second = sorted(page.until(lambda: page.column(".results td.node")))
+    assert "3-17" in first
+    assert "3-18" in second
+    cut = "return [...document.querySelectorAll('td.node div')].filter(node => node.scrollWidth > node.clientWidth)"
+    assert page.driver.execute_script(cut) == []

@@ -51,6 +51,7 @@ def test_batches_show_their_owner(secured):
         clients[name].submit({"task": "echo"}, name="prices")
     log_in(page, clients["reader"])
     page.until(lambda: page.column("td.owner") == ["bob", "ann"])
+    assert page.driver.find_element("css selector", "td.owner").value_of_css_property("white-space") == "nowrap"
     page.click("nav a", "Batches")
     page.write("input[type=search]", "ann")
     page.until(lambda: page.column("td.owner") == ["ann"])

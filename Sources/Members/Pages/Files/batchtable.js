@@ -35,6 +35,7 @@ export function batchTable(names, wide) {
     batchState(state, batch);
     segments(parts.progress.firstChild, batch);
     for (const [name, value] of Object.entries(cells(batch))) if (parts[name]) text(parts[name], value);
+    if (parts.owner) attribute(parts.owner, "title", batch.owner);
     parts.errors?.classList.toggle("bad", batch.error > 0);
   }
   return { node, update: rows => list(body, rows, batch => batch.id, begin, fill) };

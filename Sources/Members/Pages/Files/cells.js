@@ -4,6 +4,7 @@ import { path } from "./api.js";
 import { h, list, text } from "./dom.js";
 import { bytes, cores, count, milliseconds, rate } from "./format.js";
 import { live, nodeStates } from "./live.js";
+import { shortened, textWidth } from "./names.js";
 import { t } from "./texts.js";
 
 /** The states of the stream, and the severities of a live node's `problem`, in the order of the legend. */
@@ -14,7 +15,6 @@ const named = 60;
 const font = "500 12.5px system-ui, sans-serif";
 /** The part of a named tile's first line that its padding and its sign take. */
 const reserved = 28;
-const ruler = document.createElement("canvas").getContext("2d");
 
 /** A few nodes get cells as wide as their names, at least two in a row; a thousand are small squares. */
 function grid(width) {
@@ -28,10 +28,7 @@ function grid(width) {
   return { columns, gap, wide, tall: isNamed ? 48 : least, isNamed };
 }
 
-function widestName() {
-  ruler.font = font;
-  return Math.ceil(Math.max(0, ...live.names.map(name => ruler.measureText(name ?? "").width)));
-}
+const widestName = () => Math.ceil(Math.max(0, ...live.names.map(name => textWidth(name ?? "", font))));
 
 export function nodeCells(context) {
   let shape = grid(300);
@@ -46,9 +43,8 @@ export function nodeCells(context) {
       return Math.max(1, Math.ceil(live.nodes.length / shape.columns)) * (shape.tall + shape.gap) + 2;
     },
     draw(pen) {
-      ruler.font = font;
-      const fits = name => ruler.measureText(name).width <= shape.wide - reserved;
-      const names = shape.isNamed ? live.names.map(name => shortened(name ?? "", fits)) : [];
+      const fits = name => textWidth(name, font) <= shape.wide - reserved;
+      const names = shape.isNamed ? live.names.map(name => shortened(name ?? "", live.names, fits)) : [];
       const fastest = Math.max(1, ...live.usage.filter(Boolean).map(usage => usage.rate ?? 0));
       live.nodes.forEach((node, place) => node && cell(pen, node, box(place), names[place], fastest));
     },
@@ -135,17 +131,4 @@ function caption(pen, label, texts, state, [x, y, wide]) {
   pen.textAlign = "left";
   pen.font = font;
   pen.fillText(label, x + 8, y + 15);
-}
-
-/** Keeps the part that tells a name from the most similar ones: host-10-0-3-17-7947 may differ only in its middle. */
-function shortened(name, fits) {
-  if (fits(name)) return name;
-  const agreement = other => [...name].findIndex((character, index) => character !== other[index]);
-  const distinct = Math.max(0, ...live.names.filter(other => other && other !== name).map(agreement));
-  const label = (start, end) => (start > 0 ? "…" : "") + name.slice(start, end) + (end < name.length ? "…" : "");
-  let [start, end] = [distinct, distinct + 1];
-  while (/\w/.test(name[end] ?? "") && fits(label(start, end + 1)) && end < distinct + 6) end += 1;
-  while (start > 0 && fits(label(start - 1, end))) start -= 1;
-  while (end < name.length && fits(label(start, end + 1))) end += 1;
-  return label(start, end);
 }

@@ -2,6 +2,7 @@
 import { axis, canvas, colour, gridLines, rateScale } from "./canvas.js";
 import { h, list, show, text } from "./dom.js";
 import { clockTime, count, milliseconds, share, time } from "./format.js";
+import { nameFitter } from "./names.js";
 import { outcomes } from "./sum.js";
 import { t } from "./texts.js";
 
@@ -98,6 +99,7 @@ export function activity(context) {
     h("div.side", h("span", t("finished_tasks")), rates.node), above.node, times.node, marks,
     h("div.names", names), below.node,
     hostTimes.node, scale, others);
+  const fitHosts = nameFitter(context, names, "li");
 
   function update(next) {
     data = next;
@@ -106,6 +108,7 @@ export function activity(context) {
     first = Math.max(0, Math.min(data.columns - 12, Math.min(...all) - 1));
     const make = host => h("li", { title: nameOf(host) }, nameOf(host));
     list(names, data.hosts, (host, place) => `${nameOf(host)} ${place}`, make);
+    fitHosts();
     text(others, data.other_hosts ? t("other_hosts", { n: count(data.other_hosts) }) : "");
     list(marks, data.marks.slice(-4), mark => mark.at + mark.kind + (mark.node ?? ""), mark => h("li",
       h("time", time(mark.at)), " ", t("mark_" + mark.kind, { node: mark.node ?? "" })));

@@ -3,6 +3,7 @@ import { parsed, path } from "./api.js";
 import { attribute, h, list, show, table, text } from "./dom.js";
 import { count, milliseconds } from "./format.js";
 import { readLines } from "./lines.js";
+import { nameFitter } from "./names.js";
 import { menu, pageSize, paging, searchField } from "./paging.js";
 import { outcomes } from "./sum.js";
 import { t } from "./texts.js";
@@ -25,6 +26,7 @@ export function results(context, id) {
   const links = Object.entries(formats).map(([format, name]) => h("a", { download: `${id}.${format}` }, name));
   const download = h("p.download", amount, links);
   let batch = null;
+  const fitNodes = nameFitter(context, node, "td.node div", () => Object.keys(batch?.nodes ?? {}));
   let loaded = { count: null, at: -Infinity };
 
   const total = (status = "") => (status ? batch[status] : statuses.reduce((sum, name) => sum + batch[name], 0));
@@ -40,11 +42,12 @@ export function results(context, id) {
         parts.status.append(" ", h("small.state.partial", { title: message }, code));
       }
       parts.value.append(h("code", result.preview));
-      text(parts.node, result.node);
+      parts.node.append(h("div", { title: result.node ?? "" }));
       text(parts.time, milliseconds(result.duration));
       return made;
     });
     show(node, rows.length > 0);
+    fitNodes();
   }
 
   /** The downloads follow the status filter. The text search runs in the browser, so it does not apply to them. */

@@ -1,0 +1,50 @@
+// Shortens names so that they stay distinct: host-10-0-3-17-7947 may differ from the others only in its middle.
+import { text } from "./dom.js";
+
+const ruler = document.createElement("canvas").getContext("2d");
+
+export function textWidth(words, font) {
+  if (ruler.font !== font) ruler.font = font;
+  return ruler.measureText(words).width;
+}
+
+/** Keeps the part where `name` departs from the most similar of `others`, and as much around it as `fits`. */
+export function shortened(name, others, fits) {
+  if (fits(name)) return name;
+  const agreement = other => {
+    let length = 0;
+    while (length < name.length - 1 && name[length] === other[length]) length += 1;
+    return length;
+  };
+  const distinct = Math.max(0, ...others.filter(other => other && other !== name).map(agreement));
+  const label = (start, end) => (start > 0 ? "…" : "") + name.slice(start, end) + (end < name.length ? "…" : "");
+  let [start, end] = [distinct, distinct + 1];
+  while (/\w/.test(name[end] ?? "") && fits(label(start, end + 1)) && end < distinct + 6) end += 1;
+  // An ellipsis is as wide as the last few characters.
+  if (name.length - end <= 2 && fits(label(start, name.length))) end = name.length;
+  while (start > 0 && fits(label(start - 1, end))) start -= 1;
+  while (end < name.length && fits(label(start, end + 1))) end += 1;
+  return label(start, end);
+}
+
+/**
+ * Fits the elements of `container` that match `selector` to their widths, which must not depend on their texts. Each
+ * has its whole name in `title`. Returns the function to call when they have changed.
+ */
+export function nameFitter(context, container, selector, otherNames = () => []) {
+  function fit() {
+    const elements = [...container.querySelectorAll(selector)];
+    const names = [...elements.map(element => element.title), ...otherNames()];
+    // All widths are read first, because reading one after a change would lay the page out again.
+    const labels = elements.map(element => {
+      const { fontWeight, fontSize, fontFamily } = getComputedStyle(element);
+      const [font, width] = [`${fontWeight} ${fontSize} ${fontFamily}`, element.clientWidth];
+      return shortened(element.title, names, label => width === 0 || textWidth(label, font) < width - 1);
+    });
+    elements.forEach((element, index) => text(element, labels[index]));
+  }
+  const observer = new ResizeObserver(fit);
+  observer.observe(container);
+  context.atEnd(() => observer.disconnect());
+  return fit;
+}
