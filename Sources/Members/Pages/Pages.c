@@ -102,6 +102,9 @@ BYTES(resources_js) = {
 BYTES(results_js) = {
 #embed "Files/results.js"
 };
+BYTES(resulttable_js) = {
+#embed "Files/resulttable.js"
+};
 BYTES(storage_js) = {
 #embed "Files/storage.js"
 };
@@ -159,6 +162,7 @@ static const struct PageFile files[] = {
     FILE("report.js", report_js),
     FILE("resources.js", resources_js),
     FILE("results.js", results_js),
+    FILE("resulttable.js", resulttable_js),
     FILE("storage.js", storage_js),
     FILE("style.css", style_css),
     FILE("submit.js", submit_js),

@@ -109,3 +109,26 @@ def test_shortened_node_names_keep_the_part_that_differs(solo, fresh):
     assert "3-18" in second
     cut = "return [...document.querySelectorAll('td.node div')].filter(node => node.scrollWidth > node.clientWidth)"
     assert page.driver.execute_script(cut) == []
+
+
+def test_a_crawl_shows_http_statuses_and_fields_without_its_setup(solo, fresh, harness):
+    page, api = solo
+    links = "".join(f'<a href="/{name}">x</a>' for name in ("a", "gone"))
+
+    def serve(request):
+        body = f"<h1>Page {request.path}&lt;img src=x></h1>{links}"
+        return (200, body, {"Content-Type": "text/html"}) if request.path in ("/", "/a") else 404
+
+    site = harness.Site(serve)
+    assert harness.ignareo("crawl", site.url, "--extract", "title=h1::text", "--coordinator", fresh.url).returncode == 0
+    open_finished(page, api.ask("/batches")["batches"][0]["id"])
+    assert page.texts("h1") == ["127.0.0.1"]
+    assert page.column(".statuses div") == ["HTTP 2002", "HTTP 4041"]
+    page.sees(".results .note", "3 of 3")
+    assert page.column(".results th") == ["Task", "Status", "HTTP", "title", "Node", "Duration"]
+    rows = sorted(zip(page.column(".results td.http"), page.column(".results td.field0"), strict=True))
+    assert rows == [("200", "Page /<img src=x>"), ("200", "Page /a<img src=x>"), ("404", "")]
+    page.click(".statuses .bad button")
+    for _ in range(2):
+        page.until(lambda: page.column(".results td.task small") == [f"{site.url}/gone"])
+        page.driver.refresh()

@@ -20,6 +20,8 @@ package struct BatchOutcome: Sendable, Equatable {
   package var errors: ErrorGroups?
   /// Empty if an earlier release wrote the record.
   package var warnings = WarningCounts()
+  /// Empty if an earlier release wrote the record.
+  package var responses = ResponseCounts()
   /// The terms that its submitter had changed: its failures run again on them.
   package var change: BatchChange
   package var pauses: KeptPauses
@@ -64,7 +66,7 @@ package struct BatchOutcome: Sendable, Equatable {
       workedAt: Int64(json["worked_ms"]?.int ?? 0), damage: json["damage"]?.string,
       errors: json["errors"].map { ErrorGroups($0, others: json["other_errors"]?.int ?? 0) },
       change: json["change"].flatMap { try? BatchChange($0) } ?? BatchChange(), pauses: KeptPauses(json["pauses"]))
-    warnings = WarningCounts(in: json)
+    (warnings, responses) = (WarningCounts(in: json), ResponseCounts(in: json))
     growth = json["growth"].flatMap(BatchGrowth.init)
   }
 
@@ -93,6 +95,7 @@ package struct BatchOutcome: Sendable, Equatable {
     if !pauses.isEmpty { writer.object("pauses") { pauses.write(into: &$0) } }
     writer.member("growth", ifPresent: growth?.json)
     warnings.write(into: &writer)
+    responses.write(into: &writer)
     guard let errors else { return }
     writer.array("errors") { errors.write(into: &$0) }
     if errors.others > 0 { writer.member("other_errors", errors.others) }

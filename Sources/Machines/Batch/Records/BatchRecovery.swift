@@ -48,6 +48,7 @@ package struct BatchRecovery: Sendable {
   package private(set) var durations = Histogram()
   package private(set) var errors = ErrorGroups()
   package private(set) var warnings = WarningCounts()
+  package private(set) var responses = ResponseCounts()
   package private(set) var retried = 0
   /// Attempts that failed and were not their task's last, the first of them.
   package private(set) var notes: [Note] = []
@@ -269,6 +270,7 @@ package struct BatchRecovery: Sendable {
     table.restore(index, as: result.status, attempts: result.attempts)
     if result.status != .ok { noteFailure(result) }
     warnings.add(ofResult: result.line)
+    responses.add(result)
     guard let number = result.node else { return }
     noteNode(number)
     nodeCounts[name(ofNode: number, in: result), default: 0] += 1

@@ -48,6 +48,7 @@ enum BatchDocument {
       write(counts, into: &$0)
       batch.growth.writeCounts(into: &$0)
       batch.warnings.write(into: &$0)
+      batch.responses.write(into: &$0)
       receipt?.write(into: &$0)
       $0.member("retried", progress.retried)
       $0.member("hedged", progress.hedged)

@@ -40,6 +40,7 @@ final class BatchRecord {
   var errors: ErrorGroups? = ErrorGroups()
   /// The warning counts of all encoded results, including results that earlier coordinators wrote.
   private(set) var warnings = WarningCounts()
+  private(set) var responses = ResponseCounts()
   /// What happened to it that may explain a curve.
   var marks = Marks()
   private(set) var rate: RateMeter
@@ -88,7 +89,7 @@ final class BatchRecord {
     let age = Duration.milliseconds(max(0, time.milliseconds - manifest.createdAt.milliseconds))
     self.init(manifest, journal: journal, instant: Instant(nanoseconds: now.nanoseconds - age.inNanoseconds))
     figures = BatchFigures(durations: recovered.durations, nodeCounts: recovered.nodeCounts)
-    (retriedBefore, warnings) = (recovered.retried, recovered.warnings)
+    (retriedBefore, warnings, responses) = (recovered.retried, recovered.warnings, recovered.responses)
     (errors, change, pauses) = (recovered.errors, recovered.change, recovered.keyPauses)
     rate = RateMeter(since: now)
     damage = recovered.damage.isEmpty ? nil : recovered.damage.joined(separator: "; ")
@@ -103,7 +104,7 @@ final class BatchRecord {
     self.init(batch.manifest, journal: journal, instant: now)
     figures = BatchFigures(durations: kept.durations, nodeCounts: kept.nodeCounts)
     damage = kept.damage
-    (errors, warnings, change) = (kept.errors, kept.warnings, kept.change)
+    (errors, warnings, responses, change) = (kept.errors, kept.warnings, kept.responses, kept.change)
     outcome = Outcome(
       progress: kept.progress, finishedAt: kept.finishedAt, workedAt: kept.workedAt, growth: kept.growth)
     figures.forgetActivity()
@@ -142,6 +143,7 @@ final class BatchRecord {
     _ ends: [TaskEnd], _ counts: TaskCounts, at now: Instant, onFailure: (TaskEnd, ErrorSource) -> Void
   ) {
     figures.note(ends, counts, at: now)
+    for end in ends { responses.add(end) }
     guard counts.ok < ends.count else { return }
     for end in ends where end.status != .ok {
       guard let (error, time) = TaskResult.failure(of: end, created: createdAt),
@@ -193,7 +195,7 @@ final class BatchRecord {
     var outcome = BatchOutcome(
       progress: progress, finishedAt: time, resultCount: journal.resultCount, nodeCounts: figures.nodeCounts,
       durations: durations, workedAt: worked, damage: damage, errors: errors, change: change, pauses: pauses)
-    outcome.warnings = warnings
+    (outcome.warnings, outcome.responses) = (warnings, responses)
     return outcome
   }
 

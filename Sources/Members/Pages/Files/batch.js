@@ -6,7 +6,7 @@ import { h, show, text } from "./dom.js";
 import { count, tasks, time } from "./format.js";
 import { activity } from "./heat.js";
 import { failures, warningGroups } from "./failures.js";
-import { figures, growth, oldest, strangers } from "./details.js";
+import { figures, growth, httpStatuses, oldest, strangers } from "./details.js";
 import { results } from "./results.js";
 import { batchState, sum } from "./sum.js";
 import { t } from "./texts.js";
@@ -30,6 +30,7 @@ export function batch(context, id) {
   const long = oldest(id);
   const odd = strangers();
   const listed = results(context, id);
+  const responses = httpStatuses(listed.showHTTPStatus);
   const parts = {
     waits: h("section", h("h2", t("why_waits")), reasons.node),
     errors: h("section", h("h2", t("what_failed")), broken.node),
@@ -95,6 +96,7 @@ export function batch(context, id) {
     text(times, batch.owner ? `${when} · ${t("submitted_by", { owner: batch.owner })}` : when);
     totals.update(batch, batch.waiting);
     facts.update(batch);
+    responses.update(batch);
     grown.update(batch);
     show(parts.waits, reasons.update(batch));
     show(parts.warnings, warned.update(batch.warnings));
@@ -155,7 +157,7 @@ export function batch(context, id) {
       h("div.title", name, state),
       h("div.actions", jump, pause, cancel, retry, retryUnknown, save)),
     about, family,
-    h("section", totals.node, facts.node, grown.node),
+    h("section", totals.node, facts.node, responses.node, grown.node),
     parts.waits, parts.errors, parts.warnings, parts.charts,
     h("div.two", parts.oldest, parts.nodes),
     h("section", finder(context, address)),

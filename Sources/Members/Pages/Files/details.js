@@ -31,6 +31,21 @@ export function growth() {
   return { node, update };
 }
 
+/** Results by HTTP status. A crawl's 404 is `ok`, so no other count shows it. `choose(code)` lists those results. */
+export function httpStatuses(choose) {
+  const node = h("dl.figures.statuses", { hidden: true });
+  function begin([code]) {
+    const amount = choose ? h("button.quiet", { type: "button", onclick: () => choose(code) }) : h("span");
+    return h("div" + (code >= 400 ? ".bad" : ""), h("dt", `HTTP ${code}`), h("dd", amount));
+  }
+  function update({ http_statuses: counts = {} }) {
+    const entries = Object.entries(counts);
+    list(node, entries, ([code]) => code, begin, (item, [, amount]) => text(item.lastChild.firstChild, count(amount)));
+    show(node, entries.length > 0);
+  }
+  return { node, update };
+}
+
 /** Running attempts, the longest first: what hangs is here long before it ends. */
 export function oldest(id) {
   const { node, body, make } = table(t("running_longest"), {

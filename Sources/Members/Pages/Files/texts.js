@@ -278,6 +278,12 @@ const texts = {
   results: ["Results", "结果"],
   status: ["Status", "状态"],
   any_status: ["any status", "所有状态"],
+  http_status: ["HTTP status", "HTTP 状态码"],
+  any_http_status: ["any HTTP status", "所有 HTTP 状态码"],
+  setup_omitted: [
+    "Not listed: the crawl's setup tasks, such as those for robots.txt and sitemaps ({n}).",
+    "未列出：爬取的准备任务，例如读取 robots.txt 和站点地图（{n} 个）。",
+  ],
   value_or_error: ["Value or error", "返回值或错误"],
   duration: ["Duration", "耗时"],
   search_results: ["Search results", "搜索结果"],

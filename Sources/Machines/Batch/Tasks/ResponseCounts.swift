@@ -1,0 +1,70 @@
+package import JSON
+
+/// A batch's results by the HTTP status of their response, whether the task ended `ok` or failed.
+///
+/// Only the start of a value is read, where an `http` task writes the status, so the size of a body costs nothing.
+package struct ResponseCounts: Equatable, Sendable {
+  private static let statusKey = Array(#"{"status":"#.utf8)
+  private static let urlKey = Array(#","url":"#.utf8)
+  private static let setupStarts = ["robots", "sitemap", "moved", "skipped"].map { Array(#"{"crawl":"\#($0)""#.utf8) }
+  private static let valueKey = Array(#","status":"ok","value":"#.utf8)
+  /// Bounds the number of entries.
+  private static let validStatuses = 100...999
+
+  private var byStatus: [Int: Int] = [:]
+  /// A crawl's successful tasks that read robots.txt or a sitemap, or requested nothing.
+  private var setup = 0
+
+  package init() {}
+
+  /// - Parameter document: an object that `write` has added to.
+  package init(in document: JSONValue) {
+    document["http_statuses"]?.forEachMember { status, count in
+      if let status = Int(status.string), Self.validStatuses ~= status { byStatus[status] = count.int }
+    }
+    setup = document["setup_results"]?.int ?? 0
+  }
+
+  package mutating func add(_ end: TaskEnd) {
+    switch end.detail {
+    case .value(let value): add(value: value)
+    case .error(let error): add(error: JSONValue(trusted: error))
+    case .none, .failure: break
+    }
+  }
+
+  package mutating func add(_ result: JournalRecord.ResultRecord) {
+    if result.status == .ok {
+      guard let key = result.line.firstMatch(of: Self.valueKey) else { return }
+      add(value: result.line[(key + Self.valueKey.count)...])
+    } else if let error = (try? JSONValue.parse(result.line))?["error"] {
+      add(error: error)
+    }
+  }
+
+  private mutating func add(value: ArraySlice<UInt8>) {
+    guard value.first == UInt8(ascii: "{") else { return }
+    guard value.hasPrefix(Self.statusKey) else {
+      if Self.setupStarts.contains(where: value.hasPrefix) { setup += 1 }
+      return
+    }
+    let rest = value.dropFirst(Self.statusKey.count)
+    guard rest.dropFirst(3).hasPrefix(Self.urlKey) else { return }
+    add(status: Int(String(decoding: rest.prefix(3), as: UTF8.self)))
+  }
+
+  private mutating func add(error: JSONValue) { add(status: error["http"]?["status"]?.int) }
+
+  private mutating func add(status: Int?) {
+    if let status, Self.validStatuses ~= status { byStatus[status, default: 0] += 1 }
+  }
+
+  /// Adds the members `http_statuses` and `setup_results`, each unless it counts nothing.
+  package func write(into document: inout JSONWriter) {
+    if setup > 0 { document.member("setup_results", setup) }
+    guard !byStatus.isEmpty else { return }
+    document.object("http_statuses") { object in
+      for (status, count) in byStatus.sorted(by: { $0.key < $1.key }) { object.member(String(status), count) }
+    }
+  }
+}

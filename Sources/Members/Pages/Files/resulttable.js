@@ -1,0 +1,107 @@
+// A page of results as a table. HTTP responses get columns for their status and their extracted fields.
+import { parsed, path } from "./api.js";
+import { h, list, show, table, text } from "./dom.js";
+import { milliseconds } from "./format.js";
+import { nameFitter } from "./names.js";
+import { t } from "./texts.js";
+
+const previewLength = 200;
+/** Further fields are shown together, in the column of the value. */
+const fieldLimit = 5;
+const setupKinds = ["robots", "sitemap", "moved", "skipped"];
+/** Members of an `http` task's value that describe the response or the traversal. The task's page shows them. */
+const metadata = new Set([
+  "status", "url", "http_version", "headers", "bytes", "timing_ms", "content_type", "location", "truncated", "sha256",
+  "crawl_links", "follow_matches", "page", "listing", "page_end", "page_note",
+]);
+const bodies = ["json", "body", "body_base64"];
+
+/** `nodeNames()` are those of the whole batch, from which a shortened name must differ. */
+export function resultTable(context, id, nodeNames) {
+  const node = h("div", { hidden: true });
+  const fitters = [nameFitter(context, node, "td.node div", nodeNames), nameFitter(context, node, "td.task small")];
+  let current = { layout: null };
+
+  function draw(rows) {
+    const fields = [...new Set(rows.flatMap(row => [...row.fields.keys()]))].slice(0, fieldLimit);
+    const columns = {
+      task: t("task"),
+      status: t("status"),
+      ...(rows.some(row => row.http) && { http: "HTTP" }),
+      ...Object.fromEntries(fields.map((name, index) => ["field" + index, name])),
+      ...(rows.some(row => remainder(row, fields)) && { value: t("value_or_error") }),
+      node: t("node"),
+      time: t("duration"),
+    };
+    // The table is kept while its columns are, so that focus and selection survive new results.
+    if (current.layout !== JSON.stringify(columns)) {
+      const made = table(t("results"), columns, { numbers: ["time"], wide: ["node", "time"] });
+      current = { layout: JSON.stringify(columns), ...made };
+      node.replaceChildren(made.node);
+    }
+    list(current.body, rows, row => row.seq, row => filled(current.make(), row, fields, id));
+    show(node, rows.length > 0);
+    for (const fit of fitters) fit();
+  }
+  return { node, draw };
+}
+
+function filled(made, row, fields, id) {
+  const { parts } = made;
+  const link = h("a", { href: path("batches", id, "tasks", row.index) }, String(row.index));
+  parts.task.append(h("div", link, row.label && h("small", { title: row.label })));
+  parts.status.append(h("span.state." + row.status, t(row.status)));
+  for (const { code, message } of row.warnings) {
+    parts.status.append(" ", h("small.state.partial", { title: message }, code));
+  }
+  if (parts.http) text(parts.http, row.http).classList.toggle("bad", row.http >= 400);
+  fields.forEach((name, index) => {
+    const cell = text(parts["field" + index], row.fields.get(name));
+    cell.title = cell.textContent;
+    cell.dataset.field = name;
+  });
+  if (remainder(row, fields)) parts.value.append(h("code", remainder(row, fields)));
+  parts.node.append(h("div", { title: row.node ?? "" }));
+  text(parts.time, milliseconds(row.duration));
+  return made;
+}
+
+/** The part of a result that has no column of its own. */
+function remainder(row, fields) {
+  const others = [...row.fields].filter(([name]) => !fields.includes(name)).map(pair => pair.join(": "));
+  return shorten([...others, row.preview].filter(Boolean).join(" · "));
+}
+
+/** Only what the table shows, so that a page does not keep large values in memory. */
+export function rowOf(line) {
+  const result = parsed(line) ?? truncated(line);
+  const { seq, index, id, status, value, error, node, duration_ms: duration, warnings = [] } = result;
+  const isResponse = Number.isInteger(value?.status) && typeof value.url === "string" && "http_version" in value;
+  const words = error ? `${error.code}: ${error.message}` : isResponse ? bodyOf(value) : JSON.stringify(value);
+  const fields = Object.entries(isResponse ? value : {})
+    .filter(([name]) => !metadata.has(name) && !bodies.includes(name));
+  return {
+    seq, index, status, node, duration, warnings,
+    label: shorten(id ?? (isResponse ? value.url : error?.http?.url) ?? ""),
+    http: isResponse ? value.status : error?.http?.status ?? result.http,
+    fields: new Map(fields.map(([name, field]) => [name, shorten(plain(field))])),
+    preview: shorten(words ?? t("large_value")),
+    isSetup: setupKinds.includes(value?.crawl),
+  };
+}
+
+/** A redirect has its target in place of a body. */
+function bodyOf(response) {
+  return plain(bodies.map(name => response[name]).find(body => body !== undefined) ?? response.location ?? null);
+}
+
+const plain = value => (value === null ? "" : typeof value === "string" ? value : JSON.stringify(value));
+const shorten = words => (words.length > previewLength ? words.slice(0, previewLength) + "…" : words);
+
+/** The fields that precede the value, from a line that `readLines` has cut off. */
+function truncated(line) {
+  const start = /^\{"seq":\d+,"index":\d+(,"id":"([^"\\]|\\.)*")?/.exec(line)[0];
+  const status = /"status":"(ok|error|cancelled|unknown)","(value|error)":/.exec(line)?.[1];
+  const http = /"value":\{"status":(\d{3}),"url":/.exec(line)?.[1];
+  return { ...JSON.parse(start + "}"), status: status ?? "ok", http: http && Number(http) };
+}
