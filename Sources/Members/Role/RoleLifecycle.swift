@@ -322,7 +322,7 @@ package final class RoleLifecycle: @unchecked Sendable {
   /// The leave message replaces this announcement in gossip's queue, so it has to spread first.
   private func announceLostTasks(_ running: Running) async {
     guard case let count = running.directTasks(), count > 0 else { return }
-    running.membership.updateMeta { $0.lostTasks = count }
+    running.membership.updateMeta { $0.lostDirectTasks = count }
     try? await loop.sleep(for: running.membership.gossipInterval * 3)
   }
 

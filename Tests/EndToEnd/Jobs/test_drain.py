@@ -21,10 +21,10 @@ class Draining:
 
     def __init__(self, cluster, method, drain_timeout, is_direct=False):
         self.main, self.site = cluster(nodes=0), Site(self.hold)
-        self.node, ready = self.join("n", "--drain-timeout", drain_timeout)
+        self.node, self.ready = self.join("n", "--drain-timeout", drain_timeout)
         task = json.loads(post(self.site.url, method=method))
         if is_direct:
-            self.main.call("/tasks", task, base=f"http://{ready['http']}")
+            self.main.call("/tasks", task, base=f"http://{self.ready['http']}")
         else:
             self.batch = json.loads(self.main.call("/batches", {"tasks": [task]})[1])["id"]
         self.site.wait_for(1)
@@ -35,8 +35,13 @@ class Draining:
         await self.site.gate.wait()
         return 200
 
-    def join(self, name, *flags):
-        return self.main.member("node", "--join", self.main.gossip, "--name", name, *flags)
+    def join(self, name, *flags, **addresses):
+        return self.main.member("node", "--join", self.main.gossip, "--name", name, *flags, **addresses)
+
+    def restart(self):
+        """As a service manager does, once the process has ended."""
+        self.node.wait(TIMEOUT_S)
+        self.join("n", http=self.ready["http"], gossip=self.ready["gossip"])
 
     def row(self):
         return json.loads(self.main.call("/nodes/n")[1])
@@ -44,7 +49,7 @@ class Draining:
     def end(self):
         done = finish(self.command)
         report = json.loads(done.stdout)
-        return done.returncode, report["status"], report["lost_tasks"]
+        return done.returncode, report["status"], report.get("lost_tasks", 0) + report.get("lost_direct_tasks", 0)
 
     def status(self):
         return results(self.main.call(f"/batches/{self.batch}/results?follow=true")[1])[0]["status"]
@@ -77,6 +82,13 @@ def test_wait_fails_if_the_node_dies(cluster):
     drain = Draining(cluster, "GET", "600")
     drain.node.kill()
     assert drain.end()[:2] == (1, "died")
+
+
+def test_a_restart_does_not_hide_a_lost_post(cluster):
+    drain = Draining(cluster, "POST", "1")
+    drain.restart()
+    assert drain.end()[0] == 1
+    assert drain.status() == "unknown"
 
 
 def test_wait_refuses_to_ask_the_node_itself(cluster):

@@ -9,17 +9,24 @@ import Testing
     var progress = DrainProgress(before: try JSONValue.parse("{\(rows[0])}"))
     for (second, row) in rows.enumerated().dropFirst() {
       guard let end = progress.update(try JSONValue.parse("{\(row)}"), elapsed: .seconds(second)) else { continue }
-      return (end, second, progress.lostTasks)
+      return (end, second, progress.lostBatchTasks)
     }
-    return (nil, rows.count, progress.lostTasks)
+    return (nil, rows.count, progress.lostBatchTasks)
   }
 
-  private let (alive, draining) = (#""state":"alive""#, #""state":"alive","draining":true"#)
-  private let (left, dead) = (#""state":"left""#, #""state":"dead""#)
+  private let alive = #""state":"alive""#
+  private let draining = #""state":"alive","draining":true"#
+  private let left = #""state":"left""#
+  private let dead = #""state":"dead""#
 
-  @Test("it waits for the coordinator's final count, and earlier losses do not count")
+  @Test("it waits for the coordinator's final count, also if the node is back, and earlier losses do not count")
   func settles() throws {
-    #expect(try follow([alive + #","lost_tasks":5"#, draining, left, left + #","lost_tasks":7"#]) == (.left, 3, 2))
+    let unsettled = #","lost_tasks":5,"unsettled":true"#
+    let rows = [
+      alive + #","lost_tasks":5"#, draining, left + unsettled, alive + unsettled, alive + #","lost_tasks":7"#,
+    ]
+    #expect(try follow(rows) == (.left, 4, 2))
+    #expect(try follow([alive] + Array(repeating: left + unsettled, count: 99)) == (.left, 72, nil))
     #expect(
       try follow([alive + #","lost_tasks":5"#, left + #","lost_tasks":1"#]) == (.left, 1, 1), "a new coordinator")
   }
@@ -27,7 +34,6 @@ import Testing
   @Test("a member that counts no losses is not waited for, and gives no count")
   func uncounted() throws {
     #expect(try follow([alive, left]) == (.left, 1, nil))
-    #expect(try follow([alive, left + #","lost_direct_tasks":4"#]) == (.left, 1, 4))
   }
 
   @Test("a death that is refuted is not the end")

@@ -53,6 +53,12 @@ extension DispatchMachine {
     }
   }
 
+  /// The nodes whose tasks may still turn out lost: they have left with shards, or a shard's exchange has broken.
+  package var unsettledNodes: Set<String> {
+    let leaving = nodes.filter { $0.value.leavesBy != nil }.keys
+    return Set(ways.values.lazy.filter(\.outage.isTold).map(\.shard.node)).union(leaving)
+  }
+
   func hasShardOut(_ node: String) -> Bool { ways.values.contains { $0.shard.node == node && $0.isOut } }
 
   // MARK: A node that is being reached again

@@ -6,7 +6,6 @@ import JSON
 import Loop
 import Messages
 import Net
-import Swim
 
 /// The cluster as the coordinator's API shows it: nodes, task types and the coordinator's own status.
 ///
@@ -39,12 +38,13 @@ final class ClusterView: @unchecked Sendable {
         var faults: [String: NodeFault] = [:]
         for node in scheduler.ejectedNodes { faults[node.name, default: NodeFault()].ejection = node.cause }
         for node in scheduler.impairedNodes { faults[node.name, default: NodeFault()].impairment = node.problem }
+        let unsettled = dispatcher.machine.unsettledNodes
         for member in members {
           if let text = watch.gossipProblem(of: member) { faults[member.name, default: NodeFault()].gossip = text }
-          // A node that has left is forgotten once all its shards have ended.
-          if member.meta.role == .node, member.state != .left || dispatcher.authorities[member.name] == nil {
-            faults[member.name, default: NodeFault()].lostTasks = dispatcher.lostTasks[member.name]
-          }
+          guard member.meta.role == .node else { continue }
+          faults[member.name, default: NodeFault()].losses = (
+            dispatcher.lostTasks[member.name], !unsettled.contains(member.name)
+          )
         }
         return faults
       })

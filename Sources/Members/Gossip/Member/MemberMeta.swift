@@ -30,7 +30,7 @@ package struct MemberMeta: Hashable, Sendable {
   /// Others reach its API, and it asks nobody who he is.
   package var isOpen = false
   /// A node's direct tasks, which no coordinator knows, that were unfinished when its drain timed out.
-  package var lostTasks = 0
+  package var lostDirectTasks = 0
   /// Empty without TLS.
   package var expiries: [CertificateExpiry] = []
 
@@ -65,7 +65,7 @@ package struct MemberMeta: Hashable, Sendable {
     isSlow = value["slow"]?.bool ?? false
     isStandby = value["standby"]?.bool ?? false
     isOpen = value["open"]?.bool ?? false
-    lostTasks = max(0, min(value["lost"]?.int ?? 0, 1 << 32))
+    lostDirectTasks = max(0, min(value["lost"]?.int ?? 0, 1 << 32))
     expiries = CertificateExpiry.Kind.allCases.compactMap { kind in
       value["expires"]?[kind.rawValue]?.int.map { CertificateExpiry(kind, seconds: $0) }
     }
@@ -95,7 +95,7 @@ package struct MemberMeta: Hashable, Sendable {
       if isSlow { writer.member("slow", true) }
       if isStandby { writer.member("standby", true) }
       if isOpen { writer.member("open", true) }
-      if lostTasks > 0 { writer.member("lost", lostTasks) }
+      if lostDirectTasks > 0 { writer.member("lost", lostDirectTasks) }
       guard !expiries.isEmpty else { return }
       writer.object("expires") { for expiry in expiries { $0.member(expiry.kind.rawValue, expiry.seconds) } }
     }

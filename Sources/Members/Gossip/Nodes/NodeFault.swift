@@ -22,8 +22,8 @@ package struct NodeFault: Sendable {
   package var impairment: String?
   /// Why gossip fails although the node responds, with the fix.
   package var gossip: String?
-  /// The tasks of batches that were lost with it; nil while that is not known.
-  package var lostTasks: Int?
+  /// The tasks of batches that were lost with it, and whether no further one is in doubt. Nil on a node.
+  package var losses: (tasks: Int, isSettled: Bool)?
   /// Why it does not respond over HTTP, with the fix.
   var silence: String?
   var clock: ClockOffset?
@@ -33,7 +33,7 @@ package struct NodeFault: Sendable {
   var isEjected: Bool { ejection != nil }
 
   /// - Parameter observer: this process. Only a coordinator must reach the nodes.
-  func problem(of member: ClusterMember, using resources: MemberResources?, seenBy observer: ClusterMember?)
+  func problem(of member: ClusterMember, using resources: MemberResources? = nil, seenBy observer: ClusterMember?)
     -> NodeProblem?
   {
     if let text = member.problem { return NodeProblem(text: text, severity: .error) }

@@ -145,8 +145,11 @@ package struct NodesReport: Sendable {
       }
       let load = load(of: member)
       if let load { Self.write(load, into: &object) }
-      object.member("lost_tasks", ifPresent: faults[member.name]?.lostTasks)
-      if member.meta.lostTasks > 0 { object.member("lost_direct_tasks", member.meta.lostTasks) }
+      if let losses = faults[member.name]?.losses {
+        object.member("lost_tasks", losses.tasks)
+        if !losses.isSettled { object.member("unsettled", true) }
+      }
+      if member.meta.lostDirectTasks > 0 { object.member("lost_direct_tasks", member.meta.lostDirectTasks) }
       resources(of: member)?.write(into: &object)
       if load != nil || (member.meta.role == .node && member.isListening) { object.member("slow", isSlow(member)) }
       for expiry in member.meta.expiries { object.member(expiry.kind.field, expiry.time.rfc3339) }

@@ -37,47 +37,62 @@ enum DrainCommand {
   }
 
   static func wait(for name: String, _ client: ClusterClient, wantsJSON: Bool) async throws -> ExitCode {
-    guard try await client.ask("/status")["name"]?.string != name else {
+    let path = "/nodes/\(PercentEncoding.encoded(name))"
+    let (asked, node) = (try await client.ask("/status"), try await client.ask(path))
+    guard asked["name"]?.string != name || node["role"]?.string != "node" else {
       throw Failure(
-        "\(client.base) is that member itself, and cannot report its own end; pass the coordinator's address",
+        "\(client.base) is that node itself, and cannot report its own end; pass the coordinator's address",
         status: .usage)
     }
-    let path = "/nodes/\(PercentEncoding.encoded(name))"
-    var progress = DrainProgress(before: try await client.ask(path))
+    var progress = DrainProgress(before: node)
     _ = try await ask(name, client)
     let start = MonotonicClock.now
     while true {
       try await client.loop.sleep(for: pollInterval)
-      guard let end = progress.update(try await client.poll(path), elapsed: MonotonicClock.now - start) else {
-        continue
+      let row: JSONValue
+      do throws(Failure) { row = try await client.poll(path) } catch {
+        guard error.code == "no_member" else { throw error }
+        throw Failure(
+          "\(Table.printable(name)) is no longer listed, as after a restart of the coordinator, so how its drain "
+            + "ended is not known. Its log has the event `stopped` if it has left")
       }
-      return try report(end, of: name, lostTasks: progress.lostTasks, wantsJSON: wantsJSON)
+      guard let end = progress.update(row, elapsed: MonotonicClock.now - start) else { continue }
+      if wantsJSON { Terminal.write(summary(end, of: name, progress).line) }
+      try check(end, of: Table.printable(name), progress)
+      if !wantsJSON { Terminal.write("\(Table.printable(name)) has left\n") }
+      if progress.lostBatchTasks == nil {
+        Terminal.say(
+          "ignareo drain: \(client.base) cannot tell whether tasks of batches were lost; that needs the address of "
+            + "an active coordinator newer than 0.5.0")
+      }
+      return .well
     }
   }
 
-  private static func report(
-    _ end: DrainProgress.End, of name: String, lostTasks: Int?, wantsJSON: Bool
-  ) throws(Failure) -> ExitCode {
-    let node = Table.printable(name)
-    let summary = JSONValue.object {
+  private static func summary(_ end: DrainProgress.End, of name: String, _ progress: DrainProgress) -> JSONValue {
+    .object {
       $0.member("name", name)
       $0.member("status", "\(end)")
-      $0.member("lost_tasks", ifPresent: lostTasks)
+      // The coordinator settles the tasks of a crashed node later.
+      guard end == .left else { return }
+      $0.member("lost_tasks", ifPresent: progress.lostBatchTasks)
+      $0.member("lost_direct_tasks", progress.lostDirectTasks)
     }
-    if wantsJSON { Terminal.write(summary.line) }
-    guard end != .died else {
-      throw Failure("\(node) died before it had left. See its log, and `ignareo batches` for the tasks that it ran")
-    }
-    if let lostTasks, lostTasks > 0 {
+  }
+
+  private static func check(_ end: DrainProgress.End, of node: String, _ progress: DrainProgress) throws(Failure) {
+    guard end == .left else {
       throw Failure(
-        "\(node) has \(end), but lost \(Quantity.counted(lostTasks, "task")) that may have executed. "
-          + "`ignareo batches` shows the affected batches. To give tasks more time, raise the node's --drain-timeout")
+        "\(node) \(end) without leaving the cluster. See its log, and `ignareo batches` for tasks that ended unknown")
     }
-    if !wantsJSON { Terminal.write("\(node) has \(end)\n") }
-    if end == .restarted { Terminal.say("ignareo drain: \(node) was not seen to leave, so it may have crashed") }
-    if lostTasks == nil {
-      Terminal.say("ignareo drain: whether tasks were lost is not known; only a current coordinator counts them")
-    }
-    return .well
+    let losses = [
+      (progress.lostBatchTasks ?? 0, "of batches, which `ignareo batches` counts as unknown"),
+      (progress.lostDirectTasks, "registered with the node itself"),
+    ]
+    let texts = losses.filter { $0.0 > 0 }.map { "\(Quantity.counted($0, "task")) \($1)" }
+    guard !texts.isEmpty else { return }
+    throw Failure(
+      "\(node) has left, but lost \(texts.joined(separator: ", and ")). To give tasks more time, raise the node's "
+        + "--drain-timeout")
   }
 }

@@ -5,7 +5,7 @@ struct DrainProgress {
   enum End: Equatable {
     case left
     case died
-    /// Another process has the node's name, and how the first one ended was not seen.
+    /// Another process has the node's name, and the first one was not seen to leave.
     case restarted
   }
 
@@ -16,31 +16,31 @@ struct DrainProgress {
   /// Longer than a coordinator waits for the last results of a node that has left.
   private static let settlePatience = Duration.seconds(70)
 
-  /// Nil if the member that is asked does not count them: a node, or an older coordinator.
-  private let lostBefore: Int?
+  private let lostBefore: Int
   private var wasDraining = false
-  private var state: (name: String?, since: Duration) = (nil, .zero)
-  /// Since the drain began. Nil while nobody has counted them.
-  private(set) var lostTasks: Int?
+  private var leftAt: Duration?
+  private var deadSince: Duration?
+  /// Since the drain began. Nil if the member that is asked has no final count.
+  private(set) var lostBatchTasks: Int?
+  private(set) var lostDirectTasks = 0
 
   /// - Parameter node: its row before the drain.
-  init(before node: JSONValue) { lostBefore = node["lost_tasks"]?.int }
+  init(before node: JSONValue) { lostBefore = node["lost_tasks"]?.int ?? 0 }
 
   /// - Parameter elapsed: the time since the drain was requested.
   /// - Returns: nil while the drain continues.
   mutating func update(_ node: JSONValue, elapsed: Duration) -> End? {
-    if state.name != node["state"]?.string { state = (node["state"]?.string, elapsed) }
+    let (state, isSettled) = (node["state"]?.string, node["unsettled"]?.bool != true)
     // A new coordinator counts from zero.
-    let ofBatches = node["lost_tasks"]?.int.map { $0 >= lostBefore ?? 0 ? $0 - (lostBefore ?? 0) : $0 }
-    lostTasks = node["lost_direct_tasks"]?.int.map { $0 + (ofBatches ?? 0) } ?? ofBatches
-    switch state.name {
-    case "left":
-      return ofBatches != nil || lostBefore == nil || elapsed - state.since > Self.settlePatience ? .left : nil
-    case "dead": return elapsed - state.since > Self.deathPatience ? .died : nil
-    default:
-      let isDraining = node["draining"]?.bool == true
-      wasDraining = wasDraining || isDraining
-      return !isDraining && (wasDraining || elapsed > Self.startPatience) ? .restarted : nil
-    }
+    lostBatchTasks = isSettled ? node["lost_tasks"]?.int.map { $0 >= lostBefore ? $0 - lostBefore : $0 } : nil
+    lostDirectTasks = node["lost_direct_tasks"]?.int ?? lostDirectTasks
+    if state == "left" { leftAt = leftAt ?? elapsed }
+    // The node may be back before its last shard is settled.
+    if let leftAt { return isSettled || elapsed - leftAt > Self.settlePatience ? .left : nil }
+    deadSince = state == "dead" ? deadSince ?? elapsed : nil
+    if let deadSince { return elapsed - deadSince > Self.deathPatience ? .died : nil }
+    let isDraining = node["draining"]?.bool == true
+    wasDraining = wasDraining || isDraining
+    return !isDraining && (wasDraining || elapsed > Self.startPatience) ? .restarted : nil
   }
 }
