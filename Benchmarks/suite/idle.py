@@ -1,7 +1,9 @@
-"""What a fresh node costs that does nothing: memory, start-up, and memory for each idle connection."""
+"""What a fresh node costs that does nothing: memory, start-up, memory for each idle connection, and sampling."""
 
+import pathlib
 import resource
 import socket
+import tempfile
 import time
 
 from . import workshop
@@ -10,6 +12,9 @@ from .contest import Contest
 from .figure import Goal
 
 CONNECTIONS = 10_000
+# Six samples.
+IDLE_SECONDS = 30
+SAMPLER_THREADS = ("resources", "store-space")
 
 
 def measure(rounds, quiet):
@@ -51,7 +56,29 @@ def measure(rounds, quiet):
         contest.figure("idle-memory", "memory", "MiB", [Goal(limit=25)]),
         contest.figure("idle-start", "start", "ms", [Goal(limit=50)]),
         contest.figure("idle-connection", "connection", "B", [Goal(limit=8192)]),
+        Contest(rounds, quiet).run({"ignareo": sampling}).figure("idle-sampling", "share", "%", [Goal(limit=20)]),
     ]
+
+
+def sampling() -> dict[str, float]:
+    """The CPU time of sampling an idle node with a store and a worker, in percent of that of its other threads."""
+    program, ports = workshop.product("ignareo"), ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"]
+    with (
+        tempfile.TemporaryDirectory() as store,
+        workshop.Process([program, "node", *ports, "--store", f"files={store}", "--worker", "idle=exec cat"]) as node,
+    ):
+
+        def nanoseconds(is_sampler: bool) -> int:
+            threads = pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()
+            names = {path: (path / "comm").read_text().strip() for path in threads}
+            chosen = [path for path, name in names.items() if (name in SAMPLER_THREADS) == is_sampler]
+            return sum(int((path / "schedstat").read_text().split()[0]) for path in chosen)
+
+        # The second sample is the first that finds the workers started.
+        time.sleep(7)
+        before = nanoseconds(True), nanoseconds(False)
+        time.sleep(IDLE_SECONDS)
+        return {"share": 100 * (nanoseconds(True) - before[0]) / (nanoseconds(False) - before[1])}
 
 
 def opened(port):
