@@ -14,7 +14,7 @@ def test_nodes_are_sorted_by_memory_and_the_order_is_kept(solo, fresh):
     page.until(lambda: page.column("td.name a")[0] == "zebra")
     page.driver.refresh()
     page.until(lambda: page.column("td.name a")[0] == "zebra")
-    assert re.fullmatch(r"[34]\d\d\.\d MB", page.column("td.memory")[0])
+    page.until(lambda: re.fullmatch(r"[34]\d\d\.\d MB", page.column("td.memory")[0]))
     page.click(".members option", "by CPU")
     page.until(lambda: "order=cpu" in page.driver.current_url)
     assert all(re.fullmatch(r"\d\.\d\d", cell) for cell in page.column("td.cpu"))

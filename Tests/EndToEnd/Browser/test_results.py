@@ -132,3 +132,11 @@ def test_a_crawl_shows_http_statuses_and_fields_without_its_setup(solo, fresh, h
     for _ in range(2):
         page.until(lambda: page.column(".results td.task small") == [f"{site.url}/gone"])
         page.driver.refresh()
+
+
+def test_fields_may_have_the_names_of_a_crawls_or_a_listings_own(solo, harness):
+    page, api = solo
+    site = harness.Site(lambda _: (200, "<h1>Oslo</h1><b>7</b>", {"Content-Type": "text/html"}))
+    extract = {"location": "h1::text", "page": "b::text"}
+    open_finished(page, api.submit({"task": "http", "args": {"url": site.url, "extract": extract}}))
+    page.until(lambda: page.column(".results td[data-field]") == ["Oslo", "7"])

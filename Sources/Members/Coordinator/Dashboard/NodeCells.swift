@@ -2,12 +2,12 @@ import Gossip
 import JSON
 import Messages
 
-/// The nodes as a dashboard draws them: a cell each, which keeps its place as long as the node is listed.
+/// The nodes as a dashboard draws them: a cell each, which keeps its slot as long as the node is listed.
 struct NodeCells {
   /// Names that a frame brings at most, beside the first one.
   private static let mostNewNames = 100
 
-  private var places: [String: Int] = [:]
+  private var slots: [String: Int] = [:]
   private var names: [String?] = []
   private var toldNames: [String?] = []
   private var rows = ToldRows<Int>()
@@ -19,35 +19,35 @@ struct NodeCells {
     forgetAll(but: Set(nodes.map(\.name)))
     rows.replace(
       by: nodes.map { node in
-        let (place, state) = (place(of: node.name), report.condition(of: node))
-        return (place, ToldRows.Row(state: state.rawValue, json: Self.row(place, state, report.load(of: node))))
+        let (slot, state) = (slot(of: node.name), report.condition(of: node))
+        return (slot, ToldRows.Row(state: state.rawValue, json: Self.row(slot, state, report.load(of: node))))
       })
     usage.replace(
       by: nodes.map { node in
-        let (slot, severity) = (place(of: node.name), Self.number(of: report.problem(of: node)?.severity))
+        let (slot, severity) = (slot(of: node.name), Self.number(of: report.problem(of: node)?.severity))
         return (slot, ToldRows.Row(state: severity, json: Self.usageRow(slot, severity, report.load(of: node))))
       })
   }
 
   private mutating func forgetAll(but listed: Set<String>) {
-    for (name, place) in places where !listed.contains(name) { (places[name], names[place]) = (nil, nil) }
+    for (name, slot) in slots where !listed.contains(name) { (slots[name], names[slot]) = (nil, nil) }
   }
 
-  private mutating func place(of name: String) -> Int {
-    if let place = places[name] { return place }
-    let place = places.count < names.count ? names.firstIndex(of: nil) ?? names.count : names.count
-    if place == names.count { names.append(name) } else { names[place] = name }
-    places[name] = place
-    return place
+  private mutating func slot(of name: String) -> Int {
+    if let slot = slots[name] { return slot }
+    let slot = slots.count < names.count ? names.firstIndex(of: nil) ?? names.count : names.count
+    if slot == names.count { names.append(name) } else { names[slot] = name }
+    slots[name] = slot
+    return slot
   }
 
   /// In whole numbers: what changes less is nothing to look at.
-  private static func row(_ place: Int, _ state: NodeCondition, _ load: MemberLoad?) -> [UInt8] {
+  private static func row(_ slot: Int, _ state: NodeCondition, _ load: MemberLoad?) -> [UInt8] {
     let (running, capacity) = (load?.running ?? 0, load?.capacity ?? 0)
     let percent = capacity > 0 ? min(100, running * 100 / capacity) : 0
     let lag = Int((load?.loopLagMilliseconds ?? 0).rounded())
     var writer = JSONWriter()
-    writer.array { row in for number in [place, state.rawValue, percent, lag] { row.int(number) } }
+    writer.array { row in for number in [slot, state.rawValue, percent, lag] { row.int(number) } }
     return writer.bytes
   }
 
@@ -69,10 +69,17 @@ struct NodeCells {
       row.double(load.ratePerSecond < 100 ? DashboardFrame.tenths(load.ratePerSecond) : load.ratePerSecond.rounded())
       guard let resources = load.resources else { return }
       row.int(Int((resources.cpu * 100).rounded()))
-      row.int(resources.memoryBytes / 1_000_000)
-      if let free = resources.stores.map(\.freeBytes).min() { row.int(free / 1_000_000) }
+      row.double(megabytes(resources.memoryBytes))
+      if let free = resources.stores.map(\.freeBytes).min() { row.double(megabytes(free)) }
     }
     return writer.bytes
+  }
+
+  /// To four digits, so that a row is short and does not change with every page of memory.
+  private static func megabytes(_ bytes: Int) -> Double {
+    var unit = 1
+    while bytes / unit >= 10_000 { unit *= 10 }
+    return Double(bytes / unit * unit) / 1e6
   }
 
   // MARK: As JSON
@@ -103,13 +110,13 @@ struct NodeCells {
     if !rows.isEmpty { object.array(name) { array in for row in rows { array.raw(row[...]) } } }
   }
 
-  private mutating func writeNames(at places: ArraySlice<Int>, into object: inout JSONWriter) {
-    toldNames += Array(repeating: nil, count: max(0, (places.last ?? 0) + 1 - toldNames.count))
+  private mutating func writeNames(at slots: ArraySlice<Int>, into object: inout JSONWriter) {
+    toldNames += Array(repeating: nil, count: max(0, (slots.last ?? 0) + 1 - toldNames.count))
     object.object("names") { object in
-      for place in places {
-        toldNames[place] = names[place]
-        object.key("\(place)")
-        if let name = names[place] { object.string(name) } else { object.null() }
+      for slot in slots {
+        toldNames[slot] = names[slot]
+        object.key("\(slot)")
+        if let name = names[slot] { object.string(name) } else { object.null() }
       }
     }
   }

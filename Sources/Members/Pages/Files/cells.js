@@ -87,7 +87,8 @@ const conditionOf = ([slot, state]) => (state === 0 ? severities[live.usage[slot
 function usageTexts(slot) {
   const usage = live.usage[slot] ?? {};
   if (usage.cores === undefined) return usage.rate === undefined ? [] : [rate(usage.rate)];
-  return [rate(usage.rate), `${t("cpu")} ${cores(usage.cores)}`, bytes(usage.memory).replace(".0", "")];
+  const memory = bytes(Math.round(usage.memory / 1e6) * 1e6).replace(".0", "");
+  return [rate(usage.rate), `${t("cpu")} ${cores(usage.cores)}`, memory];
 }
 
 function tell(node) {
@@ -125,8 +126,8 @@ function cell(pen, node, [x, y, wide, tall], label, fastest) {
 /** The name, and below it the figures that fit, or the state of a node without any. */
 function caption(pen, label, texts, state, [x, y, wide]) {
   pen.textAlign = "start";
-  pen.font = "12px system-ui, sans-serif";
-  while (texts.length > 1 && pen.measureText(texts.join(" · ")).width > wide - 16) texts.pop();
+  pen.font = "11.5px system-ui, sans-serif";
+  while (texts.length > 1 && pen.measureText(texts.join(" · ")).width > wide - 12) texts.pop();
   pen.fillText(texts.join(" · ") || state, x + 8, y + 34);
   pen.textAlign = "left";
   pen.font = font;

@@ -16,7 +16,9 @@ export function shortened(name, others, fits) {
     while (length < name.length - 1 && name[length] === other[length]) length += 1;
     return length;
   };
-  const distinct = Math.max(0, ...others.filter(other => other && other !== name).map(agreement));
+  const agreements = others.filter(other => other && other !== name).map(agreement);
+  // Without others to compare with, the end of a name is more likely to identify it than its start.
+  const distinct = agreements.length ? Math.max(...agreements) : name.length - 1;
   const label = (start, end) => (start > 0 ? "…" : "") + name.slice(start, end) + (end < name.length ? "…" : "");
   let [start, end] = [distinct, distinct + 1];
   while (/\w/.test(name[end] ?? "") && fits(label(start, end + 1)) && end < distinct + 6) end += 1;

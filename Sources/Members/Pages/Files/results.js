@@ -3,6 +3,7 @@ import { path } from "./api.js";
 import { attribute, h, list, show, text } from "./dom.js";
 import { count } from "./format.js";
 import { readLines } from "./lines.js";
+import { live } from "./live.js";
 import { menu, pageSize, paging, searchField } from "./paging.js";
 import { resultTable, rowOf } from "./resulttable.js";
 import { outcomes } from "./sum.js";
@@ -21,7 +22,7 @@ export function results(context, id) {
     status: menu(t("status"), t("any_status"), statuses),
     http: menu(t("http_status"), t("any_http_status"), []),
   };
-  const { node, draw } = resultTable(context, id, () => Object.keys(batch?.nodes ?? {}));
+  const { node, draw } = resultTable(context, id, () => [...Object.keys(batch?.nodes ?? {}), ...live.names]);
   const omitted = h("p.soft.small.omitted");
   const amount = h("span.soft");
   const formats = { csv: "CSV", ndjson: "NDJSON" };

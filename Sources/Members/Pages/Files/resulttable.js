@@ -9,14 +9,19 @@ const previewLength = 200;
 /** Further fields are shown together, in the column of the value. */
 const fieldLimit = 5;
 const setupKinds = ["robots", "sitemap", "moved", "skipped"];
-/** Members of an `http` task's value that describe the response or the traversal. The task's page shows them. */
-const metadata = new Set([
-  "status", "url", "http_version", "headers", "bytes", "timing_ms", "content_type", "location", "truncated", "sha256",
-  "crawl_links", "follow_matches", "page", "listing", "page_end", "page_note",
-]);
 const bodies = ["json", "body", "body_base64"];
+/**
+ * The members that describe a response, a crawl's page, a listing's page and a download; the task's page shows them.
+ * A group applies if the value has its first two, because other jobs may extract a `location` or a `page`.
+ */
+const metadata = [
+  ["status", "url", "http_version", "headers", "bytes", "timing_ms", ...bodies],
+  ["content_type", "location", "truncated", "crawl_links", "follow_matches"],
+  ["page", "listing", "page_end", "page_note"],
+  ["bytes", "sha256"],
+];
 
-/** `nodeNames()` are those of the whole batch, from which a shortened name must differ. */
+/** `nodeNames()` are all known ones, from which a shortened name must differ. */
 export function resultTable(context, id, nodeNames) {
   const node = h("div", { hidden: true });
   const fitters = [nameFitter(context, node, "td.node div", nodeNames), nameFitter(context, node, "td.task small")];
@@ -78,8 +83,7 @@ export function rowOf(line) {
   const { seq, index, id, status, value, error, node, duration_ms: duration, warnings = [] } = result;
   const isResponse = Number.isInteger(value?.status) && typeof value.url === "string" && "http_version" in value;
   const words = error ? `${error.code}: ${error.message}` : isResponse ? bodyOf(value) : JSON.stringify(value);
-  const fields = Object.entries(isResponse ? value : {})
-    .filter(([name]) => !metadata.has(name) && !bodies.includes(name));
+  const fields = isResponse ? extracted(value) : [];
   return {
     seq, index, status, node, duration, warnings,
     label: shorten(id ?? (isResponse ? value.url : error?.http?.url) ?? ""),
@@ -90,9 +94,15 @@ export function rowOf(line) {
   };
 }
 
-/** A redirect has its target in place of a body. */
+function extracted(response) {
+  const hidden = metadata.filter(([first, second]) => first in response && second in response).flat();
+  return Object.entries(response).filter(([name]) => !hidden.includes(name));
+}
+
+/** A crawl's redirect has its target in place of a body. */
 function bodyOf(response) {
-  return plain(bodies.map(name => response[name]).find(body => body !== undefined) ?? response.location ?? null);
+  const target = "content_type" in response ? response.location : null;
+  return plain(bodies.map(name => response[name]).find(body => body !== undefined) ?? target ?? null);
 }
 
 const plain = value => (value === null ? "" : typeof value === "string" ? value : JSON.stringify(value));

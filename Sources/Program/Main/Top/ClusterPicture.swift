@@ -75,9 +75,11 @@ struct ClusterPicture {
     return states
   }
 
-  /// The nodes that report a rate: those with a problem first, then by CPU.
+  /// The nodes with a problem, and then those that report a rate, by CPU.
   var busiestNodes: [(name: String, usage: NodeUsage)] {
-    names.compactMap { slot, name in usage[slot].flatMap { $0.rate == nil ? nil : (name: name, usage: $0) } }.sorted {
+    names.compactMap { slot, name in
+      usage[slot].flatMap { $0.rate == nil && $0.severity == 0 ? nil : (name: name, usage: $0) }
+    }.sorted {
       ($1.usage.severity, $1.usage.cores ?? 0, $0.name) < ($0.usage.severity, $0.usage.cores ?? 0, $1.name)
     }
   }

@@ -16,7 +16,7 @@ struct NodeUsage {
       return nil
     }
     func value(at index: Int) -> JSONValue? { values.dropFirst(index).first }
-    func bytes(at index: Int) -> Int? { value(at: index)?.int.map { max(0, min($0, 1 << 33)) * 1_000_000 } }
+    func bytes(at index: Int) -> Int? { value(at: index)?.double.map { Int((max(0, min($0, 1e10)) * 1e6).rounded()) } }
     (self.slot, self.severity) = (slot, severity)
     (rate, cores) = (value(at: 2)?.double, value(at: 3)?.double.map { $0 / 100 })
     (memoryBytes, freeBytes) = (bytes(at: 4), bytes(at: 5))

@@ -42,17 +42,17 @@ import Testing
   @Test("nodes with a problem come first, then the busiest, and a low terminal gets fewer")
   func nodes() throws {
     let frame = #"""
-      {"full":true,"names":["idle","busy","dead","old","full"],
-       "usage":[[0,0,0,1,30],[1,0,120.5,150,2048,5000],[2,0],[3,0,7],[4,1,0,2,31,0]]}
+      {"full":true,"names":["idle","busy","dead","old","full","mute"],
+       "usage":[[0,0,0,1,30],[1,0,120.5,150,2048,5000],[2,0],[3,0,7],[4,1,0,2,31,0.0819],[5,2]]}
       """#
     let page = TopPage(picture: try Self.picture(frame))
-    let rows = page.lines().drop { !$0.hasPrefix("NODE") }.prefix(5).map { $0.split(separator: " ") }
+    let rows = page.lines().drop { !$0.hasPrefix("NODE") }.prefix(6).map { $0.split(separator: " ") }
     #expect(
       rows.map { $0.joined(separator: " ") } == [
-        "NODE RATE CPU MEMORY DISK FREE PROBLEM", "full 0.0/s 0.02 31.0 MB 0 B warning",
+        "NODE RATE CPU MEMORY DISK FREE PROBLEM", "mute - - - - error", "full 0.0/s 0.02 31.0 MB 81.9 kB warning",
         "busy 121/s 1.50 2.0 GB 5.0 GB -", "idle 0.0/s 0.01 30.0 MB - -", "old 7.0/s - - - -",
       ])
-    #expect(page.lines(height: 12).contains { $0.hasPrefix("NODE (2 of 4)") })
+    #expect(page.lines(height: 12).contains { $0.hasPrefix("NODE (2 of 5)") })
   }
 
   @Test("a growing batch has counts instead of a percentage and an estimate")
