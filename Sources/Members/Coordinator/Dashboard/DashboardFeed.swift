@@ -20,12 +20,17 @@ final class DashboardFeed: @unchecked Sendable {
   /// While nobody looks, what holds tasks up is watched all the same: a page says since when.
   private let idlePeriod: Duration = .seconds(5)
 
+  /// About so many nodes fit into one frame. A larger fleet is read less often, since its changes take several frames.
+  private static let nodesPerFrame = 400
+
   private let dispatcher: Dispatcher
   private let watch: ProblemWatch
   private var report: () -> NodesReport = { NodesReport(members: [], loads: [:]) }
   private var viewers: [ObjectIdentifier: Viewer] = [:]
   private var frame = DashboardFrame()
   private var number = 0
+  /// The `number` of the frame for which the members are read again.
+  private var nextReport = 0
   private var timer: LoopTimer?
 
   init(_ dispatcher: Dispatcher, _ names: KeyNames) {
@@ -59,12 +64,18 @@ final class DashboardFeed: @unchecked Sendable {
   }
 
   private func tick() {
+    let isDue = number >= nextReport || viewers.values.allSatisfy(\.lacksFrame)
+    let report = isDue ? self.report() : nil
+    if let report {
+      watch.updateMembers(report)
+      nextReport = number + 1 + report.members.count / Self.nodesPerFrame
+    }
     let problems = watch.look(at: dispatcher.loop.now)
     timer?.cancel()
     timer = dispatcher.loop.schedule(after: viewers.isEmpty ? idlePeriod : period) { [weak self] in self?.tick() }
     guard !viewers.isEmpty else { return }
     number += 1
-    frame.take(dispatcher, report(), problems: problems)
+    frame.take(dispatcher, report, problems: problems)
     tell()
   }
 

@@ -15,16 +15,22 @@ struct DashboardFrame {
   private var batches = ToldRows<UUIDv7>()
   private var batchCount = 0
   private var toldBatchCount = 0
+  private var cluster: [UInt8] = []
   private var nodes = NodeCells()
   private var rates: [Double] = []
   private var time = ""
 
-  mutating func take(_ dispatcher: Dispatcher, _ report: NodesReport, problems: [UInt8]) {
+  /// - Parameter report: nil keeps the members as they were.
+  mutating func take(_ dispatcher: Dispatcher, _ report: NodesReport?, problems: [UInt8]) {
+    if let report {
+      cluster = Self.cluster(dispatcher, report)
+      nodes.take(report)
+    }
     let now = dispatcher.loop.now
     time = WallClock.now.rfc3339
     rates = dispatcher.keeper.tally.rates(at: now)
     parts = [
-      ("cluster", Self.cluster(dispatcher, report)), ("problems", problems),
+      ("cluster", cluster), ("problems", problems),
       ("rate_per_s", Self.json { $0.double(Self.tenths(dispatcher.keeper.tally.rate(at: now))) }),
       ("storage", Self.json { $0.object { StorageUsage(dispatcher.book).write(into: &$0) } }),
     ]
@@ -32,7 +38,6 @@ struct DashboardFrame {
     batchCount = dispatcher.book.count
     let shown = dispatcher.book.shortList(of: CoordinatorLimits.shownBatches)
     batches.replace(by: shown.map { BatchRow.make(of: $0, dispatcher) })
-    nodes.take(report)
   }
 
   private static func cluster(_ dispatcher: Dispatcher, _ report: NodesReport) -> [UInt8] {

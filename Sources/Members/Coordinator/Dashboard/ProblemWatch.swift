@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Gossip
 import JSON
 import Loop
 import Messages
@@ -19,8 +20,16 @@ final class ProblemWatch {
   private var worstKeys: [TaskKey] = []
   /// Results that there were at the last look.
   private var results = 0
+  /// The members whose `problem` is only a warning.
+  private var degradedMembers: [(name: String, cause: String)] = []
 
   init(_ dispatcher: Dispatcher, _ names: KeyNames) { (self.dispatcher, self.names) = (dispatcher, names) }
+
+  func updateMembers(_ report: NodesReport) {
+    degradedMembers = report.members.compactMap { member in
+      report.problem(of: member).flatMap { $0.severity == .warning ? (member.name, $0.text) : nil }
+    }
+  }
 
   /// To be called every few seconds, whether anybody wants to see it or not: what lasts is known by that alone.
   ///
@@ -106,7 +115,7 @@ final class ProblemWatch {
     let impaired = dispatcher.machine.scheduler.impairedNodes
       .filter { node in !named.contains(node.name) && !ejected.contains { $0.name == node.name } }
       .prefix(CoordinatorLimits.nodesListed)
-    let degraded = dispatcher.findings.degraded.filter { !named.contains($0.name) }
+    let degraded = degradedMembers.filter { !named.contains($0.name) }
       .prefix(CoordinatorLimits.nodesListed)
     func idle(_ name: String, _ state: String, _ cause: String) -> ClusterProblem {
       ClusterProblem(kind: .node(name), tasks: 0) {

@@ -2,24 +2,15 @@ import Batch
 import Gossip
 import Messages
 
-/// The node problems that polls and gossip reveal, for batches, results and the dashboard. An embedded coordinator
-/// has neither, and so no findings.
+/// The node problems that polls reveal, for batches, results and the dashboard. An embedded coordinator
+/// polls no node, and so has no findings.
 ///
 /// Guarded by: the loop's thread.
 struct NodeFindings {
   weak var board: LoadBoard?
-  weak var nodes: NodesView?
 
   /// The nodes that run but do not respond over HTTP, so that they get no tasks.
   var unreachable: [(name: String, cause: String)] { board?.unreachableNodes ?? [] }
-
-  /// The members whose `problem` is only a warning.
-  var degraded: [(name: String, cause: String)] {
-    guard let report = nodes?.report else { return [] }
-    return report.members.compactMap { member in
-      report.problem(of: member).flatMap { $0.severity == .warning ? (member.name, $0.text) : nil }
-    }
-  }
 
   /// A node measures `late_ms` by its own clock, so a wrong clock makes late results look punctual.
   func addingClockWarnings(to news: ShardNews, from node: String) -> ShardNews {

@@ -54,7 +54,7 @@ final class ClusterView: @unchecked Sendable {
       let nodes = watch?.liveNames ?? []
       return nodes.isEmpty ? nil : nodes
     }
-    service.dispatcher.findings = NodeFindings(board: board, nodes: nodes)
+    service.dispatcher.findings = NodeFindings(board: board)
     noteLag()
   }
 
