@@ -54,4 +54,10 @@ export const problemTexts = {
   problem_dns: ["{tasks} waiting for DNS lookups ({age})", "{tasks} 等待 DNS 解析（{age}）"],
   problem_host_down: ["{tasks} waiting for a host that is down ({age})", "{tasks} 等待宕机的主机（{age}）"],
   problem_silent: ["{tasks} running, and none has finished for {age}", "{tasks} 正在运行，但 {age} 内没有一个结束"],
+  certificate_member: ["The certificate of {member}", "{member} 的证书"],
+  certificate_ca: ["The CA certificate of {member}", "{member} 的 CA 证书"],
+  expires: ["{subject} expires in {time}", "{subject}将在 {time}后过期"],
+  expired: ["{subject} has expired", "{subject}已过期"],
+  renew: [". Run {command}, copy the files and send SIGHUP", "。请运行 {command}，复制文件并发送 SIGHUP"],
+  renew_wildcard: [". For a wildcard certificate, issue its name, such as 'node-*'", "。通配符证书请用其名称，如 'node-*'"],
 };

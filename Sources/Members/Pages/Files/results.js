@@ -103,7 +103,8 @@ export function results(context, id) {
     const current = total(filters.status.value);
     // The update that reports the batch's end is the last one, so it must not be skipped.
     const isDue = batch.state !== "running" || (!pages.isLoading() && performance.now() - loaded.at > refreshPause);
-    const isStale = current !== loaded.count && isDue && !filters.find.value && !filters.http.value && pages.isLastPage();
+    const isSearch = filters.find.value || filters.http.value;
+    const isStale = current !== loaded.count && isDue && !isSearch && pages.isLastPage();
     if (total() === 0 || (loaded.count !== null && !isStale)) return;
     pages.reload();
     loaded = { count: current, at: performance.now() };

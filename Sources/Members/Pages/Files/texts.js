@@ -356,12 +356,6 @@ const texts = {
   drain_help: ["The node finishes its running tasks, accepts no new ones, leaves the cluster and exits.",
     "它会完成运行中的任务，不再接受新任务，然后离开集群并退出。"],
   drains: ["{node} is draining.", "{node} 正在排空。"],
-  certificate_member: ["The certificate of {member}", "{member} 的证书"],
-  certificate_ca: ["The CA certificate of {member}", "{member} 的 CA 证书"],
-  expires: ["{subject} expires in {time}", "{subject}将在 {time}后过期"],
-  expired: ["{subject} has expired", "{subject}已过期"],
-  renew: [". Run {command}, copy the files and send SIGHUP", "。请运行 {command}，复制文件并发送 SIGHUP"],
-  renew_wildcard: [". For a wildcard certificate, issue its name, such as 'node-*'", "。通配符证书请用其名称，如 'node-*'"],
 
   // Hosts
   host_or_key: ["Host or key", "主机或键"],
