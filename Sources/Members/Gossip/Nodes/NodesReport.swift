@@ -15,7 +15,7 @@ package struct NodesReport: Sendable {
   private let faults: [String: NodeFault]
   /// This process.
   private let observer: ClusterMember?
-  /// Of this process, if it is a coordinator, which has no load.
+  /// A coordinator's own resources. It reports no load, which carries those of a node.
   private let ownResources: MemberResources?
 
   package init(

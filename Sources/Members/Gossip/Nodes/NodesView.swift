@@ -16,7 +16,7 @@ package final class NodesView: @unchecked Sendable {
 
   /// - Parameters:
   ///   - ownStatus: the body of this process's own `GET /status`, if it is a node; it is not asked over HTTP.
-  ///   - ownResources: of a coordinator; a node's are in its status.
+  ///   - ownResources: a coordinator's monitor; a node has its resources in its status.
   ///   - faults: by name, what this process has found wrong with nodes, if it is a coordinator.
   package init(
     membership: Membership, board: LoadBoard, ownStatus: (() -> [UInt8])? = nil, ownResources: ResourceMonitor? = nil,

@@ -3,12 +3,12 @@ import JSON
 /// A row of `usage` in the coordinator's event stream. The figures that the node does not report are nil.
 struct NodeUsage {
   let slot: Int
-  /// Of its `problem`: 0 for none, 1 for a warning, 2 for an error.
+  /// The severity of the node's `problem`: 0 for none, 1 for a warning, 2 for an error.
   let severity: Int
   let rate: Double?
   let cores: Double?
   let memoryBytes: Int?
-  /// Of its fullest store.
+  /// The least free space among the node's directory stores.
   let freeBytes: Int?
 
   init?(_ row: JSONValue) {
