@@ -16,7 +16,7 @@ from ignareo import classes, loading
 from ignareo.errors import ClusterError
 from ignareo.tasks import MARK, declaration
 from ignareo.worker.functions import Preinstalled
-from ignareo.worker.pipes import Pipes
+from ignareo.worker.pipes import open_channel
 from ignareo.worker.server import serve
 
 THREADS = 1_000
@@ -80,7 +80,7 @@ def imported(target: str) -> Any:
 
 def run_worker(target: str, threads: int, reloads: bool) -> None:
     # Before anything of the user's runs, so that what it prints does not go astray either.
-    pipes = Pipes()
+    channel = open_channel()
     module, colon, name = target.rpartition(":")
     if not colon:
         give_up(f"{target!r} is not of the form MODULE:FUNCTION")
@@ -89,7 +89,7 @@ def run_worker(target: str, threads: int, reloads: bool) -> None:
     if not callable(function):
         give_up(f"{module!r} has no function {name!r}")
     classes.script_alias = loaded.__name__
-    serve(pipes, Preinstalled(loaded, name, reloads=reloads), threads)
+    serve(channel, Preinstalled(loaded, name, reloads=reloads), threads)
 
 
 def start_cluster(options: argparse.Namespace, flags: list[str]) -> None:

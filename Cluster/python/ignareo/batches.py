@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import atexit
+import contextlib
+import functools
 import os
+import sys
 import threading
 import weakref
 from collections.abc import Callable
@@ -14,7 +17,9 @@ from ignareo.backlog import READER, SENDER, Closed
 from ignareo.chain import Chain, open_chains
 from ignareo.connection import Line, Refusal, Unavailable
 from ignareo.errors import ClusterError
-from ignareo.futures import AddedResult, TaskFuture, log
+from ignareo.futures import AddedResult, TaskFuture, counted, log
+from ignareo.inprocess import draining
+from ignareo.inprocess.calls import Calls
 from ignareo.links import Links
 from ignareo.mapping import Inputs, Results
 from ignareo.settings import Settings
@@ -36,8 +41,8 @@ class Batches:
         self._settings = settings._replace(on_added=settings.on_added and one_at_a_time(settings.on_added))
         self.links = Links()
         coordinator, patience = settings.coordinator, settings.patience
-        # Maps of sized inputs that have more to submit or an error to raise, and maps of iterators.
-        self._sized_maps: list[Inputs] = []
+        # Maps that run even if unread and have more to submit or an error to raise, and the other maps.
+        self._whole_maps: list[Inputs] = []
         self._lazy_maps: weakref.WeakSet[Results[Any]] = weakref.WeakSet()
         self._lock = threading.Lock()
         self._pid = os.getpid()
@@ -58,15 +63,21 @@ class Batches:
         finally:
             line.close()
 
+    def run_in_process(self, calls: Calls) -> None:
+        """Call it before the first task."""
+        self._settings = self._settings._replace(calls=calls)
+        self._all = [Chain(self._settings)]
+        _end_calls_with_main_thread()
+
     def check_open(self) -> None:
         if self._is_closed:
             raise Closed
 
-    def track(self, inputs: Inputs, results: Results[Any], *, is_sized: bool) -> None:
+    def track(self, inputs: Inputs, results: Results[Any]) -> None:
         with self._lock:
-            if is_sized:
-                self._sized_maps = [
-                    one for one in (*self._sized_maps, inputs) if one.unreported or not one.is_exhausted
+            if inputs.runs_unread:
+                self._whole_maps = [
+                    one for one in (*self._whole_maps, inputs) if one.unreported or not one.is_exhausted
                 ]
             else:
                 self._lazy_maps.add(results)
@@ -77,13 +88,15 @@ class Batches:
             return
         for results in list(self._lazy_maps):
             results.report_unread()
-        for inputs in self._sized_maps:
+        for inputs in self._whole_maps:
             if inputs.unreported or not inputs.is_exhausted:
                 log.warning("map has not submitted all inputs: %r", inputs.unreported or "call shutdown() for the rest")
 
     def add(self, task: bytes, kind: Kind) -> TaskFuture:
         if os.getpid() != self._pid:
             raise RuntimeError("a Cluster does not work in a forked process: create a new one there")
+        if kind.invocation:
+            self.check_open()
         if kind.is_crawl:
             return self._add_crawl(task, kind)
         while True:
@@ -135,9 +148,10 @@ class Batches:
             if wait:
                 self.links.wait()
             with self._lock:
-                maps, self._sized_maps = self._sized_maps, []
+                maps, self._whole_maps = self._whole_maps, []
             for inputs in maps:
-                inputs.submit_all()
+                if inputs.is_sized or not inputs.is_begun:
+                    inputs.submit_all()
             with self._lock:
                 chains, self._is_closed = list(self._all), True
             for chain in chains:
@@ -156,17 +170,38 @@ class Batches:
             if error is not None:
                 raise error
 
+    def cancel_waiting(self) -> int:
+        """Takes no more tasks. In this process, it cancels those that have not started, and returns their number."""
+        with self._lock:
+            chains, self._whole_maps, self._is_closed = list(self._all), [], True
+        return draining.cancel_waiting(self._settings.calls, chains) if self._settings.calls else 0
+
     def cancel(self, *, reports: bool = False) -> None:
+        """Calls in this process finish first, unless Ctrl-C ends the wait for them."""
         if os.getpid() != self._pid:
             return
-        with self._lock:
-            chains, self._sized_maps, self._is_closed = list(self._all), [], True
-        if reports and (unfinished := sum(chain.unfinished for chain in chains)):
-            log.warning("%d unfinished tasks are cancelled because of an exception", unfinished)
-        for chain in chains:
-            # What was lost may run on there.
-            if chain.has_losses or not chain.is_over:
-                chain.cancel()
+        try:
+            if (waiting := self.cancel_waiting()) and reports:
+                log.warning("an exception cancels %s", counted(waiting, "waiting task"))
+            if self._settings.calls:
+                draining.finish_running(self._settings.calls, self._all, reports=reports)
+        finally:
+            chains = self._all
+            if reports and (unfinished := sum(chain.unfinished for chain in chains)):
+                log.warning("%d unfinished tasks are cancelled because of an exception", unfinished)
+            for chain in chains:
+                # What was lost may run on there.
+                if chain.has_losses or not chain.is_over:
+                    chain.cancel(reports=reports)
+
+    def end_with_main_thread(self) -> None:
+        if not self._all[-1].runs_in_threads:
+            return
+        # The interpreter sets it for an uncaught exception.
+        if hasattr(sys, "last_value"):
+            self.cancel(reports=True)
+        else:
+            self.close(wait=True)
 
 
 def one_at_a_time(callback: Callable[[AddedResult], object]) -> Callable[[AddedResult], object]:
@@ -178,6 +213,22 @@ def one_at_a_time(callback: Callable[[AddedResult], object]) -> Callable[[AddedR
             return callback(result)
 
     return call
+
+
+@functools.cache
+def _end_calls_with_main_thread() -> None:
+    """As with `ThreadPoolExecutor`, tasks finish before the program's `atexit` functions use their results."""
+
+    def end() -> None:
+        for batches in list(_open):
+            batches.end_with_main_thread()
+        # Those of clusters that the program has dropped.
+        for chain in list(open_chains):
+            if chain.runs_in_threads:
+                chain.end_with_program()
+
+    with contextlib.suppress(RuntimeError):  # The main thread has ended.
+        threading._register_atexit(end)  # type: ignore[attr-defined]
 
 
 @atexit.register

@@ -8,7 +8,7 @@ import weakref
 
 from ignareo.backlog import Backlog
 from ignareo.control import TaskControl
-from ignareo.futures import TaskFuture, log
+from ignareo.futures import TaskFuture, counted, log
 from ignareo.sender import CANCEL_S, Sender
 from ignareo.settings import Settings
 from ignareo.tasks import Kind
@@ -31,7 +31,9 @@ class Chain:
         self._sender = Sender(settings, self._backlog, self._control)
         self._pid = os.getpid()
         self._start_known_by = 0.0
-        self.finishes = False
+        self.runs_in_threads = settings.calls is not None and not settings.calls.uses_greenlets
+        """Whether threads of this process run its tasks."""
+        self.finishes = self.runs_in_threads
         """Whether the program's end waits for it, and does not cancel it."""
 
     @property
@@ -49,6 +51,10 @@ class Chain:
     @property
     def unfinished(self) -> int:
         return sum(not future.cancel_requests for future in self._backlog.futures())
+
+    def futures(self) -> list[TaskFuture]:
+        """Those without a result from the coordinator."""
+        return self._backlog.futures()
 
     def add(self, task: bytes, kind: Kind) -> TaskFuture:
         """Takes a task, a JSON object, and waits while too many are on their way already."""
@@ -74,6 +80,16 @@ class Chain:
 
     def withdraw_later(self, future: TaskFuture) -> None:
         self._backlog.withdraw_later(future)
+
+    def discard(self, future: TaskFuture) -> None:
+        """Cancels the future of a task that cannot start any more, without asking the coordinator."""
+        self._backlog.withdraw(future)
+        future.set_cancelled()
+
+    def pause(self) -> None:
+        """No more tasks start."""
+        for batch in self._sender.positions:
+            self._control.pause(batch)
 
     def is_running(self, future: TaskFuture) -> bool:
         if not future.is_sent or future.has_started:
@@ -103,8 +119,13 @@ class Chain:
         if (loss := self._backlog.loss) and not self._backlog.cancelled.is_set():
             raise loss()
 
-    def cancel(self) -> None:
+    def cancel(self, *, reports: bool = False) -> None:
+        """`reports` logs the running tasks that `unfinished` omits, because the program has withdrawn them too late."""
+        is_doubtful = reports and any(one.is_sent and one.cancel_requests and not one.done() for one in self.futures())
+        positions = self._sender.positions if is_doubtful and not self.is_lost else {}
         self._sender.cancel()
+        if count := sum(self._control.count_interrupted(*position) for position in positions.items()):
+            log.warning("the cancellation has cut off %s, which may have taken effect", counted(count, "running call"))
 
     def end_with_program(self) -> None:
         """The program ends and has not closed it. A forked child leaves its parent's batches alone."""
@@ -118,9 +139,9 @@ class Chain:
                 log.warning(
                     "the program has ended and cancels %s; to wait for tasks, use `with Cluster(...)` or call "
                     "shutdown()",
-                    "1 unfinished task" if unfinished == 1 else f"{unfinished} unfinished tasks",
+                    counted(unfinished, "unfinished task"),
                 )
-            self.cancel()
+            self.cancel(reports=True)
         else:
             self.close()
             self._sender.wait()

@@ -6,6 +6,7 @@ import functools
 import inspect
 import os
 import sys
+import threading
 import time
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence, Sized
@@ -20,6 +21,8 @@ from ignareo.capture.shipper import ShippedFunction, Shipper
 from ignareo.futures import AddedResult, TaskFuture
 from ignareo.handles import Handle
 from ignareo.inert import InertCluster
+from ignareo.inprocess.calls import Calls
+from ignareo.inprocess.host import Host
 from ignareo.local import LocalCluster
 from ignareo.mapping import Inputs, Results
 from ignareo.settings import Settings
@@ -86,6 +89,9 @@ class Cluster(Executor):
         self._shipper = Shipper(initializer and functools.partial(initializer, *initargs)) if ship else None
         self._coordinator = Coordinator(url, token, ca, secure)
         self._local: LocalCluster | None = None
+        self._calls: Calls | None = None
+        # Keeps one thread from stopping a local cluster while another cancels its batches.
+        self._ending = threading.RLock()
         self._batches = Batches(Settings(self._coordinator, program_name(), timeout, max_workers, on_added))
 
     @classmethod
@@ -95,19 +101,26 @@ class Cluster(Executor):
         """Starts a cluster on this machine that only this program can use, and that ends with it or at `shutdown`.
 
         Args:
-            processes: how many Python processes run the tasks; by default one for each core.
-            options: as for `Cluster`.
+            processes: how many Python processes run the tasks; by default one for each core. With 0, they run in this
+                process and share its objects, as on a `ThreadPoolExecutor`.
+            options: as for `Cluster`; with `processes=0`, also `thread_name_prefix`.
         """
         if is_imported_by_worker():
             return cls()
         check_creation(max_workers)
         local = LocalCluster(processes, max_workers)
         try:
-            cluster = cls(local.url, token=local.token, ship=ship, max_workers=max_workers, **options)
+            host = start_host(max_workers, options) if processes == 0 else None
+            if host:
+                local.on_end = host.close
+            cluster = cls(local.url, token=local.token, ship=ship and not host, max_workers=max_workers, **options)
         except BaseException:
             local.stop()
             raise
         cluster._local, cluster._coordinator.is_private = local, True
+        if host:
+            cluster._calls = host.calls
+            cluster._batches.run_in_process(host.calls)
         if cluster._shipper is not None:
             cluster._shipper.inherited = dict(os.environ)
         # Unfinished tasks keep the coordinator's address alive, and so the cluster.
@@ -146,6 +159,9 @@ class Cluster(Executor):
             return prepared
         if isinstance(fn, functools.partial):
             return tasks.with_partial(lambda callee: self._prepare(callee, map_size), fn)
+        if self._calls is not None and not isinstance(fn, str):
+            # The cache would keep the function alive.
+            return self._calls.prepare(fn, self._fields)
         if self._shipper is None or isinstance(fn, str):
             prepared = tasks.prepare(fn, self._fields)
         else:
@@ -234,22 +250,46 @@ class Cluster(Executor):
         deadline = None if timeout is None else time.monotonic() + timeout
         count = min(map(length, iterables))
         encode, add = self._prepare(fn, count), self._batches.add
-        inputs = Inputs(zip(*iterables), lambda args: add(*encode(args, {})))
+        is_sized = count < sys.maxsize
+        runs_unread = is_sized or (self._calls is not None and buffersize is None)
+        inputs = Inputs(
+            zip(*iterables), lambda args: add(*encode(args, {})), is_sized=is_sized, runs_unread=runs_unread
+        )
         if count <= EAGER_INPUTS and buffersize is None:
             inputs.submit_all()
-        results: Results[Any] = Results(inputs, buffersize or BUFFER, deadline, is_sized=count < sys.maxsize)
-        self._batches.track(inputs, results, is_sized=count < sys.maxsize)
+        results: Results[Any] = Results(inputs, buffersize or BUFFER, deadline)
+        self._batches.track(inputs, results)
         return results
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
-        """Takes no more tasks, and waits for those that there are; with `cancel_futures` it cancels them all."""
-        try:
-            if cancel_futures:
-                self._batches.cancel()
-            else:
+        """Takes no more tasks, and waits for those that there are; with `cancel_futures` it cancels them all, except
+        for calls that are running in this process."""
+        if self._calls:
+            # A task cannot wait for itself.
+            wait = wait and not self._calls.is_calling_task_ours
+            cancel_futures = cancel_futures or self._calls.is_stopping
+        if self._calls and cancel_futures and not wait:
+            self._batches.cancel_waiting()
+            threading.Thread(target=self._cancel, name="ignareo-shutdown", daemon=False).start()
+        elif cancel_futures:
+            self._cancel()
+        else:
+            try:
                 self._batches.close(wait)
-        finally:
-            if self._local is not None and (wait or cancel_futures):
+            finally:
+                if wait:
+                    self._stop_local()
+
+    def _cancel(self, *, reports: bool = False) -> None:
+        with self._ending:
+            try:
+                self._batches.cancel(reports=reports)
+            finally:
+                self._stop_local()
+
+    def _stop_local(self) -> None:
+        with self._ending:
+            if self._local is not None:
                 self._local.stop()
 
     def __exit__(
@@ -259,8 +299,16 @@ class Cluster(Executor):
         traceback: TracebackType | None,
     ) -> None:
         if kind is not None:
-            self._batches.cancel(reports=True)
+            self._cancel(reports=True)
         self.shutdown(cancel_futures=kind is not None)
+
+
+def start_host(max_workers: int | None, options: dict[str, Any]) -> Host:
+    """Removes the options that are for the host."""
+    initializer, initargs = options.pop("initializer", None), options.pop("initargs", ())
+    check_initializer(initializer, ship=True)
+    prefix = options.pop("thread_name_prefix", "")
+    return Host(max_workers, initializer and functools.partial(initializer, *initargs), prefix)
 
 
 def is_imported_by_worker() -> bool:

@@ -22,7 +22,7 @@ PIECE_BYTES = 1 << 18
 SENT_BYTES = 1 << 16
 """A socket's timeout covers a whole `sendall`, so a body goes in pieces that a slow link takes in time."""
 REDIRECTS = (301, 302, 307, 308)
-BODY_TYPES = {"POST": "application/x-ndjson", "PUT": "application/octet-stream"}
+BODY_TYPES = {"POST": "application/x-ndjson", "PUT": "application/octet-stream", "PATCH": "application/json"}
 PROXY_ERRORS = {
     401: "a proxy requires a valid user name and password (401); for basic auth, use https://USER:PASSWORD@HOST/PATH",
     413: "a proxy rejects the request as too large (413); in nginx, raise client_max_body_size",

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
+import http.client
 import itertools
 import threading
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -26,6 +29,7 @@ class TaskControl:
     """
 
     def __init__(self, coordinator: Coordinator) -> None:
+        self._coordinator = coordinator
         self._lock = threading.Lock()
         self._line = Line(coordinator)
 
@@ -54,6 +58,25 @@ class TaskControl:
                 listed = ",".join(ranges[first : first + RANGES_PER_REQUEST])
                 if not self._call("DELETE", f"/batches/{batch}/tasks?if=queued&index={listed}"):
                     return
+
+    def pause(self, batch: str) -> None:
+        # On its own connection, so that it does not wait for the withdrawal of a large `map`.
+        with contextlib.closing(Line(self._coordinator)) as line, contextlib.suppress(ClusterError):
+            line.call("PATCH", f"/batches/{batch}", b'{"paused":true}')
+
+    def count_interrupted(self, batch: str, after: int) -> int:
+        """Of the tasks that were cancelled after the result `after`, those that had started.
+
+        A batch's `running` would also count the tasks that their node is just giving back.
+        """
+        count, deadline = 0, time.monotonic() + PATIENCE_S
+        path = f"/batches/{batch}/results?status=cancelled&follow=true&after={after}"
+        with contextlib.suppress(OSError, http.client.HTTPException, ClusterError):
+            for lines in Line(self._coordinator).lines(path):
+                count += sum(b'"started_at":' in line for line in lines)
+                if time.monotonic() > deadline:
+                    break
+        return count
 
     def close(self) -> None:
         with self._lock:

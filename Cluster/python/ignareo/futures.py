@@ -106,17 +106,23 @@ class TaskFuture(Future):  # type: ignore[type-arg]
 
     def fail(self, error: BaseException) -> None:
         """Unless its cancellation came first."""
+        self._release()
         with contextlib.suppress(InvalidStateError):
             self.set_exception(error)
 
     def set_cancelled(self) -> None:
         """Its result and the response to its cancellation may both call this."""
+        self._release()
         if not super().cancel():
             return
         with _notifying:
             is_notified, self._is_notified = self._is_notified, True
         if not is_notified:
             self.set_running_or_notify_cancel()
+
+    def _release(self) -> None:
+        if self.kind.invocation:
+            self.kind.invocation.release()
 
 
 class AddedResult(Future):  # type: ignore[type-arg]
@@ -132,7 +138,17 @@ class RemoteTraceback(Exception):
     """The `__cause__` of a task's error, so that Python prints the worker's frames before the client's."""
 
 
+def counted(count: int, noun: str) -> str:
+    return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
+
+
 def resolve(future: Future[Any], result: dict[str, Any], kind: Kind, may_have_tags: bool) -> None:
+    if kind.invocation:
+        if kind.invocation.is_blocked and result.get("error", {}).get("code") == "timeout":
+            # The node takes its stub for the call's process.
+            result["error"]["message"] = "the attempt's timeout_s expired; the call blocks, and so keeps its thread"
+        if outcome := kind.invocation.end(result):
+            return outcome.settle(future)
     if result["status"] != "ok":
         return future.set_exception(error_of(result, kind))
     value = result.get("value")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import codecs
 import contextlib
 import json
+import math
 import os
 import select
 import subprocess
@@ -58,6 +59,11 @@ class LocalCluster:
     """
 
     def __init__(self, processes: int | None, max_workers: int | None) -> None:
+        self.on_end: Callable[[], object] = lambda: None
+        """Called when the process has ended."""
+        if processes == 0:
+            # The stubs that stand for this process.
+            processes = math.ceil((max_workers or 1) / TASKS_PER_PROCESS)
         command = [find_program(), "local", f"--python-interpreter={sys.executable}"]
         if processes is not None:
             command.append(f"--python-processes={processes}")
@@ -134,6 +140,7 @@ class LocalCluster:
         self._close_relays()
         for relay in self._relays:
             relay.wait()
+        self.on_end()
 
     def _close_relays(self) -> None:
         for relay in self._relays:

@@ -21,9 +21,21 @@ class Inputs:
     Guarded by: only one thread uses it at a time.
     """
 
-    def __init__(self, calls: Iterator[tuple[Any, ...]], submit: Callable[[tuple[Any, ...]], Future[Any]]) -> None:
+    def __init__(
+        self,
+        calls: Iterator[tuple[Any, ...]],
+        submit: Callable[[tuple[Any, ...]], Future[Any]],
+        *,
+        is_sized: bool,
+        runs_unread: bool,
+    ) -> None:
+        """With `runs_unread`, the cluster's shutdown submits the rest if the program has read no result."""
         self._calls = calls
         self._submit = submit
+        self.is_sized = is_sized
+        self.runs_unread = runs_unread
+        self.is_begun = False
+        """Whether the program has asked for a result."""
         self.is_exhausted = False
         self.window: int | None = None
         """Set when the results can no longer be read: only so many futures are kept."""
@@ -57,25 +69,23 @@ class Results(Iterator[T], Generic[T]):
     Guarded by: only one thread uses it.
     """
 
-    def __init__(self, inputs: Inputs, size: int, deadline: float | None, *, is_sized: bool) -> None:
+    def __init__(self, inputs: Inputs, size: int, deadline: float | None) -> None:
         self._inputs = inputs
         self._size = size
         self._deadline = deadline
-        self._is_sized = is_sized
-        self._is_begun = False
         self._read(time.monotonic() + HEAD_START_S)
 
     def _read(self, until: float = 0) -> None:
         """Starts one more task at least, and more until that time or while the next result is not there yet."""
         inputs = self._inputs
         while not inputs.is_exhausted and len(inputs.ahead) < self._size:
-            inputs.submit_next(stops_at_error=not self._is_sized)
+            inputs.submit_next(stops_at_error=not inputs.is_sized)
             if inputs.ahead and inputs.ahead[0].done() and time.monotonic() >= until:
                 break
 
     def __next__(self) -> T:
         inputs = self._inputs
-        self._is_begun, inputs.unreported = True, None
+        inputs.is_begun, inputs.unreported = True, None
         if not inputs.ahead:
             raise StopIteration
         future = inputs.ahead.popleft()
@@ -101,9 +111,9 @@ class Results(Iterator[T], Generic[T]):
                 future.owner.withdraw_later(future)
 
     def __del__(self) -> None:
-        if self._is_begun:
+        if self._inputs.is_begun:
             self.close()
-        elif self._is_sized:
+        elif self._inputs.runs_unread:
             self._inputs.window = self._size
         else:
             self.report_unread()

@@ -27,8 +27,9 @@ class Reader:
         self._backlog = backlog
         self._notices = notices
         self._line = Line(settings.coordinator, backlog.cancelled)
-        self._seq = 0
         self.batch = batch
+        self.seq = 0
+        """That of the last result that it has taken."""
         self.added_kind = PLAIN
         """How the results of added tasks are decoded."""
         self.has_added = False
@@ -67,14 +68,14 @@ class Reader:
         had_ended = False
         progressed_at = time.monotonic()
         while True:
-            start = self._seq
+            start = self.seq
             failure = self._read_stream()
-            has_progressed = self._seq > start
+            has_progressed = self.seq > start
             # This call finds the active coordinator, or waits for one; then the stream resumes.
             batch = self._line.call("GET", f"/batches/{self.batch}", patience=patience)
             state: str = batch["state"]
             is_exhausted = had_ended and not has_progressed and failure is None
-            if state != "running" and (self._seq == _ended(batch) or is_exhausted):
+            if state != "running" and (self.seq == _ended(batch) or is_exhausted):
                 return state
             if has_progressed or not had_ended:
                 progressed_at = time.monotonic()
@@ -86,7 +87,7 @@ class Reader:
 
     def _read_stream(self) -> Exception | None:
         """Returns the error if the stream broke off."""
-        path = f"/batches/{self.batch}/results?follow=true&after={self._seq}&heartbeat=true"
+        path = f"/batches/{self.batch}/results?follow=true&after={self.seq}&heartbeat=true"
         try:
             for lines in self._line.lines(path):
                 with self._backlog.settling:
@@ -118,18 +119,22 @@ class Reader:
                     resolve(future, result, future.kind, may_have_tags)
                 except InvalidStateError:  # The program has settled it, which must not fail the other futures.
                     continue
-        self._seq = int(results[-1]["seq"])
+        self.seq = int(results[-1]["seq"])
 
     def _take_added(self, result: dict[str, Any], may_have_tags: bool) -> None:
         self.has_added = True
+        kind = self._settings.calls.kind_of_added(result) if self._settings.calls else self.added_kind
         if self._settings.on_added is not None:
             future = AddedResult(self.batch, result["index"])
-            resolve(future, result, self.added_kind, may_have_tags)
+            resolve(future, result, kind, may_have_tags)
             try:
                 self._settings.on_added(future)
             except Exception:
                 log.exception("on_added failed for task %d of batch %s", future.index, self.batch)
-        elif result["status"] != "ok":
+            return
+        if kind.invocation:
+            kind.invocation.end(result)
+        if result["status"] != "ok":
             self._notices.added_task_failed(error_of(result))
 
 

@@ -23,7 +23,7 @@ PURGE_S = 5.0
 
 
 class Rotation:
-    """Guarded by: the sender's thread. `_batches` is replaced whole, so others may read `ids` and `has_added`."""
+    """Guarded by: the sender's thread. `_batches` is replaced whole, so others may read the properties."""
 
     def __init__(self, settings: Settings, backlog: Backlog, notices: Notices, line: Line) -> None:
         self._settings = settings
@@ -41,6 +41,11 @@ class Rotation:
     @property
     def ids(self) -> list[str]:
         return [batch.id for batch in self._batches]
+
+    @property
+    def positions(self) -> dict[str, int]:
+        """By batch, the `seq` of the last result that the program has."""
+        return {batch.id: batch.reader.seq for batch in self._batches}
 
     @property
     def has_added(self) -> bool:

@@ -46,6 +46,10 @@ class Sender:
     def has_added(self) -> bool:
         return self._batches.has_added
 
+    @property
+    def positions(self) -> dict[str, int]:
+        return self._batches.positions
+
     def start(self, owner: object) -> None:
         """Only the first call has an effect. The thread keeps `owner` alive, for the end of the program."""
         with self._lock:
@@ -128,6 +132,8 @@ class Sender:
                 self._deliver(work.tasks)
             else:
                 self._refused_since = self._stuck_since = None
+            # Else its futures keep their results in memory during the next wait.
+            del work
             self._batches.drop_ended()
             if backlog.result_count != seen or not backlog.has_sent:
                 seen, seen_at = backlog.result_count, time.monotonic()

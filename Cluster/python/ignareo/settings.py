@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from ignareo.addresses import Coordinator
 from ignareo.futures import AddedResult
+
+if TYPE_CHECKING:
+    from ignareo.inprocess.calls import Calls
 
 
 class Settings(NamedTuple):
@@ -16,3 +19,5 @@ class Settings(NamedTuple):
     """Seconds for which requests are retried."""
     max_workers: int | None
     on_added: Callable[[AddedResult], object] | None
+    calls: Calls | None = None
+    """Set if the functions run in this process."""

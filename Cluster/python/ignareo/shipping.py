@@ -46,15 +46,26 @@ def head(
     pickled = closure and closure.encode()
     given = {**stored, "engine": engine, "function": full_name(fn), "pickle": pickled, "instance": instance}
     shared = {name: value for name, value in given.items() if (name, value) not in DEFAULTS}
+    return task_head(fn, fields, shared, {})
+
+
+def task_head(
+    fn: Callable[..., Any], fields: Mapping[str, Any], args: Mapping[str, Any], defaults: Mapping[str, Any]
+) -> bytes:
+    """A task's JSON with open `args`. `fields` override the function's `@task`, which overrides `defaults`."""
     declared = getattr(fn, tasks.MARK, None)
     fields = tasks.merged_fields(fn, declared.fields if isinstance(declared, tasks.Declaration) else {}, fields)
-    return tasks.task_head(TASK_TYPE, fields) + values.dump(shared)[:-1] + b","
+    return tasks.task_head(TASK_TYPE, {**defaults, **fields}) + values.dump(args)[:-1] + b","
+
+
+def check_callable(fn: object) -> None:
+    if not callable(fn):
+        raise TypeError(f"{fn!r} is neither callable nor the name of a task type")
 
 
 def arguments_encoder(fn: Callable[..., Any], pickler: values.Pickler) -> Callable[[Any], bytes]:
     """It takes a call's `(args, kwargs)`, and returns what follows the `head`."""
-    if not callable(fn):
-        raise TypeError(f"{fn!r} is neither callable nor the name of a task type")
+    check_callable(fn)
     encoder = values.Encoder(is_exact=True, pickler=pickler)
     # Arguments go by name where they can, so that the coordinator masks those such as `password`.
     parameters = _named_parameters(fn)

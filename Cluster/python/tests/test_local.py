@@ -169,4 +169,4 @@ def test_a_missing_program_is_reported(monkeypatch):
 
 def test_a_program_that_does_not_start_is_reported(program):
     with pytest.raises(ClusterError, match="did not start"):
-        Cluster.local(processes=0)
+        Cluster.local(processes=-1)

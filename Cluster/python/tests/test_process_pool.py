@@ -37,6 +37,7 @@ class Recorder(http.server.BaseHTTPRequestHandler):
 def observe(directory, files, pool):
     """Lines are sorted, because tasks end in any order."""
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Recorder) as server:
+        server.socket.listen(512)
         server.requests = []
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         head = f"{pool}URL = 'http://127.0.0.1:{server.server_port}'\n"

@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 import requests
 import urllib3
 
+from ignareo.errors import ClusterError
 from ignareo.gate import feedback
 from ignareo.gate.client import source
 from ignareo.gate.mailbox import Task
@@ -31,7 +32,7 @@ class Permit:
     """
 
     def __init__(self, fields: bytes, task: Task | None) -> None:
-        self._gate = source.get()
+        self._gate = source.get(task)
         self._fields = fields
         self._task = task
         self._number = 0
@@ -39,9 +40,22 @@ class Permit:
         self._sent_at = 0.0
 
     def acquire(self) -> None:
-        self._number, self._outcome = next(self._gate.numbers), b""
-        self._gate.acquire(self._number, self._fields, self._task)
+        while not self._try_to_acquire():
+            if self._task:
+                self._task.raise_if_cancelled()
+            self._gate, self._number, self._task = source.get(), 0, None
         self._sent_at = time.monotonic()
+
+    def _try_to_acquire(self) -> bool:
+        """False if the request has to wait at another gate."""
+        self._number, self._outcome = next(self._gate.numbers), b""
+        try:
+            self._gate.acquire(self._number, self._fields, self._task)
+        except ClusterError:
+            if not (self._gate.is_replaceable and self._gate.failure):
+                raise
+            return False
+        return True
 
     def note_response(self, status: int, headers: Iterable[tuple[Any, Any]]) -> float:
         """Returns the latency in seconds."""

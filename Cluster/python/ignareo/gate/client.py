@@ -29,6 +29,8 @@ class Gate:
         self.numbers = itertools.count(1)
         self.failure: str | None = None
         """Why no reply will come any more."""
+        self.is_replaceable = False
+        """Whether the process outlives it, and then sends its requests through another gate."""
 
     def acquire(self, permit: int, fields: bytes, task: Task | None) -> None:
         """Returns when the request may be sent. Call `release` even if this raises.
@@ -90,17 +92,28 @@ class Gate:
 class _Source:
     """Finds the gate of this process.
 
-    Guarded by: `_lock`, under which no greenlet yields. `node` is set before any user code runs.
+    Guarded by: `_lock`, under which no greenlet yields. `node` is set before any user code runs, and `hosted` is
+    changed by single list operations.
     """
 
     def __init__(self) -> None:
         self.node: Callable[[], Gate] | None = None
+        """That of a worker."""
+        self.hosted: list[Callable[[], Gate]] = []
+        """Those of clusters that run their tasks in this process. The program's own requests share their limits."""
         self._lock = native("allocate_lock")()
         self._program: Any = None
 
-    def get(self) -> Gate:
-        if self.node:
-            return self.node()
+    def serves(self, task: Task) -> bool:
+        """False in a forked child, and when the task's node has dropped its connection to this process."""
+        return task.open_gate == self.node or task.open_gate in self.hosted
+
+    def get(self, task: Task | None = None) -> Gate:
+        if opener := task.open_gate if task else self.node:
+            return cast(Gate, opener())
+        for opener in self.hosted[::-1]:
+            if not (hosted := opener()).failure:
+                return hosted
         if (running := self._program) and not running.failure:
             return cast(Gate, running)
         # Workers never need it.
@@ -120,7 +133,7 @@ class _Source:
         """The replies go to the parent, so a forked child starts its own program."""
         if self._program:
             self._program.disown()
-        self.node, self._program, self._lock = None, None, native("allocate_lock")()
+        self.node, self.hosted, self._program, self._lock = None, [], None, native("allocate_lock")()
 
 
 source = _Source()

@@ -28,6 +28,10 @@ class Task(Protocol):
     """Its threads wait at these, and notice an interruption only when they are woken."""
 
     @property
+    def open_gate(self) -> Callable[[], Any]:
+        """Returns the gate of its node."""
+
+    @property
     def is_running(self) -> bool: ...
     def raise_if_cancelled(self) -> None: ...
 

@@ -78,9 +78,9 @@ class Session(requests.Session):
         """A thread or greenlet that a task starts does not inherit its context."""
         own = current_task.get()
         task = own or self._creator
-        if task is None or source.node is None:
+        if task is None:
             return None
-        if task.is_running:
+        if task.is_running and source.serves(task):
             return task
         # Otherwise it may be a global, which the threads of later tasks use.
         if own or self._was_closed_by_creator:
@@ -139,7 +139,7 @@ class Session(requests.Session):
             prepared.prepare_url(url, params)
             url = prepared.url
         task = self._task
-        batch = source.get().batch_of(task) if task else None
+        batch = source.get(task).batch_of(task) if task else None
         # With equal timeouts and limits, no caller waits for longer than it would for its own request.
         settings = repr((sorted(options.items()), self._limit_field, self.verify, self.proxies, self.trust_env))
         # Any other adapter may add credentials.

@@ -5,13 +5,14 @@ from __future__ import annotations
 import contextlib
 import sys
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple
 
 from ignareo import adding, values
 from ignareo.errors import TaskError
 from ignareo.gate.mailbox import Mailbox, current_task
 from ignareo.tasks import Callee, Prepared
 from ignareo.worker import failures, files, pipes
+from ignareo.worker.channel import Channel
 
 VALUE_BYTES = 64 << 20
 """What a task may return; a node ends a worker that writes a longer line."""
@@ -31,13 +32,8 @@ class Function(NamedTuple):
     prepare: Callable[[Callee, Mapping[str, Any]], Prepared]
     activate: Callable[[], None] | None = None
     """Gives the task its globals."""
-
-
-class Output(Protocol):
-    """The pipe to the node."""
-
-    def send(self, line: bytes) -> None: ...
-    def flush(self) -> None: ...
+    keep_error: Callable[[BaseException | None], Any] | None = None
+    """For a caller in this process: keeps the exception (None after a cancellation), and returns its reference."""
 
 
 class Call:
@@ -53,15 +49,19 @@ class Call:
     _unfinished_line = ""
     _has_unflushed_lines = False
 
-    def __init__(self, name: str, function: Function, args: Any, kwargs: Any, output: Output) -> None:
+    def __init__(
+        self, name: str, function: Function, args: Any, kwargs: Any, *, channel: Channel, finish: Callable[[Call], None]
+    ) -> None:
         self.name = name
         self.function = function
         self.mailboxes: list[Mailbox[Any]] = []
+        self.open_gate = channel.open_gate
         self._args = args
         self._kwargs = kwargs
-        self._send = output.send
-        self._flush = output.flush
-        self._additions = adding.Additions(function.prepare)
+        self._channel = channel
+        self._send = channel.output.send
+        self._finish = finish
+        self._additions = adding.Additions(function.prepare, channel.variables)
         self._buffers = files.Buffers()
 
     def run(self) -> None:
@@ -83,6 +83,9 @@ class Call:
             self._succeed(await (self.awaitable or self.function.call(*self._args, **self._kwargs)))
         except BaseException as error:
             self.fail(error)
+
+    def finish(self) -> None:
+        self._finish(self)
 
     @property
     def is_running(self) -> bool:
@@ -123,7 +126,9 @@ class Call:
         # The task reports its own error.
         with contextlib.suppress(OSError, ValueError):
             self._buffers.close()
-        self.response = error_response(self.name, error)
+        keep = self.function.keep_error
+        kept = {"exception": keep(None if self.is_cancelled else error)} if keep else {}
+        self.response = error_response(self._channel, self.name, error, **kept)
 
     def printed(self, text: str) -> None:
         *lines, rest = (self._unfinished_line + text).split("\n")
@@ -139,30 +144,31 @@ class Call:
     def flush(self) -> None:
         if self._has_unflushed_lines:
             self._has_unflushed_lines = False
-            self._flush()
+            self._channel.output.flush()
 
     def respond(self) -> None:
         assert self.response is not None
         if self._unfinished_line:
             text = self._unfinished_line.encode(errors="backslashreplace").decode()
             self._send(values.dump({"id": self.name, "log": text}) + b"\n")
-        self._send(self.response)
         # A thread's context keeps its last call alive.
-        self.response, self._args, self._kwargs, self._unfinished_line = b"", (), {}, ""
+        response, self.response, self._unfinished_line = self.response, b"", ""
+        self._args, self._kwargs, self.awaitable = (), {}, None
+        self._send(response)
 
     def report_running(self, stack: str) -> None:
         if self.response is None:
             self._send(values.dump({"id": self.name, "running": True, "traceback": stack}) + b"\n")
 
 
-def error_response(name: str, error: BaseException, **overrides: Any) -> bytes:
+def error_response(channel: Channel, name: str, error: BaseException, **overrides: Any) -> bytes:
     try:
-        described = {**failures.describe(error), **overrides}
+        described = {**failures.describe(error, has_exception="exception" not in overrides), **overrides}
         line = values.dump({"id": name, "error": described})
     except Exception:  # The error is an object of the user's, and the task needs a response whatever it does.
-        described = {"message": f"{type(error).__name__} (it cannot be described)"}
+        described = {"message": f"{type(error).__name__} (it cannot be described)", **overrides}
         line = values.dump({"id": name, "error": described})
-    if not isinstance(sys.stderr, pipes.TaskStream):
+    if not channel.has_extensions:
         # An older node logs no traceback by itself.
         print(described.get("traceback", ""), end="", file=sys.stderr, flush=True)
     return line + b"\n"

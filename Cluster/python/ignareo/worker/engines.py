@@ -1,96 +1,105 @@
 """What runs calls side by side and interrupts them: threads, an asyncio event loop, or greenlets.
 
-An engine calls `finish` once for each call that it has started, when that has a response or an awaitable.
+An engine calls `finish` once on each call that it has started, when that has a response or an awaitable.
 """
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import importlib
 import itertools
 import linecache
-import queue
+import os
 import sys
 import threading
 import time
 import traceback
+from _queue import SimpleQueue  # gevent patches the one in `queue`, even if it leaves threads alone.
 from collections.abc import Callable
-from typing import Any, Protocol
+from typing import Any, ClassVar, Protocol
 
 from ignareo.worker import failures
-from ignareo.worker.call import Call, Cancelled, Output
-from ignareo.worker.pipes import write_all
+from ignareo.worker.call import Call, Cancelled
+from ignareo.worker.outputs import GreenletOutput, Output, ThreadOutput
 
-BACKLOG_LINES = 20_000
-"""Beyond so many unwritten lines, tasks wait for the node."""
-FLUSH_S = 0.001
-"""Greenlets that never yield delay the hub's callbacks, so lines are written at once if the last write is so old."""
 RETRY_S = 0.002
 STOP_S = 0.1
 """A thread that runs for so long after its interruption is in a blocking call."""
+JOIN_S = 1.0
 
 
-class Engine(Output, Protocol):
-    """For functions that block. It also does the process's I/O, which has to cooperate with them."""
+class Engine(Protocol):
+    """For functions that block. Several channels may share one."""
 
-    def start(self, call: Call, active: int) -> None: ...
+    def start(self, call: Call) -> None: ...
     def cancel(self, call: Call) -> None: ...
     def background(self, run: Callable[[], object]) -> None: ...
-    def wait_readable(self, descriptor: int) -> None: ...
+    def buffered(self, pipe: Output) -> Output:
+        """An output that its calls can use side by side."""
+
+    def close(self) -> None:
+        """Its threads or greenlets end when their calls have."""
 
 
 class Threads:
-    """Guarded by: the queues; only the main thread calls `start` and `cancel`."""
+    """Starts a thread only when all others are busy.
 
-    def __init__(self, responses: int, finish: Callable[[Call], None], limit: int) -> None:
-        self._responses = responses
-        self._finish = finish
+    Guarded by: the queue; `_starting` for `_threads`. `_unfinished` is changed by single set operations.
+    """
+
+    def __init__(self, limit: int, *, name: str = "", starts_daemons: bool = True) -> None:
+        """`starts_daemons` is the default for the threads that calls start."""
         self._limit = limit
-        self._count = 0
-        self._calls: queue.SimpleQueue[Call] = queue.SimpleQueue()
-        # Tasks do not write themselves: an interruption could cut a line, and one write takes many responses.
-        self._lines: queue.SimpleQueue[bytes | queue.SimpleQueue[None]] = queue.SimpleQueue()
+        self._name = name or "ignareo-task"
+        self._starts_daemons = starts_daemons
+        self._threads: list[threading.Thread] = []
+        self._unfinished: set[Call] = set()
+        self._calls: SimpleQueue[Call | None] = SimpleQueue()
+        self._starting = threading.Lock()
         self._interrupting = threading.Lock()
-        self.background(self._write)
 
     def background(self, run: Callable[[], object]) -> None:
-        threading.Thread(target=run, daemon=True).start()
+        threading.Thread(target=run, name="ignareo-engine", daemon=True).start()
 
-    def wait_readable(self, descriptor: int) -> None:
-        """A blocking read holds up no other thread."""
+    def buffered(self, pipe: Output) -> Output:
+        return ThreadOutput(pipe)
 
-    def send(self, line: bytes) -> None:
-        self._lines.put(line)
-        while self._lines.qsize() > BACKLOG_LINES:
-            time.sleep(0.001)
-
-    def flush(self) -> None:
-        # An interruption could leave the lock of an `Event` locked, and the writer waiting for it.
-        written: queue.SimpleQueue[None] = queue.SimpleQueue()
-        self._lines.put(written)
-        written.get()
-
-    def _write(self) -> None:
-        while True:
-            items = [self._lines.get()]
-            items += [self._lines.get() for _ in range(self._lines.qsize())]
-            write_all(self._responses, [item for item in items if isinstance(item, bytes)])
-            for item in items:
-                if not isinstance(item, bytes):
-                    item.put(None)
-            del items, item
-
-    def start(self, call: Call, active: int) -> None:
+    def start(self, call: Call) -> None:
+        self._unfinished.add(call)
         self._calls.put(call)
-        if self._count < min(active, self._limit):
-            self._count += 1
-            self.background(self._serve)
+        with self._starting:
+            if len(self._threads) < min(len(self._unfinished), self._limit):
+                self._add_thread()
+
+    def _add_thread(self) -> None:
+        thread = threading.Thread(target=self._serve, name=f"{self._name}_{len(self._threads)}", daemon=True)
+        try:
+            thread.start()
+        except RuntimeError:
+            # The system allows no more threads, so the call waits for one of the others.
+            if not self._threads:
+                raise
+        else:
+            self._threads.append(thread)
+
+    def close(self) -> None:
+        with self._starting:
+            threads, self._limit = self._threads, 0
+        for _ in threads:
+            self._calls.put(None)
+        # A thread in a blocking call may never end.
+        deadline = time.monotonic() + (0 if self._unfinished else JOIN_S)
+        for thread in threads:
+            if thread is not threading.current_thread():
+                thread.join(max(0, deadline - time.monotonic()))
 
     def _serve(self) -> None:
+        # New threads inherit this. Python has already decided not to wait for this one, whose call may block for good.
+        threading.current_thread()._daemonic = self._starts_daemons  # type: ignore[attr-defined]
         thread = threading.get_ident()
         interrupt = functools.partial(self._interrupt, thread)
-        while True:
-            call = self._calls.get()
+        while call := self._calls.get():
             try:
                 try:
                     call.interrupt = functools.partial(interrupt, call)
@@ -106,7 +115,9 @@ class Threads:
                     call.fail(error)
             if call.is_cancelled:
                 _release_logging_locks()
-            self._finish(call)
+            # Before the response, which makes the node send the next call.
+            self._unfinished.discard(call)
+            call.finish()
 
     def cancel(self, call: Call) -> None:
         with self._interrupting:
@@ -171,41 +182,42 @@ def _set_async_exception(thread: int, kind: type[BaseException] | None) -> None:
 class Greenlets:
     """Guarded by: gevent's one thread."""
 
-    def __init__(self, responses: int, finish: Callable[[Call], None]) -> None:
+    def __init__(self, *, reuses: bool = False) -> None:
+        """Unless it `reuses` greenlets, each call has its own greenlet-local variables."""
         self._gevent = importlib.import_module("gevent")
-        self._wait_read = importlib.import_module("gevent.socket").wait_read
         self._loop = self._gevent.get_hub().loop
-        self._responses = responses
-        self._finish = finish
-        self._lines: list[bytes] = []
-        self._flushed_at = 0.0
+        self._reuses = reuses
+        self._calls = importlib.import_module("gevent.queue").Queue()
+        self._idle = 0
 
     def background(self, run: Callable[[], object]) -> None:
         self._gevent.spawn(run)
 
-    def wait_readable(self, descriptor: int) -> None:
-        self._wait_read(descriptor)
+    def buffered(self, pipe: Output) -> Output:
+        return GreenletOutput(pipe)
 
-    def send(self, line: bytes) -> None:
-        self._lines.append(line)
-        if time.monotonic() - self._flushed_at > FLUSH_S:
-            self.flush()
-        elif len(self._lines) == 1:
-            self._loop.run_callback(self.flush)
+    def start(self, call: Call) -> None:
+        if self._idle:
+            self._idle -= 1
+            self._calls.put(call)
+        else:
+            self._gevent.spawn_raw(self._serve, call)
 
-    def flush(self) -> None:
-        lines, self._lines = self._lines, []
-        write_all(self._responses, lines)
-        self._flushed_at = time.monotonic()
+    def close(self) -> None:
+        idle, self._idle, self._reuses = self._idle, 0, False
+        for _ in range(idle):
+            self._calls.put(None)
 
-    def start(self, call: Call, active: int) -> None:
-        self._gevent.spawn_raw(self._run, call)
-
-    def _run(self, call: Call) -> None:
-        call.interrupt = functools.partial(self._gevent.getcurrent().throw, Cancelled)
-        call.run()
-        call.interrupt = None
-        self._finish(call)
+    def _serve(self, call: Call | None) -> None:
+        while call:
+            call.interrupt = functools.partial(self._gevent.getcurrent().throw, Cancelled)
+            call.run()
+            call.interrupt = None
+            call.finish()
+            if not self._reuses:
+                return
+            self._idle += 1
+            call = self._calls.get()
 
     def cancel(self, call: Call) -> None:
         call.is_cancelled = True
@@ -214,15 +226,37 @@ class Greenlets:
 
 
 class EventLoop:
-    """For coroutines. Guarded by: the loop's thread, or greenlet."""
+    """For coroutines. A process has one, because a global client or lock stays bound to the first loop that uses it.
 
-    def __init__(self, engine: Engine, finish: Callable[[Call], None]) -> None:
+    Guarded by: the loop's thread, or greenlet; `_creating` for `_shared`.
+    """
+
+    _shared: ClassVar[EventLoop | None] = None
+    # gevent may patch `threading` after this import, so no greenlet may yield while it holds the lock.
+    _creating: ClassVar[Any] = threading.Lock()
+
+    @classmethod
+    def shared(cls, engine: Engine) -> EventLoop:
+        with cls._creating:
+            cls._shared = cls._shared or cls(engine)
+            return cls._shared
+
+    @classmethod
+    def forget(cls) -> None:
+        cls._shared, cls._creating = None, threading.Lock()
+
+    def __init__(self, engine: Engine) -> None:
         self._asyncio = importlib.import_module("asyncio")
         self._loop = self._asyncio.new_event_loop()
-        self._finish = finish
         # The loop refers to its tasks only weakly.
         self._tasks: dict[Call, Any] = {}
-        engine.background(self._loop.run_forever)
+        engine.background(self._run_forever)
+
+    def _run_forever(self) -> None:
+        while True:
+            # asyncio stops its loop when a task that a call has created raises one of these.
+            with contextlib.suppress(SystemExit, KeyboardInterrupt):
+                self._loop.run_forever()
 
     def start(self, calls: list[Call]) -> None:
         self._loop.call_soon_threadsafe(self._create_tasks, calls)
@@ -236,8 +270,11 @@ class EventLoop:
         await call.run_async()
         call.interrupt = None
         del self._tasks[call]
-        self._finish(call)
+        call.finish()
 
     def cancel(self, call: Call) -> None:
         call.is_cancelled = True
         self._loop.call_soon_threadsafe(lambda: call.interrupt and call.interrupt())
+
+
+os.register_at_fork(after_in_child=EventLoop.forget)

@@ -31,7 +31,8 @@ WRAPPING_LIBRARIES = ("urllib", "urllib3", "requests", "httpx", "httpcore", "aio
 CHAIN_LIMIT = 16
 
 
-def describe(error: BaseException) -> dict[str, Any]:
+def describe(error: BaseException, *, has_exception: bool = True) -> dict[str, Any]:
+    """`has_exception` adds the description from which a client rebuilds the exception."""
     described: dict[str, Any]
     if isinstance(error, TaskError) and "_ignareo" not in vars(error) and hasattr(error, "effect"):
         described = {"message": error.message, "code": error.code, "retryable": error.retryable, "effect": error.effect}
@@ -49,7 +50,7 @@ def describe(error: BaseException) -> dict[str, Any]:
     described["traceback"] = readable(
         entry if len(entry) <= ENTRY_CHARACTERS else f"{entry[:ENTRY_CHARACTERS]}…\n" for entry in entries
     )
-    if type(error) is not TaskError:
+    if has_exception and type(error) is not TaskError:
         described["exception"] = exceptions.describe(error)
     return described
 

@@ -31,14 +31,14 @@ class Inbox:
         self._backlog: Mailbox[bytes | None] | None = None
         """Bounded by the tasks that the node gives a process."""
 
-    def next(self, wait: Callable[[int], object]) -> bytes | None:
-        """Whole lines, without replies; None at the end. `wait` returns once a descriptor may be read."""
+    def next(self) -> bytes | None:
+        """Whole lines, without replies; None at the end."""
         with self._lock:
             backlog = self._backlog
             self._server_reads = backlog is None
         if backlog is not None:
             return backlog.get()
-        lines = self._read(wait)
+        lines = self._read(wait_readable)
         with self._lock:
             self._server_reads = False
             self._hand_over()

@@ -22,7 +22,7 @@ from ignareo.tasks import Callee, Prepared
 from ignareo.worker import deviations, files, locks, namespaces
 from ignareo.worker.call import Function
 from ignareo.worker.modules import Modules
-from ignareo.worker.pipes import Pipes
+from ignareo.worker.pipes import open_channel
 from ignareo.worker.restoring import Heap, TaskGlobals, import_libraries
 from ignareo.worker.server import serve
 
@@ -35,7 +35,7 @@ ENCODER = values.Encoder(is_exact=True)
 
 def run(archive: str, directory: str, first_function: str, failure: BaseException | None) -> None:
     """`failure` is why no task can run in this process."""
-    pipes = Pipes()
+    channel = open_channel()
     faulthandler.enable(sys.stderr.fileno(), all_threads=False)
     with open(os.path.join(directory, "manifest.json"), "rb") as file:
         manifest = json.load(file)
@@ -47,7 +47,7 @@ def run(archive: str, directory: str, first_function: str, failure: BaseExceptio
     locks.directory = os.path.dirname(archive)
     functions = Shipped(archive, modules, _read(directory, "prelude.pickle"))
     functions.start(first_function.partition(":")[0], failure)
-    serve(pipes, functions, THREADS)
+    serve(channel, functions, THREADS)
     files.flush_all()
 
 

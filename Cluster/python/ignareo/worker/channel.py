@@ -1,0 +1,35 @@
+"""The two pipes between a worker and its node, and the gate that is reached through them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container
+
+from ignareo.errors import TaskError
+from ignareo.gate.client import Gate
+from ignareo.worker.inbox import Inbox
+from ignareo.worker.outputs import DirectOutput, Output
+
+
+class Channel:
+    """Guarded by: its parts. `output` is replaced once, before the first task."""
+
+    def __init__(
+        self, requests: int, responses: int, variables: Container[str], on_broken: Callable[[], object]
+    ) -> None:
+        """`variables` are the names in the environment that the node has given the worker."""
+        self.variables = variables
+        self.has_extensions = "IGNAREO_WORKER_PROTOCOL" in variables
+        """Whether the node knows `hello`, `log` and `cancel`."""
+        self.responses = responses
+        self.output: Output = DirectOutput(responses, on_broken)
+        self.gate = Gate(self.send)
+        self.inbox = Inbox(requests, self.gate)
+
+    def send(self, line: bytes) -> None:
+        self.output.send(line)
+
+    def open_gate(self) -> Gate:
+        if "IGNAREO_WORKER_PERMITS" not in self.variables:
+            raise TaskError("this node is too old for ignareo.Session and cannot limit its requests; upgrade it")
+        self.inbox.expect_replies()
+        return self.gate
