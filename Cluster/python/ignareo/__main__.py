@@ -17,6 +17,7 @@ from ignareo.errors import ClusterError
 from ignareo.tasks import MARK, declaration
 from ignareo.worker.functions import Preinstalled
 from ignareo.worker.pipes import open_channel
+from ignareo.worker.reloading import Watch
 from ignareo.worker.server import serve
 
 THREADS = 1_000
@@ -34,7 +35,7 @@ def main() -> None:
     work.add_argument(
         "--threads", type=positive, default=THREADS, help=f"threads for blocking calls (default {THREADS})"
     )
-    work.add_argument("--reload", action="store_true", help="reload the module when its file changes")
+    work.add_argument("--reload", action="store_true", help="reload when the module or a local module changes")
     up = commands.add_parser(
         "up",
         help="start a local cluster whose nodes serve every @task in the modules",
@@ -89,7 +90,7 @@ def run_worker(target: str, threads: int, reloads: bool) -> None:
     if not callable(function):
         give_up(f"{module!r} has no function {name!r}")
     classes.script_alias = loaded.__name__
-    serve(channel, Preinstalled(loaded, name, reloads=reloads), threads)
+    serve(channel, Preinstalled(loaded, name, Watch(loaded, module) if reloads else None), threads)
 
 
 def start_cluster(options: argparse.Namespace, flags: list[str]) -> None:

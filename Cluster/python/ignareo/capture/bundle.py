@@ -16,9 +16,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from types import ModuleType
 
-from ignareo.capture.program import LIBRARIES, Program
+from ignareo.capture.program import Program
 from ignareo.capture.sources import READS_ARGUMENTS, imports, read
 from ignareo.futures import log
+from ignareo.local_modules import LIBRARIES
 from ignareo.state import PROTOCOL, PYTHON, Imports, Prelude
 from ignareo.tasks import Code
 

@@ -4,18 +4,16 @@ from __future__ import annotations
 
 import enum
 import importlib.machinery
-import os
 import sys
 from types import ModuleType
 from typing import Any, NamedTuple
 
-from ignareo import pickling
+from ignareo import local_modules, pickling
 from ignareo.capture.environment import EnvironmentUse
-from ignareo.capture.sources import Script, Source, imports, is_local, read
+from ignareo.capture.sources import Script, Source, imports, read
+from ignareo.local_modules import LIBRARIES, is_local
 from ignareo.state import ABSENT, Name
 
-LIBRARIES = ("ignareo", "cloudpickle")
-"""Shipped wherever they are installed, so that nodes need neither, and have the client's versions."""
 CONSTANT_TYPES = frozenset({type(None), bool, int, float, complex, str, bytes, range})
 
 
@@ -47,7 +45,7 @@ class Program:
         self.is_local = is_local
         """Whether the workers run on this machine, with this environment."""
         self._module_count = len(sys.modules)
-        self._specs, self._compiled = _local_modules()
+        self._specs, self._compiled = local_modules.imported()
         self.modules = {name: sys.modules[name] for name in ("__main__", *self._specs)}
         self.sources = {"__main__": script} | {
             name: Source(read(spec.origin or ""), spec.parent or "") for name, spec in self._specs.items()
@@ -61,7 +59,7 @@ class Program:
             if getattr(sys.modules.get(name), "__spec__", None) is not spec:
                 return True
         count = len(sys.modules)
-        if count != self._module_count and _local_modules()[0].keys() != self._specs.keys():
+        if count != self._module_count and local_modules.imported()[0].keys() != self._specs.keys():
             return True
         self._module_count = count
         return False
@@ -162,27 +160,6 @@ class Program:
 
 def _scope(module: str) -> dict[str, Any]:
     return getattr(sys.modules.get(module), "__dict__", {})
-
-
-def _local_modules() -> tuple[dict[str, importlib.machinery.ModuleSpec], set[str]]:
-    """Those that are imported; and the packages with compiled parts, which must be installed on the nodes."""
-    found, compiled = {}, set()
-    verdicts: dict[str, bool] = {}
-    for name, module in list(sys.modules.items()):
-        spec = vars(module).get("__spec__") if isinstance(module, ModuleType) else None
-        if spec is None or spec.name != name or not spec.has_location or name.partition(".")[0] in LIBRARIES:
-            continue
-        directory = os.path.dirname(spec.origin)
-        if directory not in verdicts:
-            verdicts[directory] = is_local(directory)
-        # Either may be a symbolic link: Debian's standard library has one to /etc.
-        if not verdicts[directory] or not is_local(spec.origin):
-            continue
-        if spec.origin.endswith(".py"):
-            found[name] = spec
-        else:
-            compiled.add(name.partition(".")[0])
-    return {name: spec for name, spec in found.items() if name.partition(".")[0] not in compiled}, compiled
 
 
 def _find(name: str) -> importlib.machinery.ModuleSpec | None:

@@ -6,14 +6,13 @@ import ast
 import functools
 import os
 import re
-import sysconfig
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from types import ModuleType
 
+from ignareo.local_modules import is_local
 from ignareo.state import Name
 
-STANDARD_LIBRARY = os.path.realpath(sysconfig.get_path("stdlib")) + os.sep
 READS_ARGUMENTS = re.compile(rb"argv|parse_\w*args|docopt|getopt")
 WRITE_MODE = re.compile(r"[wx][bt+]*")
 MUTATORS = ("update", "setdefault", "append", "extend", "insert", "add", "remove", "discard", "pop", "clear", "mount")
@@ -114,11 +113,6 @@ class Script(Source):
 
 def read(path: str) -> bytes:
     return Path(path).read_bytes() if os.path.isfile(path) else b""
-
-
-def is_local(path: str) -> bool:
-    path = os.path.realpath(path) + os.sep
-    return not path.startswith(STANDARD_LIBRARY) and not {"site-packages", "dist-packages"} & set(path.split(os.sep))
 
 
 @functools.lru_cache(maxsize=256)

@@ -6,17 +6,18 @@ import inspect
 from types import ModuleType
 from typing import Any
 
-from ignareo import loading, tasks
+from ignareo import tasks
 from ignareo.errors import TaskError
 from ignareo.worker.call import Function
+from ignareo.worker.reloading import Watch
 
 
 class Preinstalled:
     """Guarded by: the main thread."""
 
-    def __init__(self, module: ModuleType, name: str, *, reloads: bool) -> None:
+    def __init__(self, module: ModuleType, name: str, watch: Watch | None) -> None:
         self._name = name
-        self._watch = loading.Watch(module) if reloads else None
+        self._watch = watch
         self._use(getattr(module, name))
 
     def _use(self, function: Any) -> None:

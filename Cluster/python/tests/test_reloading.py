@@ -1,0 +1,60 @@
+"""`python3 -m ignareo work --reload`, and changes of the modules that the tasks' module imports."""
+
+import contextlib
+import itertools
+import json
+import subprocess
+import sys
+
+import pytest
+from conftest import environment, until, write_files
+
+
+@contextlib.contextmanager
+def worker(directory, target):
+    """Yields a function that runs a task, and returns its value or the message of its error."""
+    command = [sys.executable, "-m", "ignareo", "work", "--reload", target]
+    # Python's cache of compiled files is part of the problem.
+    variables = environment(PYTHONDONTWRITEBYTECODE="")
+    pipe, numbers = subprocess.PIPE, itertools.count()
+    with subprocess.Popen(command, cwd=directory, env=variables, stdin=pipe, stdout=pipe, text=True) as process:
+
+        def ask():
+            print(json.dumps({"id": str(next(numbers)), "args": {}}), file=process.stdin, flush=True)
+            response = json.loads(process.stdout.readline())
+            return response["value"] if "value" in response else response["error"]["message"]
+
+        yield ask
+
+
+@pytest.mark.parametrize("target", ["job.py:work", "job:work", "shop.tasks:work"])
+def test_a_changed_local_module_is_loaded_again(tmp_path, target):
+    job = "from prices import price\ndef work():\n    import lazy\n    return [price(), lazy.UNIT]\n"
+    files = {
+        "job.py": job,
+        "shop/__init__.py": "from shop.tasks import work",
+        "shop/tasks.py": job,
+        "prices.py": "from rates import RATE\ndef price(): return 10 * RATE",
+        "rates.py": "RATE = 1",
+        "lazy.py": "UNIT = 'a'",
+    }
+    write_files(tmp_path, files)
+    with worker(tmp_path, target) as ask:
+        assert ask() == [10, "a"]
+        # Each has its old size, and probably its old second.
+        for name, text, expected in (("lazy", "UNIT = 'b'", [10, "b"]), ("rates", "RATE = 2", [20, "b"])):
+            write_files(tmp_path, {f"{name}.py": text})
+            until(lambda: ask() == expected)  # noqa: B023
+        write_files(tmp_path, {"new.py": "RATE = ", "rates.py": "from new import RATE"})
+        until(lambda: "SyntaxError" in ask())
+        write_files(tmp_path, {"new.py": "RATE = 3"})
+        until(lambda: ask() == [30, "b"])
+
+
+def test_a_change_of_only_the_tasks_module_keeps_the_state_of_the_others(tmp_path):
+    job = "import state\ndef work():\n    return [{}, next(state.calls)]\n"
+    write_files(tmp_path, {"job.py": job.format(1), "state.py": "import itertools\ncalls = itertools.count()"})
+    with worker(tmp_path, "job.py:work") as ask:
+        assert [ask(), ask()] == [[1, 0], [1, 1]]
+        write_files(tmp_path, {"job.py": job.format(2)})
+        assert until(lambda: (value := ask())[0] == 2 and value)[1] >= 2
