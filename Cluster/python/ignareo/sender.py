@@ -7,6 +7,7 @@ import threading
 import time
 import uuid
 from collections.abc import Callable
+from typing import Any
 
 from ignareo.backlog import SENDER, Backlog, Outgoing, copier
 from ignareo.connection import Line, Refusal, Stopped, Unavailable
@@ -15,6 +16,7 @@ from ignareo.errors import ClusterError, TaskError
 from ignareo.futures import log
 from ignareo.notices import Notices
 from ignareo.rotation import Rotation
+from ignareo.saturation import Saturation
 from ignareo.settings import Settings
 
 CANCEL_S = 10.0
@@ -32,6 +34,7 @@ class Sender:
         self._backlog = backlog
         self._control = control
         self._notices = Notices()
+        self._saturation = Saturation()
         self._line = Line(settings.coordinator, backlog.cancelled)
         self._batches = Rotation(settings, backlog, self._notices, self._line)
         self._lock = threading.Lock()
@@ -130,19 +133,24 @@ class Sender:
             self._control.cancel_queued(work.unwanted)
             if work.tasks:
                 self._deliver(work.tasks)
+                self._saturation.record_delivery(time.monotonic())
             else:
                 self._refused_since = self._stuck_since = None
-            # Else its futures keep their results in memory during the next wait.
-            del work
             self._batches.drop_ended()
-            if backlog.result_count != seen or not backlog.has_sent:
+            if backlog.result_count != seen or not (backlog.has_sent or self.has_added):
                 seen, seen_at = backlog.result_count, time.monotonic()
+                self._saturation.record_progress(seen_at)
             elif time.monotonic() - seen_at >= WATCH_S:
                 seen_at = time.monotonic()
                 # The readers notice an outage.
                 with contextlib.suppress(ClusterError):
-                    for batch in self._batches.ids:
-                        self._notices.check_waiting(self._line.call("GET", f"/batches/{batch}"))
+                    self._explain_stall([self._line.call("GET", f"/batches/{batch}") for batch in self._batches.ids])
+
+    def _explain_stall(self, batches: list[dict[str, Any]]) -> None:
+        for batch in batches:
+            self._notices.check_waiting(batch)
+        if self._settings.coordinator.is_private and self._settings.max_workers is None:
+            self._saturation.check(batches, time.monotonic())
 
     def _deliver(self, tasks: list[Outgoing]) -> None:
         over_quota = None
