@@ -8,7 +8,7 @@ import threading
 from concurrent.futures import CancelledError, Future, InvalidStateError
 from typing import TYPE_CHECKING, Any
 
-from ignareo import exceptions, values
+from ignareo import exceptions, pickled_values, values
 from ignareo.errors import TaskError, UnknownOutcome
 from ignareo.tasks import PLAIN, Kind
 
@@ -154,7 +154,7 @@ def resolve(future: Future[Any], result: dict[str, Any], kind: Kind, may_have_ta
     value = result.get("value")
     if may_have_tags and kind.is_function:
         try:
-            value = values.decode(value)
+            value = values.decode(value, pickled_values.loads if kind.may_be_pickled else None)
         except Exception as error:  # Such as a package that only the node has.
             return future.set_exception(error)
     return future.set_result(value)

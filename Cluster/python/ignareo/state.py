@@ -101,6 +101,8 @@ class Process(NamedTuple):
     path: list[str]
     environment: dict[str, str | None]
     """The changes since the cluster's start; None removes a variable."""
+    pickle_key: bytes
+    """As in `pickled_values`."""
 
 
 class Prelude(NamedTuple):

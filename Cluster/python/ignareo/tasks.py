@@ -62,6 +62,8 @@ class Kind(NamedTuple):
     """Whether the code of the tasks looks as if it added tasks."""
     is_preinstalled: bool = False
     """Whether a node's own worker runs the tasks, so that only their results show if they add any."""
+    may_be_pickled: bool = False
+    """Whether the workers are those of this program's own local cluster."""
     invocation: Invocation | None = None
     """Of the one task with this kind, whose function runs in this process."""
 

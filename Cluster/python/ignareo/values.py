@@ -63,8 +63,15 @@ def _with_article(name: str) -> str:
 class Encoder:
     """Raises TypeError or ValueError for a value that it cannot encode."""
 
-    def __init__(self, *, is_exact: bool, pickler: Pickler | None = None) -> None:
-        """Without `is_exact`, whatever `json` takes is left to it, so that tuples become lists and keys become text."""
+    def __init__(
+        self, *, is_exact: bool, pickler: Pickler | None = None, last_resort: Callable[[Any], bytes] | None = None
+    ) -> None:
+        """Without `is_exact`, whatever `json` takes is left to it, so that tuples become lists and keys become text.
+
+        `last_resort` pickles only what has no other form. It gets no subclass of a plain type: a string of
+        BeautifulSoup would bring its whole document.
+        """
+        self._last_resort = last_resort
         self._is_exact = is_exact
         self._pickler = pickler
         self._exact: Encoder = self if is_exact else Encoder(is_exact=True)
@@ -118,6 +125,8 @@ class Encoder:
         for base, convert in BASES.items():
             if isinstance(value, base):
                 return self.encode(convert(value))
+        if self._last_resort is not None:
+            return tagged("pickle", base64.b64encode(self._last_resort(value)).decode())
         raise TypeError(
             f"JSON cannot hold {_with_article(kind.__name__)}; convert it to a dict, a dataclass or another plain value"
         )
@@ -148,7 +157,7 @@ class Encoder:
         encoded = {TAG: "dataclass", "class": classes.name_of(type(value)), "value": self.encode(data)}
         for name, item in others.items():
             with contextlib.suppress(TypeError, ValueError):
-                encoded["attributes"] = {**encoded.get("attributes", {}), name: self.encode(item)}
+                encoded["attributes"] = {**encoded.get("attributes", {}), name: Encoder(is_exact=True).encode(item)}
         return encoded
 
     def _library(self, value: Any) -> Any:

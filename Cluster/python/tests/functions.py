@@ -133,3 +133,8 @@ async def fan(n):
     await asyncio.gather(child(), asyncio.to_thread(ignareo.add, "echo", [n, "thread"]))
     if n % 2:
         raise TaskError("odd", retryable=False)
+
+
+@task
+def relay(value):
+    ignareo.add("echo", value)

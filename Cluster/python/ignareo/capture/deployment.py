@@ -54,6 +54,10 @@ class Deployment:
         process = None if inherited is None else settings.process(inherited)
         self._prelude = Prelude(blobs, used, steps, pickled, process, [])
 
+    @property
+    def is_local(self) -> bool:
+        return self._program.is_local
+
     def is_outdated(self) -> bool:
         return self._program.is_outdated()
 
@@ -79,6 +83,8 @@ class Deployment:
     ) -> tuple[tuple[Code, ...], Closure | None]:
         """Returns what the batch must store, and what each task carries."""
         self._import_for(snapshot)
+        for name, reason in snapshot.unshared_globals():
+            self._warn(f"{reason % display(name)}. With Cluster.local(processes=0), tasks share this program's objects")
         used, blobs = snapshot.encode()
         keys = digest(pickled), used
         blobs = {**blobs, keys[0]: pickled}

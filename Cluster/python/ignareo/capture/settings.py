@@ -10,6 +10,7 @@ import sys
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from ignareo import pickled_values
 from ignareo.capture.program import Program
 from ignareo.capture.statements import Setting, Statements
 from ignareo.state import Process
@@ -22,7 +23,7 @@ def process(inherited: Mapping[str, str]) -> Process:
     """`inherited` is the environment with which the local cluster was started."""
     names = sorted({*inherited, *os.environ})
     changes = {name: os.environ.get(name) for name in names if os.environ.get(name) != inherited.get(name)}
-    return Process(os.getcwd(), [os.fspath(entry) for entry in sys.path], changes)
+    return Process(os.getcwd(), [os.fspath(entry) for entry in sys.path], changes, pickled_values.KEY)
 
 
 def settings(program: Program) -> Iterator[Setting]:

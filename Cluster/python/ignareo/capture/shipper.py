@@ -72,7 +72,8 @@ class ShippedFunction:
         stored = dict(zip(("code", "attachment"), (one.hash for one in code)))
         head = shipping.head(self._fn, self._fields, stored, closure, self._instance)
         is_serial, may_add = tasks.is_serial(self._fn, self._fields), self._snapshot.adds_tasks
-        self._head = head, Kind(self._label, is_function=True, code=code, is_serial=is_serial, may_add=may_add)
+        kind = Kind(self._label, is_function=True, code=code, is_serial=is_serial, may_add=may_add)
+        self._head = head, kind._replace(may_be_pickled=self._deployment.is_local)
         self.is_reusable = self._is_shared and not (closure and closure.inline)
         self._revision = self._snapshot.revision
 

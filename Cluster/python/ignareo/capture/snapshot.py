@@ -12,7 +12,7 @@ from types import CodeType, ModuleType
 from typing import Any
 
 from ignareo import adding, hints, pickling, resources
-from ignareo.capture import bytecode, sources
+from ignareo.capture import bytecode, sources, unshared
 from ignareo.capture.catalog import Catalog, Seen
 from ignareo.capture.parts import Part
 from ignareo.capture.program import Program
@@ -63,6 +63,7 @@ class Snapshot:
         self.adds_tasks = False
         self.revision = 0
         """Counts how often it has grown."""
+        self._checked_revision = 0
 
     def is_current(self, *, is_exact: bool) -> bool:
         modules = self._program.modules
@@ -116,6 +117,20 @@ class Snapshot:
             data = pickle.dumps(used, PROTOCOL)
             self._encoded = digest(data), {**self._blobs, digest(data): data}
         return self._encoded
+
+    def unshared_globals(self) -> list[tuple[Name, str]]:
+        """As `unshared.find`. Empty unless the snapshot has grown since the last call."""
+        if self._checked_revision == self.revision:
+            return []
+        self._checked_revision = self.revision
+        parts = self._seen.values()
+        foreign = {id(part.objects[0]) for part in parts if part.is_library}
+        variables = {
+            name: self._values[name] for name in sorted(self._required) if id(self._values[name]) not in foreign
+        }
+        code = [step[2] for step in self._done if step[0] is Snapshot._visit_code]
+        # A function's part has the globals in its defaults and closure, not those that its code names.
+        return list(unshared.find(variables, code, {address for part in parts for address in part.children}))
 
     def _is_unique(self, item: Any) -> bool:
         """Whether a copy would be useless: that of a function, a class, or a global sentinel or lock."""

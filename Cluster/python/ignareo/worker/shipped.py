@@ -15,7 +15,7 @@ import sys
 from collections.abc import Mapping
 from typing import Any
 
-from ignareo import classes, tasks, values
+from ignareo import classes, pickled_values, tasks, values
 from ignareo.shipping import ANY_INSTANCE
 from ignareo.state import Closure, Prelude, Process
 from ignareo.tasks import Callee, Prepared
@@ -30,7 +30,6 @@ THREADS = 10_000
 """The node's `--python-tasks` is the actual limit."""
 CACHED_FUNCTIONS = 64
 CACHED_ATTACHMENTS = 4
-ENCODER = values.Encoder(is_exact=True)
 
 
 def run(archive: str, directory: str, first_function: str, failure: BaseException | None) -> None:
@@ -73,6 +72,8 @@ class Shipped:
         self._modules = modules
         self._prelude = prelude
         self._heap = Heap(modules)
+        last_resort = functools.partial(pickled_values.dumps, prelude.process.pickle_key) if prelude.process else None
+        self._encoder = values.Encoder(is_exact=True, last_resort=last_resort)
         self._failure: tuple[BaseException, Any] | None = None
         self._globals: dict[bytes, TaskGlobals] = {}
         self._functions: dict[tuple[str, ...], tuple[Function, TaskGlobals]] = {}
@@ -145,7 +146,7 @@ class Shipped:
         call = used.unpickle(blobs[closure.function])
         stored: dict[str, str] = {name: args[name] for name in ("code", "attachment") if name in args}
         prepare = functools.partial(_prepare_added, stored, closure)
-        function = Function(call, inspect.iscoroutinefunction(call), ENCODER.dump, prepare, used.activate)
+        function = Function(call, inspect.iscoroutinefunction(call), self._encoder.dump, prepare, used.activate)
         if args.get("instance", ANY_INSTANCE):
             _remember(self._functions, key, (function, used))
         return function, used
