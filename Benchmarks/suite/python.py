@@ -1,11 +1,12 @@
 """The Python package. CPU time is that of all processes: client, coordinator, node and workers.
 
-PYTHON_PARTS=fetch,sessions,gate,tasks,start in the environment chooses some of the parts:
+PYTHON_PARTS=fetch,sessions,gate,tasks,local,start in the environment chooses some of the parts:
 
 fetch     `ignareo.fetch` of 5,000 pages of 10 KB and their `h1`, compared with aiohttp and lxml, from start to exit
 sessions  10,000 concurrent `requests` sessions of three requests, compared with plain gevent, from start to exit
 gate      5,000 requests with `ignareo.Session`, compared with `requests.Session` in the same five programs
 tasks     tasks that return their argument, per CPU second of a warm cluster, compared with Dask and Celery
+local     four jobs with `processes=0`, compared with `processes=1`, from start to exit
 start     from the start of the interpreter to the first result, compared with Dask
 """
 
@@ -28,6 +29,7 @@ REQUESTS = 3
 BODY_BYTES = 1_000
 GATE_SESSIONS = 100
 GATE_REQUESTS = 50
+LOCAL_TASKS = {"map": 20_000, "submit": 20_000, "threads": 1_000, "gevent": 1_000}
 ENVIRONMENT = {
     "IGNAREO": workshop.product("ignareo"),
     "PYTHONPATH": os.path.join(workshop.ROOT, "Cluster", "python"),
@@ -37,7 +39,7 @@ ENVIRONMENT = {
 
 
 def measure(rounds: int, quiet: bool) -> list[Figure]:
-    parts = {"fetch": fetch, "sessions": sessions, "gate": gate, "tasks": tasks, "start": start}
+    parts = {"fetch": fetch, "sessions": sessions, "gate": gate, "tasks": tasks, "local": local, "start": start}
     chosen = os.environ.get("PYTHON_PARTS", ",".join(parts)).split(",")
     if unknown := [name for name in chosen if name not in parts]:
         raise SystemExit(f"PYTHON_PARTS has no part {unknown[0]}; there are {', '.join(parts)}")
@@ -148,6 +150,19 @@ def tasks(contest: Contest) -> list[Figure]:
         contest.figure("python-tasks-cpu", "cpu", "tasks per CPU second", [Goal("dask", 30)], higher_is_better=True),
         contest.figure("python-tasks", "rate", "tasks/s", higher_is_better=True),
     ]
+
+
+def local(contest: Contest) -> list[Figure]:
+    def once(processes: int, job: str, port: int) -> Measures:
+        return {"cpu": run("python_in_process.py", processes, job, LOCAL_TASKS[job], f"http://127.0.0.1:{port}/")[1]}
+
+    figures = []
+    with ProductPages() as nginx:
+        for job in LOCAL_TASKS:
+            own = Contest(contest.rounds, contest.quiet)
+            own.run({"ignareo": partial(once, 0, job, nginx.port), "processes=1": partial(once, 1, job, nginx.port)})
+            figures.append(own.figure(f"python-local-{job}-cpu", "cpu", "s", [Goal("processes=1", 1)]))
+    return figures
 
 
 def start(contest: Contest) -> list[Figure]:

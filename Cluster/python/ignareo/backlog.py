@@ -111,7 +111,10 @@ class Backlog:
         """Counts a request to cancel. Returns whether that was enough, because the task is not sent yet."""
         with self._lock:
             future.cancel_requests += 1
-            return not future.is_sent
+            if future.is_sent:
+                return False
+        future.release()
+        return True
 
     def keep(self, future: TaskFuture) -> None:
         """Takes back one `withdraw`, because the task has started."""

@@ -20,6 +20,7 @@ from ignareo.errors import ClusterError
 from ignareo.futures import AddedResult, TaskFuture, counted, log
 from ignareo.inprocess import draining
 from ignareo.inprocess.calls import Calls
+from ignareo.inprocess.invocations import Invocation
 from ignareo.links import Links
 from ignareo.mapping import Inputs, Results
 from ignareo.settings import Settings
@@ -92,10 +93,10 @@ class Batches:
             if inputs.unreported or not inputs.is_exhausted:
                 log.warning("map has not submitted all inputs: %r", inputs.unreported or "call shutdown() for the rest")
 
-    def add(self, task: bytes, kind: Kind) -> TaskFuture:
+    def add(self, task: bytes, kind: Kind, invocation: Invocation | None = None) -> TaskFuture:
         if os.getpid() != self._pid:
             raise RuntimeError("a Cluster does not work in a forked process: create a new one there")
-        if kind.invocation:
+        if invocation:
             self.check_open()
         if kind.is_crawl:
             return self._add_crawl(task, kind)
@@ -104,7 +105,7 @@ class Batches:
             if chain.is_lost:
                 chain = self._replace(chain)
             try:
-                return chain.add(task, kind)
+                return chain.add(task, kind, invocation)
             except Closed:
                 # Another thread may have found it lost meanwhile, and holds the lock until it has replaced it.
                 with self._lock:

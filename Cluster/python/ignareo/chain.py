@@ -9,6 +9,7 @@ import weakref
 from ignareo.backlog import Backlog
 from ignareo.control import TaskControl
 from ignareo.futures import TaskFuture, counted, log
+from ignareo.inprocess.invocations import Invocation
 from ignareo.sender import CANCEL_S, Sender
 from ignareo.settings import Settings
 from ignareo.tasks import Kind
@@ -56,10 +57,12 @@ class Chain:
         """Those without a result from the coordinator."""
         return self._backlog.futures()
 
-    def add(self, task: bytes, kind: Kind) -> TaskFuture:
+    def add(self, task: bytes, kind: Kind, invocation: Invocation | None = None) -> TaskFuture:
         """Takes a task, a JSON object, and waits while too many are on their way already."""
         future = TaskFuture()
         future.owner, future.kind = self, kind
+        if invocation:
+            future.invocation = invocation
         self._backlog.add(task, future)
         if not self._sender.is_started:
             open_chains.add(self)

@@ -18,7 +18,7 @@ from ignareo import classes, loading, tasks
 from ignareo.addresses import Coordinator
 from ignareo.batches import Batches
 from ignareo.capture.shipper import ShippedFunction, Shipper
-from ignareo.futures import AddedResult, TaskFuture
+from ignareo.futures import AddedResult, Submit
 from ignareo.handles import Handle
 from ignareo.inert import InertCluster
 from ignareo.inprocess.calls import Calls
@@ -159,9 +159,6 @@ class Cluster(Executor):
             return prepared
         if isinstance(fn, functools.partial):
             return tasks.with_partial(lambda callee: self._prepare(callee, map_size), fn)
-        if self._calls is not None and not isinstance(fn, str):
-            # The cache would keep the function alive.
-            return self._calls.prepare(fn, self._fields)
         if self._shipper is None or isinstance(fn, str):
             prepared = tasks.prepare(fn, self._fields)
         else:
@@ -173,8 +170,12 @@ class Cluster(Executor):
             self._prepared[fn] = prepared
         return prepared
 
-    def _submit(self, fn: Callee, args: tuple[Any, ...], kwargs: dict[str, Any]) -> TaskFuture:
-        return self._batches.add(*self._prepare(fn)(args, kwargs))
+    def _submitter(self, fn: Callee, map_size: int | None = None) -> Submit:
+        add = self._batches.add
+        if self._calls is not None and not isinstance(fn, str):
+            return self._calls.prepare(fn, self._fields, add)
+        encode = self._prepare(fn, map_size)
+        return lambda args, kwargs: add(*encode(args, kwargs))
 
     @overload
     def submit(self, fn: Callable[P, Coroutine[Any, Any, T]], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]: ...
@@ -189,7 +190,7 @@ class Cluster(Executor):
             fn: a function, or a task type's name: `submit("http", url="http://…")`. A type's
                 arguments are named, or one value that is all of its args.
         """
-        return self._submit(fn, args, kwargs)
+        return self._submitter(fn)(args, kwargs)
 
     @overload
     def spawn(self, fn: Callable[P, Coroutine[Any, Any, T]], /, *args: P.args, **kwargs: P.kwargs) -> Handle[T]: ...
@@ -199,7 +200,7 @@ class Cluster(Executor):
     def spawn(self, fn: str, /, *args: Any, **kwargs: Any) -> Handle[Any]: ...
     def spawn(self, fn: str | Callable[..., Any], /, *args: Any, **kwargs: Any) -> Handle[Any]:
         """`submit` with a handle that behaves like gevent's greenlet. `ignareo.joinall` waits for many."""
-        return Handle(self._submit(fn, args, kwargs), self._batches.links)
+        return Handle(self._submitter(fn)(args, kwargs), self._batches.links)
 
     @overload
     def map(
@@ -249,12 +250,10 @@ class Cluster(Executor):
         self._batches.check_open()
         deadline = None if timeout is None else time.monotonic() + timeout
         count = min(map(length, iterables))
-        encode, add = self._prepare(fn, count), self._batches.add
+        submit = self._submitter(fn, count)
         is_sized = count < sys.maxsize
         runs_unread = is_sized or (self._calls is not None and buffersize is None)
-        inputs = Inputs(
-            zip(*iterables), lambda args: add(*encode(args, {})), is_sized=is_sized, runs_unread=runs_unread
-        )
+        inputs = Inputs(zip(*iterables), lambda args: submit(args, {}), is_sized=is_sized, runs_unread=runs_unread)
         if count <= EAGER_INPUTS and buffersize is None:
             inputs.submit_all()
         results: Results[Any] = Results(inputs, buffersize or BUFFER, deadline)

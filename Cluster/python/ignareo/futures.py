@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import logging
 import threading
+from collections.abc import Callable, Mapping
 from concurrent.futures import CancelledError, Future, InvalidStateError
 from typing import TYPE_CHECKING, Any
 
@@ -14,6 +15,7 @@ from ignareo.tasks import PLAIN, Kind
 
 if TYPE_CHECKING:
     from ignareo.chain import Chain
+    from ignareo.inprocess.invocations import Invocation
 
 log = logging.getLogger("ignareo")
 _notifying = threading.Lock()
@@ -56,6 +58,8 @@ class TaskFuture(Future):  # type: ignore[type-arg]
 
     owner: Chain
     kind = PLAIN
+    invocation: Invocation | None = None
+    """Set if its function runs in this process."""
     is_sent = False
     batch = ""
     index: int | None = None
@@ -106,13 +110,13 @@ class TaskFuture(Future):  # type: ignore[type-arg]
 
     def fail(self, error: BaseException) -> None:
         """Unless its cancellation came first."""
-        self._release()
+        self.release()
         with contextlib.suppress(InvalidStateError):
             self.set_exception(error)
 
     def set_cancelled(self) -> None:
         """Its result and the response to its cancellation may both call this."""
-        self._release()
+        self.release()
         if not super().cancel():
             return
         with _notifying:
@@ -120,9 +124,14 @@ class TaskFuture(Future):  # type: ignore[type-arg]
         if not is_notified:
             self.set_running_or_notify_cancel()
 
-    def _release(self) -> None:
-        if self.kind.invocation:
-            self.kind.invocation.release()
+    def release(self) -> None:
+        """Its task will not run, or no longer matters."""
+        if self.invocation:
+            self.invocation.release()
+
+
+Submit = Callable[[tuple[Any, ...], Mapping[str, Any]], TaskFuture]
+"""Starts a task for the arguments of a call."""
 
 
 class AddedResult(Future):  # type: ignore[type-arg]
@@ -142,12 +151,14 @@ def counted(count: int, noun: str) -> str:
     return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
 
 
-def resolve(future: Future[Any], result: dict[str, Any], kind: Kind, may_have_tags: bool) -> None:
-    if kind.invocation:
-        if kind.invocation.is_blocked and result.get("error", {}).get("code") == "timeout":
+def resolve(
+    future: Future[Any], result: dict[str, Any], kind: Kind, may_have_tags: bool, invocation: Invocation | None
+) -> None:
+    if invocation:
+        if invocation.is_blocked and result.get("error", {}).get("code") == "timeout":
             # The node takes its stub for the call's process.
             result["error"]["message"] = "the attempt's timeout_s expired; the call blocks, and so keeps its thread"
-        if outcome := kind.invocation.end(result):
+        if outcome := invocation.end(result):
             return outcome.settle(future)
     if result["status"] != "ok":
         return future.set_exception(error_of(result, kind))

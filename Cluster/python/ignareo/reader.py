@@ -116,24 +116,24 @@ class Reader:
                 if "worker" in result:
                     self._notices.check_source(future.kind, result)
                 try:
-                    resolve(future, result, future.kind, may_have_tags)
+                    resolve(future, result, future.kind, may_have_tags, future.invocation)
                 except InvalidStateError:  # The program has settled it, which must not fail the other futures.
                     continue
         self.seq = int(results[-1]["seq"])
 
     def _take_added(self, result: dict[str, Any], may_have_tags: bool) -> None:
         self.has_added = True
-        kind = self._settings.calls.kind_of_added(result) if self._settings.calls else self.added_kind
+        invocation = self._settings.calls.find_added(result) if self._settings.calls else None
         if self._settings.on_added is not None:
             future = AddedResult(self.batch, result["index"])
-            resolve(future, result, kind, may_have_tags)
+            resolve(future, result, self.added_kind, may_have_tags, invocation)
             try:
                 self._settings.on_added(future)
             except Exception:
                 log.exception("on_added failed for task %d of batch %s", future.index, self.batch)
             return
-        if kind.invocation:
-            kind.invocation.end(result)
+        if invocation:
+            invocation.end(result)
         if result["status"] != "ok":
             self._notices.added_task_failed(error_of(result))
 

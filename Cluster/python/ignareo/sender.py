@@ -136,6 +136,8 @@ class Sender:
                 self._saturation.record_delivery(time.monotonic())
             else:
                 self._refused_since = self._stuck_since = None
+            # Else its futures keep their results in memory during the next wait.
+            del work
             self._batches.drop_ended()
             if backlog.result_count != seen or not (backlog.has_sent or self.has_added):
                 seen, seen_at = backlog.result_count, time.monotonic()

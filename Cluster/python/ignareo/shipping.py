@@ -45,8 +45,7 @@ def head(
     engine = "gevent" if uses_gevent() else "asyncio" if inspect.iscoroutinefunction(fn) else "threads"
     pickled = closure and closure.encode()
     given = {**stored, "engine": engine, "function": full_name(fn), "pickle": pickled, "instance": instance}
-    shared = {name: value for name, value in given.items() if (name, value) not in DEFAULTS}
-    return task_head(fn, fields, shared, {})
+    return task_head(fn, fields, given, {})
 
 
 def task_head(
@@ -55,6 +54,7 @@ def task_head(
     """A task's JSON with open `args`. `fields` override the function's `@task`, which overrides `defaults`."""
     declared = getattr(fn, tasks.MARK, None)
     fields = tasks.merged_fields(fn, declared.fields if isinstance(declared, tasks.Declaration) else {}, fields)
+    args = {name: value for name, value in args.items() if (name, value) not in DEFAULTS}
     return tasks.task_head(TASK_TYPE, {**defaults, **fields}) + values.dump(args)[:-1] + b","
 
 

@@ -11,12 +11,9 @@ import re
 import sys
 import zlib
 from collections.abc import Callable, KeysView, Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, Union, overload
+from typing import Any, NamedTuple, TypeVar, Union, overload
 
 from ignareo import limits, values
-
-if TYPE_CHECKING:
-    from ignareo.inprocess.invocations import Invocation
 
 F = TypeVar("F", bound=Callable[..., Any])
 Callee = Union[str, Callable[..., Any]]
@@ -64,8 +61,6 @@ class Kind(NamedTuple):
     """Whether a node's own worker runs the tasks, so that only their results show if they add any."""
     may_be_pickled: bool = False
     """Whether the workers are those of this program's own local cluster."""
-    invocation: Invocation | None = None
-    """Of the one task with this kind, whose function runs in this process."""
 
 
 Prepared = Callable[[tuple[Any, ...], Mapping[str, Any]], tuple[bytes, Kind]]

@@ -23,13 +23,13 @@ Reply = dict[str, Any]
 class Gate:
     """Guarded by: the GIL; `_waiting` is changed by single dictionary operations."""
 
-    def __init__(self, send: Callable[[bytes], None]) -> None:
+    def __init__(self, send: Callable[[bytes], None], *, is_replaceable: bool = False) -> None:
         self._send = send
         self._waiting: dict[int, Mailbox[Reply]] = {}
         self.numbers = itertools.count(1)
         self.failure: str | None = None
         """Why no reply will come any more."""
-        self.is_replaceable = False
+        self.is_replaceable = is_replaceable
         """Whether the process outlives it, and then sends its requests through another gate."""
 
     def acquire(self, permit: int, fields: bytes, task: Task | None) -> None:

@@ -24,6 +24,7 @@ class Task(Protocol):
     name: str
     batch: str | None
     """None until the node has been asked for it."""
+    is_cancelled: bool
     mailboxes: list[Mailbox[Any]]
     """Its threads wait at these, and notice an interruption only when they are woken."""
 

@@ -27,8 +27,7 @@ def cancel_waiting(calls: Calls, chains: Sequence[Chain]) -> int:
     for chain in (chain for chain in chains if not chain.is_over):
         chain.pause()
         for future in chain.futures():
-            invocation = future.kind.invocation
-            if not future.done() and (invocation.call is None if invocation else not future.is_sent):
+            if not future.done() and not (future.invocation.has_started if future.invocation else future.is_sent):
                 count += not future.cancel_requests
                 chain.discard(future)
     return count
@@ -62,10 +61,10 @@ def _has_undelivered_value(invocation: Invocation) -> bool:
 
 def _settle(chain: Chain, future: TaskFuture) -> None:
     """A failed attempt is the last one, whether or not the coordinator would retry it."""
-    if invocation := future.kind.invocation:
+    if invocation := future.invocation:
         if outcome := invocation.latest_outcome:
             invocation.release()
             with contextlib.suppress(InvalidStateError):
                 outcome.settle(future)
-        elif invocation.target is not None:
+        elif invocation.function is not None:
             chain.discard(future)

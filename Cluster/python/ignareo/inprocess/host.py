@@ -100,7 +100,7 @@ class Host:
                     os.close(descriptor)
                 return
             requests, responses = descriptors
-            channel = Channel(requests, responses, features.decode().split(), on_broken=lambda: None)
+            channel = Channel(requests, responses, features.decode().split(), owns_process=False)
             server = Server(channel, self.calls, self._engine)
             self._engine.background(functools.partial(self._serve, server, channel, requests, connection))
             try:
@@ -110,7 +110,6 @@ class Host:
                 channel.output.close()
 
     def _serve(self, server: Server, channel: Channel, requests: int, connection: socket.socket) -> None:
-        channel.gate.is_replaceable = True
         source.hosted.append(channel.open_gate)
         try:
             # A node that ends a stub may leave half a line.

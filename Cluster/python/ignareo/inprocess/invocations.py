@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import itertools
-import weakref
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future
 from typing import Any, NamedTuple
 
-from ignareo.worker.call import Call
+from ignareo.gate.mailbox import Task
 
-Target = tuple[Callable[..., Any], tuple[Any, ...], Mapping[str, Any]]
-"""A function and its arguments."""
+NO_KEYWORDS: Mapping[str, Any] = {}
 OUTCOME = "outcome"
 """The member of an error's `exception` that has the number of its outcome."""
 
@@ -31,35 +29,40 @@ class Outcome(NamedTuple):
 
 
 class Invocation:
-    """One submitted or added call.
+    """One submitted or added call. It has few objects, because the garbage collector scans those of all queued tasks.
 
     An attempt that has timed out may end after the next one, so only the task's result says which outcome counts.
 
     Guarded by: the GIL; each field is replaced or changed in a single operation.
     """
 
-    __slots__ = ("__weakref__", "_outcomes", "_table", "call", "number", "once", "target")
+    __slots__ = ("_outcomes", "_table", "args", "call", "function", "has_started", "kwargs", "number", "once")
 
-    def __init__(self, table: Invocations, number: int, target: Target, once: str | None) -> None:
+    def __init__(
+        self, table: Invocations, function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mapping[str, Any]
+    ) -> None:
         self._table = table
         self._outcomes: dict[int, Outcome] = {}
-        self.number = number
-        self.once = once
-        self.target: Target | None = target
-        """None once it is released."""
-        self.call: Call | None = None
-        """The latest attempt that has started."""
+        self.number = next(table.numbers)
+        self.function: Callable[..., Any] | None = function
+        """None once it is released, which happens before the arguments are dropped."""
+        self.args = args
+        self.kwargs = kwargs or NO_KEYWORDS
+        self.once: str | None = None
+        self.has_started = False
+        self.call: Task | None = None
+        """The latest attempt, while it runs."""
 
     @property
     def is_running(self) -> bool:
         call = self.call
-        return call is not None and call.is_running and not call.is_cancelled
+        return call is not None and not call.is_cancelled
 
     @property
     def is_blocked(self) -> bool:
         """Whether it has not reacted to its interruption."""
         call = self.call
-        return call is not None and call.is_running and call.is_cancelled
+        return call is not None and call.is_cancelled
 
     @property
     def latest_outcome(self) -> Outcome | None:
@@ -67,10 +70,11 @@ class Invocation:
 
     def keep(self, outcome: Outcome) -> int:
         """Returns the number by which the worker's response refers to it."""
-        number, outcomes = next(self._table.numbers), self._outcomes
-        if self.target is not None:
-            outcomes[number] = outcome
-            self._table.hold(outcome.added)
+        number = next(self._table.numbers)
+        if self.function is not None:
+            self._outcomes[number] = outcome
+            for added in outcome.added:
+                self._table.hold(added)
         return number
 
     def end(self, result: Mapping[str, Any]) -> Outcome | None:
@@ -84,11 +88,11 @@ class Invocation:
 
     def release(self) -> None:
         """Drops the caller's objects, although a future or a thread may still refer to this invocation."""
-        self.target = self.call = None
-        outcomes, self._outcomes = self._outcomes, {}
-        self._table.forget(self.number)
-        for outcome in list(outcomes.values()):
-            for added in outcome.added:
+        self.function = None
+        self.args, self.kwargs, self.call = (), NO_KEYWORDS, None
+        self._table.forget(self)
+        for number in tuple(self._outcomes):
+            for added in self._outcomes.pop(number, Outcome()).added:
                 added.release()
 
 
@@ -100,36 +104,26 @@ class Invocations:
 
     def __init__(self) -> None:
         self.numbers = itertools.count(1)
-        # A future keeps a submitted one alive, so a task that is never sent leaves nothing here.
-        self._all: weakref.WeakValueDictionary[int, Invocation] = weakref.WeakValueDictionary()
-        self._added: dict[int, Invocation] = {}
+        self._all: dict[int, Invocation] = {}
         # The coordinator drops duplicates without a result. They are known once one task with their string has ended.
         self._candidates: dict[str, list[Invocation]] = {}
         self._ended_once: set[str] = set()
-
-    def create(self, target: Target, once: str | None) -> Invocation:
-        invocation = Invocation(self, next(self.numbers), target, once)
-        self._all[invocation.number] = invocation
-        return invocation
 
     def find(self, number: int) -> Invocation | None:
         return self._all.get(number)
 
     def started(self) -> list[Invocation]:
-        return [one for reference in self._all.valuerefs() if (one := reference()) and one.call]
+        return [one for one in self._all.copy().values() if one.has_started]
 
-    def hold(self, added: Sequence[Invocation]) -> None:
-        """Added tasks have no future."""
-        for invocation in added:
-            if invocation.once in self._ended_once:
-                invocation.release()
-                continue
-            self._added[invocation.number] = invocation
-            if invocation.once is not None:
-                self._candidates.setdefault(invocation.once, []).append(invocation)
+    def hold(self, invocation: Invocation) -> None:
+        if invocation.once in self._ended_once:
+            return
+        self._all[invocation.number] = invocation
+        if invocation.once is not None:
+            self._candidates.setdefault(invocation.once, []).append(invocation)
 
-    def forget(self, number: int) -> None:
-        self._added.pop(number, None)
+    def forget(self, invocation: Invocation) -> None:
+        self._all.pop(invocation.number, None)
 
     def drop_duplicates(self, once: str) -> None:
         self._ended_once.add(once)
@@ -137,6 +131,6 @@ class Invocations:
             invocation.release()
 
     def clear(self) -> None:
-        for invocation in list(self._added.values()):
+        for invocation in self._all.copy().values():
             invocation.release()
         self._candidates, self._ended_once = {}, set()

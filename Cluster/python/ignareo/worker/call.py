@@ -5,10 +5,11 @@ from __future__ import annotations
 import contextlib
 import sys
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from ignareo import adding, values
 from ignareo.errors import TaskError
+from ignareo.gate.client import Gate
 from ignareo.gate.mailbox import Mailbox, current_task
 from ignareo.tasks import Callee, Prepared
 from ignareo.worker import failures, files, pipes
@@ -23,17 +24,36 @@ class Cancelled(BaseException):
     """Raised in a task that has timed out or was cancelled. Like KeyboardInterrupt, `except Exception` lets it pass."""
 
 
+class Runnable(Protocol):
+    """What a task runs, and how its outcome and the tasks that it adds are encoded."""
+
+    @property
+    def call(self) -> Callable[..., Any]: ...
+    @property
+    def is_async(self) -> bool: ...
+    @property
+    def dump(self) -> Callable[[Any], bytes]: ...
+    @property
+    def prepare(self) -> Callable[[Callee, Mapping[str, Any]], Prepared]: ...
+    @property
+    def activate(self) -> Callable[[], None] | None:
+        """Gives the task its globals."""
+
+    def keep_error(self, error: BaseException | None) -> dict[str, Any]:
+        """Returns members that replace those of the response's `error`. It gets None after a cancellation."""
+
+
 class Function(NamedTuple):
-    """What a task runs, and how its value and the tasks that it adds are encoded."""
+    """A `Runnable` for a client in another process."""
 
     call: Callable[..., Any]
     is_async: bool
     dump: Callable[[Any], bytes]
     prepare: Callable[[Callee, Mapping[str, Any]], Prepared]
     activate: Callable[[], None] | None = None
-    """Gives the task its globals."""
-    keep_error: Callable[[BaseException | None], Any] | None = None
-    """For a caller in this process: keeps the exception (None after a cancellation), and returns its reference."""
+
+    def keep_error(self, error: BaseException | None) -> dict[str, Any]:
+        return {}
 
 
 class Call:
@@ -50,19 +70,18 @@ class Call:
     _has_unflushed_lines = False
 
     def __init__(
-        self, name: str, function: Function, args: Any, kwargs: Any, *, channel: Channel, finish: Callable[[Call], None]
+        self, name: str, function: Runnable, args: Any, kwargs: Any, *, channel: Channel, finish: Callable[[Call], None]
     ) -> None:
         self.name = name
         self.function = function
+        self.is_async = function.is_async
         self.mailboxes: list[Mailbox[Any]] = []
-        self.open_gate = channel.open_gate
         self._args = args
         self._kwargs = kwargs
         self._channel = channel
-        self._send = channel.output.send
         self._finish = finish
         self._additions = adding.Additions(function.prepare, channel.variables)
-        self._buffers = files.Buffers()
+        self._buffers = files.Buffers() if channel.owns_process else None
 
     def run(self) -> None:
         """Sets `response` or `awaitable`."""
@@ -88,6 +107,10 @@ class Call:
         self._finish(self)
 
     @property
+    def open_gate(self) -> Callable[[], Gate]:
+        return self._channel.open_gate
+
+    @property
     def is_running(self) -> bool:
         return self.response is None
 
@@ -99,13 +122,15 @@ class Call:
         self.raise_if_cancelled()
         current_task.set(self)
         adding.current.set(self._additions)
-        pipes.listener.set(self)
-        files.buffers.set(self._buffers)
+        if self._buffers is not None:
+            pipes.listener.set(self)
+            files.buffers.set(self._buffers)
         if self.function.activate:
             self.function.activate()
 
     def _succeed(self, value: Any) -> None:
-        self._buffers.close()
+        if self._buffers is not None:
+            self._buffers.close()
         try:
             text = self.function.dump(value) + self._additions.close()
         except (TypeError, ValueError) as error:
@@ -123,11 +148,11 @@ class Call:
 
     def fail(self, error: BaseException) -> None:
         self._additions.close()
-        # The task reports its own error.
-        with contextlib.suppress(OSError, ValueError):
-            self._buffers.close()
-        keep = self.function.keep_error
-        kept = {"exception": keep(None if self.is_cancelled else error)} if keep else {}
+        if self._buffers is not None:
+            # The task reports its own error.
+            with contextlib.suppress(OSError, ValueError):
+                self._buffers.close()
+        kept = self.function.keep_error(None if self.is_cancelled else error)
         self.response = error_response(self._channel, self.name, error, **kept)
 
     def printed(self, text: str) -> None:
@@ -136,7 +161,7 @@ class Call:
         for line in lines:
             text = line[: LINE_CHARACTERS + 1].encode(errors="backslashreplace").decode()
             if self.response is None:
-                self._send(values.dump({"id": self.name, "log": text}) + b"\n")
+                self._channel.output.send(values.dump({"id": self.name, "log": text}) + b"\n")
                 self._has_unflushed_lines = True
             elif sys.__stderr__ is not None:  # From something that the task has left running.
                 print(text, file=sys.__stderr__)
@@ -150,15 +175,15 @@ class Call:
         assert self.response is not None
         if self._unfinished_line:
             text = self._unfinished_line.encode(errors="backslashreplace").decode()
-            self._send(values.dump({"id": self.name, "log": text}) + b"\n")
+            self._channel.output.send(values.dump({"id": self.name, "log": text}) + b"\n")
         # A thread's context keeps its last call alive.
         response, self.response, self._unfinished_line = self.response, b"", ""
         self._args, self._kwargs, self.awaitable = (), {}, None
-        self._send(response)
+        self._channel.output.send(response)
 
     def report_running(self, stack: str) -> None:
         if self.response is None:
-            self._send(values.dump({"id": self.name, "running": True, "traceback": stack}) + b"\n")
+            self._channel.output.send(values.dump({"id": self.name, "running": True, "traceback": stack}) + b"\n")
 
 
 def error_response(channel: Channel, name: str, error: BaseException, **overrides: Any) -> bytes:

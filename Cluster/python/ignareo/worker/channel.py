@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container
+from collections.abc import Container
 
 from ignareo.errors import TaskError
 from ignareo.gate.client import Gate
@@ -13,16 +13,16 @@ from ignareo.worker.outputs import DirectOutput, Output
 class Channel:
     """Guarded by: its parts. `output` is replaced once, before the first task."""
 
-    def __init__(
-        self, requests: int, responses: int, variables: Container[str], on_broken: Callable[[], object]
-    ) -> None:
+    def __init__(self, requests: int, responses: int, variables: Container[str], *, owns_process: bool) -> None:
         """`variables` are the names in the environment that the node has given the worker."""
         self.variables = variables
+        self.owns_process = owns_process
+        """False in a client, which outlives the channel and keeps its standard streams and files."""
         self.has_extensions = "IGNAREO_WORKER_PROTOCOL" in variables
         """Whether the node knows `hello`, `log` and `cancel`."""
         self.responses = responses
-        self.output: Output = DirectOutput(responses, on_broken)
-        self.gate = Gate(self.send)
+        self.output: Output = DirectOutput(responses, exits=owns_process)
+        self.gate = Gate(self.send, is_replaceable=not owns_process)
         self.inbox = Inbox(requests, self.gate)
 
     def send(self, line: bytes) -> None:

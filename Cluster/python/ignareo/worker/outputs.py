@@ -7,7 +7,6 @@ import os
 import threading
 import time
 from _queue import SimpleQueue  # gevent patches the one in `queue`, even if it leaves threads alone.
-from collections.abc import Callable
 from typing import Protocol
 
 BACKLOG_LINES = 20_000
@@ -26,10 +25,10 @@ class Output(Protocol):
 class DirectOutput:
     """Guarded by: only one thread at a time uses it."""
 
-    def __init__(self, descriptor: int, on_broken: Callable[[], object]) -> None:
-        """`on_broken` is called when the node no longer reads."""
+    def __init__(self, descriptor: int, *, exits: bool) -> None:
+        """`exits` ends the process when the node no longer reads."""
         self._descriptor: int | None = descriptor
-        self._on_broken = on_broken
+        self._exits = exits
 
     def send(self, line: bytes) -> None:
         data = memoryview(line)
@@ -37,7 +36,8 @@ class DirectOutput:
             while data and self._descriptor is not None:
                 data = data[os.write(self._descriptor, data) :]
         except BrokenPipeError:
-            self._on_broken()
+            if self._exits:
+                os._exit(1)
 
     def flush(self) -> None:
         """Nothing is buffered."""

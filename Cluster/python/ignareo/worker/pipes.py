@@ -25,7 +25,7 @@ listener: ContextVar[Listener | None] = ContextVar("ignareo.listener")
 def open_channel() -> Channel:
     """Moves standard input and output to the channel. Everything else, subprocesses and libraries in C too, finds an
     empty input and writes into the node's log, or to the client of a local cluster."""
-    channel = Channel(os.dup(0), os.dup(1), frozenset(os.environ), on_broken=lambda: os._exit(1))
+    channel = Channel(os.dup(0), os.dup(1), frozenset(os.environ), owns_process=True)
     source.node = channel.open_gate
     _replace(0, os.devnull, os.O_RDONLY)
     os.dup2(2, 1)

@@ -12,7 +12,7 @@ from typing import Any, Protocol
 from ignareo import values
 from ignareo.errors import TaskError
 from ignareo.shipping import uses_gevent
-from ignareo.worker.call import Call, Function, error_response
+from ignareo.worker.call import Call, Runnable, error_response
 from ignareo.worker.channel import Channel
 from ignareo.worker.engines import Engine, EventLoop, Greenlets, Threads
 
@@ -22,7 +22,7 @@ class Functions(Protocol):
     def source(self) -> str | None:
         """The fingerprint of the code that the latest call got, or the `deviations` of shipped code."""
 
-    def resolve(self, args: Any, may_have_tags: bool) -> tuple[Function, Any, Any]:
+    def resolve(self, args: Any, may_have_tags: bool) -> tuple[Runnable, Any, Any]:
         """The function of a task, with its positional and named arguments."""
 
 
@@ -83,7 +83,7 @@ class Server:
                 self._cancel(request["cancel"])
             elif call := self._resolve(request, may_have_tags):
                 self._calls[call.name] = call
-                if call.function.is_async:
+                if call.is_async:
                     coroutines.append(call)
                 else:
                     self._engine.start(call)
@@ -116,13 +116,13 @@ class Server:
         call = self._calls.get(name)
         if call is None or call.is_cancelled:
             return
-        (EventLoop.shared(self._engine) if call.function.is_async else self._engine).cancel(call)
+        (EventLoop.shared(self._engine) if call.is_async else self._engine).cancel(call)
         for mailbox in list(call.mailboxes):
             mailbox.wake()
 
     def _finish(self, call: Call) -> None:
         if call.response is None:
-            call.function = call.function._replace(is_async=True)
+            call.is_async = True
             EventLoop.shared(self._engine).start([call])
         else:
             if self._functions.source != self._source:
