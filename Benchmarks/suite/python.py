@@ -29,7 +29,7 @@ REQUESTS = 3
 BODY_BYTES = 1_000
 GATE_SESSIONS = 100
 GATE_REQUESTS = 50
-LOCAL_TASKS = {"map": 20_000, "submit": 20_000, "threads": 1_000, "gevent": 1_000}
+LOCAL_TASKS = {"map": 50_000, "submit": 50_000, "threads": 1_000, "gevent": 1_000}
 ENVIRONMENT = {
     "IGNAREO": workshop.product("ignareo"),
     "PYTHONPATH": os.path.join(workshop.ROOT, "Cluster", "python"),

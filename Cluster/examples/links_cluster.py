@@ -16,10 +16,9 @@ def status(url):
 def main():
     with open(sys.argv[1]) as file:
         urls = file.read().split()
-    with Cluster.local(50) as pool:
+    with Cluster.local(50, processes=0) as pool:
         for url, answer in zip(urls, pool.map(status, urls)):
             print(answer, url)
 
 
-if __name__ == "__main__":
-    main()
+main()

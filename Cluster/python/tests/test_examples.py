@@ -88,6 +88,6 @@ def test_the_link_checkers_print_the_same(example, shop, tmp_path, silent_url):
     assert run(example, tmp_path / "urls") == [f"{status} {url}" for url, status in statuses.items()]
 
 
-def test_the_link_checkers_differ_in_four_lines():
+def test_the_link_checkers_differ_in_two_lines():
     before, after = ((EXAMPLES / f"links_{kind}.py").read_text().splitlines() for kind in ("threads", "cluster"))
-    assert len([line for line in difflib.ndiff(before, after) if line.startswith("+ ") and line != "+ "]) == 4
+    assert len([line for line in difflib.ndiff(before, after) if line.startswith("+ ") and line != "+ "]) == 2
