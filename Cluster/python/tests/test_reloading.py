@@ -51,10 +51,15 @@ def test_a_changed_local_module_is_loaded_again(tmp_path, target):
         until(lambda: ask() == [30, "b"])
 
 
-def test_a_change_of_only_the_tasks_module_keeps_the_state_of_the_others(tmp_path):
-    job = "import state\ndef work():\n    return [{}, next(state.calls)]\n"
-    write_files(tmp_path, {"job.py": job.format(1), "state.py": "import itertools\ncalls = itertools.count()"})
+@pytest.mark.parametrize("changed", ["job.py", "namespace/rates.py"])
+def test_a_module_that_does_not_import_the_changed_one_keeps_its_state(tmp_path, changed):
+    files = {
+        "job.py": "from namespace import rates, state\ndef work():\n    return [rates.RATE * 1, next(state.calls)]\n",
+        "namespace/rates.py": "RATE = 1",
+        "namespace/state.py": "import itertools\ncalls = itertools.count()",
+    }
+    write_files(tmp_path, files)
     with worker(tmp_path, "job.py:work") as ask:
         assert [ask(), ask()] == [[1, 0], [1, 1]]
-        write_files(tmp_path, {"job.py": job.format(2)})
+        write_files(tmp_path, {changed: files[changed].replace("1", "2")})
         assert until(lambda: (value := ask())[0] == 2 and value)[1] >= 2

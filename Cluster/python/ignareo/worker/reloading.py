@@ -12,6 +12,7 @@ import traceback
 from types import ModuleType
 
 from ignareo import loading, local_modules
+from ignareo.capture.sources import Source, read
 
 CHECK_SHARE = 0.1
 """Of the time, so that a project with hundreds of files does not pay for them in each task."""
@@ -76,10 +77,21 @@ class Watch:
                 version = _version(path)
                 self._versions[path] = version if version <= self._imported_at.by_name.get(name, version) else None
 
+    def _outdated_modules(self) -> set[str]:
+        """The tasks' module, the changed ones, and those that hold their objects. The others keep their state."""
+        files = self._files()
+        outdated = {name for name, path in files.items() if path in self._changed}
+        if outdated != {self._module.__name__}:
+            needs = {name: _needed_by(name, path) for name, path in files.items()}
+            while more := {name for name in files.keys() - outdated if needs[name] & outdated}:
+                outdated |= more
+        return outdated | {self._module.__name__}
+
     def _reload(self) -> None:
-        """Whole or not at all. Any local module may hold objects of a changed one, so all are imported again."""
-        names = [self._module.__name__] if self._changed == {self._module.__file__} else self._files()
-        old = {name: sys.modules.pop(name) for name in names if name in sys.modules}
+        """Whole or not at all."""
+        old = {
+            name: _unregister(name) for name in sorted(self._outdated_modules(), reverse=True) if name in sys.modules
+        }
         for path in self._changed:
             # Python's cache of compiled files misses a change within one second.
             with contextlib.suppress(OSError, NotImplementedError):
@@ -89,12 +101,35 @@ class Watch:
             self._module, self._failure = loading.load(self._target), None
         except BaseException as error:  # Whatever the new files do when they are imported.
             self._failure = error
-            sys.modules.update(old)
+            for name in sorted(old):
+                _register(name, old[name])
             self._versions.update({path: _version(path) for path in _files_of(error) - self._versions.keys()})
         else:
             print(f"{min(self._changed)} has changed: tasks now run the new version", file=sys.stderr)
             self._changed.clear()
         self._track_new_modules()
+
+
+def _needed_by(name: str, path: str) -> set[str]:
+    """The modules that a top level imports, and its own package, whose new version would lack it as an attribute."""
+    package = getattr(sys.modules.get(name), "__package__", None) or ""
+    return {name.rpartition(".")[0], *Source(read(path), package).top_level_imports}
+
+
+def _unregister(name: str) -> ModuleType:
+    """`from package import module` would find the package's attribute."""
+    module = sys.modules.pop(name)
+    package, _, attribute = name.rpartition(".")
+    if getattr(sys.modules.get(package), "__dict__", {}).get(attribute) is module:
+        delattr(sys.modules[package], attribute)
+    return module
+
+
+def _register(name: str, module: ModuleType) -> None:
+    sys.modules[name] = module
+    package, _, attribute = name.rpartition(".")
+    if package in sys.modules:
+        vars(sys.modules[package]).setdefault(attribute, module)
 
 
 def _version(path: str) -> int:
