@@ -17,7 +17,7 @@ from ignareo.backlog import READER, SENDER, Closed
 from ignareo.chain import Chain, open_chains
 from ignareo.connection import Line, Refusal, Unavailable
 from ignareo.errors import ClusterError
-from ignareo.futures import AddedResult, TaskFuture, counted, log
+from ignareo.futures import AddedResult, TaskFuture, log
 from ignareo.inprocess import draining
 from ignareo.inprocess.calls import Calls
 from ignareo.inprocess.invocations import Invocation
@@ -68,7 +68,7 @@ class Batches:
         """Call it before the first task."""
         self._settings = self._settings._replace(calls=calls)
         self._all = [Chain(self._settings)]
-        _end_calls_with_main_thread()
+        _finish_calls_at_exit()
 
     def check_open(self) -> None:
         if self._is_closed:
@@ -80,7 +80,7 @@ class Batches:
                 self._whole_maps = [
                     one for one in (*self._whole_maps, inputs) if one.unreported or not one.is_exhausted
                 ]
-            else:
+            if not inputs.is_sized:
                 self._lazy_maps.add(results)
 
     def report_unsubmitted(self) -> None:
@@ -161,6 +161,8 @@ class Batches:
             chains[-1].close()
             for chain in chains if wait else ():
                 chain.wait()
+            if wait and self._settings.calls:
+                self._settings.calls.callbacks.close(wait=True)
             for chain in chains if wait else ():
                 chain.check()
         except BaseException:
@@ -171,38 +173,35 @@ class Batches:
             if error is not None:
                 raise error
 
-    def cancel_waiting(self) -> int:
-        """Takes no more tasks. In this process, it cancels those that have not started, and returns their number."""
-        with self._lock:
-            chains, self._whole_maps, self._is_closed = list(self._all), [], True
-        return draining.cancel_waiting(self._settings.calls, chains) if self._settings.calls else 0
+    def cancel_waiting(self) -> None:
+        """Takes no more tasks, and cancels those that have not started in this process."""
+        draining.cancel_waiting(self._stop_submitting())
 
     def cancel(self, *, reports: bool = False) -> None:
-        """Calls in this process finish first, unless Ctrl-C ends the wait for them."""
-        if os.getpid() != self._pid:
-            return
-        try:
-            if (waiting := self.cancel_waiting()) and reports:
-                log.warning("an exception cancels %s", counted(waiting, "waiting task"))
-            if self._settings.calls:
-                draining.finish_running(self._settings.calls, self._all, reports=reports)
-        finally:
-            chains = self._all
-            if reports and (unfinished := sum(chain.unfinished for chain in chains)):
-                log.warning("%d unfinished tasks are cancelled because of an exception", unfinished)
-            for chain in chains:
-                # What was lost may run on there.
-                if chain.has_losses or not chain.is_over:
-                    chain.cancel(reports=reports)
+        if os.getpid() == self._pid:
+            _cancel(self._stop_submitting(), reports=reports)
 
-    def end_with_main_thread(self) -> None:
-        if not self._all[-1].runs_in_threads:
-            return
-        # The interpreter sets it for an uncaught exception.
-        if hasattr(sys, "last_value"):
-            self.cancel(reports=True)
-        else:
-            self.close(wait=True)
+    def _stop_submitting(self) -> list[Chain]:
+        with self._lock:
+            self._whole_maps, self._is_closed = [], True
+            return list(self._all)
+
+    @property
+    def runs_in_threads(self) -> bool:
+        return self._all[-1].runs_in_threads
+
+
+def _cancel(chains: list[Chain], *, reports: bool) -> None:
+    """Calls in this process finish first, unless Ctrl-C ends the wait for them."""
+    try:
+        draining.drain(chains, reports=reports)
+    finally:
+        if reports and (unfinished := sum(chain.unfinished for chain in chains)):
+            log.warning("%d unfinished tasks are cancelled because of an exception", unfinished)
+        for chain in chains:
+            # What was lost may run on there.
+            if chain.has_losses or not chain.is_over:
+                chain.cancel(reports=reports)
 
 
 def one_at_a_time(callback: Callable[[AddedResult], object]) -> Callable[[AddedResult], object]:
@@ -217,19 +216,28 @@ def one_at_a_time(callback: Callable[[AddedResult], object]) -> Callable[[AddedR
 
 
 @functools.cache
-def _end_calls_with_main_thread() -> None:
+def _finish_calls_at_exit() -> None:
     """As with `ThreadPoolExecutor`, tasks finish before the program's `atexit` functions use their results."""
-
-    def end() -> None:
-        for batches in list(_open):
-            batches.end_with_main_thread()
-        # Those of clusters that the program has dropped.
-        for chain in list(open_chains):
-            if chain.runs_in_threads:
-                chain.end_with_program()
-
     with contextlib.suppress(RuntimeError):  # The main thread has ended.
-        threading._register_atexit(end)  # type: ignore[attr-defined]
+        threading._register_atexit(_finish_calls)  # type: ignore[attr-defined]
+
+
+def _finish_calls() -> None:
+    def unfinished() -> list[Chain]:
+        """Also those of clusters that the program has dropped."""
+        return [chain for chain in list(open_chains) if chain.runs_in_threads and not chain.is_over]
+
+    # A console also sets it, for an exception that has not reached the bottom of the stack.
+    uncaught = getattr(sys, "last_traceback", None)
+    try:
+        if uncaught is None or uncaught.tb_frame.f_back is not None:
+            for batches in list(_open):
+                if batches.runs_in_threads:
+                    batches.close(wait=True)
+            for chain in unfinished():
+                chain.end_with_program()
+    finally:
+        _cancel(unfinished(), reports=True)
 
 
 @atexit.register

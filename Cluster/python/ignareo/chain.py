@@ -32,10 +32,14 @@ class Chain:
         self._sender = Sender(settings, self._backlog, self._control)
         self._pid = os.getpid()
         self._start_known_by = 0.0
-        self.runs_in_threads = settings.calls is not None and not settings.calls.uses_greenlets
-        """Whether threads of this process run its tasks."""
+        self.calls = settings.calls
         self.finishes = self.runs_in_threads
         """Whether the program's end waits for it, and does not cancel it."""
+
+    @property
+    def runs_in_threads(self) -> bool:
+        """Whether threads of this process run its tasks."""
+        return self.calls is not None and not self.calls.uses_greenlets and self._pid == os.getpid()
 
     @property
     def is_over(self) -> bool:

@@ -297,9 +297,13 @@ class Cluster(Executor):
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        if kind is not None:
+        # A script for threads may leave the block in these ways, and expects all its tasks to run.
+        is_regular = kind is GeneratorExit or (isinstance(error, SystemExit) and not error.code)
+        if kind is None or (self._calls and is_regular):
+            self.shutdown()
+        else:
             self._cancel(reports=True)
-        self.shutdown(cancel_futures=kind is not None)
+            self.shutdown(cancel_futures=True)
 
 
 def start_host(max_workers: int | None, options: dict[str, Any]) -> Host:

@@ -26,6 +26,8 @@ SLOTS = {
 """Attributes that are not in `vars`."""
 CONTROL_FLOW = ("SystemExit", "KeyboardInterrupt", "GeneratorExit", "StopIteration", "StopAsyncIteration")
 """Raised in the client, these would end a loop or the program without a word."""
+INTERRUPTION = "ignareo.worker.call:Cancelled"
+"""How a worker stops a task. The result's own message says why."""
 ENCODER = values.Encoder(is_exact=True)
 _nesting = ContextVar("ignareo.nesting", default=0)
 
@@ -88,7 +90,7 @@ def printable(convert: Any, value: Any) -> str:
 def rebuild(description: dict[str, Any], also: type = BaseException) -> BaseException:
     """An instance of `also` and of the nearest class that this program has imported."""
     for name in description["classes"]:
-        own: Any = classes.find_class(name)
+        own: Any = None if name == INTERRUPTION else classes.find_class(name)
         if own is None or not issubclass(own, BaseException) or own.__name__ in (*CONTROL_FLOW, "CancelledError"):
             continue
         try:

@@ -70,6 +70,8 @@ class TaskFuture(Future):  # type: ignore[type-arg]
     is_read = False
     """Whether the program has asked for its outcome. It only ever becomes true."""
     _is_notified = False
+    _may_block = False
+    """Whether it has callbacks of the program. It only ever becomes true."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -95,6 +97,21 @@ class TaskFuture(Future):  # type: ignore[type-arg]
         """The error of a task that has ended, unless it was cancelled. It does not count as read."""
         error = None if super().cancelled() else super().exception()
         return None if type(error) is CancelledError else error
+
+    def add_done_callback(self, fn: Callable[[Any], object]) -> None:
+        self._may_block = True
+        super().add_done_callback(fn)
+
+    def add_quick_callback(self, fn: Callable[[Any], object]) -> None:
+        """`add_done_callback` for one that never blocks."""
+        super().add_done_callback(fn)
+
+    def _invoke_callbacks(self) -> None:
+        invoke = super()._invoke_callbacks  # type: ignore[misc]
+        if self._may_block and self.owner.calls and not super().cancelled():
+            self.owner.calls.callbacks.run(invoke)
+        else:
+            invoke()
 
     def running(self) -> bool:
         return not self.done() and self.owner.is_running(self)

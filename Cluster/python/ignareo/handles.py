@@ -22,7 +22,7 @@ class Handle(Generic[T]):
     def __init__(self, future: TaskFuture, links: Links) -> None:
         self.future = future
         self._links = links
-        future.add_done_callback(functools.partial(unread.failures.add, weakref.ref(self)))
+        future.add_quick_callback(functools.partial(unread.failures.add, weakref.ref(self)))
 
     @property
     def value(self) -> T | None:

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from concurrent.futures import Future
-from typing import Any
 
-from ignareo.futures import log
+from ignareo.futures import TaskFuture, log
 
 THREAD_NAME = "ignareo-link"
 
@@ -22,9 +20,9 @@ class Links:
         self._changed = threading.Condition()
         self._unfinished = 0
 
-    def add(self, future: Future[Any], callback: Callable[[], object]) -> None:
+    def add(self, future: TaskFuture, callback: Callable[[], object]) -> None:
         self._count(1)
-        future.add_done_callback(lambda _: self._start(callback))
+        future.add_quick_callback(lambda _: self._start(callback))
 
     def wait(self) -> None:
         """Returns when all callbacks have returned. They may spawn and link more tasks until then."""

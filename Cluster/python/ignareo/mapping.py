@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
@@ -73,7 +74,8 @@ class Results(Iterator[T], Generic[T]):
         self._inputs = inputs
         self._size = size
         self._deadline = deadline
-        self._read(time.monotonic() + HEAD_START_S)
+        # A script for threads expects `map` to have read even a slow iterator when it returns.
+        self._read(math.inf if inputs.runs_unread and not inputs.is_sized else time.monotonic() + HEAD_START_S)
 
     def _read(self, until: float = 0) -> None:
         """Starts one more task at least, and more until that time or while the next result is not there yet."""

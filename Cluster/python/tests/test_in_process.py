@@ -2,6 +2,7 @@
 
 import asyncio
 import gc
+import itertools
 import json
 import os
 import signal
@@ -138,7 +139,7 @@ def test_a_blocked_call_costs_only_the_stub(program, site):
     with Cluster.local(2, processes=0, initializer=starts.append, initargs=[1]) as pool:
         stuck = pool.options(timeout_s=0.2).submit(blocked.wait)
         assert (stuck.exception().code, "keeps its thread" in str(stuck.exception())) == ("timeout", True)
-        (old,) = source.hosted[-1:]
+        *_, old = source.hosted
         with Session("1/h") as session, Session("none") as other:
             pool.submit(other.get, site.url + "/200").result()
             until(lambda: old not in source.hosted)
@@ -156,13 +157,16 @@ def test_tasks_and_the_program_share_the_limit_of_their_sessions(pool, site):
             session.get(site.url + "/200")
         may_end.wait()
 
+    # Coroutines have a stub of their own, which is idle here.
+    pool.submit(asyncio.sleep, 0).result()
     futures = [pool.submit(visit) for _ in range(2)]
     until(lambda: site.arrivals)
     for _ in range(8):
         session.get(site.url + "/200")
     may_end.set()
     assert [future.result() for future in futures] == [None] * 2
-    assert (len(site.arrivals), site.span > 1.3) == (16, True)
+    # Separate limits would take 0.7 s.
+    assert (len(site.arrivals), site.span > 1) == (16, True)
 
 
 def test_a_request_that_waits_at_the_shutdown_is_sent(program, site):
@@ -207,6 +211,52 @@ def test_added_tasks_get_the_callers_objects_and_duplicates_are_not_kept(shared,
     until(lambda: are_freed(references))
 
 
+def test_callbacks_may_block_and_the_shutdown_waits_for_them(program):
+    may_end, both, saved = threading.Event(), threading.Barrier(2, timeout=WAIT_S), []
+
+    def save(future):
+        both.wait()
+        saved.append(future.result() and last.result())
+
+    with Cluster.local(2, processes=0) as pool:
+        for _ in range(2):
+            pool.submit(may_end.wait).add_done_callback(save)
+        last = pool.submit(str, "last")
+        may_end.set()
+    assert saved == ["last"] * 2
+
+
+def test_an_awaitable_of_the_caller_is_a_value(pool):
+    async def main():
+        own = asyncio.get_running_loop().create_future()
+        return await asyncio.wrap_future(pool.submit(lambda: own)) is own
+
+    assert asyncio.run(main())
+
+
+def test_map_has_read_a_slow_iterator_when_it_returns_and_takes_an_endless_one(pool, monkeypatch):
+    monkeypatch.setattr("ignareo.mapping.HEAD_START_S", 0)
+    monkeypatch.setattr("ignareo.cluster.BUFFER", 20)
+    done = []
+
+    def slow():
+        for n in range(5):
+            yield n
+            pool.submit(int).result()
+        done.append("read")
+
+    assert (pool.map(str, slow()), done)[1] == ["read"]
+    assert list(itertools.islice(pool.map(str, itertools.count()), 30)) == list(map(str, range(30)))
+
+
+def test_a_successful_exit_runs_all_tasks(program):
+    done = []
+    with pytest.raises(SystemExit), Cluster.local(1, processes=0) as pool:
+        pool.map(done.append, range(9))
+        sys.exit()
+    assert done == list(range(9))
+
+
 def test_a_failed_initializer_is_not_repeated(program):
     logins = []
 
@@ -233,9 +283,10 @@ def test_an_exception_cancels_waiting_tasks_and_lets_running_calls_finish(progra
 
     with pytest.raises(KeyError), Cluster.local(3, processes=0, attempts=9, repeatable=True) as pool:
         futures = [pool.submit(order, n) for n in range(10)]
+        futures[0].add_done_callback(lambda _: until(futures[1].done) and ended.append(-1))
         until(lambda: len(started) == 3)
         raise KeyError
-    assert (sorted(started), sorted(ended)) == ([0, 1, 2], [0, 2])
+    assert (sorted(started), sorted(ended)) == ([0, 1, 2], [-1, 0, 2])
     assert (futures[0].result(), type(futures[1].exception()), futures[2].result()) == (0, ConnectionRefusedError, 2)
     assert not wait(futures, 0).not_done and all(future.cancelled() for future in futures[3:])
     assert "an exception cancels 7 waiting tasks" in caplog.text
@@ -279,15 +330,17 @@ def interrupt(directory, job):
         PATCH + INTERRUPTED.format(IN_MAP),
         INTERRUPTED.format("with ignareo.Cluster.local(4, processes=0) as pool: pool.map(order, range(40))"),
         INTERRUPTED.format("pool = ignareo.Cluster.local(4, processes=0); list(pool.map(order, range(40)))"),
+        INTERRUPTED.format("ignareo.Cluster.local(4, processes=0).map(order, range(40))"),
     ],
-    ids=["in map", "under gevent", "at the end of the block", "without a block"],
+    ids=["in map", "under gevent", "at the end of the block", "without a block", "at exit"],
 )
 def test_the_first_ctrl_c_lets_running_calls_finish(program, tmp_path, job):
     with interrupt(tmp_path, job) as script:
         assert any(line.startswith("waiting for 4 running calls to finish") for line in script.stderr)
         (tmp_path / "may-end").touch()
-        assert (script.stdout.read(), "cut off" in script.stderr.read()) == ("recorded\n" * 4, False)
-        assert script.wait() == -signal.SIGINT
+        assert (script.stdout.read(), "cut off" in (errors := script.stderr.read())) == ("recorded\n" * 4, False)
+        # At exit, Python only prints the exception.
+        assert script.wait() == -signal.SIGINT or "Exception ignored" in errors
 
 
 def test_the_second_ctrl_c_cuts_them_off(program, tmp_path):
@@ -302,6 +355,11 @@ def test_with_processes_ctrl_c_in_a_map_counts_the_calls_that_it_cuts_off(progra
     with interrupt(tmp_path, INTERRUPTED.format(IN_MAP.replace("=0", "=1"))) as script:
         assert script.stderr.readline() == "the cancellation has cut off 4 running calls, which may have taken effect\n"
         assert (script.stdout.read(), script.wait()) == ("", -signal.SIGINT)
+
+
+def test_with_processes_a_timeout_is_still_a_task_error_with_its_message(shipping):
+    error = shipping.options(timeout_s=0.2).submit(exec, "import time\nwhile True: time.sleep(0.001)", {}).exception()
+    assert (type(error).__name__, "timeout_s expired" in str(error)) == ("TaskError", True)
 
 
 def test_nothing_is_left_in_the_process(program):

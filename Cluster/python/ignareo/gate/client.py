@@ -93,14 +93,14 @@ class _Source:
     """Finds the gate of this process.
 
     Guarded by: `_lock`, under which no greenlet yields. `node` is set before any user code runs, and `hosted` is
-    changed by single list operations.
+    changed by single dictionary operations.
     """
 
     def __init__(self) -> None:
         self.node: Callable[[], Gate] | None = None
         """That of a worker."""
-        self.hosted: list[Callable[[], Gate]] = []
-        """Those of clusters that run their tasks in this process. The program's own requests share their limits."""
+        self.hosted: dict[Callable[[], Gate], Callable[[], bool]] = {}
+        """Those of clusters that run their tasks in this process, each with a test for whether it has tasks now."""
         self._lock = native("allocate_lock")()
         self._program: Any = None
 
@@ -111,7 +111,8 @@ class _Source:
     def get(self, task: Task | None = None) -> Gate:
         if opener := task.open_gate if task else self.node:
             return cast(Gate, opener())
-        for opener in self.hosted[::-1]:
+        # A request without a task shares the cluster's limits only at the gate of a worker that has tasks.
+        for opener, _ in sorted(self.hosted.copy().items(), key=lambda entry: not entry[1]()):
             if not (hosted := opener()).failure:
                 return hosted
         if (running := self._program) and not running.failure:
@@ -133,7 +134,7 @@ class _Source:
         """The replies go to the parent, so a forked child starts its own program."""
         if self._program:
             self._program.disown()
-        self.node, self.hosted, self._program, self._lock = None, [], None, native("allocate_lock")()
+        self.node, self.hosted, self._program, self._lock = None, {}, None, native("allocate_lock")()
 
 
 source = _Source()

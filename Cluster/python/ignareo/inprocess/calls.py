@@ -14,6 +14,7 @@ from ignareo import shipping, tasks
 from ignareo.errors import TaskError
 from ignareo.futures import Submit, TaskFuture
 from ignareo.gate.mailbox import current_task
+from ignareo.inprocess.callbacks import Callbacks
 from ignareo.inprocess.initializer import Initializer
 from ignareo.inprocess.invocations import OUTCOME, Invocation, Invocations, Outcome
 from ignareo.tasks import Callee, Code, Kind, Prepared
@@ -33,12 +34,15 @@ class Calls:
 
     source = None
 
-    def __init__(self, stub: bytes, initializer: Initializer | None, *, uses_greenlets: bool) -> None:
+    def __init__(
+        self, stub: bytes, initializer: Initializer | None, callbacks: Callbacks, *, uses_greenlets: bool
+    ) -> None:
         self._code = Code(hashlib.sha256(stub).hexdigest(), stub)
         # A flow chooses the ids of the tasks that it adds, but cannot know this one.
         self._id_prefix = f"{self._code.hash[:8]}-call-"
         self._heads: dict[Hashable, tuple[bytes, Kind]] = {}
         self.initializer = initializer
+        self.callbacks = callbacks
         self.uses_greenlets = uses_greenlets
         self.invocations = Invocations()
         self.is_stopping = False

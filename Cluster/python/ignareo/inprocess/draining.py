@@ -10,22 +10,24 @@ from concurrent.futures import InvalidStateError
 
 from ignareo.chain import Chain
 from ignareo.futures import TaskFuture, counted, log
-from ignareo.inprocess.calls import Calls
 from ignareo.inprocess.invocations import Invocation
 
 POLL_S = 0.01
 SILENT_S = 1.0
 """A longer wait for running calls is explained."""
-RESULTS_S = 2.0
-"""How long the results of finished calls may take. Only `on_added` depends on them."""
+RESULT_S = 5.0
+"""The longest wait for the next result of a finished call. Futures need none, but `on_added` does."""
 
 
-def cancel_waiting(calls: Calls, chains: Sequence[Chain]) -> int:
+def cancel_waiting(chains: Sequence[Chain]) -> int:
     """Returns how many futures it has cancelled. It waits for no task, so a task may call it."""
-    calls.is_stopping = True
     count = 0
-    for chain in (chain for chain in chains if not chain.is_over):
-        chain.pause()
+    for chain in chains:
+        if chain.calls is None:
+            continue
+        chain.calls.is_stopping = True
+        if not chain.is_over:
+            chain.pause()
         for future in chain.futures():
             if not future.done() and not (future.invocation.has_started if future.invocation else future.is_sent):
                 count += not future.cancel_requests
@@ -33,17 +35,23 @@ def cancel_waiting(calls: Calls, chains: Sequence[Chain]) -> int:
     return count
 
 
-def finish_running(calls: Calls, chains: Sequence[Chain], *, reports: bool) -> None:
-    """Call it after `cancel_waiting`. The node still enforces timeouts, and grants permits."""
-    started = calls.invocations.started()
+def drain(chains: Sequence[Chain], *, reports: bool) -> None:
+    """Meanwhile, the node still enforces timeouts and grants permits. It has no effect on other processes' tasks."""
+    if (waiting := cancel_waiting(chains)) and reports:
+        log.warning("an exception cancels %s", counted(waiting, "waiting task"))
+    clusters = {chain.calls for chain in chains if chain.calls}
+    started = [invocation for calls in clusters for invocation in calls.invocations.started()]
     running = _wait(started, lambda one: one.is_running, SILENT_S)
     if running and reports:
         log.warning("waiting for %s to finish; press Ctrl-C to stop waiting", counted(len(running), "running call"))
     _wait(running, lambda one: one.is_running, math.inf)
-    _wait(started, _has_undelivered_value, RESULTS_S)
+    while len(undelivered := _wait(started, _has_undelivered_value, RESULT_S)) < len(started):
+        started = undelivered
     for chain in chains:
         for future in chain.futures():
             _settle(chain, future)
+    for calls in clusters:
+        calls.callbacks.close(wait=True)
 
 
 def _wait(invocations: list[Invocation], condition: Callable[[Invocation], bool], timeout: float) -> list[Invocation]:

@@ -14,6 +14,7 @@ from typing import Any
 
 from ignareo.gate.client import source
 from ignareo.inprocess import stub
+from ignareo.inprocess.callbacks import Callbacks
 from ignareo.inprocess.calls import Calls
 from ignareo.inprocess.initializer import Initializer
 from ignareo.inprocess.interrupts import MainGreenletInterrupts
@@ -54,7 +55,12 @@ class Host:
         # In the abstract namespace, a socket leaves no file behind a killed program.
         address = f"\0ignareo-{os.urandom(16).hex()}"
         program = b"%b\n\nmain(%a)\n" % (Path(stub.__file__).read_bytes(), address)
-        self.calls = Calls(program, Initializer(initializer) if initializer else None, uses_greenlets=uses_greenlets)
+        self.calls = Calls(
+            program,
+            Initializer(initializer) if initializer else None,
+            Callbacks(max_workers),
+            uses_greenlets=uses_greenlets,
+        )
         self._listener = self._socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._listener.settimeout(None)
         self._listener.bind(address)
@@ -69,6 +75,7 @@ class Host:
         self._listener.close()
         self._engine.close()
         self.calls.invocations.clear()
+        self.calls.callbacks.close(wait=False)
         if self._interrupts:
             self._interrupts.close()
 
@@ -110,7 +117,7 @@ class Host:
                 channel.output.close()
 
     def _serve(self, server: Server, channel: Channel, requests: int, connection: socket.socket) -> None:
-        source.hosted.append(channel.open_gate)
+        source.hosted[channel.open_gate] = lambda: server.has_calls
         try:
             # A node that ends a stub may leave half a line.
             with contextlib.suppress(ValueError):
@@ -119,7 +126,7 @@ class Host:
             if self.calls.is_stopping:
                 # The node may have ended before it could send the cancellations.
                 server.cancel_all()
-            source.hosted.remove(channel.open_gate)
+            source.hosted.pop(channel.open_gate, None)
             os.close(requests)
             with contextlib.suppress(OSError):
                 connection.shutdown(socket.SHUT_RDWR)

@@ -13,7 +13,7 @@ class Initializer:
     def __init__(self, function: Callable[[], object]) -> None:
         self._function = function
         self._threads = threading.local()
-        self._failure: Exception | None = None
+        self._failure: BaseException | None = None
 
     def run_once_in_thread(self) -> None:
         """After a failure, such as a refused login, no thread tries again."""
@@ -21,7 +21,7 @@ class Initializer:
             try:
                 self._function()
                 self._threads.is_ready = True
-            except Exception as error:
+            except (Exception, SystemExit) as error:
                 self._failure = error
         if self._failure is not None:
             raise BrokenThreadPool(f"the initializer has failed: {self._failure!r}") from self._failure

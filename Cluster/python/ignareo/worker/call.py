@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import sys
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from typing import Any, NamedTuple, Protocol
 
 from ignareo import adding, values
@@ -88,7 +88,8 @@ class Call:
         try:
             self._enter()
             value = self.function.call(*self._args, **self._kwargs)
-            if hasattr(type(value), "__await__"):
+            # In a client, any other awaitable may belong to the caller's own event loop.
+            if hasattr(type(value), "__await__") and (self._channel.owns_process or isinstance(value, Coroutine)):
                 self.awaitable = value
             else:
                 self._succeed(value)

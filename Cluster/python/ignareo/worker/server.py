@@ -33,7 +33,7 @@ def serve(channel: Channel, functions: Functions, threads: int) -> None:
     # A node that closes the input and lives on wants the responses. When it is gone, nobody does.
     poll = select.poll()
     poll.register(channel.responses, select.POLLERR)
-    while server.is_busy:
+    while server.has_wanted_calls:
         if poll.poll(0):
             os._exit(1)
         time.sleep(0.01)
@@ -53,7 +53,11 @@ class Server:
         channel.output = engine.buffered(channel.output)
 
     @property
-    def is_busy(self) -> bool:
+    def has_calls(self) -> bool:
+        return bool(self._calls)
+
+    @property
+    def has_wanted_calls(self) -> bool:
         return any(not call.is_cancelled for call in list(self._calls.values()))
 
     def run(self) -> None:
