@@ -66,6 +66,8 @@ class Call:
     """What the function has returned instead of a value."""
     response: bytes | None = None
     batch: str | None = None
+    _additions: adding.Additions | None = None
+    """Not before the call starts: the objects of many queued calls would make the garbage collector run."""
     _unfinished_line = ""
     _has_unflushed_lines = False
 
@@ -80,7 +82,6 @@ class Call:
         self._kwargs = kwargs
         self._channel = channel
         self._finish = finish
-        self._additions = adding.Additions(function.prepare, channel.variables)
         self._buffers = files.Buffers() if channel.owns_process else None
 
     def run(self) -> None:
@@ -122,6 +123,7 @@ class Call:
     def _enter(self) -> None:
         self.raise_if_cancelled()
         current_task.set(self)
+        self._additions = self._additions or adding.Additions(self.function.prepare, self._channel.variables)
         adding.current.set(self._additions)
         if self._buffers is not None:
             pipes.listener.set(self)
@@ -133,7 +135,7 @@ class Call:
         if self._buffers is not None:
             self._buffers.close()
         try:
-            text = self.function.dump(value) + self._additions.close()
+            text = self.function.dump(value) + self._close_additions()
         except (TypeError, ValueError) as error:
             raise TaskError(f"{self._label} returned an unserializable value: {error}", retryable=False) from None
         if len(text) > VALUE_BYTES:
@@ -143,12 +145,15 @@ class Call:
             )
         self.response = b'{"id":"%b","value":%b}\n' % (self.name.encode(), text)
 
+    def _close_additions(self) -> bytes:
+        return self._additions.close() if self._additions else b""
+
     @property
     def _label(self) -> str:
         return getattr(self.function.call, "__name__", "the function")
 
     def fail(self, error: BaseException) -> None:
-        self._additions.close()
+        self._close_additions()
         if self._buffers is not None:
             # The task reports its own error.
             with contextlib.suppress(OSError, ValueError):
