@@ -169,7 +169,7 @@ def counted(count: int, noun: str) -> str:
 
 
 def resolve(
-    future: Future[Any], result: dict[str, Any], kind: Kind, may_have_tags: bool, invocation: Invocation | None
+    future: Future[Any], result: dict[str, Any], kind: Kind, may_have_tags: bool, invocation: Invocation | None = None
 ) -> None:
     if invocation:
         if invocation.is_blocked and result.get("error", {}).get("code") == "timeout":

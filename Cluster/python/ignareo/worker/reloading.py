@@ -14,8 +14,10 @@ from types import ModuleType
 from ignareo import loading, local_modules
 from ignareo.capture.sources import Source, read
 
-CHECK_SHARE = 0.1
-"""Of the time, so that a project with hundreds of files does not pay for them in each task."""
+FEW_FILES = 32
+"""So many are checked before each task."""
+CHECK_S = 0.05
+"""Between the checks of a larger project."""
 
 
 class _ImportTimes:
@@ -48,10 +50,9 @@ class Watch:
 
     def current(self) -> ModuleType:
         """The module as its files are now. Raises what is wrong with them, until one has changed again."""
-        if (start := time.monotonic()) >= self._check_at:
-            changed = self._changed_files()
-            self._check_at = start + (time.monotonic() - start) / CHECK_SHARE
-            if changed:
+        if len(self._versions) <= FEW_FILES or time.monotonic() >= self._check_at:
+            self._check_at = time.monotonic() + CHECK_S
+            if changed := self._changed_files():
                 self._changed.update(changed)
                 self._reload()
         if self._failure is not None:
