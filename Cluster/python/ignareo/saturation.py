@@ -37,7 +37,7 @@ class Saturation:
         if now - self._full_since >= PATIENCE_S and not self._has_warned:
             self._has_warned = True
             log.warning(
-                "%s cannot start: %d run at once, and none has ended for %d s. To run them all, use "
-                "Cluster.local(max_workers=%d); gevent and `async def` need less memory than threads for that",
-                *(counted(waiting, "task"), running, PATIENCE_S, running + waiting),
+                "%s cannot start: %d run at once, and none has ended for %d s. If more must run at once, set "
+                "Cluster.local(max_workers=...); for thousands, use gevent or `async def` instead of threads",
+                *(counted(waiting, "task"), running, PATIENCE_S),
             )

@@ -43,7 +43,7 @@ def drain(chains: Sequence[Chain], *, reports: bool) -> None:
     started = [invocation for calls in clusters for invocation in calls.invocations.started()]
     running = _wait(started, lambda one: one.is_running, SILENT_S)
     if running and reports:
-        log.warning("waiting for %s to finish; press Ctrl-C to stop waiting", counted(len(running), "running call"))
+        log.warning("waiting for %s to finish; Ctrl-C would cut them off", counted(len(running), "running call"))
     _wait(running, lambda one: one.is_running, math.inf)
     while len(undelivered := _wait(started, _has_undelivered_value, RESULT_S)) < len(started):
         started = undelivered
