@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import threading
 import uuid
 from collections import deque
@@ -44,14 +45,17 @@ class Closed(RuntimeError):
 class Backlog:
     """Guarded by: `_lock`. Others only read the public fields, and only where an old value does no harm."""
 
-    def __init__(self, max_workers: int | None, *, awaits_added: bool) -> None:
-        """`awaits_added` says that the program wants the results of added tasks, which have no futures."""
+    def __init__(self, max_workers: int | None, *, awaits_added: bool, peer: Backlog | None = None) -> None:
+        """`awaits_added` says that the program wants the results of added tasks, which have no futures.
+
+        It shares `max_workers`, and therefore its lock, with `peer` and that one's peers.
+        """
         self._max_workers = max_workers
         self._awaits_added = awaits_added
         # Keeps the ids of submitted tasks apart from any id that an added task may have.
         self._prefix = uuid.uuid4().hex[:8]
         # Reentrant, because the garbage collector may call `withdraw_later` in a thread that holds it.
-        self._lock = threading.RLock()
+        self._lock: threading.RLock = peer._lock if peer else threading.RLock()
         self._work = threading.Condition(self._lock)
         self._progress = threading.Condition(self._lock)
         self._queue: deque[tuple[bytes, TaskFuture]] = deque()
@@ -80,6 +84,11 @@ class Backlog:
         self.cancelled = threading.Event()
         self.over = threading.Event()
         """Set when no more results are taken."""
+        self._peers: deque[Backlog] = peer._peers if peer else deque()
+        with self._lock:
+            for ended in [one for one in self._peers if one.over.is_set()]:
+                self._peers.remove(ended)
+            self._peers.append(self)
 
     # For the program's threads.
 
@@ -197,12 +206,23 @@ class Backlog:
         return Work(tasks, unwanted)
 
     def _may_take(self) -> bool:
-        return bool(self._queue) and (self._max_workers is None or len(self._sent) < self._max_workers)
+        return bool(self._queue) and self._free_slots() > 0
+
+    def _free_slots(self) -> float:
+        return math.inf if self._max_workers is None else self._max_workers - sum(len(one._sent) for one in self._peers)
+
+    def _offer_slots(self) -> None:
+        """The backlog that is woken first usually gets them, so they take turns."""
+        if self._max_workers is not None:
+            self._peers.rotate()
+            for peer in self._peers:
+                if peer is self or peer._queue:
+                    peer._wake_sender()
 
     def _take_tasks(self) -> list[Outgoing]:
-        tasks = []
-        size = 0
-        while size < REQUEST_BYTES and self._may_take():
+        tasks: list[Outgoing] = []
+        size, slots = 0, self._free_slots()
+        while size < REQUEST_BYTES and self._queue and len(tasks) < slots:
             task, future = self._queue.popleft()
             size += len(task) + TASK_COST
             if not future.cancel_requests:
@@ -229,6 +249,7 @@ class Backlog:
                     future.is_sent = False
                     self._queue.appendleft((task, future))
                     self._queued_bytes += len(task) + TASK_COST
+            self._offer_slots()
             failure = self.failure
         for future in withdrawn:
             future.set_cancelled()
@@ -248,8 +269,7 @@ class Backlog:
             futures = [self._sent.pop(name, None) for name in names]
             self.result_count += len(futures)
             self._finished.update([future.kind.name for future in futures if future and future.kind.is_preinstalled])
-            if self._max_workers is not None:
-                self._wake_sender()
+            self._offer_slots()
             return futures
 
     def wake_sender(self) -> None:
@@ -279,6 +299,7 @@ class Backlog:
             if not only_queued:
                 self._sent.clear()
                 self._ignores_results = True
+                self._offer_slots()
             if queued or sent or (self._awaits_added and not only_queued):
                 self.loss = self.loss or error
             self._work.notify()

@@ -10,7 +10,7 @@ import sys
 import threading
 import weakref
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ignareo import local, unread
 from ignareo.backlog import READER, SENDER, Closed
@@ -26,6 +26,9 @@ from ignareo.mapping import Inputs, Results
 from ignareo.settings import Settings
 from ignareo.tasks import Kind
 
+if TYPE_CHECKING:
+    from ignareo.resume.recorder import Recorder
+
 CRAWLS = 32
 """How many run at once, each with two threads and two connections. Another one waits in `submit`."""
 
@@ -33,7 +36,8 @@ _open: weakref.WeakSet[Batches] = weakref.WeakSet()
 
 
 class Batches:
-    """The chain that takes the tasks now, and before it those that were lost, and one for each running crawl.
+    """The chain that takes the tasks now, and before it those that were lost, and one for each running crawl and
+    resumable `map`.
 
     Guarded by: `_lock`.
     """
@@ -69,6 +73,19 @@ class Batches:
         self._settings = self._settings._replace(calls=calls)
         self._all = [Chain(self._settings)]
         _finish_calls_at_exit()
+
+    @property
+    def settings(self) -> Settings:
+        return self._settings
+
+    def open_chain(self, recorder: Recorder) -> Chain:
+        """A later run closes and cancels the batches of a resumable `map`, so they have no other tasks."""
+        with self._lock:
+            self.check_open()
+            *others, current = self._all
+            chain = Chain(self._settings._replace(recorder=recorder), current)
+            self._all = [*(other for other in others if other.has_losses or not other.is_over), chain, current]
+            return chain
 
     def check_open(self) -> None:
         if self._is_closed:
@@ -120,7 +137,7 @@ class Batches:
             with self._lock:
                 self.check_open()
                 *others, current = self._all
-                running = [chain for chain in others if not chain.is_over]
+                running = [chain for chain in others if not (chain.is_over or chain.recorder)]
                 if len(running) < CRAWLS or not may_wait:
                     crawl = Chain(self._settings)
                     self._all = [*(chain for chain in others if chain.has_losses or not chain.is_over), crawl, current]
@@ -135,7 +152,7 @@ class Batches:
             if last is self._all[-1] and not self._is_closed:
                 last.close()
                 kept = [chain for chain in self._all if chain.has_losses or not chain.is_over]
-                self._all = [*kept, Chain(self._settings)]
+                self._all = [*kept, Chain(self._settings, last)]
             return self._all[-1]
 
     def __del__(self) -> None:
@@ -158,6 +175,8 @@ class Batches:
             for chain in chains:
                 # Without `wait`, the program waits at its end, as with any Executor.
                 chain.finishes = True
+                if chain.recorder:
+                    chain.recorder.finish()
             chains[-1].close()
             for chain in chains if wait else ():
                 chain.wait()
@@ -175,7 +194,7 @@ class Batches:
 
     def cancel_waiting(self) -> None:
         """Takes no more tasks, and cancels those that have not started in this process."""
-        draining.cancel_waiting(self._stop_submitting())
+        draining.cancel_waiting(_stop_recorded(self._stop_submitting()))
 
     def cancel(self, *, reports: bool = False) -> None:
         if os.getpid() == self._pid:
@@ -191,17 +210,36 @@ class Batches:
         return self._all[-1].runs_in_threads
 
 
+def _stop_recorded(chains: list[Chain]) -> list[Chain]:
+    """Cancels the waiting calls of resumable maps. Returns the other chains."""
+    for chain in chains:
+        if chain.recorder:
+            chain.recorder.stop()
+    return [chain for chain in chains if not chain.recorder]
+
+
 def _cancel(chains: list[Chain], *, reports: bool) -> None:
-    """Calls in this process finish first, unless Ctrl-C ends the wait for them."""
+    """Calls in this process and those of resumable maps finish first, unless Ctrl-C ends the wait for them."""
     try:
-        draining.drain(chains, reports=reports)
-    finally:
-        if reports and (unfinished := sum(chain.unfinished for chain in chains)):
-            log.warning("%d unfinished tasks are cancelled because of an exception", unfinished)
+        others = _stop_recorded(chains)
+        try:
+            draining.drain(others, reports=reports)
+        finally:
+            _cut_off(others, reports=reports)
         for chain in chains:
-            # What was lost may run on there.
-            if chain.has_losses or not chain.is_over:
-                chain.cancel(reports=reports)
+            if chain.recorder:
+                chain.recorder.drain()
+    finally:
+        _cut_off([chain for chain in chains if chain.recorder], reports=reports)
+
+
+def _cut_off(chains: list[Chain], *, reports: bool) -> None:
+    if reports and (unfinished := sum(chain.unfinished for chain in chains)):
+        log.warning("%d unfinished tasks are cancelled because of an exception", unfinished)
+    for chain in chains:
+        # What was lost may run on there.
+        if chain.has_losses or not chain.is_over:
+            chain.cancel(reports=reports)
 
 
 def one_at_a_time(callback: Callable[[AddedResult], object]) -> Callable[[AddedResult], object]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 import time
 import weakref
@@ -16,6 +17,7 @@ from ignareo.tasks import Kind
 
 START_REPORT_S = 0.25
 """The first tasks wait for a new worker process, and their node reports their start a little after it."""
+RETRIES_PER_CALL = 1_000
 
 open_chains: weakref.WeakSet[Chain] = weakref.WeakSet()
 
@@ -26,13 +28,16 @@ class Chain:
     Guarded by: its parts; a race for `_start_known_by` lets two callers wait.
     """
 
-    def __init__(self, settings: Settings) -> None:
-        self._backlog: Backlog = Backlog(settings.max_workers, awaits_added=settings.on_added is not None)
+    def __init__(self, settings: Settings, peer: Chain | None = None) -> None:
+        """It shares `max_workers` with `peer`."""
+        awaits_added, shared = settings.on_added is not None, peer._backlog if peer else None
+        self._backlog: Backlog = Backlog(settings.max_workers, awaits_added=awaits_added, peer=shared)
         self._control = TaskControl(settings.coordinator)
         self._sender = Sender(settings, self._backlog, self._control)
         self._pid = os.getpid()
         self._start_known_by = 0.0
         self.calls = settings.calls
+        self.recorder = settings.recorder
         self.finishes = self.runs_in_threads
         """Whether the program's end waits for it, and does not cancel it."""
 
@@ -51,7 +56,11 @@ class Chain:
 
     @property
     def has_losses(self) -> bool:
-        return self._backlog.loss is not None
+        return self._backlog.loss is not None or self._unreported is not None
+
+    @property
+    def _unreported(self) -> BaseException | None:
+        return self.recorder.failure if self.recorder and not self.recorder.is_reported else None
 
     @property
     def unfinished(self) -> int:
@@ -61,9 +70,11 @@ class Chain:
         """Those without a result from the coordinator."""
         return self._backlog.futures()
 
-    def add(self, task: bytes, kind: Kind, invocation: Invocation | None = None) -> TaskFuture:
+    def add(
+        self, task: bytes, kind: Kind, invocation: Invocation | None = None, future: TaskFuture | None = None
+    ) -> TaskFuture:
         """Takes a task, a JSON object, and waits while too many are on their way already."""
-        future = TaskFuture()
+        future = future or TaskFuture()
         future.owner, future.kind = self, kind
         if invocation:
             future.invocation = invocation
@@ -92,6 +103,13 @@ class Chain:
         """Cancels the future of a task that cannot start any more, without asking the coordinator."""
         self._backlog.withdraw(future)
         future.set_cancelled()
+
+    def cancel_retries(self) -> bool:
+        """Cancels tasks that wait for their next attempt. Returns whether there were any."""
+        batches = list(filter(self._control.has_queued, self._sender.positions))
+        sent = (future for future in self.futures() if future.batch in batches)
+        oldest = [(future.batch, future.index) for future in itertools.islice(sent, RETRIES_PER_CALL)]
+        return sum(self._control.cancel_retry(batch, index) for batch, index in oldest if index is not None) > 0
 
     def pause(self) -> None:
         """No more tasks start."""
@@ -125,6 +143,9 @@ class Chain:
         """Raises what has kept results from coming, because the program may not have looked at the futures."""
         if (loss := self._backlog.loss) and not self._backlog.cancelled.is_set():
             raise loss()
+        if self.recorder and (failure := self._unreported):
+            self.recorder.is_reported = True
+            raise failure
 
     def cancel(self, *, reports: bool = False) -> None:
         """`reports` logs the running tasks that `unfinished` omits, because the program has withdrawn them too late."""
@@ -148,7 +169,13 @@ class Chain:
                     "shutdown()",
                     counted(unfinished, "unfinished task"),
                 )
-            self.cancel(reports=True)
+            try:
+                if self.recorder:
+                    self.recorder.drain()
+            finally:
+                self.cancel(reports=True)
         else:
             self.close()
             self._sender.wait()
+        if failure := self._unreported:
+            log.warning("%s", failure)

@@ -18,18 +18,18 @@ from ignareo import classes, loading, tasks
 from ignareo.addresses import Coordinator
 from ignareo.batches import Batches
 from ignareo.capture.shipper import ShippedFunction, Shipper
-from ignareo.futures import AddedResult, Submit
+from ignareo.futures import Add, AddedResult, Submit
 from ignareo.handles import Handle
 from ignareo.inert import InertCluster
 from ignareo.inprocess.calls import Calls
 from ignareo.inprocess.host import Host
 from ignareo.local import LocalCluster
-from ignareo.mapping import Inputs, Results
+from ignareo.mapping import Inputs, MapOptions, PlainTasks, Results, Tasks
 from ignareo.settings import Settings
 from ignareo.tasks import Callee, Prepared, checked_fields, program_name
 
 if TYPE_CHECKING:
-    from typing_extensions import ParamSpec, Self
+    from typing_extensions import ParamSpec, Self, Unpack
 
     P = ParamSpec("P")
 
@@ -170,8 +170,8 @@ class Cluster(Executor):
             self._prepared[fn] = prepared
         return prepared
 
-    def _submitter(self, fn: Callee, map_size: int | None = None) -> Submit:
-        add = self._batches.add
+    def _submitter(self, fn: Callee, map_size: int | None = None, add: Add | None = None) -> Submit:
+        add = add or self._batches.add
         if self._calls is not None and not isinstance(fn, str):
             return self._calls.prepare(fn, self._fields, add)
         encode = self._prepare(fn, map_size)
@@ -204,30 +204,15 @@ class Cluster(Executor):
 
     @overload
     def map(
-        self,
-        fn: Callable[..., Coroutine[Any, Any, T]],
-        *iterables: Iterable[Any],
-        timeout: float | None = None,
-        chunksize: int = 1,
-        buffersize: int | None = None,
+        self, fn: Callable[..., Coroutine[Any, Any, T]], *iterables: Iterable[Any], **options: Unpack[MapOptions]
     ) -> Iterator[T]: ...
     @overload
-    def map(
-        self,
-        fn: Callable[..., T],
-        *iterables: Iterable[Any],
-        timeout: float | None = None,
-        chunksize: int = 1,
-        buffersize: int | None = None,
-    ) -> Iterator[T]: ...
+    def map(self, fn: Callable[..., T], *iterables: Iterable[Any], **options: Unpack[MapOptions]) -> Iterator[T]: ...
+    @overload
+    def map(self, fn: str, *iterables: Iterable[Any], **options: Unpack[MapOptions]) -> Iterator[Any]: ...
     @overload
     def map(
-        self,
-        fn: str,
-        *iterables: Iterable[Any],
-        timeout: float | None = None,
-        chunksize: int = 1,
-        buffersize: int | None = None,
+        self, fn: Callee, *iterables: Iterable[Any], return_exceptions: bool, **options: Unpack[MapOptions]
     ) -> Iterator[Any]: ...
     def map(
         self,
@@ -236,27 +221,55 @@ class Cluster(Executor):
         timeout: float | None = None,
         chunksize: int = 1,
         buffersize: int | None = None,
+        return_exceptions: bool = False,
+        resume: str | os.PathLike[str] | None = None,
+        id: Callable[..., object] | None = None,
+        resend: str | Iterable[str] | None = None,
     ) -> Iterator[Any]:
         """The results of `fn` over the inputs, in their order.
 
         All inputs of a list, a range or anything else with a length run, whether or not the results are read. An
         iterator is read at most `buffersize` inputs (10,000) ahead of the results, so it may be endless.
         `chunksize` is there for the sake of other executors.
+
+        Args:
+            return_exceptions: yield a call's exception instead of raising it, and continue.
+            resume: a directory that remembers the job. A later run yields its stored results, and calls `fn` only for
+                rows whose call has not started.
+            id: takes the arguments of `fn`, and returns the row's id. By default, its content identifies a row.
+            resend: repeat the calls that are "unknown", "failed" or both, although they may have taken effect.
         """
         if buffersize is not None and buffersize < 1:
             raise ValueError(f"buffersize must be at least 1, not {buffersize}")
         if not iterables:
             raise TypeError("map needs at least one iterable of inputs")
+        if resume is None and (id or resend):
+            raise TypeError("id= and resend= need resume=, the directory that remembers the job")
         self._batches.check_open()
         deadline = None if timeout is None else time.monotonic() + timeout
-        count = min(map(length, iterables))
-        submit = self._submitter(fn, count)
+        count, calls = min(map(length, iterables)), zip(*iterables)
+        if resume is None:
+            runner: Tasks = PlainTasks(self._submitter(fn, count))
+        else:
+            # Other programs start sooner without SQLite.
+            from ignareo.resume.rows import Job, Rows  # noqa: PLC0415
+
+            options = {"resume": resume, "id": id, "resend": resend}
+            job = Job.of(fn, self._fields, options, is_local=self._local is not None, ships=self._shipper is not None)
+            runner = Rows(job, self._batches, functools.partial(self._submitter, fn, count), deadline)
         is_sized = count < sys.maxsize
         runs_unread = is_sized or (self._calls is not None and buffersize is None)
-        inputs = Inputs(zip(*iterables), lambda args: submit(args, {}), is_sized=is_sized, runs_unread=runs_unread)
-        if count <= EAGER_INPUTS and buffersize is None:
-            inputs.submit_all()
-        results: Results[Any] = Results(inputs, buffersize or BUFFER, deadline)
+        inputs = Inputs(calls, runner, is_sized=is_sized, runs_unread=runs_unread)
+        try:
+            if count <= EAGER_INPUTS and buffersize is None:
+                inputs.submit_all()
+            results: Results[Any] = Results(
+                inputs, buffersize or BUFFER, deadline, returns_exceptions=return_exceptions
+            )
+        except BaseException:
+            if resume is not None:
+                inputs.cancel()
+            raise
         self._batches.track(inputs, results)
         return results
 

@@ -7,7 +7,7 @@ import http.client
 import itertools
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from ignareo.addresses import Coordinator
@@ -49,15 +49,24 @@ class TaskControl:
     def cancel_queued(self, futures: list[TaskFuture]) -> None:
         accepted = sorted((future.batch, future.index) for future in futures if future.index is not None)
         for batch, tasks in itertools.groupby(accepted, lambda task: task[0]):
-            self._cancel_queued(batch, [index for _, index in tasks])
+            self.cancel_queued_indexes(batch, [index for _, index in tasks])
 
-    def _cancel_queued(self, batch: str, indexes: list[int]) -> None:
+    def cancel_queued_indexes(self, batch: str, indexes: Sequence[int]) -> None:
         for start in range(0, len(indexes), TASKS_PER_REQUEST):
             ranges = list(_ranges(indexes[start : start + TASKS_PER_REQUEST]))
             for first in range(0, len(ranges), RANGES_PER_REQUEST):
                 listed = ",".join(ranges[first : first + RANGES_PER_REQUEST])
                 if not self._call("DELETE", f"/batches/{batch}/tasks?if=queued&index={listed}"):
                     return
+
+    def has_queued(self, batch: str) -> bool:
+        return bool(self._call("GET", f"/batches/{batch}").get("queued"))
+
+    def cancel_retry(self, batch: str, index: int) -> bool:
+        """Cancels a task that waits for its next attempt, which `if=queued` counts as started."""
+        task = self._call("GET", f"/batches/{batch}/tasks/{index}")
+        is_waiting = task.get("state") == "queued" and task.get("waiting_for") == "backoff"
+        return is_waiting and self.cancel(batch, index, interrupts=True) == "cancelled"
 
     def pause(self, batch: str) -> None:
         # On its own connection, so that it does not wait for the withdrawal of a large `map`.
@@ -90,7 +99,7 @@ class TaskControl:
                 return {"state": "started"} if isinstance(error, Refusal) and error.code == "task_started" else {}
 
 
-def _ranges(indexes: list[int]) -> Iterator[str]:
+def _ranges(indexes: Sequence[int]) -> Iterator[str]:
     for _, run in itertools.groupby(enumerate(indexes), lambda pair: pair[1] - pair[0]):
         consecutive = [index for _, index in run]
         yield f"{consecutive[0]}-{consecutive[-1]}"

@@ -48,7 +48,7 @@ class Unreachable(ClusterError, ConnectionError):
 
 
 class JobError(Exception):
-    """`fetch` or `crawl` could not give all results, or its `fail_if` holds."""
+    """`fetch`, `crawl` or a resumable `map` could not give all results, or its `fail_if` holds."""
 
 
 class JobWarning(UserWarning):

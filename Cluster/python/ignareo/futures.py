@@ -7,15 +7,15 @@ import logging
 import threading
 from collections.abc import Callable, Mapping
 from concurrent.futures import CancelledError, Future, InvalidStateError
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 from ignareo import exceptions, pickled_values, values
 from ignareo.errors import TaskError, UnknownOutcome
+from ignareo.inprocess.invocations import Invocation, Outcome
 from ignareo.tasks import PLAIN, Kind
 
 if TYPE_CHECKING:
     from ignareo.chain import Chain
-    from ignareo.inprocess.invocations import Invocation
 
 log = logging.getLogger("ignareo")
 _notifying = threading.Lock()
@@ -151,6 +151,12 @@ Submit = Callable[[tuple[Any, ...], Mapping[str, Any]], TaskFuture]
 """Starts a task for the arguments of a call."""
 
 
+class Add(Protocol):
+    """Starts a task, a JSON object."""
+
+    def __call__(self, task: bytes, kind: Kind, invocation: Invocation | None = None) -> TaskFuture: ...
+
+
 class AddedResult(Future):  # type: ignore[type-arg]
     """The finished future of an added task. `GET /batches/BATCH/tasks/INDEX` shows the task itself."""
 
@@ -168,34 +174,36 @@ def counted(count: int, noun: str) -> str:
     return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
 
 
-def resolve(
-    future: Future[Any], result: dict[str, Any], kind: Kind, may_have_tags: bool, invocation: Invocation | None = None
-) -> None:
+def outcome_of(result: dict[str, Any], kind: Kind, may_have_tags: bool, invocation: Invocation | None) -> Outcome:
     if invocation:
         if invocation.is_blocked and result.get("error", {}).get("code") == "timeout":
             # The node takes its stub for the call's process.
             result["error"]["message"] = "the attempt's timeout_s expired; the call blocks, and so keeps its thread"
         if outcome := invocation.end(result):
-            return outcome.settle(future)
+            return outcome
+        if result["status"] == "ok":
+            # The shutdown has released the invocation, and the result has only the number of its value.
+            return Outcome(error=CancelledError())
     if result["status"] != "ok":
-        return future.set_exception(error_of(result, kind))
+        return Outcome(error=error_of(result, is_shipped=bool(kind.code)))
     value = result.get("value")
     if may_have_tags and kind.is_function:
         try:
             value = values.decode(value, pickled_values.loads if kind.may_be_pickled else None)
         except Exception as error:  # Such as a package that only the node has.
-            return future.set_exception(error)
-    return future.set_result(value)
+            return Outcome(error=error)
+    return Outcome(value)
 
 
-def error_of(result: dict[str, Any], kind: Kind = PLAIN) -> BaseException:
+def error_of(result: dict[str, Any], *, is_shipped: bool = False) -> BaseException:
     details = result.get("error")
     if details is None:
         return CancelledError() if result["status"] == "cancelled" else UnknownOutcome("the task's outcome is unknown")
     base = UnknownOutcome if result["status"] == "unknown" else TaskError
     error = base(details["message"], code=details["code"], retryable=details.get("retryable"), http=details.get("http"))
     error.node, error.details = result.get("node"), details
-    raised = _with_own_class(error, details["exception"], kind) if _is_description(details.get("exception")) else error
+    description = details.get("exception")
+    raised = _with_own_class(error, description, is_shipped) if _is_description(description) else error
     if "traceback" in details:
         raised.__cause__ = RemoteTraceback(f"on node {error.node}\n{details['traceback'].rstrip()}")
     return raised
@@ -208,10 +216,9 @@ def _is_description(value: Any) -> bool:
     return has_members and all(isinstance(name, str) for name in value["classes"])
 
 
-def _with_own_class(error: TaskError, description: dict[str, Any], kind: Kind) -> BaseException:
+def _with_own_class(error: TaskError, description: dict[str, Any], is_shipped: bool) -> BaseException:
     """Where both have an attribute, a shipped function's exception keeps its own, as with a thread pool. For a
     preinstalled worker, programs rely on those of `TaskError`."""
-    is_shipped = bool(kind.code)
     text = description["text"] if is_shipped else error.message
     if "builtins:ImportError" in description["classes"]:
         advice = f" (on node {error.node}; install the package there)"

@@ -2,18 +2,68 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
+import os
 import time
 from collections import deque
-from collections.abc import Callable, Iterator
-from concurrent.futures import Future, wait
-from typing import Any, Generic, TypeVar
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import CancelledError, Future
+from typing import Any, Generic, NamedTuple, Protocol, TypedDict, TypeVar
 
-from ignareo.futures import TaskFuture, log
+from ignareo.errors import ClusterError, JobError, TaskError
+from ignareo.futures import Submit, TaskFuture, log
 
 T = TypeVar("T")
 HEAD_START_S = 1.0
 """A lazy `map` reads its first inputs for so long before it gives the first result, if that is there."""
+
+
+class MapOptions(TypedDict, total=False):
+    """The keywords of `Cluster.map` that leave the type of its results as it is."""
+
+    timeout: float | None
+    chunksize: int
+    buffersize: int | None
+    resume: str | os.PathLike[str] | None
+    id: Callable[..., object] | None
+    resend: str | Iterable[str] | None
+
+
+class Pending(Protocol):
+    """The part of a future that a `map` uses."""
+
+    def done(self) -> bool: ...
+    def exception(self, timeout: float | None = None) -> object: ...
+    def result(self, timeout: float | None = None) -> Any: ...
+
+
+class Tasks(Protocol):
+    """Runs the inputs of one `map`."""
+
+    def submit(self, args: tuple[Any, ...]) -> Pending:
+        """TypeError and ValueError concern only this input."""
+
+    def finish(self) -> None:
+        """No more inputs come."""
+
+    def cancel(self, pending: Iterable[Pending]) -> None:
+        """No more results are read, so those that have not started are cancelled."""
+
+
+class PlainTasks(NamedTuple):
+    start: Submit
+
+    def submit(self, args: tuple[Any, ...]) -> Pending:
+        return self.start(args, {})
+
+    def finish(self) -> None:
+        """They share the cluster's batch."""
+
+    def cancel(self, pending: Iterable[Pending]) -> None:
+        for future in pending:
+            if isinstance(future, TaskFuture) and not future.done():
+                future.owner.withdraw_later(future)
 
 
 class Inputs:
@@ -22,17 +72,10 @@ class Inputs:
     Guarded by: only one thread uses it at a time.
     """
 
-    def __init__(
-        self,
-        calls: Iterator[tuple[Any, ...]],
-        submit: Callable[[tuple[Any, ...]], Future[Any]],
-        *,
-        is_sized: bool,
-        runs_unread: bool,
-    ) -> None:
+    def __init__(self, calls: Iterator[tuple[Any, ...]], tasks: Tasks, *, is_sized: bool, runs_unread: bool) -> None:
         """With `runs_unread`, the cluster's shutdown submits the rest if the program has read no result."""
         self._calls = calls
-        self._submit = submit
+        self._tasks = tasks
         self.is_sized = is_sized
         self.runs_unread = runs_unread
         self.is_begun = False
@@ -40,28 +83,47 @@ class Inputs:
         self.is_exhausted = False
         self.window: int | None = None
         """Set when the results can no longer be read: only so many futures are kept."""
-        self.ahead: deque[Future[Any]] = deque()
+        self.ahead: deque[Pending] = deque()
         self.unreported: Exception | None = None
         """The first input that could not be sent, until the results are read."""
 
     def submit_next(self, *, stops_at_error: bool) -> None:
+        args = None
         try:
-            self.ahead.append(self._submit(next(self._calls)))
+            args = next(self._calls)
+            self.ahead.append(self._tasks.submit(args))
         except StopIteration:
-            self.is_exhausted = True
+            self.finish()
         except Exception as error:
+            is_of_input = isinstance(error, (TypeError, ValueError))
             # The results of the inputs before it come first.
-            failed: Future[Any] = Future()
+            failed = Future[Any]() if is_of_input and args is not None else Breakdown()
             failed.set_exception(error)
             self.ahead.append(failed)
             self.unreported = self.unreported or error
-            self.is_exhausted = stops_at_error or not isinstance(error, (TypeError, ValueError))
+            if stops_at_error or not is_of_input or (args is None and not self.is_sized):
+                self.finish()
 
     def submit_all(self) -> None:
         while not self.is_exhausted:
             self.submit_next(stops_at_error=False)
             while self.window is not None and len(self.ahead) > self.window:
-                wait([self.ahead.popleft()])
+                with contextlib.suppress(CancelledError):
+                    self.ahead.popleft().exception()
+
+    def finish(self) -> None:
+        self.is_exhausted = True
+        self._tasks.finish()
+
+    def cancel(self) -> None:
+        self.unreported = None
+        pending, self.ahead = self.ahead, deque()
+        self.finish()
+        self._tasks.cancel(pending)
+
+
+class Breakdown(Future):  # type: ignore[type-arg]
+    """Has an error of the iterator or of the cluster, which is no input's result."""
 
 
 class Results(Iterator[T], Generic[T]):
@@ -70,8 +132,9 @@ class Results(Iterator[T], Generic[T]):
     Guarded by: only one thread uses it.
     """
 
-    def __init__(self, inputs: Inputs, size: int, deadline: float | None) -> None:
+    def __init__(self, inputs: Inputs, size: int, deadline: float | None, *, returns_exceptions: bool) -> None:
         self._inputs = inputs
+        self._returns_exceptions = returns_exceptions
         self._size = size
         self._deadline = deadline
         # A script for threads expects `map` to have read even a slow iterator when it returns.
@@ -81,7 +144,7 @@ class Results(Iterator[T], Generic[T]):
         """Starts one more task at least, and more until that time or while the next result is not there yet."""
         inputs = self._inputs
         while not inputs.is_exhausted and len(inputs.ahead) < self._size:
-            inputs.submit_next(stops_at_error=not inputs.is_sized)
+            inputs.submit_next(stops_at_error=not (inputs.is_sized or self._returns_exceptions))
             if inputs.ahead and inputs.ahead[0].done() and time.monotonic() >= until:
                 break
 
@@ -89,12 +152,14 @@ class Results(Iterator[T], Generic[T]):
         inputs = self._inputs
         inputs.is_begun, inputs.unreported = True, None
         if not inputs.ahead:
+            self.close()
             raise StopIteration
         future = inputs.ahead.popleft()
-        if not inputs.is_exhausted:
-            self._read()
         try:
-            value: T = future.result(None if self._deadline is None else self._deadline - time.monotonic())
+            if not inputs.is_exhausted:
+                self._read()
+            timeout = None if self._deadline is None else self._deadline - time.monotonic()
+            value: T = _value_or_error(future, timeout) if self._returns_exceptions else future.result(timeout)
             return value
         except BaseException:
             inputs.ahead.appendleft(future)
@@ -106,11 +171,7 @@ class Results(Iterator[T], Generic[T]):
 
     def close(self) -> None:
         """Submits no more, and cancels the tasks that have not started."""
-        self._inputs.is_exhausted, self._inputs.unreported = True, None
-        futures, self._inputs.ahead = self._inputs.ahead, deque()
-        for future in futures:
-            if isinstance(future, TaskFuture) and not future.done():
-                future.owner.withdraw_later(future)
+        self._inputs.cancel()
 
     def __del__(self) -> None:
         if self._inputs.is_begun:
@@ -126,4 +187,19 @@ class Results(Iterator[T], Generic[T]):
             log.warning("map has stopped at an input that it could not submit: %r", inputs.unreported)
         elif not inputs.is_exhausted:
             log.warning("map has left inputs unread: it reads %d ahead, more as results are taken", len(inputs.ahead))
-        inputs.is_exhausted, inputs.unreported = True, None
+        inputs.unreported = None
+        inputs.finish()
+
+
+def _value_or_error(future: Pending, timeout: float | None) -> Any:
+    """Raises an error that is not the call's own, because the results after it would be missing too."""
+    future.exception(timeout)
+    try:
+        return future.result()
+    except Exception as error:
+        is_of_map = isinstance(error, (ClusterError, JobError, CancelledError)) and not isinstance(error, TaskError)
+        if is_of_map or isinstance(future, Breakdown):
+            raise
+        return error
+    finally:
+        del future

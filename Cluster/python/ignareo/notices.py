@@ -50,6 +50,9 @@ class Notices:
                 *(result["node"], kind.name, source, kind.source),
             )
 
+    def added_task_is_not_recorded(self) -> None:
+        self._warn("resume= does not remember the tasks of ignareo.add: if this run stops, the next one omits them")
+
     def added_task_failed(self, error: BaseException) -> None:
         if ("added",) not in self._logged:
             self._logged.add(("added",))

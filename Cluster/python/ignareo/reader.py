@@ -12,7 +12,7 @@ from typing import Any
 from ignareo.backlog import READER, Backlog
 from ignareo.connection import Line, Refusal, Stopped
 from ignareo.errors import Unreachable
-from ignareo.futures import AddedResult, error_of, log, resolve
+from ignareo.futures import AddedResult, TaskFuture, error_of, log, outcome_of
 from ignareo.notices import Notices
 from ignareo.settings import Settings
 from ignareo.tasks import PLAIN
@@ -75,7 +75,7 @@ class Reader:
             batch = self._line.call("GET", f"/batches/{self.batch}", patience=patience)
             state: str = batch["state"]
             is_exhausted = had_ended and not has_progressed and failure is None
-            if state != "running" and (self.seq == _ended(batch) or is_exhausted):
+            if state != "running" and (self.seq == ended_count(batch) or is_exhausted):
                 return state
             if has_progressed or not had_ended:
                 progressed_at = time.monotonic()
@@ -107,26 +107,27 @@ class Reader:
         self.byte_count += len(text)
         # A flow's `again` inherits the id, but its result follows that of its parent.
         futures = self._backlog.remove([result.get("id", "") for result in results])
-        for future, result in zip(futures or (), results):
+        ended = list(zip(futures or (), results))
+        if recorder := self._settings.recorder:
+            recorder.settle([(future, result) for future, result in ended if future], may_have_tags)
+        for future, result in ended:
             if future is None:
                 self._take_added(result, may_have_tags)
-            elif future.cancel_requests and result["status"] == "cancelled":
-                future.set_cancelled()
-            else:
-                if "worker" in result:
-                    self._notices.check_source(future.kind, result)
-                try:
-                    resolve(future, result, future.kind, may_have_tags, future.invocation)
-                except InvalidStateError:  # The program has settled it, which must not fail the other futures.
-                    continue
+                continue
+            if "worker" in result:
+                self._notices.check_source(future.kind, result)
+            if not recorder:
+                _settle(future, result, may_have_tags)
         self.seq = int(results[-1]["seq"])
 
     def _take_added(self, result: dict[str, Any], may_have_tags: bool) -> None:
         self.has_added = True
+        if self._settings.recorder:
+            self._notices.added_task_is_not_recorded()
         invocation = self._settings.calls.find_added(result) if self._settings.calls else None
         if self._settings.on_added is not None:
             future = AddedResult(self.batch, result["index"])
-            resolve(future, result, self.added_kind, may_have_tags, invocation)
+            outcome_of(result, self.added_kind, may_have_tags, invocation).settle(future)
             try:
                 self._settings.on_added(future)
             except Exception:
@@ -138,5 +139,14 @@ class Reader:
             self._notices.added_task_failed(error_of(result))
 
 
-def _ended(batch: dict[str, Any]) -> int:
+def _settle(future: TaskFuture, result: dict[str, Any], may_have_tags: bool) -> None:
+    if future.cancel_requests and result["status"] == "cancelled":
+        return future.set_cancelled()
+    try:  # noqa: SIM105 (`suppress` costs a microsecond for each result)
+        outcome_of(result, future.kind, may_have_tags, future.invocation).settle(future)
+    except InvalidStateError:  # The program has settled it, which must not fail the other futures.
+        pass
+
+
+def ended_count(batch: dict[str, Any]) -> int:
     return sum(batch[state] for state in ("ok", "error", "cancelled", "unknown"))

@@ -190,6 +190,8 @@ class Sender:
         """
         batch, patience = self._batches.current, self._settings.patience
         body = b"".join([b'%b,"id":"%b"}\n' % (task[:-1], name.encode()) for name, task, _ in tasks])
+        if recorder := self._settings.recorder:
+            recorder.record_tasks(batch.id, tasks)
         try:
             receipt = self._line.call(
                 "POST", f"/batches/{batch.id}/tasks", body, key=uuid.uuid4().hex, patience=patience

@@ -10,6 +10,7 @@ from ignareo.futures import AddedResult
 
 if TYPE_CHECKING:
     from ignareo.inprocess.calls import Calls
+    from ignareo.resume.recorder import Recorder
 
 
 class Settings(NamedTuple):
@@ -21,3 +22,5 @@ class Settings(NamedTuple):
     on_added: Callable[[AddedResult], object] | None
     calls: Calls | None = None
     """Set if the functions run in this process."""
+    recorder: Recorder | None = None
+    """Set for the batches of a resumable `map`."""

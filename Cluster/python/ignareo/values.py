@@ -121,12 +121,12 @@ class Encoder:
             if encoded is not None:
                 return encoded
         if self._pickler is not None:
-            return tagged("pickle", base64.b64encode(self._pickler.dumps(value)).decode())
+            return pickled(self._pickler.dumps(value))
         for base, convert in BASES.items():
             if isinstance(value, base):
                 return self.encode(convert(value))
         if self._last_resort is not None:
-            return tagged("pickle", base64.b64encode(self._last_resort(value)).decode())
+            return pickled(self._last_resort(value))
         raise TypeError(
             f"JSON cannot hold {_with_article(kind.__name__)}; convert it to a dict, a dataclass or another plain value"
         )
@@ -175,6 +175,10 @@ class Encoder:
 
 def tagged(kind: str, value: Any) -> dict[str, Any]:
     return {TAG: kind, "value": value}
+
+
+def pickled(data: bytes) -> dict[str, Any]:
+    return tagged("pickle", base64.b64encode(data).decode())
 
 
 def _standard(value: Any) -> dict[str, Any] | None:

@@ -20,7 +20,7 @@ import pytest
 from conftest import WAIT_S
 
 from ignareo import values
-from ignareo.futures import AddedResult, resolve
+from ignareo.futures import AddedResult, outcome_of
 from ignareo.tasks import Kind
 
 ORDINARY = [
@@ -56,7 +56,7 @@ def through_json(value):
 
 def as_result(value):
     future = AddedResult("batch", 0)
-    resolve(future, {"status": "ok", "value": value}, Kind("f", is_function=True), may_have_tags=True)
+    outcome_of({"status": "ok", "value": value}, Kind("f", is_function=True), True, None).settle(future)
     return future.result(0)
 
 

@@ -12,15 +12,14 @@ from typing import Any
 
 from ignareo import shipping, tasks
 from ignareo.errors import TaskError
-from ignareo.futures import Submit, TaskFuture
+from ignareo.futures import Add, Submit, TaskFuture
 from ignareo.gate.mailbox import current_task
 from ignareo.inprocess.callbacks import Callbacks
 from ignareo.inprocess.initializer import Initializer
 from ignareo.inprocess.invocations import OUTCOME, Invocation, Invocations, Outcome
 from ignareo.tasks import Callee, Code, Kind, Prepared
-from ignareo.worker.call import Runnable
+from ignareo.worker.call import Runnable, claim_of
 
-Add = Callable[[bytes, Kind, Invocation], TaskFuture]
 DEFAULTS = {"timeout_s": 30 * 86_400}
 """The longest that the coordinator takes, because a pool of threads has no timeout."""
 CACHED_HEADS = 256
@@ -104,7 +103,7 @@ class Calls:
         if invocation is None:
             raise TaskError("the program no longer has this call", code="rejected", retryable=False)
         # Under gevent, a call returns its coroutine first.
-        return _Attempt(self, invocation, is_async=args.get("engine") == "asyncio"), (), {}
+        return _Attempt(self, invocation, claim_of(args), is_async=args.get("engine") == "asyncio"), (), {}
 
 
 class _Attempt:
@@ -113,11 +112,14 @@ class _Attempt:
     Guarded by: the GIL.
     """
 
-    __slots__ = ("_added", "_calls", "_invocation", "is_async")
+    __slots__ = ("_added", "_calls", "_claim", "_invocation", "is_async")
     activate = None
 
-    def __init__(self, calls: Calls, invocation: Invocation, *, is_async: bool) -> None:
+    def __init__(
+        self, calls: Calls, invocation: Invocation, claim: Callable[[], None] | None, *, is_async: bool
+    ) -> None:
         self._calls = calls
+        self._claim = claim
         self._invocation = invocation
         self._added: list[Invocation] = []
         self.is_async = is_async
@@ -131,6 +133,8 @@ class _Attempt:
         args, kwargs, function = invocation.args, invocation.kwargs, invocation.function
         if function is None or self._calls.is_stopping:
             raise CancelledError
+        if self._claim:
+            self._claim()
         return function(*args, **kwargs)
 
     def prepare(self, fn: Callee, fields: Mapping[str, Any]) -> Prepared:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import contextlib
+import functools
+import importlib
 import sys
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from typing import Any, NamedTuple, Protocol
@@ -54,6 +56,14 @@ class Function(NamedTuple):
 
     def keep_error(self, error: BaseException | None) -> dict[str, Any]:
         return {}
+
+
+def claim_of(args: Mapping[str, Any]) -> Callable[[], None] | None:
+    """For a task of a resumable `map` on a local cluster, the function to call right before the task's own."""
+    if "claim" not in args:
+        return None
+    # Other workers start sooner without SQLite.
+    return functools.partial(importlib.import_module("ignareo.resume.claims").claim, *args["claim"])
 
 
 class Call:

@@ -12,7 +12,7 @@ import json
 import os
 import pickle
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from ignareo import classes, pickled_values, tasks, values
@@ -20,7 +20,7 @@ from ignareo.shipping import ANY_INSTANCE
 from ignareo.state import Closure, Prelude, Process
 from ignareo.tasks import Callee, Prepared
 from ignareo.worker import deviations, files, locks, namespaces
-from ignareo.worker.call import Function
+from ignareo.worker.call import Function, claim_of
 from ignareo.worker.modules import Modules
 from ignareo.worker.pipes import open_channel
 from ignareo.worker.restoring import Heap, TaskGlobals, import_libraries
@@ -133,6 +133,8 @@ class Shipped:
         if may_have_tags:
             namespaces.scope.set(used.find)
             positional, named = values.decode([positional, named], used.unpickle)
+        if self._prelude.process and (claim := claim_of(args)):
+            function = function._replace(activate=functools.partial(_activate_and_claim, used, claim))
         return function, positional, named
 
     def _load(self, key: tuple[str, ...], args: dict[str, Any]) -> tuple[Function, TaskGlobals]:
@@ -150,6 +152,11 @@ class Shipped:
         if args.get("instance", ANY_INSTANCE):
             _remember(self._functions, key, (function, used))
         return function, used
+
+
+def _activate_and_claim(used: TaskGlobals, claim: Callable[[], None]) -> None:
+    used.activate()
+    claim()
 
 
 def _remember(cache: dict[Any, Any], key: object, value: object) -> None:
