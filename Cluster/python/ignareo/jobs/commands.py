@@ -6,7 +6,7 @@ import os
 from collections.abc import AsyncIterable, Iterable, Mapping, Sequence
 from typing import Any, Protocol, Union
 
-from ignareo.jobs.inputs import Inputs, http_task
+from ignareo.jobs.inputs import Inputs, http_task, template_row
 from ignareo.jobs.process import Command
 from ignareo.jobs.results import Results
 
@@ -33,6 +33,7 @@ def fetch(
     extract: Mapping[str, str] | Sequence[str] | None = None,
     resume: str | os.PathLike[str] | None = None,
     cluster: ClusterAccess | str | Sequence[str] | None = None,
+    ordered: bool = False,
     **flags: Any,
 ) -> Results:
     """Sends requests as `ignareo run` does, and yields their results as they finish, also those that failed.
@@ -49,6 +50,7 @@ def fetch(
         extract: CSS selectors by name. A result then has `fields` instead of `text`.
         resume: a directory that remembers the job. Stored results come first, and are not requested again.
         cluster: a `Cluster`, or its coordinator's address. By default, the job runs on this machine.
+        ordered: yield the results in the order of the inputs, as for a DataFrame's column. Early ones wait on disk.
         flags: any flag of `ignareo run --help`: `timeout=10`, `headers={"Accept": "text/html"}`, `skip_invalid=True`.
     """
     flags.update(limit=limit, extract=extract, resume=resume)
@@ -63,11 +65,11 @@ def fetch(
     flags["format"] = "rows" if are_rows else "tasks"
     inputs = Inputs(
         [requests] if isinstance(requests, (str, Mapping)) else requests,
-        (lambda row: row) if are_rows else http_task,
+        template_row if are_rows else http_task,
         whole_for=next((name for name in WHOLE_JOB if name in given), None),
         first=flags.get("first"),
     )
-    return Results(command("run", ["-"], flags, cluster), inputs)
+    return Results(command("run", ["-"], flags, cluster), inputs, is_ordered=ordered)
 
 
 def crawl(

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import contextlib
-import json
 import math
 import tempfile
 import time
 from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable, Iterator, Mapping, Sized
 from typing import TYPE_CHECKING, Any
 
-from ignareo.jobs import messages
+from ignareo.jobs import cells, messages
 
 if TYPE_CHECKING:
     import asyncio
@@ -21,15 +20,23 @@ CHUNK_S = 1.0
 WHOLE = 1_000_000
 """An iterator that must be read whole counts as endless beyond this."""
 
-to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
+
+def http_task(request: Any) -> str:
+    if not isinstance(request, Mapping):
+        # The program judges the URL, and so also a table's empty cell, which is None or NaN.
+        return cells.to_json({"task": "http", "args": {"url": str(request).strip()}}, None)
+    args = dict(request)
+    name = {"id": str(args.pop("id"))} if "id" in args else {}
+    if "form" in args:
+        args["form"] = cells.plain(args["form"], "")
+    if cells.is_missing(args.get("url")):
+        args["url"] = ""
+    return cells.to_json({"task": "http", **name, "args": args}, None)
 
 
-def http_task(request: Any) -> dict[str, Any]:
-    if isinstance(request, Mapping):
-        args = dict(request)
-        return {"task": "http", **({"id": str(args.pop("id"))} if "id" in args else {}), "args": args}
-    # The program judges the URL, and so also a table's empty cell, which is None or NaN.
-    return {"task": "http", "args": {"url": str(request).strip()}}
+def template_row(row: Any) -> str:
+    """A template would write `null` where a CSV file's empty cell gives nothing."""
+    return cells.to_json(row, "")
 
 
 class Chunk:
@@ -51,7 +58,7 @@ class Inputs:
     def __init__(
         self,
         source: Iterable[Any] | AsyncIterable[Any],
-        line: Callable[[Any], Any],
+        line: Callable[[Any], str],
         *,
         whole_for: str | None,
         first: object,
@@ -128,7 +135,7 @@ class Inputs:
             return
         self._count += 1
         try:
-            line = to_json(self._line(item))
+            line = self._line(item)
         except (TypeError, ValueError) as error:
             raise type(error)(messages.after_chunks(f"input {self._count}: {error}", self._taken)) from None
         self._chunk = self._chunk or Chunk()

@@ -24,8 +24,8 @@ class Results(Iterator[Result], AsyncIterator[Result]):
     Guarded by: `_is_reading`; any thread may close it.
     """
 
-    def __init__(self, command: Command, inputs: Inputs | None) -> None:
-        self._command, self._inputs = command, inputs
+    def __init__(self, command: Command, inputs: Inputs | None, *, is_ordered: bool = False) -> None:
+        self._command, self._inputs, self._is_ordered = command, inputs, is_ordered
         self._process: Process | None = None
         self._events: Events | None = None
         self._unread: deque[dict[str, Any]] = deque()
@@ -71,8 +71,13 @@ class Results(Iterator[Result], AsyncIterator[Result]):
 
     def _needs_events(self) -> bool:
         """Interprets those that were read, but reports a warning only after the results before it."""
-        while self._events and self._unread and (not self._ready or self._unread[0]["event"] == "result"):
-            self._ready += self._events.take(self._unread.popleft())
+        while events := self._events:
+            if not self._ready and (results := events.next_in_order()) is not None:
+                self._ready += results
+            elif self._unread and (not self._ready or self._unread[0]["event"] == "result"):
+                self._ready += events.take(self._unread.popleft())
+            else:
+                break
         return not self._ready and not self._is_closed
 
     def _pop(self, end: type[Exception]) -> Result:
@@ -93,7 +98,7 @@ class Results(Iterator[Result], AsyncIterator[Result]):
         has_run = not self._is_closed and (chunk is not None if self._inputs else self._events is None)
         if has_run:
             notebooks.watch_cells()
-            self._events = Events(chunk.inputs if chunk else None, self._events)
+            self._events = Events(chunk.inputs if chunk else None, self._events, is_ordered=self._is_ordered)
             self._process = Process(self._command, chunk.file if chunk else None)
             # For a later chunk, the same time of day would mean tomorrow.
             self._command.flags.pop("at", None)
