@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from ignareo.cluster import Cluster
     from ignareo.futures import AddedResult
     from ignareo.gate.session import Session as Session  # Not in `__all__`: `import *` must work without requests.
+    from ignareo.gate.transport import AsyncTransport, Transport
     from ignareo.handles import Handle, joinall
     from ignareo.jobs.commands import crawl, fetch
     from ignareo.jobs.result import Result
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "AddedResult",
+    "AsyncTransport",
     "Cluster",
     "ClusterError",
     "Handle",
@@ -33,6 +35,7 @@ __all__ = [
     "Result",
     "Results",
     "TaskError",
+    "Transport",
     "UnknownOutcome",
     "Unreachable",
     "add",
@@ -45,11 +48,13 @@ __version__ = "0.5.0"
 
 _CLIENT = {
     "AddedResult": "futures",
+    "AsyncTransport": "gate.transport",
     "Cluster": "cluster",
     "Handle": "handles",
     "Result": "jobs.result",
     "Results": "jobs.results",
     "Session": "gate.session",
+    "Transport": "gate.transport",
     "crawl": "jobs.commands",
     "fetch": "jobs.commands",
     "joinall": "handles",

@@ -42,13 +42,20 @@ class Notices:
         source = result["worker"].get("source")
         if source and kind.code:
             for entry in source.split("/"):
-                self._warn(deviations.WARNINGS[entry[0]], result["node"], entry[1:])
+                self._check_deviation(entry[0], result["node"], entry[1:])
         elif source and kind.source and source != kind.source:
             self._warn(
                 "node %s runs %r from a file that differs from this program's (%s there, %s here); copy the file to "
                 "the node and restart it, or use Cluster(ship=True)",
                 *(result["node"], kind.name, source, kind.source),
             )
+
+    def _check_deviation(self, kind: str, node: str, detail: str) -> None:
+        if kind == deviations.HELD:
+            # A host holds the requests of all nodes.
+            self._warn(deviations.WARNINGS[kind], detail)
+        else:
+            self._warn(deviations.WARNINGS[kind], node, detail)
 
     def added_task_is_not_recorded(self) -> None:
         self._warn("resume= does not remember the tasks of ignareo.add: if this run stops, the next one omits them")

@@ -59,11 +59,12 @@ def test_no_reply_is_lost_among_many_waiting_requests(prelude, tmp_path):
     script = """
         import sys, threading
         from ignareo.gate.client import source
+        from ignareo.gate.waits import run
         sys.setswitchinterval(1e-5)
         def pass_often(host):
             gate = source.get()
             for permit in [next(gate.numbers) for _ in range(100)]:
-                gate.acquire(permit, b',"host":"%d","limit":{"concurrency":2}' % host, None)
+                run(gate.acquisition(permit, b',"host":"%d","limit":{"concurrency":2}' % host, None))
                 gate.release(permit, b"")
         threads = [threading.Thread(target=pass_often, args=[number % 5]) for number in range(30)]
         for thread in threads: thread.start()

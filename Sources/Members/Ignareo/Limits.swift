@@ -167,6 +167,8 @@ package enum Limits {
   static let permits = 50_000
   /// How long a permit under a rate limit may remain unused. It is the gate's own longest tolerance.
   static let permitMilliseconds: Int64 = 100
+  /// How long a host holds a permit before its process gets a notice.
+  static let permitNotice = Duration.seconds(5)
   /// A line of the input of `ignareo gate`.
   static let permitLineBytes = 64 << 10
   /// Size limits for a task's traceback or exception, and for the tail of its output.

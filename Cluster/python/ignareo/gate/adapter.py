@@ -4,81 +4,17 @@ from __future__ import annotations
 
 import datetime
 import functools
-import json
-import time
-import zlib
-from collections.abc import Iterable
-from typing import Any
+from typing import Any, Literal
 from urllib.parse import urlsplit
 
 import requests
 import urllib3
 
-from ignareo.errors import ClusterError
-from ignareo.gate import feedback
-from ignareo.gate.client import source
 from ignareo.gate.mailbox import Task
+from ignareo.gate.permit import Permit
 
 LATENCY = "_ignareo_latency"
 """An attribute of a response: its `elapsed` without the time at the gate."""
-HOST_CHARACTERS = 255
-_dump = json.JSONEncoder(separators=(",", ":")).encode
-
-
-class Permit:
-    """The passage of one request through the gate, and of each retry that its adapter makes.
-
-    Guarded by: the request's thread.
-    """
-
-    def __init__(self, fields: bytes, task: Task | None) -> None:
-        self._gate = source.get(task)
-        self._fields = fields
-        self._task = task
-        self._number = 0
-        self._outcome = b""
-        self._sent_at = 0.0
-
-    def acquire(self) -> None:
-        while not self._try_to_acquire():
-            if self._task:
-                self._task.raise_if_cancelled()
-            self._gate, self._number, self._task = source.get(), 0, None
-        self._sent_at = time.monotonic()
-
-    def _try_to_acquire(self) -> bool:
-        """False if the request has to wait at another gate."""
-        self._number, self._outcome = next(self._gate.numbers), b""
-        try:
-            self._gate.acquire(self._number, self._fields, self._task)
-        except ClusterError:
-            if not (self._gate.is_replaceable and self._gate.failure):
-                raise
-            return False
-        return True
-
-    def note_response(self, status: int, headers: Iterable[tuple[Any, Any]]) -> float:
-        """Returns the latency in seconds."""
-        latency = time.monotonic() - self._sent_at
-        head = feedback.of_response(status, headers)
-        response = _dump(head).encode() if "headers" in head else b'{"status":%d}' % status
-        self._outcome = b',"response":%b,"latency_ms":%.3f' % (response, latency * 1e3)
-        return latency
-
-    def note_error(self, error: BaseException | None) -> None:
-        """An error of TLS or of a proxy says nothing about the host's load."""
-        ours, theirs = requests.exceptions, urllib3.exceptions
-        if self._outcome or isinstance(error, (ours.SSLError, ours.ProxyError)):
-            return
-        if isinstance(error, (ours.ReadTimeout, theirs.ReadTimeoutError)):
-            self._outcome = b',"failure":"timeout"'
-        elif isinstance(error, (ours.ConnectionError, theirs.ConnectTimeoutError, theirs.ProtocolError)):
-            self._outcome = b',"failure":"connect"'
-
-    def release(self) -> None:
-        if self._number:
-            self._gate.release(self._number, self._outcome)
-            self._number = 0
 
 
 class GatedAdapter:
@@ -108,18 +44,19 @@ class GatedAdapter:
         host = url.hostname if url.scheme in ("http", "https") else None
         if not host:
             return self._adapter.send(request, *args, **options)
-        resource = zlib.crc32(f"{url.path}?{url.query}".encode(errors="replace"))
-        fields = b',"host":%b,"resource":%d' % (_dump(host[:HOST_CHARACTERS]).encode(), resource)
-        permit = Permit(fields + self._limit + _timeout_field(options.get("timeout")), self._task)
+        timeout = options.get("timeout")
+        read_timeout = timeout[-1] if isinstance(timeout, tuple) and timeout else timeout
+        target = f"{url.path}?{url.query}".encode(errors="replace")
+        permit = Permit(host, target, self._limit, read_timeout, self._task)
         try:
             permit.acquire()
             response = _with_gated_retries(self._adapter, permit).send(request, *args, **options)
-            latency = permit.note_response(response.status_code, response.headers.items())
+            latency = permit.record_response(response.status_code, response.headers.items())
             # `requests` reads the body of a redirect itself, and tolerates errors in it.
             if not options.get("stream") and not response.is_redirect:
                 _ = response.content
         except Exception as error:
-            permit.note_error(error)
+            permit.record_failure(_failure(error))
             raise
         finally:
             permit.release()
@@ -128,9 +65,14 @@ class GatedAdapter:
         return response
 
 
-def _timeout_field(timeout: Any) -> bytes:
-    seconds = timeout[-1] if isinstance(timeout, tuple) and timeout else timeout
-    return b',"timeout_s":%.3f' % seconds if isinstance(seconds, (int, float)) and 0 < seconds < 1e9 else b""
+def _failure(error: BaseException | None) -> Literal["timeout", "connect"] | None:
+    ours, theirs = requests.exceptions, urllib3.exceptions
+    if isinstance(error, (ours.SSLError, ours.ProxyError)):
+        return None
+    if isinstance(error, (ours.ReadTimeout, theirs.ReadTimeoutError)):
+        return "timeout"
+    is_broken = isinstance(error, (ours.ConnectionError, theirs.ConnectTimeoutError, theirs.ProtocolError))
+    return "connect" if is_broken else None
 
 
 def _with_gated_retries(adapter: Any, permit: Permit) -> Any:
@@ -166,9 +108,9 @@ def _gated_retry(base: Any) -> type:
 
         def increment(self, *args: Any, **details: Any) -> Any:
             if (response := details.get("response")) is None:
-                self.permit.note_error(details.get("error"))
+                self.permit.record_failure(_failure(details.get("error")))
             else:
-                self.permit.note_response(response.status, response.headers.items())
+                self.permit.record_response(response.status, response.headers.items())
             return super().increment(*args, **details)
 
         def sleep(self, response: Any = None) -> None:

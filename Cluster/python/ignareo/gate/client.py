@@ -13,11 +13,13 @@ from typing import Any, cast
 
 from ignareo.errors import ClusterError
 from ignareo.gate.mailbox import Mailbox, Task, native
+from ignareo.gate.waits import Steps, Wait, run
 
 REPLY = b'{"permit":'
 """The start of every reply."""
 FIRST_LENIENCY_S = 0.1
 Reply = dict[str, Any]
+OnHold = Callable[[Reply], None]
 
 
 class Gate:
@@ -32,14 +34,18 @@ class Gate:
         self.is_replaceable = is_replaceable
         """Whether the process outlives it, and then sends its requests through another gate."""
 
-    def acquire(self, permit: int, fields: bytes, task: Task | None) -> None:
-        """Returns when the request may be sent. Call `release` even if this raises.
+    def acquisition(self, permit: int, fields: bytes, task: Task | None, on_hold: OnHold | None = None) -> Steps[None]:
+        """Ends when the request may be sent. Call `release` even if this raises.
 
         Args:
             fields: the members of the message that describe the request, each after a comma.
+            on_hold: gets the notice that the host has held the request for five seconds.
         """
         leniency = 0.0
-        while time.time() > self._ask(permit, fields, task).get("expires_ms", float("inf")) / 1e3 + leniency:
+        while True:
+            reply = yield from self._ask(permit, fields, task, on_hold)
+            if time.time() <= reply.get("expires_ms", float("inf")) / 1e3 + leniency:
+                return
             # It grows, so that a process that always lags still makes progress.
             leniency = 2 * leniency + FIRST_LENIENCY_S
 
@@ -49,31 +55,43 @@ class Gate:
     def batch_of(self, task: Task) -> str:
         """Empty for a task that was sent directly to its node."""
         if task.batch is None:
-            task.batch = str(self._ask(next(self.numbers), b"", task).get("batch", ""))
-        return task.batch
+            run(self._look_up_batch(task))
+        return task.batch or ""
 
-    def _ask(self, permit: int, fields: bytes, task: Task | None) -> Reply:
+    def expect_coroutines(self) -> None:
+        """From now on, sending never blocks, and replies arrive without a call of `_block`."""
+
+    def _look_up_batch(self, task: Task) -> Steps[None]:
+        reply = yield from self._ask(next(self.numbers), b"", task, None)
+        task.batch = str(reply.get("batch", ""))
+
+    def _ask(self, permit: int, fields: bytes, task: Task | None, on_hold: OnHold | None) -> Steps[Reply]:
         mailbox: Mailbox[Reply] = Mailbox()
         try:
             self._waiting[permit] = mailbox
             if self.failure:
                 raise ClusterError(self.failure)
             owner = b',"id":"%b"' % task.name.encode() if task else b""
-            self._send(b'{"permit":%d%b%b}\n' % (permit, owner, fields))
-            reply = self._receive(mailbox, task)
+            self._send(b'{"permit":%d%b%b%b}\n' % (permit, owner, fields, b',"notice":true' if on_hold else b""))
+            while True:
+                yield Wait(mailbox, task, self._block)
+                reply = mailbox.get()
+                if not (on_hold and "held" in reply):
+                    break
+                on_hold(reply)
         finally:
             self._leave(permit, mailbox)
         if task and reply.get("ended"):
             task.raise_if_cancelled()
             # This thread has outlived its task.
-            return self._ask(permit, fields, None)
+            return (yield from self._ask(permit, fields, None, on_hold))
         if "error" in reply:
             # It may be a redirect or a retry, so the message must not suggest that the call had no effect.
-            raise ClusterError(f"ignareo.Session got no permit for its next request: {reply['error']}")
+            raise ClusterError(f"the client got no permit for its next request: {reply['error']}")
         return reply
 
-    def _receive(self, mailbox: Mailbox[Reply], task: Task | None) -> Reply:
-        return mailbox.get(task)
+    def _block(self, mailbox: Mailbox[Reply], task: Task | None) -> None:
+        mailbox.block(task)
 
     def _leave(self, permit: int, mailbox: Mailbox[Reply]) -> None:
         self._waiting.pop(permit, None)

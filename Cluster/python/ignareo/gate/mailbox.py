@@ -1,8 +1,9 @@
-"""Waiting for another thread, from a thread or a greenlet."""
+"""Waiting for another thread, from a thread, a greenlet or a coroutine."""
 
 from __future__ import annotations
 
 import collections
+import contextlib
 import functools
 import importlib
 import sys
@@ -61,14 +62,31 @@ class Mailbox(Generic[T]):
         self.wake()
 
     def get(self, task: Task | None = None) -> T:
+        self.block(task)
+        return self._items.popleft()
+
+    def block(self, task: Task | None) -> None:
+        """Returns when it has an item."""
         if task is None:
-            return self._get()
+            return self._block()
         try:
             task.mailboxes.append(self)
-            return self._get()
+            return self._block()
         finally:
             if self in task.mailboxes:
                 task.mailboxes.remove(self)
+
+    async def filled(self) -> None:
+        """`block` for a coroutine under asyncio."""
+        asyncio = importlib.import_module("asyncio")
+        woken = asyncio.Event()
+        self.wake = functools.partial(_set_from_any_thread, asyncio.get_running_loop(), woken)
+        try:
+            while not self._items:
+                await woken.wait()
+                woken.clear()
+        finally:
+            self.wake = _nothing
 
     @property
     def is_empty(self) -> bool:
@@ -81,10 +99,9 @@ class Mailbox(Generic[T]):
             wait()
         self.wake = _nothing
 
-    def _get(self) -> T:
+    def _block(self) -> None:
         while not self._items:
             self.wait()
-        return self._items.popleft()
 
 
 def wait_readable(descriptor: int) -> None:
@@ -95,6 +112,11 @@ def wait_readable(descriptor: int) -> None:
 
 def _nothing() -> None:
     pass
+
+
+def _set_from_any_thread(loop: Any, event: Any) -> None:
+    with contextlib.suppress(RuntimeError):  # The loop is closed, and other requests still need their replies.
+        loop.call_soon_threadsafe(event.set)
 
 
 def _thread_wait() -> tuple[Callable[[], object], Callable[[], object]]:

@@ -6,10 +6,11 @@ import contextlib
 import os
 import posix  # Its functions stay unpatched, so they work in every thread under gevent.
 import signal
+from _queue import SimpleQueue  # gevent patches the one in `queue`, even if it leaves threads alone.
 
 from ignareo.executable import find_program, program_environment
 from ignareo.gate.client import Gate, Reply
-from ignareo.gate.mailbox import Mailbox, Task, wait_readable
+from ignareo.gate.mailbox import Mailbox, Task, native, wait_readable
 
 READ_BYTES = 1 << 16
 
@@ -18,13 +19,15 @@ class ProgramGate(Gate):
     """The process `ignareo gate`. It ends when its standard input does, so also when this program is killed.
 
     One of the waiting requests reads the replies for all. A thread for that would cost each request a context switch,
-    which adds about a third to the CPU time of a sequential script.
+    which adds about a third to the CPU time of a sequential script. An event loop must not block, and may stop while
+    others need their replies, so from the first coroutine on, two threads write and read for all.
 
-    Guarded by: the pipe, which keeps lines of up to 4 KiB whole, and `_reader` for `_unread`.
+    Guarded by: the pipe, which keeps lines of up to 4 KiB whole, and `_reader` for `_unread`. `_relay` is set
+    once, by `setdefault`.
     """
 
     def __init__(self) -> None:
-        super().__init__(self._write)
+        super().__init__(self._send_line)
         self._path = find_program()
         its_input, requests = os.pipe()
         replies, its_output = os.pipe()
@@ -41,26 +44,54 @@ class ProgramGate(Gate):
         self._reader: dict[str, Mailbox[Reply]] = {}
         """The mailbox of the request that reads. `setdefault` claims that role in one step, which a lock cannot."""
         self._unread: list[bytes] = []
+        self._relay: dict[str, Mailbox[Reply]] = {}
+        """The mailbox at which the reading thread waits for that role."""
+        self._unwritten: SimpleQueue[bytes] = SimpleQueue()
+
+    def expect_coroutines(self) -> None:
+        if not self._relay and self._relay.setdefault("thread", relay := Mailbox[Reply]()) is relay:
+            native("start_new_thread")(self._write_for_all, ())
+            native("start_new_thread")(self._read_for_all, (relay,))
+
+    def _send_line(self, line: bytes) -> None:
+        if self._relay:
+            self._unwritten.put(line)
+        else:
+            self._write(line)
+
+    def _write_for_all(self) -> None:
+        while line := self._unwritten.get():
+            self._write(line)
+
+    def _read_for_all(self, relay: Mailbox[Reply]) -> None:
+        while not self.failure:
+            self._read_or_wait(relay)
+        self._unwritten.put(b"")
+        self._replies.close()
 
     def _write(self, line: bytes) -> None:
         # The reader reports that the process has ended.
         with contextlib.suppress(BrokenPipeError, ValueError):
             self._requests.write(line)
 
-    def _receive(self, mailbox: Mailbox[Reply], task: Task | None) -> Reply:
+    def _block(self, mailbox: Mailbox[Reply], task: Task | None) -> None:
         while mailbox.is_empty:
-            if self._reader.setdefault("role", mailbox) is mailbox:
-                self._read()
-            else:
-                mailbox.wait(unless=lambda: not self._reader)
-        return mailbox.get()
+            self._read_or_wait(mailbox)
+
+    def _read_or_wait(self, mailbox: Mailbox[Reply]) -> None:
+        if self._reader.setdefault("role", mailbox) is mailbox:
+            self._read()
+        else:
+            mailbox.wait(unless=lambda: not self._reader)
 
     def _leave(self, permit: int, mailbox: Mailbox[Reply]) -> None:
-        """Passes the reader's role to the newest request, which is likely to wait the longest."""
+        """Passes the reader's role to the thread, or else to the newest request, which will likely wait longest."""
         super()._leave(permit, mailbox)
         if self._reader.get("role") is mailbox:
             self._reader.clear()
-        if not self._reader:
+        if not self._reader and self._relay:
+            self._relay["thread"].wake()
+        elif not self._reader:
             # In one step: if another thread replaces an entry after `reversed`, CPython may read beyond the dictionary.
             for newest in map(next, map(reversed, [self._waiting.values()])):
                 newest.wake()
@@ -81,7 +112,10 @@ class ProgramGate(Gate):
         if self._waiting or self._requests.closed:
             return
         self.failure = self.failure or "the program is exiting"
-        self.disown()
+        self._requests.close()
+        # Otherwise the thread that reads from it closes it.
+        if not self._relay:
+            self._replies.close()
         # gevent may have reaped it.
         with contextlib.suppress(ChildProcessError):
             if posix.waitpid(self.pid, os.WNOHANG)[0] == 0:

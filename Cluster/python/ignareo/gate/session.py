@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import functools
-import json
 import re
 from collections.abc import Mapping
 from typing import Any
@@ -20,7 +19,9 @@ from ignareo import limits
 from ignareo.gate import environment, sharing
 from ignareo.gate.adapter import LATENCY, GatedAdapter
 from ignareo.gate.client import source
-from ignareo.gate.mailbox import Task, current_task
+from ignareo.gate.mailbox import current_task
+from ignareo.gate.ownership import Ownership
+from ignareo.gate.permit import limit_field
 
 PLAIN_TYPES = frozenset({type(None), bool, str, tuple, dict})
 SHAREABLE = frozenset({"params", "headers", "timeout", "allow_redirects", "proxies", "verify", "hooks"})
@@ -51,17 +52,17 @@ class Session(requests.Session):
     """
 
     # Slots are not pickled with the attributes that a subclass adds.
-    __slots__ = ("_creator", "_limit", "_limit_field", "_was_closed_by_creator")
+    __slots__ = ("_limit", "_limit_field", "_ownership")
     __attrs__ = [*requests.Session.__attrs__, "limit"]  # noqa: RUF012 (requests declares it)
 
     def __init__(self, limit: limits.Limit = "auto") -> None:
         super().__init__()
         self.limit = limit
-        self._creator, self._was_closed_by_creator = current_task.get(), False
+        self._ownership = Ownership(current_task.get())
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         super().__setstate__(state)
-        self._creator, self._was_closed_by_creator = current_task.get(), False
+        self._ownership = Ownership(current_task.get())
 
     @property
     def limit(self) -> limits.Limit:
@@ -69,30 +70,14 @@ class Session(requests.Session):
 
     @limit.setter
     def limit(self, limit: limits.Limit) -> None:
-        """None means the default, as in `fetch`; "none" is no limit."""
-        fields = limits.parse("auto" if limit is None else limit)
-        self._limit, self._limit_field = limit, b',"limit":%b' % json.dumps(fields).encode()
-
-    @property
-    def _task(self) -> Task | None:
-        """A thread or greenlet that a task starts does not inherit its context."""
-        own = current_task.get()
-        task = own or self._creator
-        if task is None:
-            return None
-        if task.is_running and source.serves(task):
-            return task
-        # Otherwise it may be a global, which the threads of later tasks use.
-        if own or self._was_closed_by_creator:
-            task.raise_if_cancelled()
-        return None
+        self._limit, self._limit_field = limit, limit_field(limit)
 
     def close(self) -> None:
-        self._was_closed_by_creator = current_task.get() is self._creator
+        self._ownership.close()
         super().close()
 
     def get_adapter(self, url: str) -> Any:
-        return GatedAdapter(super().get_adapter(url), self._limit_field, self._task)
+        return GatedAdapter(super().get_adapter(url), self._limit_field, self._ownership.task())
 
     def merge_environment_settings(self, url: Any, proxies: Any, stream: Any, verify: Any, cert: Any) -> Any:
         merge = functools.partial(super().merge_environment_settings, url, proxies, stream, verify, cert)
@@ -138,7 +123,7 @@ class Session(requests.Session):
             prepared = requests.PreparedRequest()
             prepared.prepare_url(url, params)
             url = prepared.url
-        task = self._task
+        task = self._ownership.task()
         batch = source.get(task).batch_of(task) if task else None
         # With equal timeouts and limits, no caller waits for longer than it would for its own request.
         settings = repr((sorted(options.items()), self._limit_field, self.verify, self.proxies, self.trust_env))
@@ -157,7 +142,7 @@ class Session(requests.Session):
         anonymous = Session(self.limit)
         anonymous.adapters, anonymous.headers, anonymous.max_redirects = self.adapters, headers, self.max_redirects
         # The environment would add the credentials of `.netrc`.
-        anonymous.trust_env, anonymous._creator = False, self._task
+        anonymous.trust_env, anonymous._ownership = False, Ownership(self._ownership.task())
         return anonymous.get(url, **{**options, "proxies": found["proxies"], "verify": found["verify"]})
 
 

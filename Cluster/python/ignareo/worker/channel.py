@@ -30,6 +30,8 @@ class Channel:
 
     def open_gate(self) -> Gate:
         if "IGNAREO_WORKER_PERMITS" not in self.variables:
-            raise TaskError("this node is too old for ignareo.Session and cannot limit its requests; upgrade it")
+            raise TaskError(
+                "this node is too old for ignareo.Session and Transport, and cannot limit requests; upgrade it"
+            )
         self.inbox.expect_replies()
         return self.gate

@@ -1,4 +1,4 @@
-"""What a worker does differently from its client's plan.
+"""What happens in a worker differently from its client's plan.
 
 The client gets these as `worker.source` in results, which all released nodes pass on, and warns about each.
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import threading
 
-OTHER_PYTHON, OTHER_FILE, LATE_IMPORT, SETTING = "p", "f", "i", "s"
+OTHER_PYTHON, OTHER_FILE, LATE_IMPORT, SETTING, HELD = "p", "f", "i", "s", "h"
 WARNINGS = {
     OTHER_PYTHON: "node %s has Python %s, another version than this program, so its workers import the script and its "
     "modules and run their top level again; to avoid that, give the node another --python-interpreter",
@@ -15,6 +15,8 @@ WARNINGS = {
     LATE_IMPORT: "workers on node %s got %s by running its module's top level again, because it could not be unpickled "
     "or was looked up by a computed name; changes that this program has made to it are missing there",
     SETTING: "workers on node %s could not configure a library as this program has (%s); see their output",
+    HELD: "requests to %s have waited for five seconds or more because of its Retry-After header or its "
+    "quota, not because of your limit",
 }
 SUMMARY_BYTES = 64
 """A node drops a longer `source`."""

@@ -27,7 +27,8 @@ CODES = {
     **dict.fromkeys(("ConnectionResetError", "BrokenPipeError", "IncompleteRead", "ServerDisconnectedError"), "lost"),
 }
 """By the names of classes, those of requests, urllib3, httpx and aiohttp too."""
-WRAPPING_LIBRARIES = ("urllib", "urllib3", "requests", "httpx", "httpcore", "aiohttp")
+WRAPPING_LIBRARIES = ("urllib", "urllib3", "requests", "httpx", "httpcore", "httpx2", "httpcore2", "aiohttp")
+STATUS_ATTRIBUTES = ("status_code", "status", "http_status")
 CHAIN_LIMIT = 16
 
 
@@ -66,6 +67,8 @@ def _code(error: BaseException) -> dict[str, Any]:
     if status is not None:
         # A node finds more cases in the response's headers, such as a 403 that is a rate limit.
         return {"code": "http_status", "retryable": status in (408, 429) or status >= 500 or None}
+    if _is_rate_limit(error):
+        return {"code": "http_status", "retryable": True}
     codes = [code for link in _chain(error) if (code := _own_code(link))]
     # A wrapper says that no connection was made, and its cause says why.
     return {"code": next((code for code in codes if code != "connect"), "connect") if codes else None}
@@ -89,12 +92,20 @@ def _status(error: BaseException) -> int | None:
     return status if isinstance(status, int) and status >= 300 else None
 
 
+def _is_rate_limit(error: BaseException) -> bool:
+    """Whether it is an SDK's error for a 429. SDKs have no common base class, but keep the status in few places."""
+    with contextlib.suppress(Exception):  # Any object may be here, with any `__getattr__`.
+        fields = vars(error)
+        return 429 in (getattr(fields.get("response"), "status_code", None), *map(fields.get, STATUS_ATTRIBUTES))
+    return False
+
+
 def _response(error: BaseException) -> dict[str, Any] | None:
     """From the errors of the HTTP libraries, and of the API clients that keep a response in the same way."""
     with contextlib.suppress(Exception):  # Any object may be here, with any `__getattr__`.
         response = vars(error).get("response")
         holder: Any = error if response is None else response
-        status = _status(error) if response is None else response.status_code
+        status = 429 if _is_rate_limit(error) else _status(error) if response is None else response.status_code
         if isinstance(status, int):
             return feedback.of_response(status, holder.headers.items())
     return None

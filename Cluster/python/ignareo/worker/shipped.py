@@ -12,10 +12,12 @@ import json
 import os
 import pickle
 import sys
+import zlib
 from collections.abc import Callable, Mapping
 from typing import Any
 
 from ignareo import classes, pickled_values, tasks, values
+from ignareo.gate import holds
 from ignareo.shipping import ANY_INSTANCE
 from ignareo.state import Closure, Prelude, Process
 from ignareo.tasks import Callee, Prepared
@@ -44,10 +46,27 @@ def run(archive: str, directory: str, first_function: str, failure: BaseExceptio
     sys.modules["__main__"] = sys.modules[classes.SCRIPT] = modules.script
     classes.may_import = True
     locks.directory = os.path.dirname(archive)
-    functions = Shipped(archive, modules, _read(directory, "prelude.pickle"))
+    prelude = _read(directory, "prelude.pickle")
+    holds.is_first = functools.partial(_is_first_to_warn, directory) if prelude.process else _forward_warning
+    functions = Shipped(archive, modules, prelude)
     functions.start(first_function.partition(":")[0], failure)
     serve(channel, functions, THREADS)
     files.flush_all()
+
+
+def _is_first_to_warn(directory: str, host: str) -> bool:
+    """All workers of a local cluster print to their client."""
+    try:
+        os.mkdir(os.path.join(directory, f"held-{zlib.crc32(host.encode())}"))
+    except OSError as error:
+        return not isinstance(error, FileExistsError)
+    return True
+
+
+def _forward_warning(host: str) -> bool:
+    """A remote worker prints only to its node's log."""
+    deviations.report(deviations.HELD, host)
+    return True
 
 
 def _read(directory: str, name: str) -> Any:

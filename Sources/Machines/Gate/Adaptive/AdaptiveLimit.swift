@@ -49,6 +49,7 @@ package struct AdaptiveLimit: Sendable {
   }
 
   package var notBefore: Instant { max(breaker.nextProbe ?? .zero, quotas.notBefore(traffic), spacing.notBefore) }
+  var quotaAvailableAt: Instant { quotas.notBefore(traffic) }
   package var isDown: Bool { breaker.nextProbe != nil }
   /// Until then, retries of an idle host's tasks may still arrive and need this state.
   package var retainUntil: Instant { max(lastOutcomeAt, notBefore) + Self.retention }

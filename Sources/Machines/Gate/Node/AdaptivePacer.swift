@@ -14,6 +14,7 @@ struct AdaptivePacer: Sendable {
 
   var isDown: Bool { !limit.isEmpty && limit[0].isDown }
   var isPacing: Bool { !limit.isEmpty && limit[0].isPacing }
+  var quotaAvailableAt: Instant { limit.isEmpty ? .zero : limit[0].quotaAvailableAt }
   var retainUntil: Instant { limit.isEmpty ? .zero : limit[0].retainUntil }
   var nextIncrease: Instant? { limit.isEmpty ? nil : limit[0].nextIncrease }
 

@@ -84,6 +84,11 @@ package struct HostGate: Sendable {
     indices[key].map { gates[$0].holdReason(at: now) } ?? .limit
   }
 
+  /// Nil unless the host has asked requests with this limit to wait.
+  package func hostHold(_ key: TaskKey, under limit: TaskLimit, at now: Instant) -> HostHold? {
+    existingIndex(of: key).flatMap { gates[$0].hostHold(under: limit, at: now) }
+  }
+
   /// What the task should request next, after its failure was excused.
   package func healthCheck(_ key: TaskKey, after url: UInt64, at now: Instant) -> HealthCheck? {
     indices[key].flatMap { gates[$0].healthCheck(after: url, at: now) }

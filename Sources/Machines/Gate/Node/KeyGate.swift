@@ -30,6 +30,13 @@ struct KeyGate: Sendable {
     requests.isHostDown ? .hostDown : pausedUntil > now ? .backoff : .limit
   }
 
+  func hostHold(under limit: TaskLimit, at now: Instant) -> HostHold? {
+    // Only an adaptive limit keeps to a quota.
+    let quotaEnd = limit.isAuto ? requests.quotaAvailableAt : .zero
+    let end = max(pausedUntil, quotaEnd)
+    return end > now ? HostHold(cause: quotaEnd > pausedUntil ? .quota : .retryAfter, remaining: end - now) : nil
+  }
+
   func healthCheck(after url: UInt64, at now: Instant) -> HealthCheck? {
     pausedUntil <= now + GateLimits.healthCheckPause ? requests.healthCheck(after: url) : nil
   }

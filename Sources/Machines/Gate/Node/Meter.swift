@@ -62,6 +62,7 @@ struct Meter: Sendable {
 
   var isEmpty: Bool { claims.isEmpty }
   var isHostDown: Bool { adaptive.isDown }
+  var quotaAvailableAt: Instant { adaptive.quotaAvailableAt }
   var slowestRate: Double? { lanes.lazy.compactMap(\.limit.ratePerSecond).min() }
   /// Until when forgetting the meter would lose something.
   var retainUntil: Instant { max(admissionPacer.settled, startPacer.settled, adaptive.retainUntil) }

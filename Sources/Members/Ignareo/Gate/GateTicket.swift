@@ -22,6 +22,8 @@ final class GateTicket: @unchecked Sendable {
     (self.key, self.terms, self.gate, self.loop) = (key, terms, gate, loop)
   }
 
+  var hostHold: HostHold? { gate.read { $0.hostHold(key, under: terms.limit, at: MonotonicClock.now) } }
+
   /// A ticket with which another loop can wait for this claim's start. This one still has to `leave`.
   func delegate(to loop: EventLoop) -> GateTicket {
     let ticket = GateTicket(key, terms, at: gate, on: loop)

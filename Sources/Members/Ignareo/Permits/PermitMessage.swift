@@ -38,6 +38,7 @@ enum PermitMessage: Sendable {
     }
     request.resource = field("resource").map { TaskKey($0.bytes).hash } ?? 0
     request.timeoutSeconds = Float(min(max(0, field("timeout_s")?.double ?? 0), TaskLimits.timeoutSeconds))
+    request.wantsNotice = field("notice")?.bool == true
     return .ask(permit: permit, task: task, request)
   }
 
@@ -67,4 +68,6 @@ struct PermitRequest: Sendable {
   var resource: UInt64 = 0
   /// 0 if unknown.
   var timeoutSeconds: Float = 0
+  /// Whether the process understands `PermitReply.held`. Any other would take it for a grant.
+  var wantsNotice = false
 }

@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Gate
 internal import JSON
 
 /// The reply to a `PermitMessage.ask`.
@@ -6,6 +7,8 @@ enum PermitReply: Equatable, Sendable {
   /// Under a rate limit, a process that cannot send by `expires` asks again. Otherwise the permits that were granted to
   /// a stalled process would reach the host together.
   case granted(expires: Timestamp?)
+  /// The request still waits, and gets another reply.
+  case held(HostHold)
   case batch(String?)
   case taskEnded
   case refused(String)
@@ -16,6 +19,9 @@ enum PermitReply: Equatable, Sendable {
       $0.member("permit", permit)
       switch self {
       case .granted(let expires): $0.member("expires_ms", ifPresent: expires.map { Int($0.milliseconds) })
+      case .held(let hold):
+        $0.member("held", hold.cause.rawValue)
+        $0.member("remaining_s", Int(hold.remaining.inSeconds.rounded(.up)))
       case .batch(let id): $0.member("batch", ifPresent: id)
       case .taskEnded:
         $0.member("error", "the task has ended")

@@ -21,6 +21,7 @@ final class PermitTable {
     let request: PermitRequest
     let owner: Owner
     let ticket: GateTicket
+    var watch: HoldWatch?
     var isWaiting = false {
       didSet { if isWaiting != oldValue { owner.noteWait?(isWaiting) } }
     }
@@ -33,12 +34,16 @@ final class PermitTable {
 
   private let loop: EventLoop
   private let capacity: Int
+  private let noticeDelay: Duration
   private let reply: (Int, PermitReply) -> Void
   private var permits: [Int: Permit] = [:]
   private var numbersByTask: [Int: Set<Int>] = [:]
 
-  init(on loop: EventLoop, capacity: Int = Limits.permits, reply: @escaping (_ permit: Int, PermitReply) -> Void) {
-    (self.loop, self.capacity, self.reply) = (loop, capacity, reply)
+  init(
+    on loop: EventLoop, capacity: Int = Limits.permits, noticeDelay: Duration = Limits.permitNotice,
+    reply: @escaping (_ permit: Int, PermitReply) -> Void
+  ) {
+    (self.loop, self.capacity, self.noticeDelay, self.reply) = (loop, capacity, noticeDelay, reply)
   }
 
   /// - Parameter owner: looks up a task; nil if it has ended.
@@ -91,14 +96,20 @@ final class PermitTable {
     if permit.ticket.admit(.request, orResume: { [weak self] in self?.start(number) }) {
       start(number)
     } else {
-      permit.isWaiting = true
+      wait(number, permit)
     }
+  }
+
+  private func wait(_ number: Int, _ permit: Permit) {
+    permit.isWaiting = true
+    guard permit.request.wantsNotice, permit.watch == nil else { return }
+    permit.watch = HoldWatch(permit.ticket, threshold: noticeDelay) { [weak self] in self?.reply(number, .held($0)) }
   }
 
   private func start(_ number: Int) {
     guard let permit = permits[number] else { return }
-    permit.isWaiting = !permit.ticket.start { [weak self] in self?.start(number) }
-    guard !permit.isWaiting else { return }
+    guard permit.ticket.start(orRetry: { [weak self] in self?.start(number) }) else { return wait(number, permit) }
+    (permit.isWaiting, permit.watch) = (false, nil)
     let hasRate = permit.ticket.terms.limit.ratePerSecond != nil
     let expiry = hasRate ? Timestamp(milliseconds: WallClock.now.milliseconds + Limits.permitMilliseconds) : nil
     reply(number, .granted(expires: expiry))

@@ -15,7 +15,9 @@ private final class PermitBench: @unchecked Sendable {
   private(set) var replies: [Int: PermitReply] = [:]
   /// Permits that wait, as their owners were told.
   private(set) var waits = 0
-  private(set) lazy var table = PermitTable(on: loop, capacity: 4) { [unowned self] in replies[$0] = $1 }
+  private(set) lazy var table = PermitTable(on: loop, capacity: 4, noticeDelay: .milliseconds(10)) { [unowned self] in
+    replies[$0] = $1
+  }
 
   private init(_ loop: EventLoop) { (self.loop, context) = (loop, .standalone(on: loop)) }
 
@@ -95,6 +97,28 @@ private final class PermitBench: @unchecked Sendable {
       try bench.ask(2, limit: "null")
       try bench.ask(3, host: "b.example", limit: "null")
       #expect(bench.replies == [3: .granted(expires: nil)])
+    }
+  }
+
+  @Test(
+    "a request that asks for a notice gets one if its host holds it, and none if its own limit does",
+    arguments: [
+      (#"{"status":429,"headers":{"Retry-After":"600"}}"#, "retry_after"),
+      (#"{"status":200,"headers":{"RateLimit-Remaining":"0","RateLimit-Reset":"600"}}"#, "quota"),
+    ])
+  func notice(response: String, cause: String) async throws {
+    try await PermitBench.run { bench in
+      try bench.ask(1, limit: #"{"auto":true}"#)
+      try bench.ask(2, host: "b.example")
+      try await bench.reply(to: 1)
+      try await bench.reply(to: 2)
+      try bench.send(#"{"outcome":1,"response":\#(response)}"#)
+      try bench.ask(3, limit: #"{"auto":true}"#)
+      try bench.send(#"{"permit":4,"host":"b.example","limit":{"concurrency":1},"notice":true}"#)
+      try bench.send(#"{"permit":5,"host":"a.example","limit":{"auto":true},"notice":true}"#)
+      let notice = try JSONValue.parse(try #require(await bench.reply(to: 5)).line(for: 5))
+      #expect(notice["held"]?.string == cause && (400...601).contains(notice["remaining_s"]?.int ?? 0))
+      #expect(bench.replies.isEmpty && bench.waits == 3)
     }
   }
 

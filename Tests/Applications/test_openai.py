@@ -1,0 +1,65 @@
+"""The `openai` package under `ignareo.Transport`, on three nodes, as the access log of nginx counts."""
+
+import json
+import pathlib
+import sys
+
+import httpx
+import pytest
+
+PACKAGE = pathlib.Path(__file__).parents[2] / "Cluster/python"
+RATE, PROMPTS = 20, 400
+COMPLETION = {"id": "1", "choices": [{"index": 0, "message": {"role": "assistant", "content": "$request_id"}}]}
+SCRIPT = """
+import os, sys, ignareo, openai
+
+client = openai.{prefix}OpenAI(
+    base_url=sys.argv[1], api_key="none", max_retries=0,
+    http_client=openai.Default{prefix}HttpxClient(transport=ignareo.{prefix}Transport("{rate}/s")),
+)
+
+{define} ask(prompt):
+    completion = {wait} client.chat.completions.create(model="any", messages=[{{"role": "user", "content": prompt}}])
+    return os.getppid(), completion.choices[0].message.content
+
+if __name__ == "__main__":
+    with ignareo.Cluster(ship=True) as cluster:
+        for node, text in cluster.map(ask, map(str, range({count})), resume="answers"):
+            print(node, text)
+"""
+
+
+@pytest.fixture
+def package_tests(monkeypatch):
+    """The modules of the package's tests, whose `conftest` has the name of this directory's."""
+    monkeypatch.syspath_prepend(PACKAGE)
+    monkeypatch.syspath_prepend(PACKAGE / "tests")
+    monkeypatch.delitem(sys.modules, "conftest")
+    return __import__("conftest"), __import__("members")
+
+
+@pytest.mark.parametrize("prefix, define, wait", [("", "def", ""), ("Async", "async def", "await")])
+def test_three_nodes_use_the_limit_without_a_429(nginx, package_tests, tmp_path, prefix, define, wait):
+    programs, cluster = package_tests
+    url = nginx(
+        "limit_req zone=all burst=5 nodelay; limit_req_status 429; access_log timed.log timed; "
+        "location / { try_files /none @complete; } "
+        f"location @complete {{ default_type application/json; return 200 '{json.dumps(COMPLETION)}'; }}",
+        http=f"limit_req_zone $server_port zone=all:1m rate={RATE}r/s; log_format timed '$msec $status $request_id';",
+    )
+    (tmp_path / "job.py").write_text(SCRIPT.format(prefix=prefix, define=define, wait=wait, rate=RATE, count=PROMPTS))
+    with cluster.Members(tmp_path) as members:
+        members.start_coordinator("boss-1")
+        for number in range(3):
+            members.start_node(f"node-{number}")
+        programs.until(lambda: len(members.get("/nodes")["nodes"]) >= 3)
+        first, second = (programs.python(tmp_path, "job.py", url, **members.variables) for _ in range(2))
+    times, statuses, ids = zip(*map(str.split, (tmp_path / "timed.log").read_text().splitlines()))
+    nodes, texts = zip(*map(str.split, first.stdout.splitlines()))
+    share = (len(times) - 1) / (float(times[-1]) - float(times[0])) / RATE
+    print(f"{share:.1%} of the limit, {statuses.count('429')} refusals", first.stderr)
+    assert set(statuses) == {"200"} and share >= 0.9
+    assert len(set(nodes)) == 3 and sorted(texts) == sorted(ids) and len(ids) == PROMPTS
+    assert second.stdout == first.stdout
+    with httpx.Client() as unlimited:
+        assert 429 in {unlimited.post(url).status_code for _ in range(100)}
