@@ -1,17 +1,19 @@
 """The Python package. CPU time is that of all processes: client, coordinator, node and workers.
 
-PYTHON_PARTS=fetch,sessions,gate,tasks,local,start in the environment chooses some of the parts:
+PYTHON_PARTS=fetch,sessions,gate,tasks,local,resume,start in the environment chooses some of the parts:
 
 fetch     `ignareo.fetch` of 5,000 pages of 10 KB and their `h1`, compared with aiohttp and lxml, from start to exit
 sessions  10,000 concurrent `requests` sessions of three requests, compared with plain gevent, from start to exit
 gate      5,000 requests with `ignareo.Session`, compared with `requests.Session` in the same five programs
 tasks     tasks that return their argument, per CPU second of a warm cluster, compared with Dask and Celery
 local     four jobs with `processes=0`, compared with `processes=1`, from start to exit
+resume    the client's peak memory while `map` yields a million stored results for the rows of a generator
 start     from the start of the interpreter to the first result, compared with Dask
 """
 
 import os
 import resource
+import tempfile
 import time
 from functools import partial
 from pathlib import Path
@@ -30,6 +32,7 @@ BODY_BYTES = 1_000
 GATE_SESSIONS = 100
 GATE_REQUESTS = 50
 LOCAL_TASKS = {"map": 50_000, "submit": 50_000, "threads": 1_000, "gevent": 1_000}
+RESUMED_ROWS = 1_000_000
 ENVIRONMENT = {
     "IGNAREO": workshop.product("ignareo"),
     "PYTHONPATH": os.path.join(workshop.ROOT, "Cluster", "python"),
@@ -39,7 +42,7 @@ ENVIRONMENT = {
 
 
 def measure(rounds: int, quiet: bool) -> list[Figure]:
-    parts = {"fetch": fetch, "sessions": sessions, "gate": gate, "tasks": tasks, "local": local, "start": start}
+    parts = {part.__name__: part for part in (fetch, sessions, gate, tasks, local, resume, start)}
     chosen = os.environ.get("PYTHON_PARTS", ",".join(parts)).split(",")
     if unknown := [name for name in chosen if name not in parts]:
         raise SystemExit(f"PYTHON_PARTS has no part {unknown[0]}; there are {', '.join(parts)}")
@@ -54,9 +57,9 @@ def command(script: str, *arguments: object) -> list[str]:
     return [workshop.PYTHON, os.path.join(workshop.PEERS, script), *map(str, arguments)]
 
 
-def run(script: str, *arguments: object) -> tuple[str, float]:
+def run(script: str, *arguments: object, limit: float = 600) -> tuple[str, float]:
     """Its output, and the CPU seconds of its process tree, in which each process waits for its children."""
-    text, cpu = workshop.output(command(script, *arguments), environment=ENVIRONMENT, limit=600)
+    text, cpu = workshop.output(command(script, *arguments), environment=ENVIRONMENT, limit=limit)
     return text, cpu
 
 
@@ -163,6 +166,23 @@ def local(contest: Contest) -> list[Figure]:
             own.run({"ignareo": partial(once, 0, job, nginx.port), "processes=1": partial(once, 1, job, nginx.port)})
             figures.append(own.figure(f"python-local-{job}-cpu", "cpu", "s", [Goal("processes=1", 1)]))
     return figures
+
+
+def resume(contest: Contest) -> list[Figure]:
+    def once(directory: str, calls: int) -> Measures:
+        started = time.monotonic()
+        memory, made = run("python_resume.py", directory, RESUMED_ROWS, limit=1_800)[0].split()
+        if int(made) != calls:
+            raise SystemExit(f"map has made {made} calls instead of {calls}")
+        return {"memory": float(memory), "wall": time.monotonic() - started}
+
+    with tempfile.TemporaryDirectory() as directory:
+        once(directory, RESUMED_ROWS)
+        contest.run({"ignareo": partial(once, directory, 0)})
+    return [
+        contest.figure("python-resume-memory", "memory", "MiB", [Goal(limit=200)]),
+        contest.figure("python-resume", "wall", "s"),
+    ]
 
 
 def start(contest: Contest) -> list[Figure]:

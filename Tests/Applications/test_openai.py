@@ -63,3 +63,14 @@ def test_three_nodes_use_the_limit_without_a_429(nginx, package_tests, tmp_path,
     assert second.stdout == first.stdout
     with httpx.Client() as unlimited:
         assert 429 in {unlimited.post(url).status_code for _ in range(100)}
+
+
+def test_the_guides_summaries_are_paid_once(nginx, package_tests, tmp_path):
+    programs, _ = package_tests
+    output = [{"type": "message", "content": [{"type": "output_text", "text": "$request_id"}]}]
+    url = nginx(f"default_type application/json; return 200 '{json.dumps({'output': output})}';")
+    (tmp_path / "texts.txt").write_text("tea\ncoffee\ntea\n")
+    script, variables = programs.recipe("summaries.py"), {"OPENAI_BASE_URL": url, "OPENAI_API_KEY": "none"}
+    first, second = (programs.python(tmp_path, "-c", script, **variables).stdout for _ in range(2))
+    assert first == second and len(set(first.split())) == 3
+    assert len((tmp_path / "access.log").read_text().splitlines()) == 3

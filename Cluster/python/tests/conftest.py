@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -22,6 +23,7 @@ from ignareo import Cluster
 
 HERE = Path(__file__).parent
 EXAMPLES = HERE.parents[1] / "examples"
+GUIDE = HERE.parents[1] / "docs/guides/python.md"
 PROGRAM = shutil.which(os.environ.get("IGNAREO") or "ignareo")
 START_S = 60
 WAIT_S = 60
@@ -54,6 +56,11 @@ def write_files(directory, files):
     for name, text in files.items():
         (directory / name).parent.mkdir(parents=True, exist_ok=True)
         (directory / name).write_text(textwrap.dedent(text))
+
+
+def recipe(name):
+    """A script of the guide."""
+    return re.search(rf"```python\n# {name}\n(.*?)```", GUIDE.read_text(), re.DOTALL)[1]
 
 
 def python(directory, *arguments, **variables):

@@ -9,7 +9,7 @@ import tracemalloc
 import numpy
 import pandas
 import pytest
-from conftest import until
+from conftest import python, recipe, until
 
 import ignareo
 from ignareo.jobs.ordering import Ordering
@@ -26,6 +26,12 @@ def test_ordered_results_fill_a_column(shop, place):
     pages = ignareo.fetch(table["url"], extract={"title": "h1"}, ordered=True, skip_invalid=True, cluster=place)
     table["title"] = [page.fields["title"] if page.ok else "" for page in pages]
     assert list(table["title"]) == [*(f"Tée {number}" for number in range(20)), "", "", "Tée 3"]
+
+
+def test_the_guides_column(shop, tmp_path):
+    pandas.DataFrame({"url": shop.pages()}).to_csv(tmp_path / "rows.csv")
+    python(tmp_path, "-c", recipe("column.py"))
+    assert list(pandas.read_csv(tmp_path / "titles.csv")["title"]) == [f"Tée {number}" for number in range(20)]
 
 
 def test_stored_and_new_results_are_ordered_together_also_with_async_for(shop, tmp_path):

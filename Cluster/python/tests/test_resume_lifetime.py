@@ -2,9 +2,11 @@
 
 import random
 import signal
+import subprocess
+import sys
 
 import pytest
-from conftest import WAIT_S, python, until, write_files
+from conftest import WAIT_S, environment, python, recipe, until, write_files
 from ledger import Job, done, serving_ledger
 
 from ignareo.addresses import Coordinator
@@ -133,6 +135,20 @@ def test_rows_of_a_lost_batch_are_unknown_until_their_cluster_is_asked(remote, c
     remote.mode = "remote"
     assert remote.run(SKUS)[0] == list(map(done, SKUS))
     assert remote.ledger.writes == dict.fromkeys(SKUS, 1)
+
+
+def test_the_guides_orders_survive_a_kill(shop, tmp_path):
+    script = recipe("orders.py").replace("http://shop.example", shop.url)
+    (tmp_path / "orders.csv").write_text("reference,number\n" + "".join(f"r{n},{n}\n" for n in range(6)))
+    shop.held = {"/orders"}
+    process = subprocess.Popen([sys.executable, "-c", script], cwd=tmp_path, env=environment(), stdout=subprocess.PIPE)
+    until(lambda: shop.requests)
+    kill(process)
+    shop.released.set()
+    lines = python(tmp_path, "-c", script).stdout.splitlines()
+    bodies = [request.body for request in shop.requests]
+    assert len(lines) == 6 and len(set(bodies)) == len(bodies) and "UnknownOutcome" in "".join(lines)
+    assert all(line == f"r{n} '{n}'" or "UnknownOutcome" in line for n, line in enumerate(lines))
 
 
 def test_a_second_program_is_refused_while_the_first_runs(tmp_path, ledger):
