@@ -56,11 +56,11 @@ class Chain:
 
     @property
     def has_losses(self) -> bool:
-        return self._backlog.loss is not None or self._unreported is not None
+        return self._backlog.loss is not None or self._unseen_failure is not None
 
     @property
-    def _unreported(self) -> BaseException | None:
-        return self.recorder.failure if self.recorder and not self.recorder.is_reported else None
+    def _unseen_failure(self) -> BaseException | None:
+        return self.recorder.failure if self.recorder and not self.recorder.is_failure_seen else None
 
     @property
     def unfinished(self) -> int:
@@ -79,10 +79,13 @@ class Chain:
         if invocation:
             future.invocation = invocation
         self._backlog.add(task, future)
+        self._start_sender()
+        return future
+
+    def _start_sender(self) -> None:
         if not self._sender.is_started:
             open_chains.add(self)
             self._sender.start(owner=self)
-        return future
 
     def withdraw(self, future: TaskFuture, *, interrupts: bool = False) -> bool:
         """Returns whether the task is cancelled, durably so if it was sent."""
@@ -131,6 +134,9 @@ class Chain:
     def close(self) -> None:
         """Takes no more. Its batches end when their tasks have."""
         self._backlog.close()
+        if self._backlog.task_count and not self.is_over:
+            # Ctrl-C may have interrupted the first `add`.
+            self._start_sender()
 
     def abandon(self) -> None:
         self._backlog.abandon()
@@ -143,8 +149,8 @@ class Chain:
         """Raises what has kept results from coming, because the program may not have looked at the futures."""
         if (loss := self._backlog.loss) and not self._backlog.cancelled.is_set():
             raise loss()
-        if self.recorder and (failure := self._unreported):
-            self.recorder.is_reported = True
+        if self.recorder and (failure := self._unseen_failure):
+            self.recorder.is_failure_seen = True
             raise failure
 
     def cancel(self, *, reports: bool = False) -> None:
@@ -177,5 +183,5 @@ class Chain:
         else:
             self.close()
             self._sender.wait()
-        if failure := self._unreported:
+        if failure := self._unseen_failure:
             log.warning("%s", failure)

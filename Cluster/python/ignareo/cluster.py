@@ -248,30 +248,32 @@ class Cluster(Executor):
         self._batches.check_open()
         deadline = None if timeout is None else time.monotonic() + timeout
         count, calls = min(map(length, iterables)), zip(*iterables)
-        if resume is None:
-            runner: Tasks = PlainTasks(self._submitter(fn, count))
-        else:
-            # Other programs start sooner without SQLite.
-            from ignareo.resume.rows import Job, Rows  # noqa: PLC0415
-
-            options = {"resume": resume, "id": id, "resend": resend}
-            job = Job.of(fn, self._fields, options, is_local=self._local is not None, ships=self._shipper is not None)
-            runner = Rows(job, self._batches, functools.partial(self._submitter, fn, count), deadline)
         is_sized = count < sys.maxsize
         runs_unread = is_sized or (self._calls is not None and buffersize is None)
-        inputs = Inputs(calls, runner, is_sized=is_sized, runs_unread=runs_unread)
+        rows = None
         try:
+            if resume is not None:
+                rows = self._resume(fn, count, deadline, {"resume": resume, "id": id, "resend": resend})
+            runner = rows or PlainTasks(self._submitter(fn, count))
+            inputs = Inputs(calls, runner, is_sized=is_sized, runs_unread=runs_unread)
             if count <= EAGER_INPUTS and buffersize is None:
                 inputs.submit_all()
             results: Results[Any] = Results(
                 inputs, buffersize or BUFFER, deadline, returns_exceptions=return_exceptions
             )
+            self._batches.track(inputs, results)
         except BaseException:
-            if resume is not None:
-                inputs.cancel()
+            if rows:
+                rows.cancel(())
             raise
-        self._batches.track(inputs, results)
         return results
+
+    def _resume(self, fn: Callee, count: int, deadline: float | None, options: dict[str, Any]) -> Tasks:
+        # Other programs start sooner without SQLite.
+        from ignareo.resume.rows import Job, Rows  # noqa: PLC0415
+
+        job = Job.of(fn, self._fields, options, is_local=self._local is not None, ships=self._shipper is not None)
+        return Rows(job, self._batches, functools.partial(self._submitter, fn, count), deadline)
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
         """Takes no more tasks, and waits for those that there are; with `cancel_futures` it cancels them all, except

@@ -69,6 +69,8 @@ class TaskFuture(Future):  # type: ignore[type-arg]
     has_started = False
     is_read = False
     """Whether the program has asked for its outcome. It only ever becomes true."""
+    is_breakdown = False
+    """Whether its error is not the task's own, but one of the cluster. Set before that error."""
     _is_notified = False
     _may_block = False
     """Whether it has callbacks of the program. It only ever becomes true."""
@@ -128,6 +130,7 @@ class TaskFuture(Future):  # type: ignore[type-arg]
     def fail(self, error: BaseException) -> None:
         """Unless its cancellation came first."""
         self.release()
+        self.is_breakdown |= not (self.done() or isinstance(error, TaskError))
         with contextlib.suppress(InvalidStateError):
             self.set_exception(error)
 

@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import CancelledError, Future
 from typing import Any, Generic, NamedTuple, Protocol, TypedDict, TypeVar
 
-from ignareo.errors import ClusterError, JobError, TaskError
 from ignareo.futures import Submit, TaskFuture, log
 
 T = TypeVar("T")
@@ -32,6 +31,10 @@ class MapOptions(TypedDict, total=False):
 
 class Pending(Protocol):
     """The part of a future that a `map` uses."""
+
+    @property
+    def is_breakdown(self) -> bool:
+        """Whether its error is one of the iterator, the cluster or the job, and so is not its input's result."""
 
     def done(self) -> bool: ...
     def exception(self, timeout: float | None = None) -> object: ...
@@ -97,9 +100,7 @@ class Inputs:
         except Exception as error:
             is_of_input = isinstance(error, (TypeError, ValueError))
             # The results of the inputs before it come first.
-            failed = Future[Any]() if is_of_input and args is not None else Breakdown()
-            failed.set_exception(error)
-            self.ahead.append(failed)
+            self.ahead.append(Unsubmitted(error, is_breakdown=args is None or not is_of_input))
             self.unreported = self.unreported or error
             if stops_at_error or not is_of_input or (args is None and not self.is_sized):
                 self.finish()
@@ -122,8 +123,11 @@ class Inputs:
         self._tasks.cancel(pending)
 
 
-class Breakdown(Future):  # type: ignore[type-arg]
-    """Has an error of the iterator or of the cluster, which is no input's result."""
+class Unsubmitted(Future):  # type: ignore[type-arg]
+    def __init__(self, error: Exception, *, is_breakdown: bool) -> None:
+        super().__init__()
+        self.is_breakdown = is_breakdown
+        self.set_exception(error)
 
 
 class Results(Iterator[T], Generic[T]):
@@ -197,8 +201,7 @@ def _value_or_error(future: Pending, timeout: float | None) -> Any:
     try:
         return future.result()
     except Exception as error:
-        is_of_map = isinstance(error, (ClusterError, JobError, CancelledError)) and not isinstance(error, TaskError)
-        if is_of_map or isinstance(future, Breakdown):
+        if future.is_breakdown or type(error) is CancelledError:
             raise
         return error
     finally:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 import io
+import operator
 import os
 import pickle
 import sys
@@ -48,11 +49,21 @@ def _tracked_class(identifier: str) -> Any:
     return kind
 
 
-class _Pickler(pickle.Pickler):
+class ModelPickler(pickle.Pickler):
+    """Also takes pydantic's generic models, such as the parsed responses of SDKs, whose classes have no name."""
+
+    def reducer_override(self, item: Any) -> Any:
+        generic = vars(item).get("__pydantic_generic_metadata__") if issubclass(type(item), type) else None
+        if generic and generic["origin"]:
+            return operator.getitem, (generic["origin"], generic["args"])
+        return NotImplemented
+
+
+class _Pickler(ModelPickler):
     def reducer_override(self, item: Any) -> Any:
         if issubclass(type(item), type) and (identifier := _tracked_classes("CLASS").get(item)):
             return _tracked_class, (identifier,)
-        return NotImplemented
+        return super().reducer_override(item)
 
 
 class _Unpickler(pickle.Unpickler):

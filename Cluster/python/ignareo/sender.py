@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import threading
 import time
 import uuid
@@ -39,6 +40,7 @@ class Sender:
         self._batches = Rotation(settings, backlog, self._notices, self._line)
         self._lock = threading.Lock()
         self._is_running = False
+        self._threads = itertools.count()
         self._ended = threading.Event()
         # Since when requests exceed the quota, and since when no unfinished task of this chain could free any of it.
         self._refused_since: float | None = None
@@ -76,6 +78,9 @@ class Sender:
                 log.warning("the batch could not be cancelled in time; run `ignareo cancel %s`", name)
 
     def _run(self, _owner: object) -> None:
+        # Ctrl-C may have interrupted a `start` whose thread runs all the same.
+        if next(self._threads):
+            return
         try:
             self._send_all()
         except Stopped:

@@ -18,11 +18,12 @@ from concurrent.futures import TimeoutError as MapTimeout
 import numpy
 import pandas
 import pytest
-from conftest import WAIT_S, python, until, write_files
+from conftest import HERE, WAIT_S, python, until, write_files
 
 import ignareo
 from ignareo import Cluster, JobError, TaskError, UnknownOutcome, values
 from ignareo.resume import database
+from ignareo.resume.claims import claim
 from ignareo.resume.identity import Keys, canonical
 from ignareo.resume.signature import Signature
 
@@ -133,21 +134,30 @@ def test_results_of_this_process_come_back_with_their_types(pool, job):
 def test_results_and_errors_of_worker_processes_have_the_next_runs_classes(program, tmp_path):
     script = """
         import os, ignareo
+        from models import Parsed
         class Receipt:
             def __init__(self, sku): self.sku = sku
         class SoldOut(Exception): pass
         def order(sku):
             os.mkdir(sku)
             if sku == "none": raise SoldOut(sku)
-            return Receipt(sku)
+            return Receipt(Parsed[str](content=sku))
         if __name__ == "__main__":
             with ignareo.Cluster.local(processes=1) as cluster:
                 results = cluster.map(order, ["tea", "none"], resume="job", return_exceptions=True)
             receipt, error = results
-            print(type(receipt) is Receipt, receipt.sku, isinstance(error, SoldOut), error, error.__cause__ is not None)
+            print(type(receipt) is Receipt, receipt.sku.content, end=" ")
+            print(isinstance(error, SoldOut), error, error.__cause__ is not None)
     """
-    write_files(tmp_path, {"job.py": script})
-    assert [python(tmp_path, "job.py").stdout for _ in range(2)] == ["True tea True none True\n"] * 2
+    models = """
+        import pydantic, typing
+        T = typing.TypeVar("T")
+        class Parsed(pydantic.BaseModel, typing.Generic[T]):
+            content: T
+    """
+    write_files(tmp_path, {"job.py": script, "site-packages/models.py": models})
+    variables = {"PYTHONPATH": os.pathsep.join([str(HERE.parent), str(tmp_path / "site-packages")])}
+    assert [python(tmp_path, "job.py", **variables).stdout for _ in range(2)] == ["True tea True none True\n"] * 2
 
 
 def test_a_remote_result_is_never_unpickled(shipping, job, tmp_path):
@@ -164,7 +174,7 @@ def test_a_remote_result_is_never_unpickled(shipping, job, tmp_path):
         assert list(shipping.map(order, ["tea"], resume=job)) == [Order("tea", 2)]
     with contextlib.closing(database.connect(str(job))) as connection:
         connection.execute("UPDATE rows SET outcome = ?", (json.dumps(trap),))
-    with pytest.raises(TypeError, match="cannot be decoded"):
+    with pytest.raises(TaskError, match=r"has succeeded, but .*cannot be decoded"):
         list(shipping.map(order, ["tea"], resume=job))
     assert not (tmp_path / "unpickled").exists()
 
@@ -248,6 +258,31 @@ def test_a_result_that_cannot_be_stored_stops_the_job_and_counts_as_failed(pool,
     )
 
 
+def test_a_directory_that_cannot_record_calls_stops_the_job(pool, job):
+    work = Counted(lambda number: number or (job.rename(job.with_name("moved")) and 0))
+    with pytest.raises(JobError, match="cannot record"):
+        list(pool.map(work, range(100), resume=job, buffersize=1, return_exceptions=True))
+    assert list(pool.map(work, range(100), resume=job.with_name("moved"))) == list(range(100))
+    assert sorted(work.calls) == list(range(100))
+
+
+@pytest.mark.parametrize("has_thread", [False, True])
+def test_ctrl_c_while_the_first_task_is_sent_leaves_the_cluster_usable(program, job, monkeypatch, has_thread):
+    start = threading.Thread.start
+
+    def interrupt(thread):
+        monkeypatch.undo()
+        if has_thread:
+            start(thread)
+        raise KeyboardInterrupt
+
+    with Cluster.local(processes=0) as pool:
+        monkeypatch.setattr(threading.Thread, "start", interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            pool.map(abs, range(5), resume=job)
+        assert list(pool.map(abs, range(5), resume=job)) == list(range(5))
+
+
 def test_the_end_of_the_block_reports_a_stopped_job_that_nobody_reads(program, job):
     with pytest.raises(JobError, match="cannot be stored"), Cluster.local(processes=0) as pool:
         pool.map(lambda _: threading.Lock(), range(10), resume=job)
@@ -298,12 +333,17 @@ def test_a_newer_format_and_a_corrupt_file_are_refused_and_kept(pool, job):
 
 
 def test_a_worker_of_an_earlier_run_starts_no_call(pool, job):
-    from ignareo.resume.claims import claim
-
     assert list(pool.map(abs, [1], resume=job)) == [1]
     with pytest.raises(TaskError, match="a later run has taken over") as raised:
         claim(str(job), "earlier", "00")
     assert raised.value.effect is False
+
+
+def test_a_late_claim_keeps_the_stored_result(pool, job):
+    assert list(pool.map(abs, [1], resume=job)) == [1]
+    with contextlib.closing(database.connect(str(job))) as connection:
+        claim(str(job), *connection.execute("SELECT run, hex(key) FROM rows").fetchone())
+    assert list(pool.map(abs, [1], resume=job)) == [1]
 
 
 def test_maps_and_other_tasks_share_max_workers(shipping, local, tmp_path):
@@ -338,6 +378,22 @@ def test_return_exceptions_yields_the_errors_of_calls_and_of_inputs(shipping, wr
     rows = wrap([1, 0, threading.Lock(), 2])
     first, zero, unsent, last = shipping.map(lambda number: 2 // number, rows, return_exceptions=True)
     assert (first, last) == (2, 1) and isinstance(zero, ZeroDivisionError) and isinstance(unsent, TypeError)
+
+
+def test_return_exceptions_yields_this_packages_errors_if_the_call_raises_them(pool):
+    def fail(error):
+        raise error
+
+    errors = [JobError("nested"), ignareo.Unreachable("other cluster")]
+    assert list(pool.map(fail, errors, return_exceptions=True)) == errors
+
+
+def test_return_exceptions_raises_the_error_of_a_lost_cluster(program):
+    with pytest.raises(ignareo.Unreachable), Cluster.local(timeout=0.1) as cluster:
+        results = cluster.map("sleep", [{"seconds": WAIT_S}], return_exceptions=True)
+        cluster._local.stop()
+        with pytest.raises(ignareo.Unreachable):
+            next(results)
 
 
 def test_return_exceptions_raises_what_would_leave_rows_out(pool):

@@ -15,8 +15,8 @@ _reported: dict[str, object] = {}
 """By host. Guarded by: the GIL."""
 
 
-def is_first(host: str) -> bool:
-    """Whether no other process of the program has warned. Guarded by: a worker replaces it before it runs tasks."""
+def should_log(host: str) -> bool:
+    """A worker replaces it before it runs tasks, so that its client sees the warning, and only once."""
     return True
 
 
@@ -26,7 +26,7 @@ def reporter(host: str) -> Callable[[Mapping[str, Any]], None] | None:
 
 
 def _report(host: str, notice: Mapping[str, Any]) -> None:
-    if _reported.setdefault(host, notice) is notice and is_first(host):
+    if _reported.setdefault(host, notice) is notice and should_log(host):
         # Most workers start sooner without it.
         importlib.import_module("logging").getLogger("ignareo").warning(
             "requests to %s have waited for five seconds because of %s, not because of your limit; they continue in "

@@ -16,6 +16,8 @@ from ignareo.errors import TaskError
 from ignareo.gate.mailbox import native
 from ignareo.resume import database
 
+REFUSAL = "a call of map cannot start, because "
+
 
 class _Request(NamedTuple):
     job: tuple[str, str]
@@ -47,7 +49,7 @@ class _Claims:
         request = _Request((directory, run), bytes.fromhex(key), SimpleQueue())
         self._requests.put(request)
         if failure := request.reply.get():
-            message = f"the call has not started, because {directory} cannot record that: {failure}"
+            message = f"{REFUSAL}{directory} cannot record it: {failure}"
             raise TaskError(message, code="rejected", retryable=False, effect=False)
 
     def _serve(self) -> None:
@@ -70,9 +72,11 @@ def _commit(directory: str, run: str, keys: list[bytes]) -> str | None:
         # A worker outlives its killed client for a moment.
         if connection.execute("SELECT run FROM job").fetchone() != (run,):
             return "a later run has taken over"
+        # The second copy of a repeatable task may start after the first one's result is stored.
         connection.executemany(
-            "INSERT OR REPLACE INTO rows (key, run, state) VALUES (?, ?, ?)",
-            [(key, run, database.STARTED) for key in keys],
+            "INSERT OR REPLACE INTO rows (key, run, state) SELECT ?, ?, ? "
+            "WHERE NOT EXISTS (SELECT 1 FROM rows WHERE key = ? AND state = ?)",
+            [(key, run, database.STARTED, key, database.OK) for key in keys],
         )
     return None
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from ignareo.errors import JobError
 from ignareo.futures import TaskFuture, log, outcome_of
 from ignareo.inprocess.invocations import Invocation, Outcome
-from ignareo.resume import records
+from ignareo.resume import claims, records
 from ignareo.resume.database import STARTED
 from ignareo.resume.records import Record
 from ignareo.resume.store import Store
@@ -66,8 +66,8 @@ class Recorder:
         self._ended = threading.Event()
         self.failure: JobError | None = None
         """Why it has stopped by itself."""
-        self.is_reported = False
-        """Whether the program has left the results, and so needs no other report of the failure."""
+        self.is_failure_seen = False
+        """Also true once the program has left the results, since it then wants no more of them."""
         while (holder := _holders.setdefault(directory, self)) is not self:
             if not holder._is_stopped and (holder._unfinished or not holder._is_finished):
                 raise JobError(f"another map of this program is using {directory}; read or close() its results first")
@@ -132,9 +132,11 @@ class Recorder:
 
     def _release_if_idle(self) -> None:
         if self._is_finished and not self._unfinished and next(self._releases) == 0:
-            self.store.close()
-            _holders.pop(self._directory, None)
-            self._ended.set()
+            try:
+                self.store.close()
+            finally:
+                _holders.pop(self._directory, None)
+                self._ended.set()
 
     # For the chain's threads.
 
@@ -148,16 +150,16 @@ class Recorder:
         try:
             saved = self.store.save((future.key, record) for future, _, record in ended)
         except JobError as error:
-            if not self._ended.is_set():
-                self._fail(error)
-            saved, ended = set(), [(future, Outcome(error=error), None) for future, _, _ in ended]
+            saved, ended = set(), [(future, Outcome(error=self._fail(error)), None) for future, _, _ in ended]
         if self.failure:
             self.stop()
         # A program that has its last result may delete the directory at once.
         for future, _, _ in ended:
             self._remove(future)
         for future, outcome, record in ended:
-            if record and record.state == STARTED and future.key in saved:
+            if self.failure and outcome.error is self.failure:
+                future.fail(self.failure)
+            elif record and record.state == STARTED and future.key in saved:
                 future.fail(records.unknown_outcome(record, future.position))
             elif type(outcome.error) is CancelledError:
                 future.set_cancelled()
@@ -180,8 +182,12 @@ class Recorder:
                 return outcome, records.of_own_value(outcome.value)
             except Exception as cause:  # Pickling runs the value's own code.
                 return self._unstorable(future, f"{type(cause).__name__}: {cause}")
-        if result["status"] == "error" and UNSENDABLE_RESULT.match(result["error"]["message"]):
-            return self._unstorable(future, result["error"]["message"])
+        message = result["error"]["message"] if result["status"] == "error" else ""
+        if UNSENDABLE_RESULT.match(message):
+            return self._unstorable(future, message)
+        if message.startswith(claims.REFUSAL):
+            # An earlier attempt may have claimed the row, and keeps it unknown.
+            return Outcome(error=self._fail(JobError(message))), Record(STARTED, None, None)
         if future.invocation and result["status"] == "error" and error:
             result = records.with_own_error(result, error)
         return outcome, records.of_result(result, self._origin)

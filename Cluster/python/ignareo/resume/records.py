@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import datetime
+import io
 import json
 import pickle
 from typing import Any, NamedTuple
@@ -12,6 +13,7 @@ from typing import Any, NamedTuple
 from ignareo import exceptions, values
 from ignareo.errors import TaskError, UnknownOutcome
 from ignareo.futures import error_of
+from ignareo.pickled_values import ModelPickler
 from ignareo.resume.database import FAILED, OK, STARTED
 
 LOCAL, SHIPPED, PREINSTALLED, TASK_TYPE = "local", "shipped", "preinstalled", "type"
@@ -22,8 +24,8 @@ CUT_OFF_CODES = ("timeout", "lost", "worker_crashed")
 CONTAINERS_AND_TIMES = (dict, list, datetime.date, datetime.timedelta)
 EXACT_TYPES = {*CONTAINERS_AND_TIMES, datetime.datetime, collections.Counter, collections.OrderedDict}
 UNKNOWN_ADVICE = (
-    'It is not repeated: check whether it took effect, and if not, pass that row to map with resend="unknown". '
-    "With return_exceptions=True, the other rows continue"
+    'Check that at its target. With return_exceptions=True, the other rows continue; resend="unknown" repeats every '
+    "unknown call among the rows that you pass"
 )
 _dump = json.JSONEncoder(separators=(",", ":")).encode
 
@@ -73,11 +75,18 @@ def load(record: Record, position: int) -> Any:
     """Returns the row's value, or raises its error. `position` counts the inputs of this run, from 1."""
     outcome = json.loads(record.outcome or "{}")
     if record.state == OK:
-        unpickle = pickle.loads if record.origin == LOCAL else None
-        return outcome if record.origin == TASK_TYPE else values.decode(outcome, unpickle)
+        return outcome if record.origin == TASK_TYPE else _decode(outcome, record.origin, position)
     if record.state == FAILED:
         raise error_of({**outcome, "status": "error"}, is_shipped=record.origin in (LOCAL, SHIPPED))
     raise unknown_outcome(record, position)
+
+
+def _decode(value: Any, origin: str | None, position: int) -> Any:
+    try:
+        return values.decode(value, pickle.loads if origin == LOCAL else None)
+    except Exception as error:  # Such as a class that was renamed.
+        message = f"the call for input {position} has succeeded, but this program cannot load its result: {error}"
+        raise TaskError(message, retryable=False) from error
 
 
 def unknown_outcome(record: Record, position: int) -> UnknownOutcome:
@@ -91,7 +100,9 @@ def unknown_outcome(record: Record, position: int) -> UnknownOutcome:
 
 
 def _pickled(value: Any) -> bytes:
-    data = pickle.dumps(value, PICKLE_PROTOCOL)
+    buffer = io.BytesIO()
+    ModelPickler(buffer, PICKLE_PROTOCOL).dump(value)
+    data = buffer.getvalue()
     # Some objects can be pickled but not unpickled, which the next run would find out too late.
     pickle.loads(data)
     return data

@@ -135,7 +135,7 @@ class Rows:
         self._recorder.finish()
 
     def cancel(self, _pending: Iterable[Pending]) -> None:
-        self._recorder.is_reported = True
+        self._recorder.is_failure_seen = True
         self._recorder.stop()
         self._outcomes.close()
 
@@ -172,13 +172,20 @@ class StoredOutcomes:
             self.close()
 
 
-class StoredRow(NamedTuple):
-    """A `Pending` result that an earlier run has stored."""
+class StoredRow:
+    """A `Pending` result that an earlier run has stored.
 
-    outcomes: StoredOutcomes
-    key: bytes
-    record: Record
-    position: int
+    Guarded by: as `Rows`.
+    """
+
+    __slots__ = ("_key", "_outcomes", "_position", "_record", "is_breakdown")
+
+    def __init__(self, outcomes: StoredOutcomes, key: bytes, record: Record, position: int) -> None:
+        self._outcomes = outcomes
+        self._key = key
+        self._record = record
+        self._position = position
+        self.is_breakdown = False
 
     def done(self) -> bool:
         return True
@@ -187,7 +194,11 @@ class StoredRow(NamedTuple):
         """Only `result` decodes the outcome."""
 
     def result(self, timeout: float | None = None) -> Any:
-        record = self.record
+        record = self._record
         if record.state == OK and record.outcome is None:
-            record = record._replace(outcome=self.outcomes.value(self.key))
-        return records.load(record, self.position)
+            try:
+                record = record._replace(outcome=self._outcomes.value(self._key))
+            except JobError:
+                self.is_breakdown = True
+                raise
+        return records.load(record, self._position)

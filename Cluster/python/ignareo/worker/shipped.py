@@ -47,7 +47,7 @@ def run(archive: str, directory: str, first_function: str, failure: BaseExceptio
     classes.may_import = True
     locks.directory = os.path.dirname(archive)
     prelude = _read(directory, "prelude.pickle")
-    holds.is_first = functools.partial(_is_first_to_warn, directory) if prelude.process else _forward_warning
+    holds.should_log = functools.partial(_is_first_to_warn, directory) if prelude.process else _forward_warning
     functions = Shipped(archive, modules, prelude)
     functions.start(first_function.partition(":")[0], failure)
     serve(channel, functions, THREADS)
@@ -64,7 +64,7 @@ def _is_first_to_warn(directory: str, host: str) -> bool:
 
 
 def _forward_warning(host: str) -> bool:
-    """A remote worker prints only to its node's log."""
+    """A remote worker logs only on its node, so its results also carry the warning."""
     deviations.report(deviations.HELD, host)
     return True
 
