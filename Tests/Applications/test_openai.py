@@ -54,8 +54,8 @@ def test_three_nodes_use_the_limit_without_a_429(nginx, package_tests, tmp_path,
             members.start_node(f"node-{number}")
         programs.until(lambda: len(members.get("/nodes")["nodes"]) >= 3)
         first, second = (programs.python(tmp_path, "job.py", url, **members.variables) for _ in range(2))
-    times, statuses, ids = zip(*map(str.split, (tmp_path / "timed.log").read_text().splitlines()))
-    nodes, texts = zip(*map(str.split, first.stdout.splitlines()))
+    times, statuses, ids = zip(*map(str.split, (tmp_path / "timed.log").read_text().splitlines()), strict=True)
+    nodes, texts = zip(*map(str.split, first.stdout.splitlines()), strict=True)
     share = (len(times) - 1) / (float(times[-1]) - float(times[0])) / RATE
     print(f"{share:.1%} of the limit, {statuses.count('429')} refusals", first.stderr)
     assert set(statuses) == {"200"} and share >= 0.9

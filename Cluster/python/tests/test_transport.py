@@ -175,7 +175,7 @@ def test_a_limit_and_a_warning_hold_across_the_tasks_of_a_cluster(program, site,
             with ignareo.Cluster.local(processes=2) as cluster:
                 print(*{*cluster.map(visit, urls[:4]), *cluster.map(visit_async, urls[:4])})
                 cluster.submit(visit, sys.argv[1] + "/429?Retry-After=8").result()
-                maps = [cluster.options(timeout_s=7).map(one, urls) for one in (visit, visit_async)]
+                maps = [cluster.map(one, urls) for one in (visit, visit_async)]
                 print(*{status for statuses in maps for status in statuses})
     """
     done = run(tmp_path, script, site.url)
