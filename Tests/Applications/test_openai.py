@@ -38,8 +38,9 @@ def package_tests(monkeypatch):
     return __import__("conftest"), __import__("members")
 
 
-@pytest.mark.parametrize("prefix, define, wait", [("", "def", ""), ("Async", "async def", "await")])
-def test_three_nodes_use_the_limit_without_a_429(nginx, package_tests, tmp_path, prefix, define, wait):
+@pytest.mark.parametrize("words", [("", "def", ""), ("Async", "async def", "await")])
+def test_three_nodes_use_the_limit_without_a_429(nginx, package_tests, tmp_path, words):
+    prefix, define, wait = words
     programs, cluster = package_tests
     url = nginx(
         "limit_req zone=all burst=5 nodelay; limit_req_status 429; access_log timed.log timed; "

@@ -23,7 +23,7 @@ STARTED, OK, FAILED = "started", "ok", "failed"
 def connect(directory: str) -> sqlite3.Connection:
     """It creates no file, so a worker cannot revive a directory that was deleted."""
     uri = f"{Path(directory, FILE).as_uri()}?mode=rw"
-    return sqlite3.connect(uri, BUSY_S, isolation_level=None, check_same_thread=False, uri=True)
+    return sqlite3.connect(uri, timeout=BUSY_S, isolation_level=None, check_same_thread=False, uri=True)
 
 
 @contextlib.contextmanager
