@@ -211,6 +211,14 @@ def test_an_sdks_error_for_a_429_has_the_code_http_status(attributes):
     assert failures.describe(SDKError(status_code=400))["code"] is None
 
 
+@pytest.mark.parametrize("status, code", [(429, "http_status"), (404, None)])
+def test_only_a_429_of_httpx2_has_a_code_so_that_other_statuses_are_still_retried(status, code):
+    httpx2 = pytest.importorskip("httpx2")
+    with pytest.raises(httpx2.HTTPStatusError) as raised:
+        httpx2.Response(status, request=httpx2.Request("GET", "http://shop.example/")).raise_for_status()
+    assert failures.describe(raised.value)["code"] == code
+
+
 def order_and_be_refused(path):
     with open(path, "a") as file:
         file.write("x")

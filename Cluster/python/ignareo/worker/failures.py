@@ -27,7 +27,7 @@ CODES = {
     **dict.fromkeys(("ConnectionResetError", "BrokenPipeError", "IncompleteRead", "ServerDisconnectedError"), "lost"),
 }
 """By the names of classes, those of requests, urllib3, httpx and aiohttp too."""
-WRAPPING_LIBRARIES = ("urllib", "urllib3", "requests", "httpx", "httpcore", "httpx2", "httpcore2", "aiohttp")
+WRAPPING_LIBRARIES = ("urllib", "urllib3", "requests", "httpx", "httpcore", "aiohttp")
 STATUS_ATTRIBUTES = ("status_code", "status", "http_status")
 CHAIN_LIMIT = 16
 
