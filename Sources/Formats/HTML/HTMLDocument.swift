@@ -29,6 +29,13 @@ package struct HTMLDocument: Sendable {
     (self.tree, self.links, self.openElement) = (tree, links, openElement)
   }
 
+  /// A copy in which the nodes keep their IDs.
+  func edited(_ edit: (inout NodeArena) -> Void) -> HTMLDocument {
+    var copy = tree
+    edit(&copy)
+    return HTMLDocument(copy)
+  }
+
   /// An upper bound of the IDs; some below it may belong to no node of the tree.
   package var nodeCount: Int { tree.count }
 
@@ -56,6 +63,11 @@ package struct HTMLDocument: Sendable {
     tree.attributes[tree[node].attributes].lazy.map { [bytes = tree.bytes] in ($0.name, bytes[$0.value.range]) }
   }
 
+  /// Whether any element has such an attribute. This is much faster than a walk.
+  func containsAttribute(_ name: NameID, where matches: (ArraySlice<UInt8>) -> Bool) -> Bool {
+    tree.attributes.contains { $0.name == name && matches(tree.bytes[$0.value.range]) }
+  }
+
   /// The content of a text or comment node, with character references decoded. A whole page merges adjacent text.
   package func data(of node: Node) -> ArraySlice<UInt8> { tree.bytes[tree[node].data] }
 
@@ -74,6 +86,17 @@ package struct HTMLDocument: Sendable {
   }
 
   func firstElement(in node: Node) -> Node? { children(of: node).first { kind(of: $0) == .element } }
+
+  func nextElement(after node: Node) -> Node? {
+    sequence(first: node, next: nextSibling).dropFirst().first { kind(of: $0) == .element }
+  }
+
+  func elements(in node: Node) -> some Sequence<Node> { children(of: node).lazy.filter { kind(of: $0) == .element } }
+
+  /// Whether the element has an attribute of this value, ignoring ASCII case.
+  func has(_ name: NameID, _ lowercased: StaticString, _ element: Node) -> Bool {
+    attribute(name, of: element)?.equals(lowercased) == true
+  }
 
   /// An attribute that is a non-negative integer, up to its tenth digit.
   func number(in name: NameID, of node: Node) -> Int? {

@@ -57,6 +57,93 @@ private func content(_ page: String) throws -> String {
   }
 
   @Test(arguments: [
+    "<div class=event-date>Kept</div>", "<p class='rounded backdrop-filter share-price'>Kept</p>",
+    "<div class=review><p>Kept \(sentence)</div>", "<h2 class=related>Kept</h2>", "<p class=dialog>Kept</p>",
+    "<figure class=social><img src=a alt=Kept></figure>", "<a href=a><div class=date>Kept</div><h2>Evening</h2></a>",
+    "<div class=meta>Kept, and more <div class=share>\(links)</div> words than the links have</div>",
+  ])
+  func aNameAloneRemovesNothingFromTheMidstOfTheText(part: String) throws {
+    let markdown = try content("<h1>Tea</h1>\(text)\(part)\(text)")
+    #expect(markdown.contains("Kept") && !markdown.contains("Extra"))
+  }
+
+  @Test(arguments: [
+    "<div class=share>To: \(links)</div>", "<div class=actions><button>Extra</button></div>",
+    "<div class=newsletter>Extra words<input type=email></div>",
+    "<div class=ad><a href=a><img src=a alt=Extra></a></div>",
+    "<div class=modal><p>Extra \(sentence)<button>Close</button></div>", "<div aria-modal=true>Extra</div>",
+    "<div popover>Extra</div>", "<div hidden>Extra</div>", "<aside><p>Extra</aside>",
+    "<button aria-controls=a>Extra</button><div id=a hidden>\(links)</div>",
+    "<button aria-controls=a>Extra</button><div id=a role=dialog hidden>Extra</div>",
+    "<button aria-controls=a aria-haspopup=true>Extra</button><div id=a hidden>Extra</div>",
+    "<h2>Help</h2><div class=modal hidden>Extra</div>", "<h2>Help</h2><p>Ask us.<div hidden>Extra</div>",
+    "<h2>Help</h2><div hidden>Ask us.</div><div hidden>Extra</div>", "<h2 hidden>Extra</h2><p hidden>Extra</p>",
+  ])
+  func linksControlsAndDialogsAreRemovedFromTheMidstOfTheText(part: String) throws {
+    #expect(try !content("<h1>Tea</h1>\(text)\(part)\(text)").contains("Extra"))
+  }
+
+  @Test func aNameRemovesWhatPrecedesOrFollowsAllText() throws {
+    let comments = "<div class=comments><p>Extra \(sentence)</div><p>This line closes the page."
+    #expect(try !content("<h1>Tea</h1><div class=byline>Extra</div>\(text)\(comments)").contains("Extra"))
+  }
+
+  @Test(arguments: ["", "<p>\(sentence)</p>"])
+  func everyEventHasItsDate(introduction: String) throws {
+    let events = String(repeating: "<div><div class=date>Kept</div><h2>An evening</h2><p>Waltzes.</div>", count: 3)
+    #expect(try content("<h1>Concerts</h1>\(introduction)\(events)").ranges(of: "Kept").count == 3)
+  }
+
+  @Test(arguments: [
+    "<h3><button aria-controls=a>Why?</button></h3><div id=a hidden><p>Because.</div>",
+    "<div class=btn-row><button class=btn aria-controls=a>Why?</button></div><div id=a style=display:none>Because.</div>",
+    "<details class=sd-dropdown><summary class=btn>Why?</summary><div class=dropdown-body>Because.</div></details>",
+    "<div class=dropdown><div><span>+</span><h3>Why?</h3></div><div hidden>Because.</div></div>",
+    "<dl><dt>Why?<dd hidden>Because.</dl>", "<p class='[&_button]:mt-2'>Why?<p class='top-(--nav)'>Because.",
+    "<section><aside class=sidebar><p class=sidebar-title>Why?<p>Because.</aside></section>",
+  ])
+  func aCollapsedPanelKeepsItsLabelAndItsText(panel: String) throws {
+    #expect(try content("<h1>Tea</h1>\(text)\(panel)").hasSuffix("Why?\n\nBecause."))
+  }
+
+  @Test(arguments: [
+    "<div><input type=radio><input type=radio><div><label for=a>A</label><label for=b>B</label></div>"
+      + "<div><div>one</div><div>two</div></div></div>",
+    "<div><div><input type=radio><label for=a>A</label><input type=radio><label for=b>B</label></div>"
+      + "<div><div>one</div><div>two</div></div></div>",
+    "<input type=radio> <label for=a>A</label><div>one</div><input type=radio><label for=b>B</label><div>two</div>",
+    "<div><button role=tab aria-controls=b>B</button><button role=tab aria-controls=a>A</button></div>"
+      + "<div id=a role=tabpanel>one</div><div id=b role=tabpanel hidden>two</div>",
+    "<ul class=nav><li><a role=tab id=a href=#1>A</a><li><a role=tab id=b href=#2>B</a></ul>"
+      + "<div role=tabpanel aria-labelledby=a>one</div><div role=tabpanel aria-labelledby=b>two</div>",
+    "<div><ul role=tablist><li role=tab>A<li role=tab>B</ul></div>"
+      + "<div><div role=tabpanel>one</div><div role=tabpanel hidden>two</div></div>",
+  ])
+  func eachTabHasItsName(tabs: String) throws {
+    #expect(try content("\(text)\(tabs)").hasSuffix(".\n\n**A**\n\none\n\n**B**\n\ntwo"))
+  }
+
+  @Test func tabsAreNotPairedByGuessing() throws {
+    let tabs = "<div role=tablist><button role=tab>A</button><button role=tab>B</button></div><p role=tabpanel>two"
+    #expect(try content("\(text)\(tabs)").hasSuffix(".\n\nA B\n\ntwo"))
+  }
+
+  @Test func aStreamedPageIsCompletedForTheMarkdownOnly() throws {
+    let page = """
+      <main><h1>Tea</h1><!--$?--><template id=xB:0></template><!--$-->Loading<!--/$-->…<!--/$--><p>End</main>
+      <div hidden id=xS:0><p>One <template id=xP:1></template> three</div><div hidden id=xS:1>two</div>
+      """
+    let (document, expected) = (HTMLDocument(Array(page.utf8)), "# Tea\n\nOne two three\n\nEnd")
+    var work = Int.max
+    #expect(MainContent(of: document, work: &work)?.markdown(work: &work) { $0 } == expected)
+    for selector in ["main", "main, div"] {
+      let items = try #require(try Selector(selector).items(in: document, work: &work))
+      #expect(MainContent(items, work: &work)?.markdown(work: &work) { $0 } == expected)
+    }
+    #expect(try Selector("main").values(in: document, limit: 1, work: &work) == ["Tea Loading… End"])
+  }
+
+  @Test(arguments: [
     "<div class=menu-item>Kept, 3 euros</div>", "<div>\(links) Kept</div>", "<p hidden>Kept \(sentence)</p>",
   ])
   func whatMakesUpThePageIsItsContent(item: String) throws {

@@ -27,6 +27,10 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     ("<a href='a b(c).html'>x</a>", #"[x](http://h/a%20b\(c\).html)"#),
     ("Wow!<a href=a><img src=i.png alt='A [b]'></a>", #"Wow\![![A \[b\]](http://h/i.png)](http://h/a)"#),
     ("<img src='data:image/png;base64,AAAA' alt=x><img src='data:,' data-src=i.png>", "![](http://h/i.png)"),
+    (
+      "<img src=gray.gif data-original=a.png><img src='' srcset='b.png, c.png 2x'>",
+      "![](http://h/a.png)![](http://h/b.png)"
+    ),
     ("<a href=' JavaScript:go()'>x</a> <a name=n>y</a><a href=a> </a>", "x y"),
     ("<a href=a><h2>x</h2><p>y</a>", "## [x](http://h/a)\n\n[y](http://h/a)"),
   ])
@@ -41,6 +45,28 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
   ])
   func onlyTextThatCouldBeMarkupIsEscaped(page: String, expected: String) throws {
     #expect(try markdown(page) == expected)
+  }
+
+  @Test(arguments: [
+    (#"If \(a*b\), then \[ \frac{a}{b} \]."#, #"If `\(a*b\)`, then `\[ \frac{a}{b} \]`."#),
+    (#"$x_{1}$ and $$ a \cdot b $$"#, #"`$x_{1}$` and `$$ a \cdot b $$`"#),
+    (#"\begin{a}\begin{b}x\\y\end{b}\end{a} *"#, #"`\begin{a}\begin{b}x\\y\end{b}\end{a}` \*"#),
+    ("<span class=MathJax_Preview>a_*</span><script type='math/tex; mode=display'>a_*</script>", "`a_*`"),
+    (#"$5* or $6, $$ - $$, $_A/$_B, C:\(x"#, #"$5\* or $6, $$ - $$, $\_A/$\_B, C:\\(x"#),
+  ])
+  func formulasAreNotEscaped(page: String, expected: String) throws { #expect(try markdown(page) == expected) }
+
+  @Test(arguments: [
+    ("<svg aria-label=Yes></svg>", "<svg><title>No</title></svg>", "Yes | No"),
+    ("<span title=Yes><svg></svg></span>", "<img src='data:,' alt=No>", "Yes | No"),
+    ("<input type=checkbox checked>", "<input type=checkbox>", "☑ | ☐"),
+    ("<i class='bi bi-check'></i>", "<span class=icon-no></span>", "(icon: bi-check) | (icon: icon-no)"),
+    ("<svg><path d=a /></svg><svg><path d=b /></svg>", "<svg><path d=a /></svg>", "(icon 1) (icon 2) | (icon 1)"),
+    ("a<i class=icon></i>", "<span class=skeleton></span><i hidden class=icon></i>", "a |"),
+  ])
+  func aCellWithOnlyAnIconNamesIt(first: String, second: String, expected: String) throws {
+    let row = try markdown("<table><tr><td>\(first)<td>\(second)</table>")?.prefix { $0 != "\n" }
+    #expect(row == "| \(expected) |")
   }
 
   @Test(arguments: [
@@ -60,6 +86,10 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     ("<div class=highlight-sql><div class=highlight><pre>a<button>Copy</button></pre></div></div>", "```sql\na\n```"),
     ("<pre class=linenos><span class=linenos> 1</span>a=<span class=n>1</span></pre>", "```\na=1\n```"),
     ("<table><tr><td class=linenos><div><pre>1\n2</pre></div><td><pre>3\n4</pre></table>", "```\n3\n4\n```"),
+    (
+      "<table><tr><th colspan=2>a.py<tr><td class=linenos><pre>1\n2</pre><td><pre>if a:\n  b</pre></table>",
+      "a.py\n\n```\nif a:\n  b\n```"
+    ),
   ])
   func codeIsVerbatim(page: String, expected: String) throws { #expect(try markdown(page) == expected) }
 

@@ -1,7 +1,7 @@
 /// Narrows a page to its main content: first by what its markup declares, then by guesses.
 ///
 /// Losing content is worse than keeping boilerplate. So a guess never removes code or the title, and a kind of guess is
-/// dropped for a page if it would remove much of that page: on a restaurant's site, the menu is the content.
+/// dropped for a page if it would remove much of that page.
 struct ContentChoice {
   /// The shares are of the text that remains when their rule applies.
   private enum Share {
@@ -10,8 +10,6 @@ struct ContentChoice {
     static let article = 0.5
     /// The share of the text in an article's sibling paragraphs and articles.
     static let peers = 0.25
-    static let region = 0.5
-    static let widgets = 0.3
     static let linkBlocks = 0.2
     /// The share of a block's text that is in links.
     static let linkDensity = 0.6
@@ -26,8 +24,6 @@ struct ContentChoice {
     let classes: ArraySlice<UInt8>?
   }
 
-  /// A widget has less prose. A kind of guess may always remove so much text that is not prose.
-  private static let smallText = 300
   /// Less prose than this does not show where the content is.
   private static let leastColumnProse = 500
 
@@ -63,9 +59,15 @@ struct ContentChoice {
   }
 
   mutating func applyGuesses() {
-    removeSuspects()
+    // Comments and sidebars have prose too, so the text is located without any suspect.
+    let suspects = Suspects(signs, in: outline, root: root)
+    let removed = suspects.all(in: outline, root: root)
+    let complete = outline
+    outline.remove(removed, from: root)
     narrowToArticle()
     removeOtherColumns()
+    let confirmed = suspects.confirmed(in: complete, root: root, text: TextExtent(of: root, in: outline))
+    outline.remove(confirmed, insteadOf: removed, from: root)
     removeLinkBlocks()
   }
 
@@ -95,46 +97,6 @@ struct ContentChoice {
   }
 
   // MARK: Guesses
-
-  private mutating func removeSuspects() {
-    var sums: [Boilerplate: (text: Int, prose: Int)] = [:]
-    for index in suspects(sparing: []) {
-      guard let sign = signs[index], case let (sum, own) = (sums[sign] ?? (0, 0), outline[index].amounts) else {
-        continue
-      }
-      sums[sign] = (sum.text + own.text, sum.prose + own.prose)
-    }
-    let spared = sums.filter { sign, sum in
-      isMuch(sum.text, prose: sum.prose, share: sign == .hidden || sign == .widget ? Share.widgets : Share.region)
-    }
-    outline.remove(suspects(sparing: Set(spared.keys)), from: root)
-  }
-
-  private func suspects(sparing spared: Set<Boilerplate>) -> [Int] {
-    var (found, tableEnd) = ([Int](), 0)
-    outline.search(in: root) { index in
-      let element = outline[index]
-      if let sign = signs[index], !spared.contains(sign), isRemovable(element, for: sign, isInTable: index < tableEnd) {
-        found.append(index)
-        return false
-      }
-      if element.isDataTable { tableEnd = max(tableEnd, element.end) }
-      return true
-    }
-    return found
-  }
-
-  private func isRemovable(_ element: PageOutline.Element, for sign: Boilerplate, isInTable: Bool) -> Bool {
-    let own = element.amounts
-    guard sign != .declared, !isProtected(own), !isMuch(own.plainText, prose: own.prose, share: Share.region) else {
-      return false
-    }
-    if sign == .hidden { return own.prose <= Self.smallText }
-    // A date or an author may be a table's data, or part of a sentence.
-    let isInSentence = !element.role.isBlock && max(outline[element.parent].ownText, outline[element.block].ownText) > 3
-    guard !isInTable, !isInSentence else { return false }
-    return sign != .widget || own.prose <= Self.smallText
-  }
 
   private mutating func narrowToArticle() {
     var (article, firstTitle) = (Int?.none, Int?.none)
@@ -201,7 +163,7 @@ struct ContentChoice {
       if own.headings > 0, own.prose == 0, sections.contains(kind(of: element)) { return false }
       guard element.role == .list || element.role.isBlock && element.isLayout,
         own.prose + own.tables + own.sentences == 0,
-        !isProtected(own),
+        !own.isProtected(in: amounts),
         Double(own.linkText) > Share.linkDensity * Double(own.text)
       else { return true }
       found.append(index)
@@ -213,14 +175,6 @@ struct ContentChoice {
 
   private func kind(of element: PageOutline.Element) -> Kind {
     Kind(parent: element.parent, tag: element.tag, classes: document.attribute(.class, of: element.node))
-  }
-
-  private func isProtected(_ own: PageOutline.Amounts) -> Bool {
-    own.codeBlocks > 0 || own.titles > 0 && amounts.titles == 1
-  }
-
-  private func isMuch(_ text: Int, prose: Int, share: Double) -> Bool {
-    Double(text) > share * Double(amounts.text) && (prose > 0 || text > Self.smallText)
   }
 }
 

@@ -9,10 +9,10 @@ package struct MainContent {
   private var omitted: [Bool]?
 
   /// Falls back to the landmarks alone, and then to the whole page. Nil when `work` is used up.
-  package init?(of document: HTMLDocument, work: inout Int) {
-    Self.charge(for: document, work: &work)
+  package init?(of source: HTMLDocument, work: inout Int) {
+    Self.charge(for: source, work: &work)
     guard work >= 0 else { return nil }
-    self.document = document
+    document = TabNames.moved(in: StreamedSegments.inserted(into: source, work: &work), below: [0], work: &work)
     let page = PageOutline(document)
     let declared = ContentChoice(landmarksOf: page)
     var guessed = declared
@@ -27,10 +27,14 @@ package struct MainContent {
     if let choice { roots = [choice.title, choice.root].compactMap { $0.map { page[$0].node } } }
   }
 
-  /// The elements that a selector has chosen, as `::markdown` writes them. Nil if there are none.
-  package init?(_ items: PageItems) {
+  /// The whole of the elements that a selector has chosen. Nil if there are none, or when `work` is used up.
+  package init?(_ items: PageItems, work: inout Int) {
     guard !items.elements.isEmpty else { return nil }
-    (document, roots) = (items.document, items.outermost)
+    Self.charge(for: items.document, work: &work)
+    guard work >= 0 else { return nil }
+    let completed = StreamedSegments.inserted(into: items.document, work: &work)
+    roots = PageItems(items.elements, in: completed).outermost
+    document = TabNames.moved(in: completed, below: roots, work: &work)
   }
 
   /// Subtracts its steps from `work`, and returns nil when that is used up.

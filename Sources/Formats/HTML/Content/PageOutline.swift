@@ -4,6 +4,8 @@ struct PageOutline {
   struct Amounts {
     var text = 0
     var linkText = 0
+    /// The text of buttons and labels, outside links.
+    var controlText = 0
     /// The text outside links, in blocks that have a sentence or two of it.
     var prose = 0
     var links = 0
@@ -15,14 +17,24 @@ struct PageOutline {
     var headings = 0
     /// Counts `h1` elements.
     var titles = 0
+    var buttons = 0
+    /// Images outside links and controls.
+    var pictures = 0
 
     var plainText: Int { text - linkText }
+    var isMostlyControls: Bool { 2 * controlText > text }
+    var isMostlyLinksOrControls: Bool { 2 * (linkText + controlText) > text }
+
+    /// No guess removes code, or the only title.
+    func isProtected(in total: Self) -> Bool { codeBlocks > 0 || titles > 0 && total.titles == 1 }
 
     fileprivate static func += (sum: inout Self, part: Self) {
       (sum.text, sum.linkText, sum.prose) = (sum.text + part.text, sum.linkText + part.linkText, sum.prose + part.prose)
       (sum.links, sum.codeBlocks) = (sum.links + part.links, sum.codeBlocks + part.codeBlocks)
       (sum.tables, sum.headings) = (sum.tables + part.tables, sum.headings + part.headings)
       (sum.titles, sum.sentences) = (sum.titles + part.titles, sum.sentences + part.sentences)
+      (sum.buttons, sum.pictures) = (sum.buttons + part.buttons, sum.pictures + part.pictures)
+      sum.controlText += part.controlText
     }
   }
 
@@ -39,6 +51,8 @@ struct PageOutline {
     /// The amount of text in the element's own text nodes.
     var ownText = 0
     var isInLink = false
+    /// A button or a label.
+    var isControl = false
     var isDataTable = false
     /// Whether it contains a field for a message, an address or a password. A form with a price has none.
     var hasTextField = false
@@ -46,11 +60,11 @@ struct PageOutline {
     /// As of the last `measure`.
     var amounts = Amounts()
     /// The text outside links, and the links, that belong to no inner block.
-    fileprivate var inlineText = 0
+    fileprivate(set) var inlineText = 0
     fileprivate var inlineLinks = 0
   }
 
-  fileprivate static let leastProse = 80
+  static let leastProse = 80
 
   let document: HTMLDocument
   private var elements: [Element] = []
@@ -72,6 +86,7 @@ struct PageOutline {
       var element = Element(node: node, tag: Tag(document.name(of: node)), role: role, parent: current)
       element.isInLink =
         node != 0 && elements[current].isInLink || role == .link && document.attribute(.href, of: node) != nil
+      element.isControl = element.tag == .button || document.name(of: node) == .label
       element.isDataTable = role == .table && TablePurpose(of: node, in: document) == .data
       element.hasTextField = element.tag == .textarea || element.tag == .input && Self.isTextField(node, in: document)
       element.block = role.isBlock ? elements.count : elements[current].block
@@ -113,6 +128,15 @@ struct PageOutline {
     if !indexes.isEmpty { measure(root) }
   }
 
+  /// Undoes `remove` inside `root`, and removes other elements instead.
+  mutating func remove(_ indexes: [Int], insteadOf restored: [Int], from root: Int) {
+    let restored = restored.filter((root..<elements[root].end).contains)
+    guard indexes != restored else { return }
+    for index in restored { elements[index].isRemoved = false }
+    for index in indexes { elements[index].isRemoved = true }
+    measure(root)
+  }
+
   private static func isTextField(_ input: Node, in document: HTMLDocument) -> Bool {
     guard let type = document.attribute(Tag.type.name, of: input) else { return true }
     return type.equals("text") || type.equals("email") || type.equals("password") || type.equals("search")
@@ -138,6 +162,9 @@ struct PageOutline {
 
 extension PageOutline.Element {
   fileprivate mutating func countItself() {
+    if role == .image, !isInLink { amounts.pictures += 1 }
+    if isControl { (amounts.controlText, amounts.pictures) = (amounts.plainText, 0) }
+    if tag == .button { amounts.buttons += 1 }
     guard amounts.text > 0 else { return }
     if role.isBlock, inlineText >= PageOutline.leastProse { amounts.prose += inlineText }
     if role.isBlock, inlineLinks > 0, inlineText > inlineLinks + 1 { amounts.sentences += 1 }

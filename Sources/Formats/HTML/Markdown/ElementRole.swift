@@ -31,7 +31,8 @@ enum ElementRole: UInt8 {
     return roles
   }()
 
-  init(of node: Node, in document: HTMLDocument) {
+  /// An initializer would otherwise retain each array of the document, for each node.
+  init(of node: Node, in document: borrowing HTMLDocument) {
     switch document.kind(of: node) {
     case .text: self = .text
     case .comment: self = .hidden
@@ -39,6 +40,7 @@ enum ElementRole: UInt8 {
     case .element:
       let index = Int(document.name(of: node).index)
       self = index < Self.roles.count ? Self.roles[index] : .inline
+      if self == .hidden, document.isFormulaScript(node) { self = .math }
     }
   }
 

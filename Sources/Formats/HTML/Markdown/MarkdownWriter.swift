@@ -21,6 +21,7 @@ struct MarkdownWriter {
   /// The open table of data. Everything in one of its cells is inline.
   private var grid: TableGrid?
   private var isInCell = false
+  private var icons = IconNames()
 
   /// Incomplete if `work` becomes negative.
   ///
@@ -54,7 +55,8 @@ struct MarkdownWriter {
       if role == .cell, !isInCell { addCell(node) }
       return false
     }
-    if role == .text { document.data(of: node).withUnsafeBufferPointer { line.append($0) } }
+    if role == .text { document.data(of: node).withUnsafeBufferPointer { append(text: $0) } }
+    if document.isFormulaPreview(node) { return false }
     let isCodeBlock = role == .preformatted || role == .code && hasLines(node)
     if isCodeBlock { write(CodeBlock(node, in: document, isOmitted: isOmitted, work: &work)) }
     guard role != .text, !isCodeBlock else { return false }
@@ -84,7 +86,9 @@ struct MarkdownWriter {
     case .caption:
       isInCell = false
       endBlock()
-    case .cell(let node): addCell(node)
+    case .cell(let node):
+      if line.isEmpty { icons.text(of: node, in: document, work: &work).withUnsafeBufferPointer { line.append($0) } }
+      addCell(node)
     case .row: grid?.endRow()
     case .tableSection: grid?.endSection()
     case .table:
@@ -104,15 +108,14 @@ struct MarkdownWriter {
     case .superscript: return begin(.superscript)
     case .subscript: return begin(.subscript)
     case .code: return begin(.code)
-    case .link: return url(in: .href, of: node, resolve).map { begin(.link($0)) } ?? .nothing
+    case .link: return url(document.attribute(.href, of: node), resolve).map { begin(.link($0)) } ?? .nothing
     case .image:
-      // Lazy loading leaves a placeholder in `src`.
-      guard let url = url(in: .dataSource, of: node, resolve) ?? url(in: .source, of: node, resolve) else { return nil }
+      guard let url = imageURL(of: node, resolve) else { return nil }
       let description = document.attribute(.alt, of: node) ?? []
       description.withUnsafeBufferPointer { line.appendImage(url, description: $0) }
     case .math:
       guard let source = document.formulaSource(of: node, work: &work) else { return .nothing }
-      append(code: source)
+      source.withUnsafeBufferPointer { append(code: $0) }
     case .lineBreak: if line.gap == .line, headingLevel == nil { endBlock() } else { line.separate(by: .line) }
     case .control:
       line.separate(by: .space)
@@ -124,16 +127,40 @@ struct MarkdownWriter {
 
   private mutating func begin(_ style: InlineText.Style) -> Ending { line.begin(style) ? .style(style) : .nothing }
 
-  private mutating func append(code: ArraySlice<UInt8>) {
+  /// Formulas are code, in which nothing needs an escape.
+  private mutating func append(text: Bytes) {
+    var (formulas, start) = (TeXScanner(text), 0)
+    while let formula = formulas.next() {
+      line.append(text.part(start..<formula.lowerBound))
+      append(code: text.part(formula))
+      start = formula.upperBound
+    }
+    line.append(text.part(start..<text.count))
+  }
+
+  private mutating func append(code: Bytes) {
     let isOutermost = line.begin(.code)
-    code.withUnsafeBufferPointer { line.append($0) }
+    line.append(code)
     if isOutermost { line.end(.code) }
   }
 
-  private mutating func url(in attribute: NameID, of node: Node, _ resolve: URLResolver) -> String? {
-    guard let reference = document.attribute(attribute, of: node), reference.isLinkable else { return nil }
-    // An empty link leads to its page, whereas an empty image is none.
-    guard attribute == .href || !reference.isEmpty else { return nil }
+  /// Lazy loading leaves a placeholder in `src`.
+  private mutating func imageURL(of node: Node, _ resolve: URLResolver) -> String? {
+    for name in [NameID.dataSource, .dataOriginal, .dataLazySource, .source, .dataSourceSet, .sourceSet] {
+      guard var reference = document.attribute(name, of: node) else { continue }
+      if name == .dataSourceSet || name == .sourceSet {
+        work -= reference.count
+        reference = reference.drop(while: \.isSpace).prefix { !$0.isSpace }
+        if reference.last == UInt8(ascii: ",") { reference.removeLast() }
+      }
+      // An empty link leads to its page, whereas an empty image is none.
+      if !reference.isEmpty, let url = url(reference, resolve) { return url }
+    }
+    return nil
+  }
+
+  private mutating func url(_ reference: ArraySlice<UInt8>?, _ resolve: URLResolver) -> String? {
+    guard let reference, reference.isLinkable else { return nil }
     let url = resolve(String(decoding: reference, as: UTF8.self))
     work -= SelectorOutput.urlSteps + reference.count + url.utf8.count
     return url.utf8.isLinkable ? url : nil
@@ -192,7 +219,7 @@ struct MarkdownWriter {
       return
     }
     for text in code.text.split(separator: 0x0A) {
-      append(code: text)
+      text.withUnsafeBufferPointer { append(code: $0) }
       line.separate(by: .line)
     }
   }
@@ -233,15 +260,5 @@ extension Collection<UInt8> {
     guard scheme.endIndex < url.endIndex, ":" ~= url[scheme.endIndex] else { return true }
     return scheme.equals("https") || scheme.equals("http") || scheme.equals("mailto") || scheme.equals("tel")
       || scheme.equals("ftp")
-  }
-}
-
-extension HTMLDocument {
-  /// The TeX of a `math` element. The text of its elements would lose fractions and exponents.
-  fileprivate func formulaSource(of math: Node, work: inout Int) -> ArraySlice<UInt8>? {
-    let annotation = firstElement(in: math).flatMap { children(of: $0).first { name(of: $0) == .annotation } }
-    let source = attribute(.altText, of: math) ?? annotation.flatMap(firstChild).map(data)
-    work -= source?.count ?? 0
-    return source?.isEmpty == false ? source : nil
   }
 }

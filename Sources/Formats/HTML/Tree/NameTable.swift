@@ -8,22 +8,35 @@ extension NameID {
   static let alt = NameID(standard: "alt")
   static let altText = NameID(standard: "alttext")
   static let annotation = NameID(standard: "annotation")
+  static let ariaControls = NameID(standard: "aria-controls")
+  static let ariaHasPopup = NameID(standard: "aria-haspopup")
   static let ariaHidden = NameID(standard: "aria-hidden")
+  static let ariaLabel = NameID(standard: "aria-label")
+  static let ariaLabelledBy = NameID(standard: "aria-labelledby")
+  static let ariaModal = NameID(standard: "aria-modal")
+  static let checked = NameID(standard: "checked")
   static let `class` = NameID(standard: "class")
   static let colspan = NameID(standard: "colspan")
   static let dataLang = NameID(standard: "data-lang")
   static let dataLanguage = NameID(standard: "data-language")
+  static let dataLazySource = NameID(standard: "data-lazy-src")
+  static let dataOriginal = NameID(standard: "data-original")
   static let dataSource = NameID(standard: "data-src")
+  static let dataSourceSet = NameID(standard: "data-srcset")
+  static let `for` = NameID(standard: "for")
   static let hidden = NameID(standard: "hidden")
   static let href = NameID(standard: "href")
   static let id = NameID(standard: "id")
   static let itemProperty = NameID(standard: "itemprop")
   static let label = NameID(standard: "label")
+  static let popover = NameID(standard: "popover")
   static let reversed = NameID(standard: "reversed")
   static let role = NameID(standard: "role")
   static let rowspan = NameID(standard: "rowspan")
   static let source = NameID(standard: "src")
+  static let sourceSet = NameID(standard: "srcset")
   static let start = NameID(standard: "start")
+  static let tabIndex = NameID(standard: "tabindex")
   static let value = NameID(standard: "value")
 
   init(standard name: Substring) {
@@ -41,8 +54,10 @@ struct NameTable: Sendable {
 
   /// Beyond those of `Tag`. A page with any other name copies the table.
   private static let commonNames = """
-    alt alttext annotation aria-hidden charset class colspan content data-lang data-language data-src datalist del
-    hidden href id itemprop kbd label lang legend name rel reversed role rowspan samp src start value
+    alt alttext annotation aria-controls aria-haspopup aria-hidden aria-label aria-labelledby aria-modal charset checked
+    class colspan content data-lang data-language data-lazy-src data-original data-src data-srcset datalist del for
+    hidden href id itemprop kbd label lang legend name popover rel reversed role rowspan samp src srcset start tabindex
+    value
     """
 
   /// Has the names of `Tag` first.

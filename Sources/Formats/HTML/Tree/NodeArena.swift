@@ -97,6 +97,11 @@ struct NodeArena: Sendable {
     }
   }
 
+  /// Keeps the element's ID and children, but not its attributes.
+  mutating func replace(_ element: Node, with name: NameID) {
+    (records[Int(element)].name, records[Int(element)].content) = (name, Extent(0..<0))
+  }
+
   /// Gives an element those of the attributes that it lacks.
   mutating func addAttributes(_ ranges: [Range<Int>], to node: Node) {
     let start = attributes.count

@@ -36,7 +36,7 @@ package final class MarkdownArgument: Sendable {
       guard let items = selector.items(in: document, work: &work) else {
         throw SelectionTooLarge(outOfStepsAt: pointer)
       }
-      chosen = MainContent(items)
+      chosen = MainContent(items, work: &work)
     }
     let content = chosen ?? MainContent(of: document, work: &work)
     guard let markdown = content?.markdown(work: &work, resolve: resolve),

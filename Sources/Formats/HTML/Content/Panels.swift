@@ -1,0 +1,87 @@
+/// Finds the text that a click reveals, and the labels that reveal it: accordions, tabs and `details`.
+///
+/// Their structure shows that they are content, although they are hidden, are buttons, or are named like a widget.
+struct Panels {
+  /// A heading may be followed by a `+` or an arrow.
+  private static let markerBytes = 3
+
+  private let outline: PageOutline
+  /// By index of the outline.
+  private var signs: [Boilerplate?]
+  /// The elements that contain a panel or its label.
+  private var wrappers: Set<Int> = []
+  /// By the id of the element that they control. A "Show less" after its text is not a label.
+  private var labels: [ArraySlice<UInt8>: Int] = [:]
+  private var labelEnd = 0
+  /// The latest heading, and the index at which its text could begin. Nil once visible text has followed.
+  private var section: (heading: Int, start: Int)?
+
+  /// The signs without those of panels, their labels and their wrappers.
+  static func clearing(_ signs: [Boilerplate?], in outline: PageOutline, root: Int) -> [Boilerplate?] {
+    var panels = Panels(outline: outline, signs: signs)
+    outline.search(in: root) { index in
+      guard outline[index].amounts.text > 0, outline[index].role != .preformatted else { return false }
+      panels.visit(index)
+      return true
+    }
+    return panels.signs
+  }
+
+  private mutating func visit(_ index: Int) {
+    let element = outline[index]
+    var (label, isPanel) = (Int?.none, element.tag == .details || outline[element.parent].tag == .details)
+    for (name, value) in outline.document.attributes(of: element.node) {
+      switch name {
+      case .id where !labels.isEmpty: label = index < labelEnd ? nil : labels.removeValue(forKey: value)
+      case .role: isPanel = isPanel || value.equals("tabpanel")
+      case .hidden: isPanel = isPanel || value.equals("until-found")
+      case .ariaControls where index >= labelEnd && !opensPopup(element):
+        (labels[value], labelEnd) = (index, element.end)
+      default: break
+      }
+    }
+    let heading = heading(before: index)
+    guard isPanel || label != nil || heading != nil, isText(index) else { return }
+    clear(index)
+    if let label = label ?? (element.tag == .summary ? index : nil) {
+      clear(label)
+      for part in label..<outline[label].end where signs[part] == .widget { signs[part] = nil }
+    }
+    if let heading { clear(heading) }
+  }
+
+  /// The heading directly before a hidden block.
+  private mutating func heading(before index: Int) -> Int? {
+    let element = outline[index]
+    if element.role == .heading && element.tag != .h1 || element.tag == .dt, signs[index] != .hidden {
+      section = (index, element.end)
+    }
+    guard let (heading, start) = section, index >= start else { return nil }
+    guard signs[index] == .hidden, element.role.isBlock, element.amounts.text > Self.markerBytes else {
+      if element.ownText > Self.markerBytes { section = nil }
+      return nil
+    }
+    // A division holds the whole text, whereas a paragraph may be one of several.
+    section = element.role == .division ? nil : (heading, element.end)
+    return outline[element.parent].ownText > Self.markerBytes ? nil : heading
+  }
+
+  private func opensPopup(_ element: PageOutline.Element) -> Bool {
+    outline.document.attribute(.ariaHasPopup, of: element.node)?.equals("false") == false
+  }
+
+  /// Menus, forms and dialogs are opened in the same ways.
+  private func isText(_ index: Int) -> Bool {
+    if case .overlay = signs[index] { return false }
+    return !outline[index].amounts.isMostlyLinksOrControls && !outline[index].hasTextField
+  }
+
+  private mutating func clear(_ index: Int) {
+    if signs[index]?.isSmall == true { signs[index] = nil }
+    var wrapper = outline[index].parent
+    while wrappers.insert(wrapper).inserted {
+      if signs[wrapper] == .widget { signs[wrapper] = nil }
+      wrapper = outline[wrapper].parent
+    }
+  }
+}

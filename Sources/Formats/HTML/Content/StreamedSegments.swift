@@ -1,0 +1,73 @@
+/// Completes a page that React has streamed, as its inline scripts would.
+///
+/// For a part that is not ready, the server writes `<template id="B:0">`, a fallback such as "Loading…", and the
+/// comment `/$`. The part follows later in the same response, in a hidden element with the id `S:0`. A placeholder
+/// without a fallback has the id `P:0`.
+enum StreamedSegments {
+  /// Incomplete if `work` becomes negative.
+  static func inserted(into document: HTMLDocument, work: inout Int) -> HTMLDocument {
+    let pairs = pairs(in: document)
+    guard !pairs.isEmpty else { return document }
+    return document.edited { tree in
+      // A placeholder without a parent was part of a fallback.
+      for (placeholder, segment) in pairs where work >= 0 && tree[placeholder].parent >= 0 {
+        for node in fallback(after: placeholder, in: tree, work: &work) { tree.detach(node) }
+        tree.detach(segment)
+        tree.replace(segment, with: Tag.span.name)
+        tree.insert(segment, at: .init(parent: tree[placeholder].parent, before: placeholder))
+      }
+    }
+  }
+
+  /// Each segment follows its placeholder, so no move can make a node its own ancestor.
+  private static func pairs(in document: HTMLDocument) -> [(placeholder: Node, segment: Node)] {
+    guard (0..<Node(document.nodeCount)).contains(where: { document.name(of: $0) == Tag.template.name }) else {
+      return []
+    }
+    var (pairs, placeholders) = ([(placeholder: Node, segment: Node)](), [ArraySlice<UInt8>: Node]())
+    document.walk(0) { node, visit in
+      guard visit == .start else { return false }
+      guard document.name(of: node) != Tag.template.name else {
+        if let id = document.attribute(.id, of: node).flatMap(segmentID) { placeholders[id] = node }
+        return false
+      }
+      if !placeholders.isEmpty, let id = document.attribute(.id, of: node),
+        let placeholder = placeholders.removeValue(forKey: id)
+      {
+        pairs.append((placeholder, node))
+      }
+      return true
+    }
+    return pairs
+  }
+
+  /// An application may put a prefix before the letter.
+  private static func segmentID(for placeholder: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
+    guard let letter = letterIndex(in: placeholder), "B" ~= placeholder[letter] || "P" ~= placeholder[letter] else {
+      return nil
+    }
+    return placeholder[..<letter] + [UInt8(ascii: "S")] + placeholder[(letter + 1)...]
+  }
+
+  private static func letterIndex(in id: ArraySlice<UInt8>) -> Int? {
+    id.lastIndex(of: UInt8(ascii: ":")).flatMap { $0 > id.startIndex ? $0 - 1 : nil }
+  }
+
+  /// The siblings up to the comment that ends the boundary; none if that is missing. Boundaries may be nested.
+  private static func fallback(after placeholder: Node, in tree: NodeArena, work: inout Int) -> [Node] {
+    guard let id = tree.attribute(.id, of: placeholder), let letter = letterIndex(in: id), "B" ~= id[letter] else {
+      return []
+    }
+    var (nodes, depth, next) = ([Node](), 1, tree[placeholder].next)
+    while next >= 0 {
+      work -= 1
+      if tree[next].kind == .comment, case let comment = tree.bytes[tree[next].data] {
+        depth += comment.first == UInt8(ascii: "$") ? 1 : comment.equals("/$") ? -1 : 0
+      }
+      if depth == 0 { return nodes }
+      nodes.append(next)
+      next = tree[next].next
+    }
+    return []
+  }
+}

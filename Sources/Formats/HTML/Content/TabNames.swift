@@ -1,0 +1,119 @@
+/// Moves the name of each tab into its panel, as a bold first paragraph.
+///
+/// A page lists all names before the first panel. In that order, a reader could not tell which text belongs to which.
+struct TabNames {
+  /// How many wrappers may separate a list of tabs from its panels.
+  private static let wrappers = 2
+
+  private let document: HTMLDocument
+  /// By tab. A panel always follows its tab, so no move can make a node its own ancestor.
+  private var panels: [Node: Node] = [:]
+  /// The tabs so far, by the id of their panel and by their own id.
+  private var tabsByPanelID: [ArraySlice<UInt8>: Node] = [:]
+  private var tabsByID: [ArraySlice<UInt8>: Node] = [:]
+  /// The tabs of the latest `tablist`.
+  private var listed: [Node] = []
+  private var list: Node?
+
+  /// Only tabs whose panel is below the same root are moved. Incomplete if `work` becomes negative.
+  static func moved(in document: HTMLDocument, below roots: [Node], work: inout Int) -> HTMLDocument {
+    let hasSwitches = document.containsAttribute(Tag.type.name) { $0.equals("radio") || $0.equals("checkbox") }
+    guard hasSwitches || document.containsAttribute(.role, where: { $0.equals("tab") }) else { return document }
+    var panels: [(key: Node, value: Node)] = []
+    for root in roots {
+      var search = TabNames(document: document)
+      search.findPanels(below: root, work: &work)
+      panels += search.panels.sorted { $0.key < $1.key }
+    }
+    guard !panels.isEmpty else { return document }
+    return document.edited { tree in
+      // A script fills an empty panel when its tab is clicked.
+      for (tab, panel) in panels where tree[panel].firstChild >= 0 {
+        let paragraph = tree.makeElement(Tag.p.name, attributes: 0..<0)
+        let name = tree.makeElement(Tag.strong.name, attributes: 0..<0)
+        tree.moveChildren(of: tab, to: name)
+        tree.insert(name, at: .init(parent: paragraph))
+        tree.insert(paragraph, at: .init(parent: panel, before: tree[panel].firstChild))
+      }
+    }
+  }
+
+  private mutating func findPanels(below root: Node, work: inout Int) {
+    let document = document
+    document.walk(root) { node, visit in
+      guard work >= 0, node != root else { return work >= 0 }
+      guard visit == .end else { return document.kind(of: node) == .element && start(node, root: root, work: &work) }
+      if node == list { pairByPosition(after: node, root: root, work: &work) }
+      return false
+    }
+  }
+
+  /// - Returns: whether to visit the element's children.
+  private mutating func start(_ element: Node, root: Node, work: inout Int) -> Bool {
+    guard document.name(of: element) != .label else {
+      pair(label: element, root: root, work: &work)
+      return false
+    }
+    let role = document.attribute(.role, of: element)
+    if role?.equals("tab") == true {
+      if let id = document.attribute(.ariaControls, of: element) { tabsByPanelID[id] = element }
+      if let id = document.attribute(.id, of: element) { tabsByID[id] = element }
+      listed.append(element)
+      return false
+    }
+    if role?.equals("tablist") == true { (list, listed) = (element, []) }
+    if !tabsByPanelID.isEmpty, let id = document.attribute(.id, of: element),
+      let tab = tabsByPanelID.removeValue(forKey: id)
+    {
+      panels[tab] = element
+    } else if role?.equals("tabpanel") == true, let id = document.attribute(.ariaLabelledBy, of: element),
+      let tab = tabsByID.removeValue(forKey: id)
+    {
+      panels[tab] = element
+    }
+    return ElementRole(of: element, in: document) != .hidden
+  }
+
+  /// For tabs without ids. Unless there are as many panels, a name could end up at the wrong text.
+  private mutating func pairByPosition(after list: Node, root: Node, work: inout Int) {
+    let outer = sequence(first: list, next: document.parent).prefix(1 + Self.wrappers).prefix { $0 != root }
+    var first = outer.lazy.compactMap(document.nextElement).first
+    for _ in 0..<Self.wrappers where first.map(isPanel) == false { first = first.flatMap(document.firstElement) }
+    guard let first else { return }
+    let found = Array(sequence(first: first, next: document.nextElement).prefix(while: isPanel))
+    work -= found.count
+    guard found.count == listed.count else { return }
+    for (tab, panel) in zip(listed, found) where panels[tab] == nil { panels[tab] = panel }
+  }
+
+  private func isPanel(_ element: Node) -> Bool { document.has(.role, "tabpanel", element) }
+
+  /// Tabs that need no script are labels of radio buttons. Either each panel follows its label, or the labels and the
+  /// panels have one wrapper each.
+  private mutating func pair(label: Node, root: Node, work: inout Int) {
+    guard document.attribute(.for, of: label) != nil, let parent = document.parent(of: label) else { return }
+    if let next = document.nextElement(after: label) {
+      let previous = sequence(first: label, next: document.previousSibling).dropFirst()
+        .first { document.kind(of: $0) == .element }
+      if isDivision(next), previous.map(isSwitch) == true { panels[label] = next }
+      return
+    }
+    guard parent != root, let set = document.parent(of: parent), let wrapper = document.nextElement(after: parent),
+      document.nextElement(after: wrapper) == nil
+    else { return }
+    let strip = Array(document.elements(in: set).dropLast(2)) + document.elements(in: parent)
+    let (labels, found) = (strip.filter { !isSwitch($0) }, Array(document.elements(in: wrapper)))
+    work -= strip.count + found.count
+    guard strip.count == 2 * labels.count, labels.count == found.count, found.allSatisfy(isDivision),
+      labels.allSatisfy({ document.name(of: $0) == .label })
+    else { return }
+    for (label, panel) in zip(labels, found) { panels[label] = panel }
+  }
+
+  private func isDivision(_ element: Node) -> Bool { ElementRole(of: element, in: document) == .division }
+
+  private func isSwitch(_ element: Node) -> Bool {
+    document.name(of: element) == Tag.input.name
+      && (document.has(Tag.type.name, "radio", element) || document.has(Tag.type.name, "checkbox", element))
+  }
+}

@@ -1,0 +1,74 @@
+/// Finds the TeX in a text, with its delimiters, which MathJax or KaTeX would render in the browser.
+struct TeXScanner {
+  private let text: Bytes
+  private var offset = 0
+  /// The first characters after the backslash of delimiters that the rest of the text does not close. Remembering them
+  /// keeps the scan linear.
+  private var unclosed: [UInt8] = []
+
+  init(_ text: Bytes) { self.text = text }
+
+  mutating func next() -> Range<Int>? {
+    while case let start = text.find("\\", "$", "$", from: offset), start + 1 < text.count {
+      if let end = "$" ~= text[start] ? endOfDollars(from: start) : endOfBrackets(from: start) {
+        offset = end
+        return start..<end
+      }
+      offset = start + 2
+    }
+    return nil
+  }
+
+  /// For `\(…\)`, `\[…\]` and `\begin{…}…\end{…}`.
+  private mutating func endOfBrackets(from start: Int) -> Int? {
+    let (opening, isEnvironment) = (text[start + 1], text.has(word: "\\begin{", at: start))
+    guard "(" ~= opening || "[" ~= opening || isEnvironment, !unclosed.contains(opening) else { return nil }
+    var (index, depth) = (start, 0)
+    while index < text.count {
+      if !isEnvironment {
+        if text.has("(" ~= opening ? ")" : "]", at: index + 1) { return index + 2 }
+      } else if text.has(word: "\\begin{", at: index) {
+        depth += 1
+      } else if text.has(word: "\\end{", at: index) {
+        depth -= 1
+        if depth == 0 { return min(text.find("}", from: index) + 1, text.count) }
+      }
+      index = text.find("\\", from: min(index + 2, text.count))
+    }
+    unclosed.append(opening)
+    return nil
+  }
+
+  /// Dollar signs also begin prices and variables. So a formula must have a character that is typical of TeX, single
+  /// signs must touch it, and no word or number may follow.
+  private func endOfDollars(from start: Int) -> Int? {
+    let width = text.has("$", at: start + 1) ? 2 : 1
+    let closing = text.find("$", from: start + width)
+    let (formula, end) = (text.part((start + width)..<closing), closing + width)
+    guard text.has("$", at: end - 1), formula.contains(where: "\\^_{*".utf8.contains) else { return nil }
+    if width == 1, text[start + 1].isSpace || text[closing - 1].isSpace { return nil }
+    return end < text.count && (text[end].isAlphanumeric || "_{(".utf8.contains(text[end])) ? nil : end
+  }
+}
+
+extension HTMLDocument {
+  /// MathJax 2 takes TeX from scripts.
+  func isFormulaScript(_ node: Node) -> Bool {
+    name(of: node) == Tag.script.name && attribute(Tag.type.name, of: node)?.starts(with: "math/tex".utf8) == true
+  }
+
+  /// Whether the element repeats the script after it, until MathJax has loaded.
+  func isFormulaPreview(_ node: Node) -> Bool {
+    kind(of: node) == .element && nextSibling(of: node).map(isFormulaScript) == true
+      && has(.class, "mathjax_preview", node)
+  }
+
+  /// The TeX of a `math` element or a script. The text of MathML's elements would lose fractions and exponents.
+  func formulaSource(of math: Node, work: inout Int) -> ArraySlice<UInt8>? {
+    let annotation = firstElement(in: math).flatMap { children(of: $0).first { name(of: $0) == .annotation } }
+    let holder = isFormulaScript(math) ? math : annotation
+    let source = attribute(.altText, of: math) ?? holder.flatMap(firstChild).map(data)
+    work -= source?.count ?? 0
+    return source?.isEmpty == false ? source : nil
+  }
+}

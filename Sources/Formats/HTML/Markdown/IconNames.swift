@@ -1,0 +1,65 @@
+/// Describes the icons of a table cell that has nothing else. As an empty cell, a check mark would read as "no".
+///
+/// An icon without a name is not interpreted. It is described by its class, and drawings are numbered, so that a reader
+/// can still see which cells are alike.
+struct IconNames {
+  private static let classBytes = 60
+  private static let hints = ["check", "cross", "fa-", "icon", "tick", "yes"]
+
+  /// By their markup.
+  private var drawings: [String: Int] = [:]
+
+  mutating func text(of cell: Node, in document: HTMLDocument, work: inout Int) -> [UInt8] {
+    var text: [UInt8] = []
+    document.walk(cell) { node, visit in
+      guard visit == .start, work >= 0, document.kind(of: node) == .element else { return false }
+      for (_, value) in document.attributes(of: node) { work -= 1 + value.count }
+      let style = document.attribute(Tag.style.name, of: node)
+      guard document.attribute(.hidden, of: node) == nil, style?.isHidingStyle != true else { return false }
+      let name = Self.name(of: node, in: document, work: &work) ?? description(of: node, in: document, work: &work)
+      text += (name ?? []) + [0x20]
+      return name == nil && ElementRole(of: node, in: document) != .hidden
+    }
+    return text
+  }
+
+  private static func name(of element: Node, in document: HTMLDocument, work: inout Int) -> [UInt8]? {
+    for name in [NameID.ariaLabel, .alt, Tag.title.name] {
+      if let value = document.attribute(name, of: element), !value.allSatisfy(\.isSpace) { return Array(value) }
+    }
+    let tag = Tag(document.name(of: element))
+    if tag == .input, document.has(Tag.type.name, "checkbox", element) {
+      return Array((document.attribute(.checked, of: element) == nil ? "☐" : "☑").utf8)
+    }
+    // A glyph, or the name of one in an icon font, is hidden from screen readers only.
+    let isGlyph = document.has(.ariaHidden, "true", element) && document.firstElement(in: element) == nil
+    let title = tag == .svg ? document.elements(in: element).first { document.name(of: $0) == Tag.title.name } : nil
+    guard let source = title ?? (isGlyph ? element : nil) else { return nil }
+    let text = ElementText(document).text(of: source, work: &work)
+    return text.isEmpty ? nil : Array(text.utf8)
+  }
+
+  private mutating func description(of element: Node, in document: HTMLDocument, work: inout Int) -> [UInt8]? {
+    let tag = Tag(document.name(of: element))
+    guard tag == .svg || (tag == .i || tag == .span) && document.firstChild(of: element) == nil else { return nil }
+    let classes = Self.classes(of: element, in: document)
+    guard tag == .svg else {
+      // An empty `span` may also be a placeholder for a script.
+      let isIcon =
+        tag == .i || document.has(.ariaHidden, "true", element)
+        || Self.hints.contains { classes.utf8.firstRange(of: $0.utf8) != nil }
+      return isIcon && !classes.isEmpty ? Array("(icon: \(classes))".utf8) : nil
+    }
+    let drawing = document.elements(in: element).map { ElementMarkup.of($0, in: document, work: &work) }.joined()
+    let number = drawings[drawing] ?? drawings.count + 1
+    drawings[drawing] = number
+    return Array("(icon \(number)\(classes.isEmpty ? "" : ": ")\(classes))".utf8)
+  }
+
+  /// Without the name of the icon set, such as the first word of `bi bi-check`.
+  private static func classes(of element: Node, in document: HTMLDocument) -> String {
+    let words = document.attribute(.class, of: element)?.prefix(classBytes).split(whereSeparator: \.isSpace) ?? []
+    let specific = words.filter { word in !words.contains { $0.count > word.count && $0.starts(with: word) } }
+    return specific.map { String(decoding: $0, as: UTF8.self) }.joined(separator: " ")
+  }
+}
