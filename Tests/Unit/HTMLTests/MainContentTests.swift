@@ -96,7 +96,7 @@ private func content(_ page: String) throws -> String {
 
   @Test(arguments: [
     "<h3><button aria-controls=a>Why?</button></h3><div id=a hidden><p>Because.</div>",
-    "<div class=btn-row><button class=btn aria-controls=a>Why?</button></div><div id=a style=display:none>Because.</div>",
+    "<div class=btn-row><button class=btn aria-controls=a>Why?</button></div><p id=a style=display:none>Because.",
     "<details class=sd-dropdown><summary class=btn>Why?</summary><div class=dropdown-body>Because.</div></details>",
     "<div class=dropdown><div><span>+</span><h3>Why?</h3></div><div hidden>Because.</div></div>",
     "<dl><dt>Why?<dd hidden>Because.</dl>", "<p class='[&_button]:mt-2'>Why?<p class='top-(--nav)'>Because.",
