@@ -100,7 +100,7 @@ let package = Package(
     machine("JSON", ["JSONScan"]),
     machine("Digests", ["COpenSSL"]),
     machine("Pattern"),
-    machine("HTML"),
+    machine("HTML", ["JSON", "XML"]),
     machine("XML"),
     machine("Substitution", ["JSON", "HTML", "Digests"]),
     machine("Flow", ["Clockwork", "JSON", "HTML", "Pattern", "Substitution", "HTTP"]),
@@ -142,7 +142,7 @@ let package = Package(
       [
         "Clockwork", "Digests", "JSON", "Flow", "HTTP", "Messages", "Gate", "Loop", "Charsets", "Net", "Flags",
         "Gossip", "Role",
-        "HTML", "Crawl", "Fetch", "Pagination", "Pattern", "CLinux",
+        "HTML", "XML", "Crawl", "Fetch", "Pagination", "Pattern", "CLinux",
       ]),
     target(
       "Coordinator",
@@ -179,7 +179,7 @@ let package = Package(
     tests(of: "Pages", ["Pages"]),
     tests(of: "OpenAPIFiles", ["OpenAPIFiles"]),
     tests(of: "Pattern", ["Pattern", "Clockwork", "JSON"], resources: [.copy("Vectors")]),
-    tests(of: "HTML", ["HTML", "Clockwork", "Optimized"]),
+    tests(of: "HTML", ["HTML", "XML", "Clockwork", "Optimized"]),
     tests(of: "XML", ["XML"]),
     tests(of: "Substitution", ["Substitution"]),
     tests(of: "Flow", ["Flow", "Clockwork", "JSON", "Batch"]),

@@ -245,12 +245,19 @@ def html(_nginx: Sites, contest: Contest) -> list[Figure]:
 def driver() -> str:
     """Compiles Sources/Formats/HTML with its driver. As a target of the package, it would lengthen every build."""
     program = Path(workshop.PLACE, "parse_html")
-    module = Path(workshop.ROOT, "Sources/Formats/HTML")
-    sources = [*module.rglob("*.swift"), Path(__file__).with_name("ParseHTML.swift")]
+    formats = Path(workshop.ROOT, "Sources/Formats")
+    sources = [*(formats / "HTML").rglob("*.swift"), Path(__file__).with_name("ParseHTML.swift")]
     if not program.exists() or program.stat().st_mtime < max(path.stat().st_mtime for path in sources):
         program.parent.mkdir(exist_ok=True)
-        flags = ["-O", "-wmo", "-swift-version", "6", "-parse-as-library", "-package-name", "ignareo"]
-        subprocess.run(["swiftc", *flags, *sources, "-o", program], check=True)
+        headers = ["-I", str(formats / "JSONScan/include")]
+        swift = ["swiftc", "-O", "-wmo", "-swift-version", "6", "-parse-as-library", "-package-name", "ignareo"]
+        with tempfile.TemporaryDirectory() as objects:
+            subprocess.run(["clang", "-O2", "-c", *headers, formats / "JSONScan/JSONScan.c"], cwd=objects, check=True)
+            for name in ["JSON", "XML"]:
+                output = ["-module-name", name, "-c", "-emit-module", "-o", f"{name}.o"]
+                subprocess.run([*swift, *headers, *output, *(formats / name).glob("*.swift")], cwd=objects, check=True)
+            imported = ["-I", objects, *map(str, Path(objects).glob("*.o"))]
+            subprocess.run([*swift, *headers, *imported, *sources, "-o", program], check=True)
     return str(program)
 
 

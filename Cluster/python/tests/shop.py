@@ -49,6 +49,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return 200, "application/json", json.dumps(document).encode()
         if kind == "binary":
             return 200, "application/octet-stream", BINARY * int(name)
+        if kind == "data":
+            return 200, "text/html", b'<script>{"offers": [{"price": 3.5}, {"price": 4}]}</script>'
         if kind == "link":
             return 200, "text/html", f"<a href={url.query}></a>".encode()
         return (201, "application/json", body) if kind == "orders" else (404, "text/plain", b"no such page")

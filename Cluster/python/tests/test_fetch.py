@@ -73,6 +73,14 @@ def test_each_item_is_a_result(shop, place):
         assert [page.fields for page in crawl(first, follow=["a.nope"], cluster=place)] == [{}]
 
 
+def test_json_in_a_page_gives_python_values(shop, place):
+    url = f"{shop.url}/data/1"
+    [page] = fetch(url, extract={"offers": "script::json(/offers)"}, cluster=place)
+    assert page.fields == {"offers": [{"price": 3.5}, {"price": 4}]}
+    offers = fetch(url, each="script::json(/offers)", extract={"price": "/price"}, cluster=place)
+    assert [offer["price"] for offer in offers] == [3.5, 4]
+
+
 def test_a_crawl_downloads_only_pages(shop):
     assert [(page.ok, page.text[:2]) for page in crawl(f"{shop.url}/link?/binary/70000")] == [(True, "<a"), (True, "")]
 

@@ -1,3 +1,5 @@
+package import XML
+
 /// A page's tree, as a browser without scripts builds it. Any input is a document.
 ///
 /// The nodes are in an arena: node 0 is the document, and IDs are not in document order. The tree can be as deep as
@@ -12,6 +14,8 @@ package struct HTMLDocument: Sendable {
   package let links: PageLinks?
   /// In the tree of a page's start, the innermost element that is still open.
   let openElement: Node?
+  /// Whether the XML parser has built it.
+  private var isXML = false
 
   /// - Parameters:
   ///   - isXML: for XHTML, whose `<script/>` is empty. By HTML's rules, it would hide the rest of the page.
@@ -23,6 +27,13 @@ package struct HTMLDocument: Sendable {
     self = utf8.withUnsafeBufferPointer {
       TreeBuilder.build($0, isXML: isXML, collectsLinks: collectsLinks, until: isEnough)
     }
+  }
+
+  /// Nil for XHTML, which needs HTML's rules for its scripts and tables.
+  package init?(xml utf8: [UInt8]) throws(XMLError) {
+    guard let tree = try XMLTreeBuilder.build(utf8) else { return nil }
+    self.init(tree)
+    isXML = true
   }
 
   init(_ tree: NodeArena, links: PageLinks? = nil, openElement: Node? = nil) {
@@ -76,6 +87,16 @@ package struct HTMLDocument: Sendable {
     guard let href = nameID("href") else { return nil }
     let base = (0..<Node(nodeCount)).first { name(of: $0) == Tag.base.name && attribute(href, of: $0) != nil }
     return base.flatMap { attribute(href, of: $0) }.map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  /// The tree of the HTML that an element of a feed has as its text; nil for any other element.
+  func embeddedHTML(in element: Node, work: inout Int) -> HTMLDocument? {
+    guard isXML, let text = firstChild(of: element), text == lastChild(of: element),
+      ![.code, .preformatted].contains(ElementRole(of: element, in: self))
+    else { return nil }
+    work -= data(of: text).count
+    let hasTags = ["</", "/>", "<br>", "<p>"].contains { data(of: text).firstRange(of: $0.utf8) != nil }
+    return hasTags && work >= 0 ? HTMLDocument(Array(data(of: text))) : nil
   }
 
   func children(of node: Node) -> some Sequence<Node> {

@@ -85,6 +85,19 @@
   /// A copy that keeps nothing else alive.
   package var detached: JSONValue { JSONValue(trusted: Array(bytes)[...]) }
 
+  /// A copy without the whitespace between tokens.
+  package var compacted: JSONValue {
+    var (isText, isEscaped) = (false, false)
+    let tokens = bytes.filter { byte in
+      defer {
+        isText = byte == UInt8(ascii: "\"") && !isEscaped ? !isText : isText
+        isEscaped = byte == UInt8(ascii: "\\") && !isEscaped
+      }
+      return isText || byte > 0x20
+    }
+    return JSONValue(trusted: tokens[...])
+  }
+
   /// Whether there is no line break in it. A line break can only be whitespace.
   package var isOneLine: Bool { !StringScan.hasLineBreak(bytes.span) }
 

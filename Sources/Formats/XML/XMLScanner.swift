@@ -1,4 +1,4 @@
-/// A streaming parser for the XML of workbooks and sitemaps, in UTF-8.
+/// A streaming parser for the XML of workbooks, sitemaps and feeds, in UTF-8.
 ///
 /// It checks that tags match. It refuses a DTD, so no entity can expand or refer to another file.
 package struct XMLScanner: Sendable {
@@ -19,8 +19,10 @@ package struct XMLScanner: Sendable {
   private var open: [XMLTag] = []
   private var closesEmptyElement = false
   private var hasRoot = false
+  private let decode: (@Sendable (ArraySlice<UInt8>) -> [UInt8])?
 
-  package init() {}
+  /// - Parameter decode: resolves the references in character data, in place of XML's own rules.
+  package init(decode: (@Sendable (ArraySlice<UInt8>) -> [UInt8])? = nil) { self.decode = decode }
 
   /// The number of open elements, including one that has just started and excluding one that has just ended.
   package var depth: Int { open.count }
@@ -73,7 +75,7 @@ package struct XMLScanner: Sendable {
         return rest.dropFirst(Self.cdata.count).firstRange(of: "]]>".utf8)?.upperBound
       }
       guard rest.count >= Self.cdata.count else { return nil }
-      throw XMLError(message: "the document has a DTD (<!DOCTYPE>), which no sitemap or workbook has")
+      throw XMLError(message: "the document has a DTD (<!DOCTYPE>), which is not supported")
     default:
       var quote: UInt8?
       for index in rest.indices {
@@ -91,7 +93,11 @@ package struct XMLScanner: Sendable {
   }
 
   private mutating func event(_ token: ArraySlice<UInt8>) throws(XMLError) -> Event? {
-    guard token.first == UInt8(ascii: "<") else { return open.isEmpty ? nil : .text(try XMLText.decoded(token)) }
+    guard token.first == UInt8(ascii: "<") else {
+      guard !open.isEmpty else { return nil }
+      guard let decode else { return .text(try XMLText.decoded(token)) }
+      return .text(decode(token))
+    }
     let inside = token.dropFirst().dropLast()
     switch inside.first {
     case UInt8(ascii: "?"): return nil

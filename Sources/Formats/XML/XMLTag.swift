@@ -1,7 +1,7 @@
 /// A start tag. Its attributes are parsed on demand.
 package struct XMLTag: Equatable, Sendable {
   /// With its namespace prefix.
-  let name: ArraySlice<UInt8>
+  package let name: ArraySlice<UInt8>
   private let localName: ArraySlice<UInt8>
   private let attributes: ArraySlice<UInt8>
 
@@ -19,18 +19,38 @@ package struct XMLTag: Equatable, Sendable {
   /// The decoded value of the attribute with this local name.
   package func attribute(_ local: StaticString) throws(XMLError) -> String? {
     var rest = attributes
-    while let equals = rest.firstIndex(of: UInt8(ascii: "=")) {
-      let value = rest[(equals + 1)...].drop { $0 <= 0x20 }
-      guard let quote = value.first, quote == UInt8(ascii: "\"") || quote == UInt8(ascii: "'"),
-        let end = value.dropFirst().firstIndex(of: quote)
-      else { throw .malformed("an attribute's value is not quoted") }
-      let name = rest[..<equals].drop { $0 <= 0x20 }.prefix { $0 > 0x20 }
+    while let (name, value) = try Self.nextAttribute(in: &rest) {
       if Self.equal(Self.local(name), local), !name.starts(with: "xmlns:".utf8) {
-        return String(decoding: try XMLText.decoded(value[..<end].dropFirst()), as: UTF8.self)
+        return String(decoding: try XMLText.decoded(value), as: UTF8.self)
       }
-      rest = rest[(end + 1)...]
     }
     return nil
+  }
+
+  /// Gives each name with its prefix, and each value as it is written.
+  package func forEachAttribute(_ body: (_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) -> Void)
+    throws(XMLError)
+  {
+    var rest = attributes
+    while case let start = rest.drop(while: { $0 <= 0x20 }), !start.isEmpty {
+      guard let (name, value) = try Self.nextAttribute(in: &rest), !name.isEmpty,
+        start[name.endIndex...].first(where: { $0 > 0x20 }) == UInt8(ascii: "=")
+      else { throw .malformed("an attribute lacks its name or its value") }
+      body(name, value)
+    }
+  }
+
+  private static func nextAttribute(in rest: inout ArraySlice<UInt8>) throws(XMLError)
+    -> (name: ArraySlice<UInt8>, value: ArraySlice<UInt8>)?
+  {
+    guard let equals = rest.firstIndex(of: UInt8(ascii: "=")) else { return nil }
+    let value = rest[(equals + 1)...].drop { $0 <= 0x20 }
+    guard let quote = value.first, quote == UInt8(ascii: "\"") || quote == UInt8(ascii: "'"),
+      let end = value.dropFirst().firstIndex(of: quote)
+    else { throw .malformed("an attribute's value is not quoted") }
+    let name = rest[..<equals].drop { $0 <= 0x20 }.prefix { $0 > 0x20 }
+    rest = rest[(end + 1)...]
+    return (name, value[..<end].dropFirst())
   }
 
   private static func equal(_ name: ArraySlice<UInt8>, _ text: StaticString) -> Bool {

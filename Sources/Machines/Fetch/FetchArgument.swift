@@ -84,7 +84,7 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     Row(.bodyFile, "body_file", .request, [.dependsOnURL, .notInCrawls], needs: .since(MessageVersion.pipeline)),
     Row(.ignoreChecks, "ignore_checks", .remedy, needs: .since(MessageVersion.checks)),
     Row(.okIf, "ok_if", .remedy, [.notInCrawls, .readsBody], needs: .since(MessageVersion.checks)),
-    Row(.each, "each", .request, [.notInFlows, .readsBody, .parsesBody], needs: .since(MessageVersion.items)),
+    Row(.each, "each", .request, [.notInFlows, .readsBody, .parsesBody], needs: .items),
     Row(.follow, "follow", .request, .notInFlows, needs: .since(MessageVersion.items)),
     Row(.cookies, "cookies", .credential, .notInFlows, needs: .since(MessageVersion.cookies)),
     Row(

@@ -20,6 +20,7 @@ package final class FetchCompiler {
   private var fields = CompileCache<FieldSelectors>()
   private var items = CompileCache<Selector>()
   private var itemFields = CompileCache<[ExtractedField<ItemSelector>]>()
+  private var pointers = CompileCache<[ExtractedField<JSONPointer>]>()
   private var links = CompileCache<LinkSelectors>()
   private var markdown = CompileCache<MarkdownArgument>()
   private var conditions = CompileCache<SuccessCondition>()
@@ -98,6 +99,11 @@ package final class FetchCompiler {
       return .fields(try fields.value(of: argument, compile: FieldSelectors.init))
     }
     let selector = try items.value(of: each, compile: ItemSelectors.items)
+    guard selector.selectsElements else {
+      let argument = given[.extract] ?? JSONItemSelectors.defaultFields
+      let fields = try pointers.value(of: argument, compile: JSONItemSelectors.fields)
+      return .jsonItems(JSONItemSelectors(items: selector, fields: fields))
+    }
     let fields = try itemFields.value(of: given[.extract] ?? ItemSelectors.defaultFields, compile: ItemSelectors.fields)
     return .items(ItemSelectors(items: selector, fields: fields))
   }

@@ -7,7 +7,7 @@ import Messages
 enum NodeFeature: Sendable {
   /// A `MessageVersion`, for any value. An older node refuses the name even with null.
   case since(Int)
-  case oauth, storedParts, wantedHTML, downloads, selectors, crawls, paging
+  case oauth, storedParts, wantedHTML, downloads, selectors, items, crawls, paging
 
   /// The lowest `MessageVersion` for this value of the argument. Nothing is validated.
   func version(for value: JSONValue, in request: JSONValue) -> Int {
@@ -29,6 +29,7 @@ enum NodeFeature: Sendable {
       var version = MessageVersion.scraping
       value.forEachMember { version = max(version, Self.version(forSelector: $1.string ?? "")) }
       return version
+    case .items: return max(MessageVersion.items, Self.version(forSelector: value.string ?? ""))
     case .crawls: return Self.version(forCrawl: value, in: request)
     case .paging:
       if value["state"]?["cookies"] != nil { return MessageVersion.cookies }
@@ -38,8 +39,12 @@ enum NodeFeature: Sendable {
   }
 
   static func version(forSelector text: String) -> Int {
-    if Selector.hasMarkdown(text) { return MessageVersion.markdown }
-    return Selector.isExtended(text) ? MessageVersion.items : MessageVersion.scraping
+    switch SelectorSyntax(of: text) {
+    case .basic: MessageVersion.scraping
+    case .extended: MessageVersion.items
+    case .markdown: MessageVersion.markdown
+    case .json: MessageVersion.embeddedJSON
+    }
   }
 
   private static func version(forCrawl crawl: JSONValue, in request: JSONValue) -> Int {

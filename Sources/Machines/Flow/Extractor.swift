@@ -9,7 +9,7 @@ struct Extractor {
   /// For each match, beside its bytes.
   private static let matchWork = 20
 
-  private var parsed: (text: [UInt8], document: HTMLDocument)?
+  private var parsed: (text: [UInt8], isXML: Bool, trees: PageTrees)?
 
   mutating func extract(_ extraction: Extraction, _ variables: inout Variables) throws(FlowFailure) {
     let (name, reference) = (extraction.name, extraction.reference)
@@ -23,26 +23,32 @@ struct Extractor {
     }
     let (text, limit) = (try variables.text(of: found), extraction.takesAll ? FlowLimits.elements + 1 : 1)
     let matches: [String]
+    var areJSON = false
     let description: (kind: String, text: String)
     switch search {
     case .regex(let pattern):
       (matches, description) = (try Self.matches(of: pattern, in: text, limit, &variables), ("regex", pattern.text))
     case .css(let selector, let written, let page):
       let url = try page.flatMap { page throws(FlowFailure) in try variables.find(page)?.searchable }
-      matches = try self.matches(of: selector, in: text, at: url, limit, &variables)
-      description = ("selector", written)
+      let isXML = variables.kind(ofBody: reference).map { PageTrees.isXML(mediaType: $0.mediaType) } == true
+      matches = try self.matches(of: selector, in: text, isXML: isXML, at: url, limit, &variables)
+      (description, areJSON) = (("selector", written), selector.yieldsJSON)
     }
     guard matches.count <= FlowLimits.elements else {
       throw FlowFailure(.tooLarge, "'\(name)' has more than \(FlowLimits.elements) matches")
     }
-    if extraction.takesAll { return try variables.set(name, to: .strings(matches), from: source) }
+    if extraction.takesAll {
+      let list =
+        areJSON ? JSONValue(trusted: ArraySlice("[\(matches.joined(separator: ","))]".utf8)) : .strings(matches)
+      return try variables.set(name, to: list, from: source)
+    }
     guard let first = matches.first else {
       throw FlowFailure(
         .assertion,
         "the \(description.kind) for '\(name)' finds nothing in \(reference.text), "
           + "\(variables.kind(of: reference, text)): \(description.text)")
     }
-    try variables.set(name, to: .string(first), from: source)
+    try variables.set(name, to: areJSON ? JSONValue(trusted: ArraySlice(first.utf8)) : .string(first), from: source)
   }
 
   private static func matches(
@@ -67,18 +73,19 @@ struct Extractor {
   }
 
   private mutating func matches(
-    of selector: Selector, in text: [UInt8], at url: [UInt8]?, _ limit: Int, _ variables: inout Variables
+    of selector: Selector, in text: [UInt8], isXML: Bool, at url: [UInt8]?, _ limit: Int, _ variables: inout Variables
   ) throws(FlowFailure) -> [String] {
-    let document: HTMLDocument
-    if let parsed, parsed.text == text {
-      document = parsed.document
+    var trees: PageTrees
+    if let parsed, parsed.text == text, parsed.isXML == isXML {
+      trees = parsed.trees
     } else {
       try variables.spend(text.count)
-      document = HTMLDocument(text)
-      parsed = (text, document)
+      let xml = isXML ? try? HTMLDocument(xml: text) : nil
+      trees = xml.map { PageTrees(xml: $0, source: text) } ?? PageTrees(html: HTMLDocument(text))
     }
-    let base = url.map { BaseURL(page: String(decoding: $0, as: UTF8.self), declared: document.baseReference) }
-    let found = selector.values(in: document, limit: limit, work: &variables.workLeft) { base?.resolve($0) ?? $0 }
+    defer { parsed = (text, isXML, trees) }
+    let base = url.map { BaseURL(page: String(decoding: $0, as: UTF8.self), declared: trees.primary.baseReference) }
+    let found = trees.values(of: selector, limit: limit, work: &variables.workLeft) { base?.resolve($0) ?? $0 }
     guard let matches = found else {
       throw FlowFailure(.tooLarge, "the selector takes too long on this page of \(text.count) bytes; simplify it")
     }

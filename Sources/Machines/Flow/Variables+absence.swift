@@ -24,10 +24,14 @@ extension Variables {
 
   /// What a text is in which nothing was found.
   func kind(of reference: Reference, _ text: [UInt8]) -> String {
-    if case .answer(let answer)? = variables[reference.name], reference.tokens == [ResponseMember.body.rawValue] {
-      return answer.kind.text(of: text, sized: true)
-    }
-    return "a string of \(text.count) bytes"
+    kind(ofBody: reference)?.text(of: text, sized: true) ?? "a string of \(text.count) bytes"
+  }
+
+  /// Nil unless the reference is to the body of a response.
+  func kind(ofBody reference: Reference) -> AnswerKind? {
+    guard case .answer(let answer)? = variables[reference.name], reference.tokens == [ResponseMember.body.rawValue]
+    else { return nil }
+    return answer.kind
   }
 
   /// Why a reference finds nothing: the names that are there, or what came where JSON was expected.

@@ -19,9 +19,12 @@
 /// - 11: a node knows `cookies`, and keeps those of a listing.
 /// - 12: a node knows `save.shared_names`.
 /// - 13: a node knows `markdown` and `::markdown`.
-/// - 14: a node reads `ShardVariant`s. No task needs that, so a node of version 13 is not outdated.
+/// - 14: a node reads `ShardVariant`s. No task needs that.
+/// - 15: a node knows `::json()`.
 package enum MessageVersion {
-  package static let current = 14
+  package static let current = 15
+  /// The first version with `::json()`.
+  package static let embeddedJSON = 15
   /// The first version with templates in shards.
   package static let templates = 14
   /// The first version that writes Markdown.
@@ -62,6 +65,7 @@ package enum MessageVersion {
     cookies: "--login, or the cookies of a listing that a newer node has begun",
     sharedNames: "distinct paths for downloads of the same name",
     markdown: "--markdown or ::markdown",
+    embeddedJSON: "::json()",
   ]
 
   /// Whether a node of this version lacks any of the `features`.

@@ -1,11 +1,15 @@
 import HTML
+import JSON
 
 /// HTML: any input gives a well-formed tree of bounded size, also below more elements than the parser keeps open.
 /// Its first line, if it is a selector, splits the elements with its negation, and gives all its values or none.
 func fuzzHTML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
-  checkTree(of: bytes)
-  if count % 64 == 0 { checkTree(of: Array(repeatElement(bytes.prefix(16), count: 600).joined()) + bytes) }
+  checkTree(HTMLDocument(bytes), of: bytes)
+  if count % 64 == 0 {
+    let deep = Array(repeatElement(bytes.prefix(16), count: 600).joined()) + bytes
+    checkTree(HTMLDocument(deep), of: deep)
+  }
   checkMarkdown(of: bytes, isXML: count % 2 == 0)
   let found = PageLinks(bytes)
   require(found.hasScript || !ScriptShell.matches(bytes, links: found), "a page without scripts is built by them")
@@ -14,7 +18,18 @@ func fuzzHTML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let line = String(decoding: bytes.prefix { $0 != 0x0a }, as: UTF8.self)
   checkSelector(line, on: bytes)
   checkField(line, on: bytes)
+  checkXML(line, on: bytes)
   return 0
+}
+
+/// The tree of XML is well-formed too, and a selector with a value in the tree of the HTML parser still has one.
+private func checkXML(_ text: String, on page: [UInt8]) {
+  guard let document = try? HTMLDocument(xml: page) else { return }
+  checkTree(document, of: page)
+  var (trees, work) = (PageTrees(xml: document, source: page), 1_000_000)
+  guard let selector = try? Selector(text), selector.values(in: HTMLDocument(page), limit: 1, work: &work)?.count == 1
+  else { return }
+  require(trees.values(of: selector, limit: 1, work: &work) { $0 } != [], "a selector has lost its match")
 }
 
 /// Choosing the content never loses all of the text, and the steps bound the size.
@@ -53,6 +68,9 @@ private func checkSelector(_ text: String, on page: [UInt8]) {
   var work = 1_000_000
   _ = try? Selector(text).links(in: document, work: &work)
   guard let all = values(text) else { return }
+  if (try? Selector(text))?.yieldsJSON == true {
+    require(all.allSatisfy { (try? JSONValue.parse($0)) != nil }, "a value of ::json() is not JSON")
+  }
   require(values(text, limit: 1) == Array(all.prefix(1)), "the first value depends on the limit")
   checkStart(text, on: page)
   require(values(text, work: page.count) ?? all == all, "too little work gives other values")
@@ -74,8 +92,7 @@ private func checkStart(_ text: String, on page: [UInt8]) {
   require(first(in: start) == first(in: HTMLDocument(padded)), "the start of the page gives another value")
 }
 
-private func checkTree(of bytes: [UInt8]) {
-  let document = HTMLDocument(bytes)
+private func checkTree(_ document: HTMLDocument, of bytes: [UInt8]) {
   require(document.nodeCount <= bytes.count + 300, "\(bytes.count) bytes give \(document.nodeCount) nodes")
   var (pending, visited, textBytes, roots) = ([HTMLDocument.Node(0)], 0, 0, 0)
   while let parent = pending.popLast() {

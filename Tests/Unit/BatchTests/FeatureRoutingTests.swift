@@ -20,6 +20,18 @@ import Testing
     #expect(try isOffered(flow, toVersion: version))
   }
 
+  @Test(arguments: [14, 15])
+  func onlyNodesThatKnowEmbeddedJSONGetIt(version: Int) throws {
+    for task in [
+      #"{"task":"http","args":{"url":"http://h/","extract":{"a":"script::json(/a)"}}}"#,
+      #"{"task":"http","args":{"url":"http://h/","each":"script::json(/a)","extract":{"b":"/b"}}}"#,
+      #"{"task":"http","args":{"url":"http://h/","each":"li","extract":{"a":"> script::json(/a)"}}}"#,
+      #"{"task":"flow","args":{"steps":[{"extract":{"a":{"from":"page.body","css":"script::json(/a)"}}}]}}"#,
+    ] {
+      #expect(try isOffered(task, toVersion: version) == (version >= 15))
+    }
+  }
+
   @Test(arguments: [7, 11, 12])
   func onlyNodesThatKnowSharedNamesGetThem(version: Int) throws {
     let save = #""save":{"shared_names":["a"]}"#

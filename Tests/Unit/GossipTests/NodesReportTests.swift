@@ -85,13 +85,12 @@ import Testing
     #expect(missing.contains("adaptive limits") == (version < 3))
   }
 
-  @Test("a node that only lacks a shorter spelling of shards is not outdated")
+  @Test("a shorter spelling of shards is not among the features that a node lacks")
   func withoutTemplates() throws {
     var load = MemberLoad(capacity: 1, running: 0)
     load.version = MessageVersion.templates - 1
     let report = NodesReport(members: [Self.member("old", .alive)], loads: ["old": load])
-    #expect(report.outdated.isEmpty)
-    #expect(try JSONValue.parse(report.json(of: "old") ?? [])["missing_features"] == nil)
+    #expect(try JSONValue.parse(report.json(of: "old") ?? [])["missing_features"]?.text == #"["::json()"]"#)
   }
 
   @Test("a node is shown with all the fields of the contract")

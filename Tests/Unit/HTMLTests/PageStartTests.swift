@@ -27,7 +27,7 @@ import Testing
       ("h1", "<h1>a<br>", "b"), ("h1", "<table><td><h1>a</h1>", "</td><h1>b</h1>"),
       ("b > div > p", "<b><div><p>a</p>", "</b>"),
       ("p", "<p></p>", "<frameset>"), (".x", "<p class=x>a</p>", "b<BODY class=x>"),
-      ("form", "<form><div>a</form>", "b"),
+      ("p ::attr(id)", "<p id=a>a</p>", "<p><i id=b>"), ("form", "<form><div>a</form>", "b"),
       ("p:last-child", "<p>a</p>", "<p>b"), ("p:not(:has(+ hr))", "<p>a</p>", "<hr><p>b"),
     ])
   func laterMarkup(selector: String, head: String, rest: String) throws { try check(selector, head, rest) }

@@ -22,6 +22,37 @@ private func select(_ selector: String, _ page: String) throws -> [String] {
     #expect(try select("div::html", "<p>before</p>\(markup)after") == [markup])
   }
 
+  @Test(arguments: [
+    ("script::json(/a/0)", [#"{"b":"x  y"}"#]), ("script::json(/n)", ["1.50", "null"]),
+    ("script::json( '/c)~1' )", ["true"]), ("script::json(/none)", []), ("p::json()", [#"["a  b"]"#]),
+    ("p::json(/), h1", [#"["a  b"]"#, #""\"Tea\"""#]), ("script::json(/line)", [#""a b""#]),
+  ])
+  func jsonIsTheValueAtItsPointer(selector: String, expected: [String]) throws {
+    let page = """
+      <script>var a = {"n":0}</script><script>{"n": 1.50, "c)/": true}</script>
+      <script> {"a": [ {"b":\n "x  y"} ], "n": null, "line": "a\nb"} </script><p>[&quot;a  b"]</p><h1>"Tea"</h1>
+      """
+    #expect(try select(selector, page) == expected)
+  }
+
+  @Test(arguments: [
+    ("a ::attr(href)", ["1", "2"]), ("a ::url(href), img ::attr(src)", ["<1>", "i", "<2>"]),
+    ("div ::attr(id)", ["inner"]), ("a > ::attr(href)", []),
+  ])
+  func aSpaceIncludesTheElementIfNothingElseMatches(selector: String, expected: [String]) throws {
+    let page = "<div id=outer><a href=1><img src=i id=inner></a></div><div id=empty></div><a href=2></a>"
+    #expect(try select(selector, page) == expected)
+  }
+
+  @Test func aSpaceIncludesTheElementInLinksAndItems() throws {
+    let document = HTMLDocument(Array("<li id=a><a href=1 id=b></a><li id=c><a href=2></a>".utf8))
+    var work = Int.max
+    #expect(try Selector("a ::attr(href)").links(in: document, work: &work)?.map(\.href) == ["1", "2"])
+    let items = try #require(try Selector("li").items(in: document, work: &work))
+    var search = ItemSearch(try ItemSelector(":scope ::attr(id)"), in: items, limit: .max)
+    #expect(items.elements.map { search.values(of: $0, work: &work) } == [["b"], ["c"]])
+  }
+
   @Test func onlyURLsAreResolved() throws {
     #expect(try select("a::url(HREF), a::attr(href)", "<a>1</a><a href=x>2</a>") == ["<x>", "x"])
     #expect(try Selector("a::url(href)").looksAhead)
@@ -63,7 +94,9 @@ private func select(_ selector: String, _ page: String) throws -> [String] {
   }
 
   @Test func onlyNewSyntaxIsExtended() throws {
-    for text in ["a::url(href)", "p::HTML", "p::own-text", ":not(:contains(x))"] { #expect(Selector.isExtended(text)) }
-    #expect(!Selector.isExtended(#"a[title=":contains(x)"]::attr(html), .md\:html::text"#))
+    for text in ["a::url(href)", "p::HTML", "p::own-text", ":not(:contains(x))"] {
+      #expect(SelectorSyntax(of: text) == .extended)
+    }
+    #expect(SelectorSyntax(of: #"a[title=":contains(x)"]::attr(html), .md\:html::text"#) == .basic)
   }
 }

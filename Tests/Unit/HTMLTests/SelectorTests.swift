@@ -111,6 +111,7 @@ private func rows(_ table: String) -> [(String, String)] {
       //a => 1: XPath is not supported; write CSS
       a:text => 2: unsupported pseudo-class :text; write ::text
       a::before => 2: unknown pseudo-element; use ::text or ::attr(name)
+      a::json(name) => 9: expected a JSON pointer
       a::text b => 9: expected ',' or the end
       :not(a::text) => 7: a pseudo-element cannot be in parentheses
       a[href=/x] => 8: expected a value in quotes

@@ -28,7 +28,9 @@ struct ElementMarkup {
     case .element where visit == .end: markup += "</\(document.text(of: document.name(of: node)))>".utf8
     case .element:
       writeStartTag(of: node)
-      return !Self.voidTags.contains(Tag(document.name(of: node))) || isForeign(node, work: &work)
+      // In XML, `link` may have text.
+      return !Self.voidTags.contains(Tag(document.name(of: node))) || document.firstChild(of: node) != nil
+        || isForeign(node, work: &work)
     case .text where isRawText(node, work: &work): markup += document.data(of: node)
     case .text: write(escaping: document.data(of: node), isAttribute: false)
     case .comment: markup += Array("<!--".utf8) + document.data(of: node) + Array("-->".utf8)

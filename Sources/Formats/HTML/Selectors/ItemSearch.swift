@@ -43,13 +43,19 @@ package struct ItemSearch {
     let valuesBefore: Int
   }
 
+  /// The search of an inner item's descendants.
+  private struct InnerSearch: Hashable {
+    let item: Node
+    let below: Steps
+  }
+
   private let selector: ItemSelector
   private let items: PageItems
   private let limit: Int
   private var matcher: SelectorMatcher
   private var frames: [Frame] = []
   /// Results for inner items, cached by an outer item's search. Without them, unclosed items take quadratic time.
-  private var searched: [Node: (below: Steps, value: String?)] = [:]
+  private var searched: [InnerSearch: String?] = [:]
 
   /// - Parameter limit: the most values of one item.
   package init(_ selector: ItemSelector, in items: PageItems, limit: Int) {
@@ -60,7 +66,13 @@ package struct ItemSearch {
   /// In document order. Subtracts its steps from `work`, and returns nil when that is used up.
   package mutating func values(of item: HTMLDocument.Node, work: inout Int, resolve: URLResolver = { $0 }) -> [String]?
   {
-    var (values, next, passed) = ([String](), Node?.some(item), selector.firstSteps)
+    let values = values(of: item, from: selector.firstSteps, work: &work, resolve)
+    guard values?.isEmpty == true, selector.fallbackSteps != 0 else { return values }
+    return self.values(of: item, from: selector.fallbackSteps, work: &work, resolve)
+  }
+
+  private mutating func values(of item: Node, from first: Steps, work: inout Int, _ resolve: URLResolver) -> [String]? {
+    var (values, next, passed) = ([String](), Node?.some(item), first)
     matcher.work = work
     while values.count < limit, matcher.work >= 0 {
       let inherited = frames.last?.below ?? 0
@@ -82,8 +94,8 @@ package struct ItemSearch {
       passed = (steps | enabled) & selector.laterSiblingSteps | enabled & selector.nextSiblingSteps
       if node == item { passed &= selector.anchoredSteps }
       guard values.count < limit, below != 0, let child = matcher.firstChild(of: node) else { continue }
-      if items.contains(node), let known = searched[node], known.below == below {
-        if let value = known.value { values.append(value) }
+      if items.contains(node), let known = searched[InnerSearch(item: node, below: below)] {
+        if let value = known { values.append(value) }
       } else {
         frames.append(Frame(element: node, below: below, after: passed, valuesBefore: values.count))
         (next, passed) = (child, 0)
@@ -107,11 +119,12 @@ package struct ItemSearch {
   private mutating func collect(_ matched: Steps, at element: Node, into values: inout [String], _ resolve: URLResolver)
   {
     for (output, steps) in selector.outputs where matched & steps != 0 && values.count < limit {
-      if let value = output.value(of: element, &matcher, resolve) { values.append(value) }
+      if let value = output.value(of: element, asJSON: selector.yieldsJSON, &matcher, resolve) { values.append(value) }
     }
   }
 
   private mutating func remember(_ value: String?, in frame: Frame, of item: Node) {
-    if frame.element != item, items.contains(frame.element) { searched[frame.element] = (frame.below, value) }
+    guard frame.element != item, items.contains(frame.element) else { return }
+    searched[InnerSearch(item: frame.element, below: frame.below)] = .some(value)
   }
 }

@@ -12,12 +12,16 @@ package struct ItemSelector: Sendable {
     /// Each axis leads to its compound from the one before. The first has none if it is the item.
     var steps: [(axis: SelectorProgram.Axis?, compound: SelectorProgram.Compound)]
     let output: SelectorOutput
+    /// Whether its last step is only the space before the pseudo-element.
+    var endsInSpace = false
   }
 
   let program: SelectorProgram
   /// By step.
   private(set) var compounds: [SelectorProgram.Compound] = []
   private(set) var firstSteps: Steps = 0
+  /// The first steps for an item in which `firstSteps` lead to no value; see `Selector.fallback`.
+  private(set) var fallbackSteps: Steps = 0
   /// The steps of the selectors that begin at the item alone. Only these may continue at its siblings.
   private(set) var anchoredSteps: Steps = 0
   private(set) var lastSteps: Steps = 0
@@ -36,13 +40,21 @@ package struct ItemSelector: Sendable {
     guard paths.reduce(0, { $0 + $1.steps.count }) <= Steps.bitWidth else {
       throw SelectorError(message: "it has more than \(Steps.bitWidth) parts; simplify it")
     }
-    for path in paths { add(path) }
+    for path in paths { firstSteps |= add(path) }
+    for var path in paths where path.endsInSpace && path.output.attribute != nil {
+      path.steps.removeLast()
+      if compounds.count + path.steps.count <= Steps.bitWidth { fallbackSteps |= add(path) }
+    }
   }
 
   package var hasURLs: Bool { outputs.contains(where: \.output.hasURLs) }
 
-  private mutating func add(_ path: Path) {
-    firstSteps |= 1 << compounds.count
+  /// As for a `Selector`.
+  package var yieldsJSON: Bool { outputs.contains(where: \.output.isJSON) }
+
+  /// - Returns: its first step.
+  private mutating func add(_ path: Path) -> Steps {
+    let first: Steps = 1 << compounds.count
     for (axis, compound) in path.steps {
       let step: Steps = 1 << compounds.count
       compounds.append(compound)
@@ -59,5 +71,6 @@ package struct ItemSelector: Sendable {
     } else {
       outputs.append((path.output, last))
     }
+    return first
   }
 }

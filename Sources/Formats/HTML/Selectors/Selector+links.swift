@@ -4,6 +4,11 @@ extension Selector {
   /// The links that it selects, in document order: the attribute of `::attr()` or `::url()`, or else the `href` of a
   /// matching element and the links inside it. Nil when `work` is used up.
   package func links(in document: HTMLDocument, work: inout Int) -> [PageLinks.Link]? {
+    let links = links(of: groups, in: document, work: &work)
+    return links?.isEmpty == true && !fallback.isEmpty ? self.links(of: fallback, in: document, work: &work) : links
+  }
+
+  private func links(of groups: [Group], in document: HTMLDocument, work: inout Int) -> [PageLinks.Link]? {
     var matcher = SelectorMatcher(program, in: document, work: work)
     let (href, src, rel) = (document.nameID("href"), document.nameID("src"), document.nameID("rel"))
     var links: [PageLinks.Link] = []

@@ -8,10 +8,13 @@ package struct Selector: Sendable {
 
   let program: SelectorProgram
   let groups: [Group]
+  /// In Scrapy, `a ::attr(href)` includes the `a` itself. Here it does if no descendant has a value, so that
+  /// `div ::attr(id)` still means what it does in CSS.
+  let fallback: [Group]
 
   package init(_ text: String) throws(SelectorError) {
     var parser = SelectorParser(text)
-    groups = try parser.groups()
+    (groups, fallback) = try parser.groups()
     program = parser.program
   }
 
@@ -24,23 +27,26 @@ package struct Selector: Sendable {
   /// Whether it has no pseudo-element but `::text`, which is the default.
   package var selectsElements: Bool { groups.allSatisfy { $0.output == .text } }
 
-  /// Whether a text is a selector with `:contains()`, `::own-text`, `::html` or `::url()`, which older nodes lack.
-  package static func isExtended(_ text: String) -> Bool {
-    guard text.utf8.contains(UInt8(ascii: ":")), let selector = try? Selector(text) else { return false }
-    return selector.program.readsText || selector.groups.contains { [.ownText, .html].contains($0.output) }
-      || selector.hasURLs
-  }
+  /// Whether it has `::json()`. Then each of its values is JSON text, also those of other pseudo-elements.
+  package var yieldsJSON: Bool { groups.contains(where: \.output.isJSON) }
 
-  /// Whether a text is a selector with `::markdown`, which older nodes lack.
-  package static func hasMarkdown(_ text: String) -> Bool {
-    text.utf8.contains(UInt8(ascii: ":")) && (try? Selector(text))?.groups.contains { $0.output == .markdown } == true
-  }
+  /// Whether each selector of the list has `::json()`.
+  package var selectsJSON: Bool { groups.allSatisfy(\.output.isJSON) }
 
   /// In document order, at most `limit`. Subtracts its steps from `work`, and returns nil when that is used up, or at
   /// the content of an element that is still open.
   package func values(in document: HTMLDocument, limit: Int, work: inout Int, resolve: URLResolver = { $0 })
     -> [String]?
   {
+    let values = values(of: groups, in: document, limit: limit, work: &work, resolve)
+    // After the start of a page, a descendant may still follow.
+    guard values?.isEmpty == true, !fallback.isEmpty, document.openElement == nil else { return values }
+    return self.values(of: fallback, in: document, limit: limit, work: &work, resolve)
+  }
+
+  private func values(
+    of groups: [Group], in document: HTMLDocument, limit: Int, work: inout Int, _ resolve: URLResolver
+  ) -> [String]? {
     var matcher = SelectorMatcher(program, in: document, work: work)
     var values: [String] = []
     var next = document.firstChild(of: 0)
@@ -53,7 +59,7 @@ package struct Selector: Sendable {
           work = max(0, matcher.work)
           return nil
         }
-        if let value = group.output.value(of: node, &matcher, resolve) { values.append(value) }
+        if let value = group.output.value(of: node, asJSON: yieldsJSON, &matcher, resolve) { values.append(value) }
       }
     }
     work = max(0, matcher.work)

@@ -1,3 +1,5 @@
+import JSON
+
 /// Makes a URL of a page absolute. The caller provides it, because it depends on the page's own URL and charset.
 package typealias URLResolver = (_ reference: String) -> String
 
@@ -7,6 +9,7 @@ enum SelectorOutput: Equatable, Sendable {
   /// Names are indexes of `SelectorProgram.names`.
   case attribute(name: Int)
   case url(name: Int)
+  case json(JSONPointer)
 
   /// Parsing a URL costs more than copying it.
   static let urlSteps = 32
@@ -14,21 +17,34 @@ enum SelectorOutput: Equatable, Sendable {
   var attribute: Int? {
     switch self {
     case .attribute(let name), .url(let name): name
-    case .text, .ownText, .html, .markdown: nil
+    case .text, .ownText, .html, .markdown, .json: nil
     }
   }
 
   var isURL: Bool { if case .url = self { true } else { false } }
+  var isJSON: Bool { if case .json = self { true } else { false } }
   var hasURLs: Bool { isURL || self == .markdown }
 
-  /// Nil if the element lacks the attribute.
-  func value(of element: HTMLDocument.Node, _ matcher: inout SelectorMatcher, _ resolve: URLResolver) -> String? {
+  /// Nil if the element lacks the attribute or the JSON value.
+  ///
+  /// - Parameter asJSON: whether text is written as a JSON string, because the selector has `::json()` too.
+  func value(of element: Node, asJSON: Bool, _ matcher: inout SelectorMatcher, _ resolve: URLResolver) -> String? {
+    let value = value(of: element, &matcher, resolve)
+    return asJSON && !isJSON ? value.map { JSONValue.string($0).text } : value
+  }
+
+  private func value(of element: Node, _ matcher: inout SelectorMatcher, _ resolve: URLResolver) -> String? {
     switch self {
     case .text, .ownText:
       return ElementText(matcher.document).text(of: element, isOwn: self == .ownText, work: &matcher.work)
     case .html: return ElementMarkup.of(element, in: matcher.document, work: &matcher.work)
     case .markdown:
-      return MarkdownWriter.markdown(of: [element], in: matcher.document, work: &matcher.work, resolve: resolve)
+      guard let embedded = matcher.document.embeddedHTML(in: element, work: &matcher.work) else {
+        return MarkdownWriter.markdown(of: [element], in: matcher.document, work: &matcher.work, resolve: resolve)
+      }
+      return MarkdownWriter.markdown(of: [0], in: embedded, work: &matcher.work, resolve: resolve)
+    case .json(let pointer):
+      return ElementJSON.value(at: pointer, in: element, of: matcher.document, work: &matcher.work)?.text
     case .attribute(let name), .url(let name):
       guard let bytes = matcher.attribute(name, of: element) else { return nil }
       matcher.work -= bytes.count

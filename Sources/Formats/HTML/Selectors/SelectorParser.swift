@@ -1,3 +1,5 @@
+import JSON
+
 /// Parses Selectors level 3, and of level 4 `:is`, `:where`, `:has`, lists in `:not`, and the flags `i` and `s`.
 /// It also has the `:contains()` of jQuery and Scrapy.
 struct SelectorParser {
@@ -13,17 +15,22 @@ struct SelectorParser {
 
   init(_ text: String) { scanner = SelectorScanner(text) }
 
-  mutating func groups() throws(SelectorError) -> [Selector.Group] {
-    var groups: [Selector.Group] = []
-    try forEachSelector { parser throws(SelectorError) in
-      let (subject, output) = (try parser.complex(), try parser.output())
+  /// - Returns: also the groups for a page on which the first ones have no value; see `Selector.fallback`.
+  mutating func groups() throws(SelectorError) -> (groups: [Selector.Group], fallback: [Selector.Group]) {
+    var (groups, fallback) = ([Selector.Group](), [Selector.Group]())
+    func add(_ subject: Compound, with output: SelectorOutput, to groups: inout [Selector.Group]) {
       if let index = groups.firstIndex(where: { $0.output == output }) {
         groups[index].subjects.append(subject)
       } else {
         groups.append(Selector.Group(output: output, subjects: [subject]))
       }
     }
-    return groups
+    try forEachSelector { parser throws(SelectorError) in
+      let ((subject, beforeSpace), output) = (try parser.complex(), try parser.output())
+      add(subject, with: output, to: &groups)
+      if let beforeSpace, output.attribute != nil { add(beforeSpace, with: output, to: &fallback) }
+    }
+    return (groups, fallback)
   }
 
   /// For selectors that are relative to an item.
@@ -39,7 +46,8 @@ struct SelectorParser {
     }
     scanner.skipWhitespace()
     if scanner.next == "/" || scanner.next == "." && scanner.peek(1) == "/" {
-      throw scanner.error("XPath is not supported; write CSS, such as div > a::attr(href)")
+      throw scanner.error(
+        "XPath is not supported; write CSS, such as div > a::attr(href), or script::json(/name) for a JSON pointer")
     }
     repeat {
       try parse(&self)
@@ -60,11 +68,20 @@ struct SelectorParser {
     case "markdown": return .markdown
     case "attr" where scanner.skip("("): return .attribute(name: try attributeArgument())
     case "url" where scanner.skip("("): return .url(name: try attributeArgument())
+    case "json" where scanner.skip("("): return .json(try pointerArgument())
     default:
-      throw scanner.error(
-        "unknown pseudo-element; use ::text or ::attr(name), or else ::url(href), ::own-text, ::html or ::markdown",
-        at: start)
+      let others = "::url(href), ::own-text, ::html, ::markdown or ::json(/name)"
+      throw scanner.error("unknown pseudo-element; use ::text or ::attr(name), or else \(others)", at: start)
     }
+  }
+
+  private mutating func pointerArgument() throws(SelectorError) -> JSONPointer {
+    scanner.skipWhitespace()
+    let invalid = scanner.error("expected a JSON pointer, as in ::json(/offers/0/price); write a ~ in a name as ~0")
+    let text = try scanner.string() ?? scanner.unquotedArgument()
+    guard let pointer = JSONPointer(selecting: String(decoding: text, as: UTF8.self)) else { throw invalid }
+    try scanner.expect(")")
+    return pointer
   }
 
   private mutating func attributeArgument() throws(SelectorError) -> Int {
@@ -78,13 +95,15 @@ struct SelectorParser {
 
   // MARK: Combinators
 
-  private mutating func complex() throws(SelectorError) -> Compound {
+  /// - Returns: also the compound before a space that only a pseudo-element follows.
+  private mutating func complex() throws(SelectorError) -> (subject: Compound, beforeSpace: Compound?) {
     scanner.skipWhitespace()
-    var subject = try add(compound())
+    var (subject, beforeSpace) = (try add(compound()), Compound?.none)
     while let combinator = combinator() {
+      if combinator.forward == .descendant, isAtPseudoElement { beforeSpace = subject }
       subject = try add(compound() + [.related(combinator.backward, subject)])
     }
-    return subject
+    return (subject, beforeSpace)
   }
 
   private mutating func path() throws(SelectorError) -> ItemSelector.Path {
@@ -95,8 +114,12 @@ struct SelectorParser {
     let isAtItem = namesItem || isAtPseudoElement || [">", "+", "~"].contains(scanner.next)
     let first = isAtItem ? try subclasses() : try compound()
     var steps: [(axis: SelectorProgram.Axis?, compound: Compound)] = [(isAtItem ? nil : .descendant, try add(first))]
-    while let axis = combinator()?.forward { steps.append((axis, try add(compound()))) }
-    return ItemSelector.Path(steps: steps, output: try output())
+    var endsInSpace = false
+    while let axis = combinator()?.forward {
+      endsInSpace = axis == .descendant && isAtPseudoElement
+      steps.append((axis, try add(compound())))
+    }
+    return ItemSelector.Path(steps: steps, output: try output(), endsInSpace: endsInSpace)
   }
 
   /// An argument of `:has`, which is matched from left to right.
@@ -254,7 +277,7 @@ struct SelectorParser {
 
   private mutating func list(isRelative: Bool = false) throws(SelectorError) -> [Compound] {
     var subjects: [Compound] = []
-    repeat { subjects.append(isRelative ? try relative() : try complex()) } while scanner.skip(",")
+    repeat { subjects.append(isRelative ? try relative() : try complex().subject) } while scanner.skip(",")
     return subjects
   }
 
@@ -309,7 +332,7 @@ struct SelectorParser {
     let fix =
       switch name {
       case "text", "attr": "write ::text or ::attr(name), with two colons"
-      case "own-text", "html", "markdown", "url": "write ::\(name), with two colons"
+      case "own-text", "html", "markdown", "url", "json": "write ::\(name), with two colons"
       case "first", "last", "eq": "use :first-child, :last-child or :nth-of-type(2)"
       case "scope": "it can only begin the selector of an item's field"
       case "is", "where", "not", "has", "lang", "contains", "nth-child", "nth-last-child", "nth-of-type",

@@ -94,7 +94,7 @@ package struct OpenAPIDocument {
         }
       }
     }
-    return Self.compact(writer.bytes)
+    return Array(JSONValue(trusted: writer.bytes[...]).compacted.bytes)
   }
 
   private func write(_ route: Route, into item: inout JSONWriter) {
@@ -136,18 +136,6 @@ package struct OpenAPIDocument {
     let whole = name.flatMap { component("responses", $0) } ?? response
     return .object { object in
       whole.forEachMember { name, value in if !(name == "content") { object.member(name.string, value) } }
-    }
-  }
-
-  /// Removes the whitespace between tokens.
-  private static func compact(_ json: [UInt8]) -> [UInt8] {
-    var (isText, isEscaped) = (false, false)
-    return json.filter { byte in
-      defer {
-        isText = byte == UInt8(ascii: "\"") && !isEscaped ? !isText : isText
-        isEscaped = byte == UInt8(ascii: "\\") && !isEscaped
-      }
-      return isText || ![0x20, 0x09, 0x0a, 0x0d].contains(byte)
     }
   }
 }

@@ -20,7 +20,7 @@ struct ExtractedField<Compiled: Sendable>: Sendable {
   let selector: Compiled
   let pointer: String
 
-  static func all(in argument: Argument, compile: (String) throws(SelectorError) -> Compiled) throws(ArgumentError)
+  static func all(in argument: Argument, compile: (Argument) throws(ArgumentError) -> Compiled) throws(ArgumentError)
     -> [Self]
   {
     guard let count = argument.value.members?.count, (1...FetchLimits.extractedFields).contains(count) else {
@@ -36,7 +36,7 @@ struct ExtractedField<Compiled: Sendable>: Sendable {
       guard !name.isEmpty, !name.utf8.contains(where: ".[]".utf8.contains) else {
         throw member.refused("needs a name without dots or brackets, such as title, or tags[] for a list")
       }
-      let field = Self(name: name, isList: isList, selector: try member.selector(compile), pointer: member.pointer)
+      let field = Self(name: name, isList: isList, selector: try compile(member), pointer: member.pointer)
       guard !fields.contains(where: { $0.name == name }) else { throw field.collision }
       fields.append(field)
     }
@@ -50,20 +50,28 @@ struct ExtractedField<Compiled: Sendable>: Sendable {
   /// How many values to look for. One more than a list may have shows that there are too many.
   var limit: Int { isList ? FetchLimits.extractedValues + 1 : 1 }
 
-  /// - Parameter values: nil if the selector has run out of steps.
-  func write(_ values: [String]?, into object: inout JSONWriter, bytesLeft: inout Int) throws(SelectionTooLarge) {
+  /// - Parameters:
+  ///   - values: nil if the selector has run out of steps.
+  ///   - areJSON: whether each value is JSON text.
+  func write(_ values: [String]?, areJSON: Bool, into object: inout JSONWriter, bytesLeft: inout Int)
+    throws(SelectionTooLarge)
+  {
     guard let values else { throw SelectionTooLarge(outOfStepsAt: pointer) }
     guard values.count <= FetchLimits.extractedValues else {
       throw SelectionTooLarge(pointer, "has more than \(FetchLimits.extractedValues) matches")
     }
     bytesLeft -= values.reduce(0) { $0 + $1.utf8.count }
     guard bytesLeft >= 0 else { throw SelectionTooLarge(pointer, "selects several times the page's size") }
+    func write(_ value: String, into writer: inout JSONWriter) {
+      if areJSON { writer.raw(value.utf8) } else { writer.string(value) }
+    }
+    object.key(name)
     if isList {
-      object.member(name, values)
+      object.array { list in for value in values { write(value, into: &list) } }
     } else if let value = values.first {
-      object.member(name, value)
+      write(value, into: &object)
     } else {
-      object.member(name, JSONValue.null)
+      object.null()
     }
   }
 }

@@ -14,7 +14,7 @@ package struct FieldSelectors: Sendable {
   let hasURLs: Bool
 
   init(_ argument: Argument) throws(ArgumentError) {
-    fields = try ExtractedField.all(in: argument, compile: Selector.init)
+    fields = try ExtractedField.all(in: argument) { field throws(ArgumentError) in try field.selector(Selector.init) }
     needsWholePage = fields.contains { $0.isList || $0.selector.looksAhead }
     hasURLs = fields.contains(where: \.selector.hasURLs)
     try check(against: Self.reservedNames)
@@ -33,12 +33,12 @@ package struct FieldSelectors: Sendable {
   }
 
   func write(
-    from document: HTMLDocument, into object: inout JSONWriter, bytes: Int, work: Int, resolve: URLResolver
+    from trees: inout PageTrees, into object: inout JSONWriter, bytes: Int, work: Int, resolve: URLResolver
   ) throws(SelectionTooLarge) {
     var (bytesLeft, work) = (bytes, work)
     for field in fields {
-      let values = field.selector.values(in: document, limit: field.limit, work: &work, resolve: resolve)
-      try field.write(values, into: &object, bytesLeft: &bytesLeft)
+      let values = trees.values(of: field.selector, limit: field.limit, work: &work, resolve: resolve)
+      try field.write(values, areJSON: field.selector.yieldsJSON, into: &object, bytesLeft: &bytesLeft)
     }
   }
 }

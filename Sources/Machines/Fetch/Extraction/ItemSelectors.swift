@@ -15,36 +15,48 @@ package struct ItemSelectors: Sendable {
 
   static func items(_ argument: Argument) throws(ArgumentError) -> Selector {
     let selector = try argument.selector(Selector.init)
-    guard selector.selectsElements else {
-      throw argument.refused("selects elements; move its pseudo-element to a field, such as link=::attr(href)")
+    guard selector.selectsElements || selector.selectsJSON else {
+      throw argument.refused(
+        selector.yieldsJSON
+          ? "selects either elements or JSON; give each selector of its list ::json(), or none"
+          : "selects elements; move its pseudo-element to a field, such as link=::attr(href)")
     }
     return selector
   }
 
   static func fields(_ argument: Argument) throws(ArgumentError) -> [ExtractedField<ItemSelector>] {
-    try ExtractedField.all(in: argument, compile: ItemSelector.init)
+    try ExtractedField.all(in: argument) { field throws(ArgumentError) in try field.selector(ItemSelector.init) }
   }
 
   var hasURLs: Bool { fields.contains(where: \.selector.hasURLs) }
 
   func write(
-    from document: HTMLDocument, into object: inout JSONWriter, bytes: Int, work: Int, resolve: URLResolver
+    from trees: inout PageTrees, into object: inout JSONWriter, bytes: Int, work: Int, resolve: URLResolver
   ) throws(SelectionTooLarge) {
-    var (bytesLeft, work, pointer) = (bytes, work, FetchArgument.each.pointer)
-    guard let found = items.items(in: document, work: &work) else { throw SelectionTooLarge(outOfStepsAt: pointer) }
-    var searches = fields.map { ItemSearch($0.selector, in: found, limit: $0.limit) }
+    var (bytesLeft, work) = (bytes, work)
+    guard let found = trees.items(items, for: fields.map(\.selector), work: &work) else {
+      throw SelectionTooLarge(outOfStepsAt: FetchArgument.each.pointer)
+    }
+    var searches = zip(fields, found).map { ItemSearch($0.selector, in: $1, limit: $0.limit) }
     try object.array(Self.field) { list throws(SelectionTooLarge) in
-      for item in found.elements {
-        try list.object { row throws(SelectionTooLarge) in
-          for index in fields.indices {
-            let values = searches[index].values(of: item, work: &work, resolve: resolve)
-            try fields[index].write(values, into: &row, bytesLeft: &bytesLeft)
+      for item in found[0].elements.indices {
+        try list.item { row throws(SelectionTooLarge) in
+          for (index, field) in fields.enumerated() {
+            let values = searches[index].values(of: found[index].elements[item], work: &work, resolve: resolve)
+            try field.write(values, areJSON: field.selector.yieldsJSON, into: &row, bytesLeft: &bytesLeft)
           }
         }
-        guard list.bytes.count <= FetchLimits.itemBytes else {
-          throw SelectionTooLarge(pointer, "gives more than \(FetchLimits.itemBytes >> 20) MiB of items")
-        }
       }
+    }
+  }
+}
+
+extension JSONWriter {
+  /// Adds an object to a page's list of items.
+  mutating func item(_ fields: (inout JSONWriter) throws(SelectionTooLarge) -> Void) throws(SelectionTooLarge) {
+    try object(fields)
+    guard bytes.count <= FetchLimits.itemBytes else {
+      throw SelectionTooLarge(FetchArgument.each.pointer, "gives more than \(FetchLimits.itemBytes >> 20) MiB of items")
     }
   }
 }

@@ -14,7 +14,11 @@ package struct LinkSelectors: Sendable {
     guard (1...FetchLimits.extractedFields).contains(texts.count) else {
       throw argument.refused("must be a CSS selector, or a list of 1 to \(FetchLimits.extractedFields)")
     }
-    selectors = try texts.map { text throws(ArgumentError) in try text.selector(Selector.init) }
+    selectors = try texts.map { text throws(ArgumentError) in
+      let selector = try text.selector(Selector.init)
+      guard !selector.yieldsJSON else { throw text.refused("selects links, not JSON; write a selector such as a.next") }
+      return selector
+    }
   }
 
   /// For each selector, its links.

@@ -6,6 +6,7 @@ import Messages
 package indirect enum PageExtraction: Sendable {
   case fields(FieldSelectors)
   case items(ItemSelectors)
+  case jsonItems(JSONItemSelectors)
 
   /// Nil for items, whose names cannot collide with other members of the value.
   package var fields: FieldSelectors? { if case .fields(let fields) = self { fields } else { nil } }
@@ -19,21 +20,23 @@ package indirect enum PageExtraction: Sendable {
     switch self {
     case .fields(let fields): fields.hasURLs
     case .items(let items): items.hasURLs
+    case .jsonItems: false
     }
   }
 
   /// An object with the members for the value.
-  package func select(from document: HTMLDocument, pageBytes: Int, work: Int, resolve: URLResolver)
+  package func select(from trees: PageTrees, pageBytes: Int, work: Int, resolve: URLResolver)
     throws(SelectionTooLarge) -> JSONValue
   {
     // An absolute URL may be many times as long as its link.
     let bytes = hasURLs ? FetchLimits.itemBytes : FetchLimits.extractedBytes(pageBytes: pageBytes)
-    var writer = JSONWriter()
+    var (writer, trees) = (JSONWriter(), trees)
     try writer.object { object throws(SelectionTooLarge) in
       switch self {
       case .fields(let fields):
-        try fields.write(from: document, into: &object, bytes: bytes, work: work, resolve: resolve)
-      case .items(let items): try items.write(from: document, into: &object, bytes: bytes, work: work, resolve: resolve)
+        try fields.write(from: &trees, into: &object, bytes: bytes, work: work, resolve: resolve)
+      case .items(let items): try items.write(from: &trees, into: &object, bytes: bytes, work: work, resolve: resolve)
+      case .jsonItems(let items): try items.write(from: &trees, into: &object, bytes: bytes, work: work)
       }
     }
     return JSONValue(trusted: writer.bytes[...])

@@ -3,6 +3,7 @@ internal import HTML
 internal import JSON
 internal import Messages
 internal import Net
+internal import XML
 
 /// `extract` and `each`: fields by CSS selector.
 struct ExtractStep: PageStep {
@@ -10,16 +11,29 @@ struct ExtractStep: PageStep {
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     if extraction.hasItems, page.response.head.isPage { try page.refuseTruncated(losing: "items") }
-    let document = try page.document(for: extraction.fields)
-    let resolve = extraction.hasURLs ? try page.resolver(for: document) : { $0 }
+    let trees = try xmlTrees(of: page, &output) ?? PageTrees(html: page.document(for: extraction.fields))
+    let resolve = extraction.hasURLs ? try page.resolver(for: trees.primary) : { $0 }
     let size = try page.text()?.count ?? 0
     let fields = try page.select(steps: extraction.steps) { work throws(SelectionTooLarge) in
-      try extraction.select(from: document, pageBytes: size, work: work, resolve: resolve)
+      try extraction.select(from: trees, pageBytes: size, work: work, resolve: resolve)
     }
     output.fields = fields
     guard extraction.hasItems, let items = fields[ItemSelectors.field], items.bytes.count > "[]".utf8.count else {
       return
     }
     output.itemsHash = TaskKey(items.bytes).hash
+  }
+
+  /// Nil for a page that is left to the HTML parser.
+  private func xmlTrees(of page: Page, _ output: inout PageOutput) throws -> PageTrees? {
+    guard page.response.head.mediaType.map(PageTrees.isXML) == true, let text = try page.text() else { return nil }
+    do { return try HTMLDocument(xml: text).map { PageTrees(xml: $0, source: text) } } catch {
+      // The HTML parser reads most other XML as it is meant.
+      guard ["</link>", "<![CDATA["].contains(where: { text.firstRange(of: $0.utf8) != nil }) else { return nil }
+      let url = URLTarget.forPeople(page.response.url)
+      let effect = "so its link elements and CDATA sections may lack their text"
+      output.warnings.append((.notExtracted, "\(url) was parsed as HTML, \(effect); \(error.message)"))
+      return nil
+    }
   }
 }

@@ -28,8 +28,12 @@ enum ExtractFlag {
       }
     }
     // A selector with a placeholder is checked with its row.
+    func standIn(for selector: String) -> String {
+      guard flags.text("each")?.contains("::json(") == true else { return "*" }
+      return selector == flags.text("each") ? "::json(/)" : "/"
+    }
     if !fields.isEmpty || flags.has("each") || flags.has("markdown-from") {
-      try check(arguments { $0.contains("{{") ? "*" : $0 }, flags)
+      try check(arguments { $0.contains("{{") ? standIn(for: $0) : $0 }, flags)
     }
     return arguments { $0 }
   }

@@ -1,0 +1,52 @@
+import XML
+
+/// Builds the tree of an XML document. As in HTML, names are in lower case, and a prefix is part of its name.
+///
+/// References are decoded by HTML's rules, because feeds use `&nbsp;` and `&#146;` without declaring them.
+struct XMLTreeBuilder {
+  private var tree = NodeArena()
+  private var current: Node = 0
+  /// Those of the latest tag.
+  private var attributeNames: Set<NameID> = []
+
+  /// Nil for XHTML.
+  static func build(_ source: [UInt8]) throws(XMLError) -> NodeArena? {
+    var builder = XMLTreeBuilder()
+    var scanner = XMLScanner { text in
+      var decoded: [UInt8] = []
+      _ = text.withUnsafeBufferPointer { TextDecoder.attribute.decode($0, into: &decoded) }
+      return decoded
+    }
+    scanner.append(source.count > Limits.inputBytes ? Array(source[..<Limits.inputBytes]) : source)
+    while let event = try scanner.next() {
+      switch event {
+      case .start(let tag) where builder.current == 0 && tag.name.equals("html"): return nil
+      case .start(let tag): try builder.open(tag)
+      case .end: builder.current = builder.tree[builder.current].parent
+      case .text(let text): builder.append(text)
+      }
+    }
+    try scanner.end()
+    return builder.tree
+  }
+
+  private mutating func open(_ tag: XMLTag) throws(XMLError) {
+    let first = tree.attributes.count
+    attributeNames.removeAll()
+    try tag.forEachAttribute { name, value in
+      let name = name.withUnsafeBufferPointer { tree.names.intern(source: $0) }
+      guard attributeNames.insert(name).inserted else { return }
+      let range = value.withUnsafeBufferPointer { TextDecoder.attribute.decode($0, into: &tree.bytes) }
+      tree.attributes.append(.init(name: name, value: .init(range)))
+    }
+    let name = tag.name.withUnsafeBufferPointer { tree.names.intern(source: $0) }
+    let element = tree.makeElement(name, attributes: first..<tree.attributes.count)
+    tree.insert(element, at: .init(parent: current))
+    current = element
+  }
+
+  private mutating func append(_ text: [UInt8]) {
+    let range = text.withUnsafeBufferPointer { TextDecoder.raw.decode($0, into: &tree.bytes) }
+    tree.insertText(range, at: .init(parent: current))
+  }
+}

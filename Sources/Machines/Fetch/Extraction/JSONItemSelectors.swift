@@ -1,0 +1,58 @@
+import HTML
+import JSON
+import Messages
+
+/// The argument `each` with `::json()`: the items are the elements of an array, and their fields are JSON pointers.
+///
+/// JSON-LD writes a single value without its array. So any other value counts as an array of one, and null as empty.
+package struct JSONItemSelectors: Sendable {
+  /// Without `extract`, an item has the whole element.
+  static let defaultFields = Argument(.object { $0.member("value", "/") }, at: FetchArgument.each.pointer)
+
+  let items: Selector
+  let fields: [ExtractedField<JSONPointer>]
+
+  static func fields(_ argument: Argument) throws(ArgumentError) -> [ExtractedField<JSONPointer>] {
+    try ExtractedField.all(in: argument) { field throws(ArgumentError) in
+      guard let pointer = JSONPointer(selecting: try field.string()) else {
+        throw field.refused("must be a JSON pointer such as /name or /offers/0/price, because each has ::json()")
+      }
+      return pointer
+    }
+  }
+
+  func write(from trees: inout PageTrees, into object: inout JSONWriter, bytes: Int, work: Int)
+    throws(SelectionTooLarge)
+  {
+    var (bytesLeft, work) = (bytes, work)
+    guard let found = trees.values(of: items, limit: 1, work: &work, resolve: { $0 }) else {
+      throw SelectionTooLarge(outOfStepsAt: FetchArgument.each.pointer)
+    }
+    let array = found.first.map { JSONValue(trusted: ArraySlice($0.utf8)) } ?? .null
+    try object.array(ItemSelectors.field) { list throws(SelectionTooLarge) in
+      try array.forEachListed { item throws(SelectionTooLarge) in
+        try list.item { row throws(SelectionTooLarge) in
+          for field in fields {
+            try field.write(values(of: field, in: item, work: &work), areJSON: true, into: &row, bytesLeft: &bytesLeft)
+          }
+        }
+      }
+    }
+  }
+
+  /// Nil when `work` is used up.
+  private func values(of field: ExtractedField<JSONPointer>, in item: JSONValue, work: inout Int) -> [String]? {
+    let value = item.selected(by: field.selector, work: &work) ?? .null
+    guard work >= 0 else { return nil }
+    guard field.isList else { return [value.text] }
+    var values: [String] = []
+    value.forEachListed { if values.count < field.limit { values.append($0.text) } }
+    return values
+  }
+}
+
+extension JSONValue {
+  fileprivate func forEachListed<Failure: Error>(_ body: (JSONValue) throws(Failure) -> Void) throws(Failure) {
+    if kind == .array { try forEachElement(body) } else if !isNull { try body(self) }
+  }
+}
