@@ -251,6 +251,7 @@ def driver() -> str:
         program.parent.mkdir(exist_ok=True)
         headers = ["-I", str(formats / "JSONScan/include")]
         swift = ["swiftc", "-O", "-wmo", "-swift-version", "6", "-parse-as-library", "-package-name", "ignareo"]
+        swift += ["-enable-upcoming-feature", "InternalImportsByDefault"]
         with tempfile.TemporaryDirectory() as objects:
             subprocess.run(["clang", "-O2", "-c", *headers, formats / "JSONScan/JSONScan.c"], cwd=objects, check=True)
             for name in ["JSON", "XML"]:

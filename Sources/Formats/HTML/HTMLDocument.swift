@@ -94,9 +94,10 @@ package struct HTMLDocument: Sendable {
     guard isXML, let text = firstChild(of: element), text == lastChild(of: element),
       ![.code, .preformatted].contains(ElementRole(of: element, in: self))
     else { return nil }
-    work -= data(of: text).count
-    let hasTags = ["</", "/>", "<br>", "<p>"].contains { data(of: text).firstRange(of: $0.utf8) != nil }
-    return hasTags && work >= 0 ? HTMLDocument(Array(data(of: text))) : nil
+    let source = Array(data(of: text))
+    work -= source.count
+    let hasTags = ["</", "/>", "<br", "<img ", "<p>"].contains { source.firstRange(of: $0.utf8) != nil }
+    return work >= 0 && (hasTags || CharacterReferences.decoded(source) != source) ? HTMLDocument(source) : nil
   }
 
   func children(of node: Node) -> some Sequence<Node> {

@@ -59,6 +59,8 @@ private func content(_ page: String) throws -> String {
   @Test(arguments: [
     "<div class=event-date>Kept</div>", "<p class='rounded backdrop-filter share-price'>Kept</p>",
     "<div class=review><p>Kept \(sentence)</div>", "<h2 class=related>Kept</h2>", "<p class=dialog>Kept</p>",
+    "<div class=bg-popover><p>Kept, and shown only once.</p><button>Copy</button></div>",
+    "<h3>Returns?</h3><div hidden>See <a href=a>the Kept policy</a>.</div>",
     "<figure class=social><img src=a alt=Kept></figure>", "<a href=a><div class=date>Kept</div><h2>Evening</h2></a>",
     "<div class=meta>Kept, and more <div class=share>\(links)</div> words than the links have</div>",
   ])
@@ -76,6 +78,7 @@ private func content(_ page: String) throws -> String {
     "<button aria-controls=a>Extra</button><div id=a hidden>\(links)</div>",
     "<button aria-controls=a>Extra</button><div id=a role=dialog hidden>Extra</div>",
     "<button aria-controls=a aria-haspopup=true>Extra</button><div id=a hidden>Extra</div>",
+    "<h2>Help</h2><div role=alert hidden>Extra</div>",
     "<h2>Help</h2><div class=modal hidden>Extra</div>", "<h2>Help</h2><p>Ask us.<div hidden>Extra</div>",
     "<h2>Help</h2><div hidden>Ask us.</div><div hidden>Extra</div>", "<h2 hidden>Extra</h2><p hidden>Extra</p>",
   ])
@@ -99,6 +102,8 @@ private func content(_ page: String) throws -> String {
     "<div class=btn-row><button class=btn aria-controls=a>Why?</button></div><p id=a style=display:none>Because.",
     "<details class=sd-dropdown><summary class=btn>Why?</summary><div class=dropdown-body>Because.</div></details>",
     "<div class=dropdown><div><span>+</span><h3>Why?</h3></div><div hidden>Because.</div></div>",
+    "<button class=accordion>Why?</button><div style=display:none>Because.</div>",
+    "<button aria-expanded=false>Why?</button><div style=display:none>Because.</div>",
     "<dl><dt>Why?<dd hidden>Because.</dl>", "<p class='[&_button]:mt-2'>Why?<p class='top-(--nav)'>Because.",
     "<section><aside class=sidebar><p class=sidebar-title>Why?<p>Because.</aside></section>",
   ])
@@ -126,6 +131,11 @@ private func content(_ page: String) throws -> String {
   @Test func tabsAreNotPairedByGuessing() throws {
     let tabs = "<div role=tablist><button role=tab>A</button><button role=tab>B</button></div><p role=tabpanel>two"
     #expect(try content("\(text)\(tabs)").hasSuffix(".\n\nA B\n\ntwo"))
+  }
+
+  @Test func aSharedPanelHasTheNameOfTheSelectedTab() throws {
+    let tabs = ["A", "B", "C"].map { "<button role=tab aria-controls=p aria-selected=\($0 == "B")>\($0)</button>" }
+    #expect(try content("\(text)\(tabs.joined())<div id=p>two</div>").hasSuffix("**B**\n\ntwo"))
   }
 
   @Test func aStreamedPageIsCompletedForTheMarkdownOnly() throws {

@@ -31,6 +31,7 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
       "<img src=gray.gif data-original=a.png><img src='' srcset='b.png, c.png 2x'>",
       "![](http://h/a.png)![](http://h/b.png)"
     ),
+    ("<img src=a.png data-original=true>", "![](http://h/a.png)"),
     ("<a href=' JavaScript:go()'>x</a> <a name=n>y</a><a href=a> </a>", "x y"),
     ("<a href=a><h2>x</h2><p>y</a>", "## [x](http://h/a)\n\n[y](http://h/a)"),
   ])
@@ -52,6 +53,7 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     (#"$x_{1}$ and $$ a \cdot b $$"#, #"`$x_{1}$` and `$$ a \cdot b $$`"#),
     (#"\begin{a}\begin{b}x\\y\end{b}\end{a} *"#, #"`\begin{a}\begin{b}x\\y\end{b}\end{a}` \*"#),
     ("<span class=MathJax_Preview>a_*</span><script type='math/tex; mode=display'>a_*</script>", "`a_*`"),
+    ("$10/month* or US$ 99, $a*b$", #"$10/month\* or US$ 99, `$a*b$`"#),
     (#"$5* or $6, $$ - $$, $_A/$_B, C:\(x"#, #"$5\* or $6, $$ - $$, $\_A/$\_B, C:\\(x"#),
   ])
   func formulasAreNotEscaped(page: String, expected: String) throws { #expect(try markdown(page) == expected) }

@@ -54,8 +54,18 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
   }
 
   @Test func itemsOfDifferentTreesAreNotMixed() throws {
-    let text = "<r><e><n>1</n><![CDATA[<p><e><n>2</n><b>x</b></e>]]></e><e><n>3</n></e></r>"
-    #expect(try rows("e", ["> n", "> b"], in: text) == [["1", nil], ["2", "x"], ["3", nil]])
+    let text = "<r><e><n>1</n><![CDATA[<p><b>x</b>]]><title/></e><e><n>2</n></e></r>"
+    #expect(try rows("e", ["n", "b"], in: text) == [["1", nil], ["2", nil]])
+    var (trees, work) = (try trees(text), Int.max)
+    _ = trees.items(try Selector("e"), for: [try ItemSelector("b")], work: &work)
+    #expect(trees.hasLostField)
+  }
+
+  @Test(arguments: [
+    ("<![CDATA[It&#8217;s]]>", "It’s"), ("&lt;img src=a&gt; Hi", "![](a) Hi"), ("List&lt;T&gt;", #"List\<T>"#),
+  ])
+  func htmlInATextBecomesMarkdown(text: String, expected: String) throws {
+    #expect(try rows("a", ["::markdown"], in: "<a>\(text)</a>") == [[expected]])
   }
 
   @Test(arguments: ["<!DOCTYPE a><a/>", "<a><b></a>", "<a>", "<a b=c/>", "<a b/>", "<a b c='d'/>", "<a ='b'/>", ""])

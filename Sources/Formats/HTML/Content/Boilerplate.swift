@@ -16,7 +16,8 @@ enum Boilerplate: Hashable {
   /// Five bits for each letter, so that a lookup needs no allocation. A longer word is known by its last twelve.
   typealias Word = UInt64
 
-  private static let overlays = words("consent cookie dialog flyout lightbox modal popover popup")
+  private static let dialogs = words("dialog lightbox modal popup")
+  private static let overlays = words("consent cookie flyout popover").union(dialogs)
   private static let regions = words(
     """
     author bio breadcrumb breadcrumbs comments disclaimer footer menu nav navbar navfooter navheader navigation
@@ -62,7 +63,7 @@ enum Boilerplate: Hashable {
     {
       self = .declared
     } else if isNamed, markup.isHidden || markup.isFocusable || element.amounts.buttons > 0,
-      let word = Self.first(of: Self.overlays, in: name)
+      let word = Self.first(of: markup.isHidden ? Self.overlays : Self.dialogs, in: name)
     {
       self = .overlay(word)
     } else if element.tag == .noscript || markup.isHidden {

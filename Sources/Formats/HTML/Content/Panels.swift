@@ -12,6 +12,7 @@ struct Panels {
   private var wrappers: Set<Int> = []
   /// By the id of the element that they control. A "Show less" after its text is not a label.
   private var labels: [ArraySlice<UInt8>: Int] = [:]
+  /// The end of the latest label. Labels are not nested, so that clearing their parts takes linear time.
   private var labelEnd = 0
   /// The latest heading, and the index at which its text could begin. Nil once visible text has followed.
   private var section: (heading: Int, start: Int)?
@@ -30,32 +31,38 @@ struct Panels {
   private mutating func visit(_ index: Int) {
     let element = outline[index]
     var (label, isPanel) = (Int?.none, element.tag == .details || outline[element.parent].tag == .details)
+    var (controlledID, isToggle) = (ArraySlice<UInt8>?.none, element.tag == .button && signs[index] == nil)
     for (name, value) in outline.document.attributes(of: element.node) {
       switch name {
-      case .id where !labels.isEmpty: label = index < labelEnd ? nil : labels.removeValue(forKey: value)
+      case .id where !labels.isEmpty && index >= labelEnd: label = labels.removeValue(forKey: value)
       case .role: isPanel = isPanel || value.equals("tabpanel")
       case .hidden: isPanel = isPanel || value.equals("until-found")
-      case .ariaControls where index >= labelEnd && !opensPopup(element):
-        (labels[value], labelEnd) = (index, element.end)
+      case .ariaControls: controlledID = value
+      case .ariaExpanded: isToggle = true
       default: break
       }
     }
-    let heading = heading(before: index)
+    if index >= labelEnd, element.tag == .summary || controlledID != nil, !opensPopup(element) {
+      labelEnd = element.end
+      if let controlledID { labels[controlledID] = index }
+      if element.tag == .summary { label = index }
+    }
+    let heading = heading(before: index, isToggle: isToggle && !opensPopup(element))
     guard isPanel || label != nil || heading != nil, isText(index) else { return }
     clear(index)
-    if let label = label ?? (element.tag == .summary ? index : nil) {
-      clear(label)
-      for part in label..<outline[label].end where signs[part] == .widget { signs[part] = nil }
-    }
     if let heading { clear(heading) }
+    guard let label else { return }
+    clear(label)
+    for part in label..<outline[label].end where signs[part] == .widget { signs[part] = nil }
   }
 
   /// The heading directly before a hidden block.
-  private mutating func heading(before index: Int) -> Int? {
+  ///
+  /// - Parameter isToggle: whether the element is a button that expands something, which counts as a heading.
+  private mutating func heading(before index: Int, isToggle: Bool) -> Int? {
     let element = outline[index]
-    if element.role == .heading && element.tag != .h1 || element.tag == .dt, signs[index] != .hidden {
-      section = (index, element.end)
-    }
+    let isHeading = element.role == .heading && element.tag != .h1 || element.tag == .dt
+    if isHeading || isToggle && index >= section?.start ?? 0, signs[index] != .hidden { section = (index, element.end) }
     guard let (heading, start) = section, index >= start else { return nil }
     guard signs[index] == .hidden, element.role.isBlock, element.amounts.text > Self.markerBytes else {
       if element.ownText > Self.markerBytes { section = nil }
@@ -63,7 +70,14 @@ struct Panels {
     }
     // A division holds the whole text, whereas a paragraph may be one of several.
     section = element.role == .division ? nil : (heading, element.end)
-    return outline[element.parent].ownText > Self.markerBytes ? nil : heading
+    return outline[element.parent].ownText > Self.markerBytes || isStatus(element) ? nil : heading
+  }
+
+  /// Such as "Your message has been sent", which a script shows when it is true.
+  private func isStatus(_ element: PageOutline.Element) -> Bool {
+    let (document, node) = (outline.document, element.node)
+    return document.has(.role, "alert", node) || document.has(.role, "status", node)
+      || document.attribute(.ariaLive, of: node) != nil
   }
 
   private func opensPopup(_ element: PageOutline.Element) -> Bool {
@@ -73,7 +87,9 @@ struct Panels {
   /// Menus, forms and dialogs are opened in the same ways.
   private func isText(_ index: Int) -> Bool {
     if case .overlay = signs[index] { return false }
-    return !outline[index].amounts.isMostlyLinksOrControls && !outline[index].hasTextField
+    let own = outline[index].amounts
+    let isReference = own.links == 1 && own.sentences == 1
+    return (isReference || !own.isMostlyLinksOrControls) && !outline[index].hasTextField
   }
 
   private mutating func clear(_ index: Int) {

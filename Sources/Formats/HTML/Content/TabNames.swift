@@ -56,7 +56,12 @@ struct TabNames {
     }
     let role = document.attribute(.role, of: element)
     if role?.equals("tab") == true {
-      if let id = document.attribute(.ariaControls, of: element) { tabsByPanelID[id] = element }
+      // If several tabs share a panel, it has the text of the selected one.
+      if let id = document.attribute(.ariaControls, of: element),
+        tabsByPanelID[id] == nil || document.has(.ariaSelected, "true", element)
+      {
+        tabsByPanelID[id] = element
+      }
       if let id = document.attribute(.id, of: element) { tabsByID[id] = element }
       listed.append(element)
       return false

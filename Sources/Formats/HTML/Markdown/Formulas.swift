@@ -45,9 +45,15 @@ struct TeXScanner {
     let width = text.has("$", at: start + 1) ? 2 : 1
     let closing = text.find("$", from: start + width)
     let (formula, end) = (text.part((start + width)..<closing), closing + width)
-    guard text.has("$", at: end - 1), formula.contains(where: "\\^_{*".utf8.contains) else { return nil }
+    guard text.has("$", at: end - 1), Self.isTypical(formula) else { return nil }
     if width == 1, text[start + 1].isSpace || text[closing - 1].isSpace { return nil }
     return end < text.count && (text[end].isAlphanumeric || "_{(".utf8.contains(text[end])) ? nil : end
+  }
+
+  /// An asterisk at the end of a word marks a footnote.
+  private static func isTypical(_ formula: Bytes) -> Bool {
+    formula.contains(where: "\\^_{".utf8.contains)
+      || zip(formula, formula.dropFirst()).contains { "*" ~= $0 && $1.isAlphanumeric }
   }
 }
 

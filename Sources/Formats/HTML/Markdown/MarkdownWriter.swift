@@ -148,6 +148,8 @@ struct MarkdownWriter {
   private mutating func imageURL(of node: Node, _ resolve: URLResolver) -> String? {
     for name in [NameID.dataSource, .dataOriginal, .dataLazySource, .source, .dataSourceSet, .sourceSet] {
       guard var reference = document.attribute(name, of: node) else { continue }
+      // Other scripts keep a flag or a title there.
+      if name == .dataOriginal, !reference.prefix(2_048).contains(where: "./".utf8.contains) { continue }
       if name == .dataSourceSet || name == .sourceSet {
         work -= reference.count
         reference = reference.drop(while: \.isSpace).prefix { !$0.isSpace }

@@ -8,6 +8,8 @@ package struct PageTrees {
   private let source: [UInt8]?
   /// Built on first use.
   private var html: HTMLDocument?
+  /// Whether a field of the items matches only in the HTML parser's tree, but that has other items.
+  package private(set) var hasLostField = false
 
   package init(html: HTMLDocument) { (primary, source) = (html, nil) }
 
@@ -35,10 +37,10 @@ package struct PageTrees {
     let unmatched = fields.indices.filter { !Self.matches(fields[$0], in: items, work: &work) }
     guard !unmatched.isEmpty, let html = fallback() else { return chosen }
     guard let others = selector.items(in: html, work: &work) else { return nil }
-    for index in unmatched where items.elements.isEmpty || Self.matches(fields[index], in: others, work: &work) {
+    guard !items.elements.isEmpty else { return fields.map { _ in others } }
+    for index in unmatched where Self.matches(fields[index], in: others, work: &work) {
       // Otherwise a row could get the field of another item.
-      guard others.elements.count == items.elements.count else { return fields.map { _ in others } }
-      chosen[index] = others
+      if others.elements.count == items.elements.count { chosen[index] = others } else { hasLostField = true }
     }
     return chosen
   }

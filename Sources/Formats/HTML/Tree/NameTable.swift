@@ -9,11 +9,14 @@ extension NameID {
   static let altText = NameID(standard: "alttext")
   static let annotation = NameID(standard: "annotation")
   static let ariaControls = NameID(standard: "aria-controls")
+  static let ariaExpanded = NameID(standard: "aria-expanded")
   static let ariaHasPopup = NameID(standard: "aria-haspopup")
   static let ariaHidden = NameID(standard: "aria-hidden")
   static let ariaLabel = NameID(standard: "aria-label")
   static let ariaLabelledBy = NameID(standard: "aria-labelledby")
+  static let ariaLive = NameID(standard: "aria-live")
   static let ariaModal = NameID(standard: "aria-modal")
+  static let ariaSelected = NameID(standard: "aria-selected")
   static let checked = NameID(standard: "checked")
   static let `class` = NameID(standard: "class")
   static let colspan = NameID(standard: "colspan")
@@ -54,10 +57,10 @@ struct NameTable: Sendable {
 
   /// Beyond those of `Tag`. A page with any other name copies the table.
   private static let commonNames = """
-    alt alttext annotation aria-controls aria-haspopup aria-hidden aria-label aria-labelledby aria-modal charset checked
-    class colspan content data-lang data-language data-lazy-src data-original data-src data-srcset datalist del for
-    hidden href id itemprop kbd label lang legend name popover rel reversed role rowspan samp src srcset start tabindex
-    value
+    alt alttext annotation aria-controls aria-expanded aria-haspopup aria-hidden aria-label aria-labelledby aria-live
+    aria-modal aria-selected charset checked class colspan content data-lang data-language data-lazy-src data-original
+    data-src data-srcset datalist del for hidden href id itemprop kbd label lang legend name popover rel reversed role
+    rowspan samp src srcset start tabindex value
     """
 
   /// Has the names of `Tag` first.

@@ -25,12 +25,12 @@ package indirect enum PageExtraction: Sendable {
   }
 
   /// An object with the members for the value.
-  package func select(from trees: PageTrees, pageBytes: Int, work: Int, resolve: URLResolver)
+  package func select(from trees: inout PageTrees, pageBytes: Int, work: Int, resolve: URLResolver)
     throws(SelectionTooLarge) -> JSONValue
   {
     // An absolute URL may be many times as long as its link.
     let bytes = hasURLs ? FetchLimits.itemBytes : FetchLimits.extractedBytes(pageBytes: pageBytes)
-    var (writer, trees) = (JSONWriter(), trees)
+    var writer = JSONWriter()
     try writer.object { object throws(SelectionTooLarge) in
       switch self {
       case .fields(let fields):

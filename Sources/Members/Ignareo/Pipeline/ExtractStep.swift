@@ -11,13 +11,18 @@ struct ExtractStep: PageStep {
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     if extraction.hasItems, page.response.head.isPage { try page.refuseTruncated(losing: "items") }
-    let trees = try xmlTrees(of: page, &output) ?? PageTrees(html: page.document(for: extraction.fields))
+    var trees = try xmlTrees(of: page, &output) ?? PageTrees(html: page.document(for: extraction.fields))
     let resolve = extraction.hasURLs ? try page.resolver(for: trees.primary) : { $0 }
     let size = try page.text()?.count ?? 0
     let fields = try page.select(steps: extraction.steps) { work throws(SelectionTooLarge) in
-      try extraction.select(from: trees, pageBytes: size, work: work, resolve: resolve)
+      try extraction.select(from: &trees, pageBytes: size, work: work, resolve: resolve)
     }
     output.fields = fields
+    if trees.hasLostField {
+      let problem = "a field matches only if \(URLTarget.forPeople(page.response.url)) is parsed as HTML"
+      let fix = "which gives other items, so it is empty; select the element around it, as in description::markdown"
+      output.warnings.append((.notExtracted, "\(problem), \(fix)"))
+    }
     guard extraction.hasItems, let items = fields[ItemSelectors.field], items.bytes.count > "[]".utf8.count else {
       return
     }
