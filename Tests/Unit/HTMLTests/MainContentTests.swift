@@ -91,6 +91,11 @@ private func content(_ page: String) throws -> String {
     #expect(try !content("<h1>Tea</h1><div class=byline>Extra</div>\(text)\(comments)").contains("Extra"))
   }
 
+  @Test func aTableOfContentsLosesItsNavigationToo() throws {
+    let (bar, entries) = ("<div class=navheader>Extra <a href=a>Up</a></div>", "<a href=a>Kettles and pots</a>")
+    #expect(try content("\(bar)<h2>Tea</h2><p>\(entries)</p>\(bar)") == "## Tea\n\n[Kettles and pots](a)")
+  }
+
   @Test(arguments: ["", "<p>\(sentence)</p>"])
   func everyEventHasItsDate(introduction: String) throws {
     let events = String(repeating: "<div><div class=date>Kept</div><h2>An evening</h2><p>Waltzes.</div>", count: 3)

@@ -7,10 +7,13 @@ struct TextExtent {
   private var prose: Range<Int>?
   /// Also includes shorter blocks, tables, and the headings after the first of them.
   private var lines: Range<Int>?
+  /// Includes any text. It counts only on a page without lines, such as a table of contents.
+  private var words: Range<Int>?
 
   init(of root: Int, in outline: PageOutline) {
     outline.search(in: root) { index in
       let element = outline[index]
+      if element.ownText > 0 { Self.extend(&words, to: index..<index + 1) }
       guard element.role.isBlock, element.amounts.text > 0 else { return element.amounts.text > 0 }
       let isProse = element.role == .preformatted || element.inlineText >= PageOutline.leastProse
       let isLine = element.role == .heading ? lines != nil : element.isDataTable || element.inlineText >= Self.leastLine
@@ -22,8 +25,7 @@ struct TextExtent {
 
   /// - Parameter isLong: whether only prose counts. A closing line does not make the comments before it content.
   func surrounds(_ index: Int, isLong: Bool) -> Bool {
-    // Without any text, nothing shows where the content ends.
-    (isLong ? prose ?? lines : lines)?.contains(index) ?? true
+    ((isLong ? prose : nil) ?? lines ?? words)?.contains(index) ?? true
   }
 
   private static func extend(_ range: inout Range<Int>?, to block: Range<Int>) {
