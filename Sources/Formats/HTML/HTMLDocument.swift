@@ -96,7 +96,9 @@ package struct HTMLDocument: Sendable {
     else { return nil }
     let source = Array(data(of: text))
     work -= source.count
-    let hasTags = ["</", "/>", "<br", "<img ", "<p>"].contains { source.firstRange(of: $0.utf8) != nil }
+    let hasTags = source.withUnsafeBufferPointer {
+      ["</", "/>", "<br", "<img ", "<p>"].contains(where: $0.contains(word:))
+    }
     return work >= 0 && (hasTags || CharacterReferences.decoded(source) != source) ? HTMLDocument(source) : nil
   }
 

@@ -66,13 +66,13 @@ package struct XMLScanner: Sendable {
     guard rest.first == UInt8(ascii: "<") else { return rest.firstIndex(of: UInt8(ascii: "<")) }
     guard rest.count > 1 else { return nil }
     switch buffer[offset + 1] {
-    case UInt8(ascii: "?"): return rest.dropFirst(2).firstRange(of: "?>".utf8)?.upperBound
+    case UInt8(ascii: "?"): return end(of: "?>", from: offset + 2)
     case UInt8(ascii: "!"):
       if rest.starts(with: Self.comment) {
-        return rest.dropFirst(Self.comment.count).firstRange(of: "-->".utf8)?.upperBound
+        return end(of: "-->", from: offset + Self.comment.count)
       }
       if rest.starts(with: Self.cdata) {
-        return rest.dropFirst(Self.cdata.count).firstRange(of: "]]>".utf8)?.upperBound
+        return end(of: "]]>", from: offset + Self.cdata.count)
       }
       guard rest.count >= Self.cdata.count else { return nil }
       throw XMLError(message: "the document has a DTD (<!DOCTYPE>), which is not supported")
@@ -89,6 +89,14 @@ package struct XMLScanner: Sendable {
         }
       }
       return nil
+    }
+  }
+
+  /// The offset after the first such delimiter. The generic `firstRange(of:)` takes many times as long.
+  private func end(of delimiter: StaticString, from start: Int) -> Int? {
+    delimiter.withUTF8Buffer { bytes in
+      let first = buffer.indices.dropFirst(start).first { buffer[$0] == bytes[0] && buffer[$0...].starts(with: bytes) }
+      return first.map { $0 + bytes.count }
     }
   }
 

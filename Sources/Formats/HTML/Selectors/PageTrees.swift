@@ -20,6 +20,11 @@ package struct PageTrees {
     (mediaType.hasSuffix("/xml") || mediaType.hasSuffix("+xml")) && mediaType != "application/xhtml+xml"
   }
 
+  /// Whether XML has text that the HTML parser would lose. It reads most other XML as it is meant.
+  package static func needsXMLParser(_ source: [UInt8]) -> Bool {
+    source.withUnsafeBufferPointer { $0.contains(word: "</link>") || $0.contains(word: "<![cdata[") }
+  }
+
   /// As `Selector.values`.
   package mutating func values(of selector: Selector, limit: Int, work: inout Int, resolve: URLResolver) -> [String]? {
     let values = selector.values(in: primary, limit: limit, work: &work, resolve: resolve)

@@ -38,6 +38,9 @@ extension UnsafeBufferPointer<UInt8> {
     count == lowercased.utf8CodeUnitCount && has(word: lowercased, at: 0)
   }
 
+  /// Ignores ASCII case.
+  func contains(word lowercased: StaticString) -> Bool { indices.contains { has(word: lowercased, at: $0) } }
+
   @inline(__always)
   func skipSpaces(from start: Int) -> Int {
     var index = start

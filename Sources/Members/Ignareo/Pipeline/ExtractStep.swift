@@ -32,9 +32,10 @@ struct ExtractStep: PageStep {
   /// Nil for a page that is left to the HTML parser.
   private func xmlTrees(of page: Page, _ output: inout PageOutput) throws -> PageTrees? {
     guard page.response.head.mediaType.map(PageTrees.isXML) == true, let text = try page.text() else { return nil }
+    // XML takes longer than HTML, and may be parsed as both.
+    if text.count > Limits.answerReadAtOnce / 4 { try page.leaveLoop() }
     do { return try HTMLDocument(xml: text).map { PageTrees(xml: $0, source: text) } } catch {
-      // The HTML parser reads most other XML as it is meant.
-      guard ["</link>", "<![CDATA["].contains(where: { text.firstRange(of: $0.utf8) != nil }) else { return nil }
+      guard PageTrees.needsXMLParser(text) else { return nil }
       let url = URLTarget.forPeople(page.response.url)
       let effect = "so its link elements and CDATA sections may lack their text"
       output.warnings.append((.notExtracted, "\(url) was parsed as HTML, \(effect); \(error.message)"))
