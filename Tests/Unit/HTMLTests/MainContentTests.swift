@@ -74,6 +74,7 @@ private func content(_ page: String) throws -> String {
     "<div class=newsletter>Extra words<input type=email></div>",
     "<div class=ad><a href=a><img src=a alt=Extra></a></div>",
     "<div class=modal><p>Extra \(sentence)<button>Close</button></div>", "<div aria-modal=true>Extra</div>",
+    "<div id=comments class=comments-area><p>Extra \(sentence)</div>",
     "<div popover>Extra</div>", "<div hidden>Extra</div>", "<aside><p>Extra</aside>",
     "<button aria-controls=a>Extra</button><div id=a hidden>\(links)</div>",
     "<button aria-controls=a>Extra</button><div id=a role=dialog hidden>Extra</div>",

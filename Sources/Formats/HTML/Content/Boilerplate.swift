@@ -43,6 +43,14 @@ enum Boilerplate: Hashable {
   /// Whether an element with much prose is content in spite of this sign.
   var isSmall: Bool { self == .hidden || self == .widget || self == .control }
 
+  /// Whether the id names the same region as the class does. A style has no reason to be in an id.
+  func isConfirmed(byIDOf element: Node, in document: HTMLDocument) -> Bool {
+    guard case .region(let word) = self, document.attribute(.class, of: element) != nil,
+      let id = document.attribute(.id, of: element)
+    else { return false }
+    return id.allSatisfy(\.isLetter) && Self.first(of: [word], in: id) != nil
+  }
+
   init?(_ element: PageOutline.Element, parent: PageOutline.Element, in document: borrowing HTMLDocument) {
     let markup = Attributes(of: element.node, in: document)
     let name = markup.classes ?? (Self.isNamed(element, by: markup.id, in: document) ? markup.id : [])

@@ -35,11 +35,14 @@ struct Suspects {
   func all(in outline: PageOutline, root: Int) -> [Int] { find(in: outline, root: root) { _ in false } }
 
   /// The outermost suspects, but not those in the midst of the text that have only their name against them. Elements
-  /// of the same class count as one, since the first date of a list of events precedes all its text.
+  /// of the same class are kept together, since the first date of a list of events precedes all its text.
   func confirmed(in outline: PageOutline, root: Int, text: TextExtent) -> [Int] {
     var classes: Set<ArraySlice<UInt8>> = []
     func name(_ index: Int) -> ArraySlice<UInt8>? { outline.document.attribute(.class, of: outline[index].node) }
-    func isOnlyNamed(_ index: Int) -> Bool { signs[index]?.isName == true && !isOperated(index, in: outline) }
+    func isOnlyNamed(_ index: Int) -> Bool {
+      guard let sign = signs[index], sign.isName else { return false }
+      return !sign.isConfirmed(byIDOf: outline[index].node, in: outline.document) && !isOperated(index, in: outline)
+    }
     func isInText(_ index: Int) -> Bool {
       text.surrounds(index, isLong: signs[index] != .widget && outline[index].amounts.prose > 0)
     }

@@ -17,7 +17,7 @@ enum ElementJSON {
     }
     work -= text.count / 8
     guard work >= 0, let whole = try? JSONValue.parse(text, depthLimit: depthLimit) else { return nil }
-    return whole.selected(by: pointer, work: &work)
+    return pointer.value(in: whole, work: &work)
   }
 }
 
@@ -27,13 +27,11 @@ extension JSONPointer {
     guard let pointer = try? JSONPointer(text == "/" ? "" : text) else { return nil }
     self = pointer
   }
-}
 
-extension JSONValue {
-  /// Without the page's indentation. Subtracts its steps from `work`.
-  package func selected(by pointer: JSONPointer, work: inout Int) -> JSONValue? {
-    work -= 1 + pointer.tokens.count * bytes.count / 32
-    guard work >= 0, let value = at(pointer) else { return nil }
+  /// The value at this pointer, without the page's indentation. Subtracts its steps from `work`.
+  package func value(in whole: JSONValue, work: inout Int) -> JSONValue? {
+    work -= 1 + tokens.count * whole.bytes.count / 32
+    guard work >= 0, let value = whole.at(self) else { return nil }
     work -= value.bytes.count
     return value.compacted
   }

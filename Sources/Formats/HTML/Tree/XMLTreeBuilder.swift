@@ -6,7 +6,7 @@ import XML
 struct XMLTreeBuilder {
   private var tree = NodeArena()
   private var current: Node = 0
-  /// Those of the latest tag.
+  /// The attributes that the latest start tag has had so far, to drop duplicates.
   private var attributeNames: Set<NameID> = []
 
   /// Nil for XHTML.

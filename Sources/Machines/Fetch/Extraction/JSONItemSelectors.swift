@@ -30,7 +30,7 @@ package struct JSONItemSelectors: Sendable {
     }
     let array = found.first.map { JSONValue(trusted: ArraySlice($0.utf8)) } ?? .null
     try object.array(ItemSelectors.field) { list throws(SelectionTooLarge) in
-      try array.forEachListed { item throws(SelectionTooLarge) in
+      try forEachElement(of: array) { item throws(SelectionTooLarge) in
         try list.item { row throws(SelectionTooLarge) in
           for field in fields {
             try field.write(values(of: field, in: item, work: &work), areJSON: true, into: &row, bytesLeft: &bytesLeft)
@@ -42,17 +42,17 @@ package struct JSONItemSelectors: Sendable {
 
   /// Nil when `work` is used up.
   private func values(of field: ExtractedField<JSONPointer>, in item: JSONValue, work: inout Int) -> [String]? {
-    let value = item.selected(by: field.selector, work: &work) ?? .null
+    let value = field.selector.value(in: item, work: &work) ?? .null
     guard work >= 0 else { return nil }
     guard field.isList else { return [value.text] }
     var values: [String] = []
-    value.forEachListed { if values.count < field.limit { values.append($0.text) } }
+    forEachElement(of: value) { if values.count < field.limit { values.append($0.text) } }
     return values
   }
-}
 
-extension JSONValue {
-  fileprivate func forEachListed<Failure: Error>(_ body: (JSONValue) throws(Failure) -> Void) throws(Failure) {
-    if kind == .array { try forEachElement(body) } else if !isNull { try body(self) }
+  private func forEachElement<Failure: Error>(of value: JSONValue, _ body: (JSONValue) throws(Failure) -> Void)
+    throws(Failure)
+  {
+    if value.kind == .array { try value.forEachElement(body) } else if !value.isNull { try body(value) }
   }
 }
