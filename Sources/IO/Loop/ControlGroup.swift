@@ -19,14 +19,14 @@ enum ControlGroup {
 
   /// Omits `max` and `-1`, which mean "unlimited".
   private static func numbers(in path: String) -> [Int] {
-    KernelFile.text(at: path).split(whereSeparator: \.isWhitespace).compactMap { Int($0) }.filter { $0 > 0 }
+    File.text(at: path).split(whereSeparator: \.isWhitespace).compactMap { Int($0) }.filter { $0 > 0 }
   }
 
   /// Includes the mount point, which in a container is the container's own cgroup, whatever its path on the host.
   ///
   /// - Parameter controller: empty for cgroup v2.
   private static func directories(of controller: String) -> [String] {
-    KernelFile.text(at: "/proc/self/cgroup").split(separator: "\n").flatMap { line -> [String] in
+    File.text(at: "/proc/self/cgroup").split(separator: "\n").flatMap { line -> [String] in
       let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
       guard fields.count == 3,
         fields[1].split(separator: ",", omittingEmptySubsequences: false).contains(controller[...])

@@ -8,7 +8,7 @@ package enum MachineCores {
   /// The number of bits in the mask, which also reflects a cpuset (proc_pid_status(5)).
   private static var affinity: Int? {
     let label = "Cpus_allowed:"
-    let line = KernelFile.text(at: "/proc/self/status").utf8.split(separator: 0x0a).lazy.map(Substring.init).first {
+    let line = File.text(at: "/proc/self/status").utf8.split(separator: 0x0a).lazy.map(Substring.init).first {
       $0.hasPrefix(label)
     }
     return line?.dropFirst(label.count).compactMap(\.hexDigitValue).reduce(0) { $0 + $1.nonzeroBitCount }

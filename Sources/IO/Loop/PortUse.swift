@@ -7,7 +7,7 @@ package enum PortUse {
   /// True also where the kernel does not say. Blocks: a busy machine has ever so many connections.
   package static func hasListener(_ port: UInt16, datagrams: Bool = false) -> Bool {
     let tables = (["tcp", "tcp6"] + (datagrams ? ["udp", "udp6"] : [])).compactMap {
-      KernelFile.bytes(at: "/proc/self/net/\($0)", upTo: 64 << 20).map { String(decoding: $0, as: UTF8.self) }
+      (try? File.contents(at: "/proc/self/net/\($0)", limit: 64 << 20)).map { String(decoding: $0, as: UTF8.self) }
     }
     return tables.isEmpty || tables.contains { listens($0, on: port) }
   }
@@ -31,5 +31,5 @@ package enum PortUse {
   }
 
   /// Such as `7946-7947,55555`. Blocks.
-  package static var reserved: String { KernelFile.text(at: "/proc/sys/net/ipv4/ip_local_reserved_ports") }
+  package static var reserved: String { File.text(at: "/proc/sys/net/ipv4/ip_local_reserved_ports") }
 }

@@ -25,14 +25,9 @@ package struct ProcessUsage: Sendable {
 
   /// The folder's size is their number since Linux 6.2; before, it is zero and they are counted one by one.
   private static func countDescriptors() -> Int {
-    var status = stat()
-    if stat("/proc/self/fd", &status) == 0, status.st_size > 0 { return Int(status.st_size) }
-    guard let folder = opendir("/proc/self/fd") else { return 0 }
-    defer { closedir(folder) }
-    var count = 0
-    while readdir(folder) != nil { count += 1 }
-    // Two entries are the folder itself and the one above it, and one is the descriptor that reads this.
-    return max(0, count - 3)
+    if let size = try? FileStatus(at: "/proc/self/fd").size, size > 0 { return size }
+    // One entry is the descriptor that reads the directory.
+    return max(0, ((try? Directory.names(in: "/proc/self/fd").count) ?? 0) - 1)
   }
 
   // MARK: The start
@@ -42,7 +37,7 @@ package struct ProcessUsage: Sendable {
 
   /// The kernel tells it in ticks since the machine was started.
   private static func readStart() -> Double? {
-    let status = KernelFile.bytes(of: "stat")
+    let status = (try? File.contents(at: "/proc/self/stat", limit: 1_024)) ?? []
     // The second field, the program's name in brackets, may hold anything; the start is the 22nd.
     guard let bracket = status.lastIndex(of: UInt8(ascii: ")")) else { return nil }
     let fields = status[(bracket + 1)...].split(separator: UInt8(ascii: " "))

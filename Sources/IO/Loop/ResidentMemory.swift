@@ -5,8 +5,8 @@ package enum ResidentMemory {
   /// Zero when the kernel does not say.
   package static var bytes: Int {
     // proc(5): sizes in pages; the second one is what is resident.
-    let fields = KernelFile.bytes(of: "statm").split(separator: UInt8(ascii: " "))
-    guard fields.count > 1, let pages = Int(String(decoding: fields[1], as: UTF8.self)) else { return 0 }
+    let fields = File.text(at: "/proc/self/statm").split(separator: " ")
+    guard fields.count > 1, let pages = Int(fields[1]) else { return 0 }
     return pages * sysconf(Int32(_SC_PAGESIZE))
   }
 }

@@ -1,4 +1,3 @@
-import CLinux
 import Glibc
 
 /// A thread for what no loop may do: calls that wait for a disk, or compute for long, one after the other in the order
@@ -24,11 +23,6 @@ package final class SideThread: Sendable {
   }
 
   deinit { queue.close() }
-
-  /// Waits until all that any process has written to a folder's file system is on its disk.
-  ///
-  /// - Returns: 0, or errno.
-  package static func syncFileSystem(of folder: Int32) -> Int32 { syncfs(folder) == 0 ? 0 : errno }
 
   /// Calls `body` on the thread, then `then` on the loop, which must live until then.
   package func run<Value: Sendable>(

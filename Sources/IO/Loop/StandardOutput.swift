@@ -20,13 +20,5 @@ package enum StandardOutput {
     return poll(&wanted, 1, 0) != 0
   }
 
-  private static func writeAll(_ bytes: [UInt8]) {
-    var start = 0
-    while start < bytes.count {
-      let count = bytes.withUnsafeBytes {
-        Glibc.write(STDOUT_FILENO, $0.baseAddress! + start, $0.count - start)
-      }
-      if count > 0 { start += count } else if count == 0 || errno != EINTR { return }
-    }
-  }
+  private static func writeAll(_ bytes: [UInt8]) { try? File.standardOutput.write(bytes[...]) }
 }

@@ -1,4 +1,4 @@
-import Glibc
+import Loop
 
 /// Why a job cannot go on, with the fix.
 package struct JobError: Error, Equatable, CustomStringConvertible {
@@ -8,9 +8,9 @@ package struct JobError: Error, Equatable, CustomStringConvertible {
 
   init(_ description: String) { self.description = description }
 
-  init(_ code: Int32, _ action: String) {
-    let fix = code == ENOSPC || code == EDQUOT ? "; free some disk space, then repeat the command" : ""
-    self.init("\(action): \(String(cString: strerror(code)))\(fix)")
+  init(_ error: FileError, _ action: String) {
+    let fix = error.isOutOfSpace ? "; free some disk space, then repeat the command" : ""
+    self.init("\(action): \(error.systemMessage)\(fix)")
   }
 
   static func refusal(_ description: String) -> JobError {

@@ -1,5 +1,6 @@
 import Glibc
 import Job
+import Loop
 
 /// Why a command could not do its work, in words for the person in front, and how the program ends then.
 struct Failure: Error, Equatable, CustomStringConvertible {
@@ -14,6 +15,8 @@ struct Failure: Error, Equatable, CustomStringConvertible {
   }
 
   init(_ error: Int32, _ action: String) { self.init("\(action): \(String(cString: strerror(error)))") }
+
+  init(_ error: FileError, _ action: String) { self.init(error.code, action) }
 
   init(_ error: JobError) { self.init(error.description, status: error.isRefusal ? .usage : .failed) }
 

@@ -50,8 +50,9 @@ import Loop
   private static func scan(_ arguments: [String], for command: Command) throws(UsageError) -> ScannedFlags {
     let (flags, name) = (try FlagScanner(command.flags).scan(arguments), FlagDocument.flag.name)
     guard flags.isDeclared(name), let path = flags.text(name) else { return flags }
-    guard let bytes = KernelFile.bytes(at: path, upTo: FlagDocument.byteLimit) else {
-      throw flags.error(name, "cannot read '\(Table.printable(path))': \(LoopError.text(of: errno))")
+    let bytes: [UInt8]
+    do { bytes = try File.contents(at: path, limit: FlagDocument.byteLimit) } catch {
+      throw flags.error(name, "cannot read '\(Table.printable(path))': \(error.reason)")
     }
     return try FlagDocument(bytes, declared: command.flags).scan(with: arguments)
   }

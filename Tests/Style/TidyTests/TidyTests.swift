@@ -31,6 +31,9 @@ import Testing
   @Test("only the program prints")
   func printing() { expectNone(tree.swift.flatMap(Calls.print)) }
 
+  @Test("only the file layer creates, renames, syncs and lists files")
+  func fileLayer() { expectNone(tree.swift.flatMap(Calls.fileSystem)) }
+
   @Test("files have a readable length")
   func files() { expectNone(tree.code.flatMap(Lengths.file)) }
 

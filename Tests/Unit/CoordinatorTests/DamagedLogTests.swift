@@ -67,7 +67,7 @@ import Testing
     fclose(file)
   }
 
-  private static func names(_ path: String) -> [String] { ((try? JournalFolder.names(in: path)) ?? []).sorted() }
+  private static func names(_ path: String) -> [String] { ((try? Directory.names(in: path)) ?? []).sorted() }
 
   @Test("a flipped bit in a batch's only promise costs the promise and no log: the batch is left aside and told of")
   func flippedPromise() throws {

@@ -107,10 +107,10 @@ import Testing
     defer { folder.remove() }
     let file = TermFile(directory: folder.path)
     let ahead = JournalTerm(identity: "c", after: nil, now: Timestamp(milliseconds: 9_000_000_000_000), token: 1)
-    _ = try FileReplacement.write(Array(ahead.text.utf8), to: "\(folder.path)/term")
+    try AtomicFile.write(Array(ahead.text.utf8), to: "\(folder.path)/term")
     let next = try file.advance(identity: "c")
     #expect(try next.epoch == ahead.epoch + 1 && next.earlier.map(\.token) == [1] && file.load() == next)
-    _ = try FileReplacement.write([0xff, 0], to: "\(folder.path)/term")
+    try AtomicFile.write([0xff, 0], to: "\(folder.path)/term")
     #expect(try file.advance(identity: "c").earlier.isEmpty)
     #expect(try TermFile(directory: "\(folder.path)/missing").advance(identity: "c").isUnsaved)
   }

@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import Glibc
 import JSON
+import Loop
 import Testing
 
 @testable import Coordinator
@@ -40,11 +41,9 @@ import Testing
 
   /// Appends the log's last part to it once more.
   private static func repeatEnd(of path: String) throws {
-    let file = open(path, O_RDWR | O_APPEND)
-    defer { close(file) }
-    let bytes = try JournalFolder.read(file, from: 0, count: 1 << 20)
-    let tail = Array(bytes.suffix(bytes.count / 2))
-    #expect(write(file, tail, tail.count) == tail.count)
+    let file = try File(path, [.readWrite, .append])
+    let bytes = try file.read(1 << 20, at: 0)
+    try file.write(bytes.suffix(bytes.count / 2))
   }
 
   @Test("a retry says which tasks it lacks, and so does the batch that they were of")

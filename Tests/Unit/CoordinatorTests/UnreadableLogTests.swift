@@ -124,7 +124,7 @@ import Testing
     defer { opening.close() }
     let log = LogID(JournalEngineTests.log.owner, .tasks)
     for path in [opening.folder.path(of: log.owner), opening.folder.path(of: log)] { #expect(mkdir(path, 0o700) == 0) }
-    #expect(throws: JournalError.self) { _ = try opening.folder.byteCount(of: log) }
+    #expect(throws: FileError.self) { _ = try opening.folder.byteCount(of: log) }
   }
 
   @Test("a task of a batch that has ended is found without reading its log in one piece, whatever becomes of the index")

@@ -9,7 +9,7 @@ import Testing
 /// What a folder remembers of time: how long coordinators have worked with it, and how the clocks stood.
 @Suite struct WorkedTimeTests {
   private static func names(_ path: String) throws -> [String] {
-    try JournalFolder.names(in: path).filter { $0.hasPrefix("worked") }
+    try Directory.names(in: path).filter { $0.hasPrefix("worked") }
   }
 
   @Test("how long coordinators have worked is on the disk when the last of them has closed the journal")

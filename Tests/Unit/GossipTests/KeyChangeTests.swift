@@ -91,7 +91,7 @@ import Testing
     var facts = stat()
     #expect(stat(file.path, &facts) == 0 && facts.st_mode & 0o777 == 0o600)
     #expect(lstat(link, &facts) == 0 && facts.st_mode & S_IFMT == S_IFLNK)
-    #expect(throws: LoopError.self) {
+    #expect(throws: FileError.self) {
       try KeyFileWriter.write(try #require(Keyring(keys: [first])), to: "/nowhere/key")
     }
   }

@@ -8,7 +8,7 @@ import Testing
   @Test("a log that is cut at any byte keeps its whole results, and accepts the others again")
   func tornTail() throws {
     let directory = try ScratchDirectory.create()
-    defer { ScratchDirectory.remove(directory) }
+    defer { Directory.removeTree(directory) }
     func result(_ index: Int, run: Int) -> [UInt8] { Array(#"{"index":\#(index),"value":\#(run)}"#.utf8) }
     let log: [UInt8] = (0..<3).flatMap { result($0, run: 1) + [0x0a] }
     for length in 0...log.count {

@@ -71,7 +71,7 @@ import Testing
   @Test("no row is sent twice unasked, and no stored result is lost", arguments: Array(UInt64(0)..<40) + [809, 849])
   func nextSteps(seed: UInt64) async throws {
     let (directory, cluster) = (try ScratchDirectory.create(), FakeCluster(seed: seed))
-    defer { ScratchDirectory.remove(directory) }
+    defer { Directory.removeTree(directory) }
     var (user, random) = (User(), SplitMix64(seed: ~seed))
     func oneIn(_ count: Int) -> Bool { Int.random(in: 0..<count, using: &random) == 0 }
     (user.job.stateDirectory, user.job.coordinator, user.job.emitsResults) = (directory + "/state", "fake", true)
@@ -98,7 +98,7 @@ import Testing
   @Test("an edit beside a respelled id sends no row twice", arguments: UInt64(0)..<40)
   func editsBesideRespelledIDs(seed: UInt64) async throws {
     let (directory, cluster) = (try ScratchDirectory.create(), FakeCluster(seed: seed))
-    defer { ScratchDirectory.remove(directory) }
+    defer { Directory.removeTree(directory) }
     var (user, random) = (User(), SplitMix64(seed: ~seed))
     func oneIn(_ count: Int) -> Bool { Int.random(in: 0..<count, using: &random) == 0 }
     user.job.stateDirectory = directory + "/state"

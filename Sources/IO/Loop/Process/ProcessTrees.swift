@@ -69,7 +69,7 @@ package enum ProcessTrees {
 
   private static func entry(_ id: pid_t) -> Entry? {
     // The name before it, in parentheses, may hold anything.
-    let text = KernelFile.bytes(at: "/proc/\(id)/stat", upTo: 1_024) ?? []
+    let text = (try? File.contents(at: "/proc/\(id)/stat", limit: 1_024)) ?? []
     guard let close = text.lastIndex(of: UInt8(ascii: ")")) else { return nil }
     let fields = text[(close + 1)...].split(separator: UInt8(ascii: " ")).map {
       Int(String(decoding: $0, as: UTF8.self))
@@ -80,7 +80,7 @@ package enum ProcessTrees {
   }
 
   private static func memory(of id: pid_t, counting labels: [String]) -> Int {
-    let lines = KernelFile.text(at: "/proc/\(id)/smaps_rollup").split(separator: "\n")
+    let lines = File.text(at: "/proc/\(id)/smaps_rollup").split(separator: "\n")
     return lines.filter { line in labels.contains { line.hasPrefix($0) } }
       .compactMap { $0.split(separator: " ").dropFirst().first.flatMap { Int($0) } }.reduce(0) { $0 + $1 << 10 }
   }

@@ -25,25 +25,16 @@ package enum StrayProcesses {
     return Set(all.filter { id in state(of: id).map { $0.isZombie && $0.parent == own } ?? false })
   }
 
-  static var all: [pid_t] {
-    guard let listing = opendir("/proc") else { return [] }
-    defer { closedir(listing) }
-    var all: [pid_t] = []
-    while let entry = readdir(listing) {
-      let name = withUnsafeBytes(of: &entry.pointee.d_name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
-      if let id = pid_t(name) { all.append(id) }
-    }
-    return all
-  }
+  static var all: [pid_t] { ((try? Directory.names(in: "/proc")) ?? []).compactMap { pid_t($0) } }
 
   /// Empty for one that has ended, and for other users' processes.
-  private static func environment(of id: pid_t) -> [UInt8] { KernelFile.bytes(at: "/proc/\(id)/environ") ?? [] }
+  private static func environment(of id: pid_t) -> [UInt8] { (try? File.contents(at: "/proc/\(id)/environ")) ?? [] }
 
-  private static func limits(of id: pid_t) -> [UInt8] { KernelFile.bytes(at: "/proc/\(id)/limits") ?? [] }
+  private static func limits(of id: pid_t) -> [UInt8] { (try? File.contents(at: "/proc/\(id)/limits")) ?? [] }
 
   private static func state(of id: pid_t) -> (isZombie: Bool, parent: pid_t)? {
     // The name before it, in parentheses, may hold anything.
-    let text = KernelFile.bytes(at: "/proc/\(id)/stat") ?? []
+    let text = (try? File.contents(at: "/proc/\(id)/stat")) ?? []
     guard let close = text.lastIndex(of: UInt8(ascii: ")")) else { return nil }
     let fields = text[(close + 1)...].split(separator: UInt8(ascii: " "), maxSplits: 2)
     guard fields.count > 1, let parent = pid_t(String(decoding: fields[1], as: UTF8.self)) else { return nil }

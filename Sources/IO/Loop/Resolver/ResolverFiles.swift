@@ -44,7 +44,7 @@ final class ResolverFiles: Sendable {
   private func text(of name: String) -> String? {
     let path = "\(root)/etc/\(name)"
     guard access(path, R_OK) == 0 else { return "" }
-    guard let bytes = KernelFile.bytes(at: path, upTo: Self.largestFile), bytes.count < Self.largestFile else {
+    guard let bytes = try? File.contents(at: path, limit: Self.largestFile), bytes.count < Self.largestFile else {
       return nil
     }
     return String(decoding: bytes, as: UTF8.self)
@@ -70,7 +70,7 @@ final class ResolverFiles: Sendable {
   private static func interfaces() -> [IPBytes]? {
     let path = "/proc/self/net/if_inet6"
     guard access(path, R_OK) == 0 else { return [] }
-    return KernelFile.bytes(at: path)?.split(separator: UInt8(ascii: "\n")).compactMap { line in
+    return (try? File.contents(at: path))?.split(separator: UInt8(ascii: "\n")).compactMap { line in
       UInt128(String(decoding: line.prefix(32), as: UTF8.self), radix: 16).map {
         withUnsafeBytes(of: $0.bigEndian) { Array($0) }
       }

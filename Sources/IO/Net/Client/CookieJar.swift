@@ -1,5 +1,4 @@
 import Clockwork
-import Glibc
 package import HTTP
 import Loop
 
@@ -78,15 +77,6 @@ private enum PublicSuffixFile {
   private static let bytesAtMost = 4 << 20
 
   private static var bytes: [UInt8] {
-    let descriptor = open("/usr/share/publicsuffix/public_suffix_list.dat", O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-    guard descriptor >= 0 else { return [] }
-    defer { close(descriptor) }
-    return [UInt8](unsafeUninitializedCapacity: bytesAtMost) { space, count in
-      while count < space.count {
-        let more = read(descriptor, space.baseAddress! + count, space.count - count)
-        guard more > 0 else { return }
-        count += more
-      }
-    }
+    (try? File("/usr/share/publicsuffix/public_suffix_list.dat", .nonBlocking).readToEnd(limit: bytesAtMost)) ?? []
   }
 }

@@ -68,7 +68,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
       socket.delegate = self
       guard let path = url.passwordFile else { return startSession(url) }
       // For each connection, so that a rotated password needs no restart.
-      let read = { @Sendable [url, host] in url.withPassword(for: host, from: KernelFile.bytes(at: path) ?? []) }
+      let read = { @Sendable [url, host] in url.withPassword(for: host, from: (try? File.contents(at: path)) ?? []) }
       guard let thread = Self.loginThread else { return startSession(read()) }
       thread.run(on: loop, read) { [self] in startSession($0) }
     case .failure(let error):

@@ -42,7 +42,7 @@ final class BackupEndpoint {
   private func send(_ source: BackupSource, to exchange: HTTPExchange, on thread: SideThread, sent: Int = 0) {
     guard exchanges[ObjectIdentifier(exchange)] != nil else { return }
     thread.run(on: exchange.loop) {
-      Result { () throws(JournalError) in try source.next() }
+      Result { () throws(FileError) in try source.next() }
     } then: { [self] result in
       guard exchanges[ObjectIdentifier(exchange)] != nil else { return }
       switch result {

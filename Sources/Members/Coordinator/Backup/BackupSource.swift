@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import Glibc
+import Loop
 
 /// Makes the archive of a snapshot from the journal's files, piece by piece. Blocks.
 ///
@@ -11,19 +12,17 @@ final class BackupSource: @unchecked Sendable {
 
   /// An open descriptor keeps its bytes readable when retention deletes the file.
   private final class OpenLog {
-    let path: String
-    let descriptor: Int32
+    let file: File
     var length: Int
 
-    /// Nil if there is no such file.
-    init?(_ path: String) throws(JournalError) {
-      let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-      if descriptor < 0, errno == ENOENT { return nil }
-      guard descriptor >= 0 else { throw JournalError("open \(path)", errno) }
-      (self.path, self.descriptor, length) = (path, descriptor, lseek(descriptor, 0, SEEK_END))
-    }
+    var path: String { file.name }
 
-    deinit { close(descriptor) }
+    /// Nil if there is no such file.
+    init?(_ path: String) throws(FileError) {
+      guard let file = try File.openIfExists(path) else { return nil }
+      self.file = file
+      length = try file.status().size
+    }
   }
 
   private let folder: JournalFolder
@@ -43,7 +42,7 @@ final class BackupSource: @unchecked Sendable {
   }
 
   /// Nil once all logs are copied.
-  func next() throws(JournalError) -> [UInt8]? {
+  func next() throws(FileError) -> [UInt8]? {
     if shelved == nil { try begin() }
     while writer.pendingBytes < Self.pieceBytes {
       if let log = logs.first {
@@ -71,7 +70,7 @@ final class BackupSource: @unchecked Sendable {
     let unserved = (snapshot.unreadablePaths + snapshot.withheldPools.map { folder.path(ofPool: $0) }).filter { path in
       let id = path.split(separator: "/").last.flatMap { UUIDv7(String($0)) }
       // An operator who deletes the directory has given it up.
-      return path != folder.path && id.map(copied.contains) != true && access(path, F_OK) == 0
+      return path != folder.path && id.map(copied.contains) != true && Directory.exists(path)
     }
     let omitted = Set(unserved + lost.map { folder.path(of: $0) }).map(memberName).sorted()
     if !omitted.isEmpty { writer.addMember(BackupFormat.omittedName, omitted.flatMap { Array("\($0)\n".utf8) }) }
@@ -88,30 +87,27 @@ final class BackupSource: @unchecked Sendable {
     String(decoding: path.utf8.dropFirst(folder.path.utf8.count + 1), as: UTF8.self)
   }
 
-  private func begin() throws(JournalError) {
+  private func begin() throws(FileError) {
     let known = Set(entries.map(\.id))
-    shelved = try JournalFolder.names(in: folder.batches).compactMap { UUIDv7($0) }.filter { !known.contains($0) }
+    shelved = try Directory.names(in: folder.batches).compactMap { UUIDv7($0) }.filter { !known.contains($0) }
     writer.addMember(BackupFormat.markerName, [])
     for name in BackupFormat.metadataNames {
-      guard let file = try OpenLog("\(folder.path)/\(name)") else {
-        if name == "format" { throw JournalError("open \(folder.path)/format", ENOENT) }
-        continue
-      }
-      let count = min(file.length, Self.metadataBytes)
-      writer.addMember(name, try JournalFolder.read(file.descriptor, from: 0, count: count))
+      let path = "\(folder.path)/\(name)"
+      guard let file = try name == "format" ? File(path) : File.openIfExists(path) else { continue }
+      writer.addMember(name, try file.readToEnd(limit: Self.metadataBytes))
     }
   }
 
-  private func copyPiece(of log: OpenLog) throws(JournalError) {
+  private func copyPiece(of log: OpenLog) throws(FileError) {
     if writer.missingBytes == 0 { writer.beginMember(memberName(log.path), size: log.length) }
     let count = min(writer.missingBytes, Self.pieceBytes)
-    let bytes = try JournalFolder.read(log.descriptor, from: log.length - writer.missingBytes, count: count)
-    guard bytes.count == count else { throw JournalError("read \(log.length) bytes of \(log.path)", ENODATA) }
+    let bytes = try log.file.read(count, at: log.length - writer.missingBytes)
+    guard bytes.count == count else { throw FileError("read \(log.length) bytes of \(log.path)", code: ENODATA) }
     writer.append(bytes)
     if writer.missingBytes == 0 { logs.removeFirst() }
   }
 
-  private func openLogs(of entry: JournalSnapshot.Entry) throws(JournalError) -> [OpenLog] {
+  private func openLogs(of entry: JournalSnapshot.Entry) throws(FileError) -> [OpenLog] {
     var logs: [OpenLog] = []
     for kind in LogID.Kind.allCases {
       guard let length = entry.lengths[kind] else { continue }
@@ -119,7 +115,7 @@ final class BackupSource: @unchecked Sendable {
       guard let log = try OpenLog(path) else {
         // Only an ended batch is dropped, and what it leaves for its idempotency key belongs in the backup.
         let rest = entry.isRequired ? [] : try openEndedLogs(of: entry.id)
-        if entry.isRequired || rest.isEmpty && exists(entry.id) { throw JournalError("open \(path)", ENOENT) }
+        if entry.isRequired || rest.isEmpty && exists(entry.id) { throw FileError("open \(path)", code: ENOENT) }
         return rest
       }
       log.length = length
@@ -129,8 +125,8 @@ final class BackupSource: @unchecked Sendable {
   }
 
   /// Nothing for a batch that has not ended: it was submitted after the snapshot, or never accepted.
-  private func openEndedLogs(of id: UUIDv7) throws(JournalError) -> [OpenLog] {
-    func open(_ kind: LogID.Kind) throws(JournalError) -> OpenLog? {
+  private func openEndedLogs(of id: UUIDv7) throws(FileError) -> [OpenLog] {
+    func open(_ kind: LogID.Kind) throws(FileError) -> OpenLog? {
       try OpenLog(folder.path(of: LogID(id, kind)))
     }
     // Before the others, because they are complete only once this one exists.
@@ -141,5 +137,5 @@ final class BackupSource: @unchecked Sendable {
     return logs.compactMap(\.self) + [ended]
   }
 
-  private func exists(_ id: UUIDv7) -> Bool { access(folder.path(of: id), F_OK) == 0 }
+  private func exists(_ id: UUIDv7) -> Bool { Directory.exists(folder.path(of: id)) }
 }

@@ -1,5 +1,4 @@
 import Clockwork
-import Glibc
 import Loop
 import Messages
 
@@ -22,8 +21,8 @@ final class SecretFiles: SecretVault {
     disk.run(
       on: loop,
       { [directory] in
-        mkdir(directory, 0o700)
-        do throws(LoopError) { _ = try FileReplacement.write(json, to: "\(directory)/\(batch.text)") } catch {
+        _ = try? Directory.create(directory)
+        do throws(FileError) { try AtomicFile.write(json, to: "\(directory)/\(batch.text)") } catch {
           return .disk("\(error)")
         }
         return nil
@@ -32,19 +31,19 @@ final class SecretFiles: SecretVault {
 
   func erase(_ batch: UUIDv7) {
     let path = "\(directory)/\(batch.text)"
-    disk?.run(on: loop, { unlink(path) == 0 || errno == ENOENT }) { [log] isErased in
+    disk?.run(on: loop, { (try? Directory.removeFile(path)) != nil }) { [log] isErased in
       if !isErased { log.error("secrets_not_erased", ["path": path, "effect": "the next start tries again"]) }
     }
   }
 
   func load(_ running: Set<UUIDv7>) -> [UUIDv7: [UInt8]] {
     var found: [UUIDv7: [UInt8]] = [:]
-    for name in DirectoryListing.names(in: directory) {
+    for name in (try? Directory.names(in: directory)) ?? [] {
       guard let batch = UUIDv7(name), running.contains(batch) else {
-        unlink("\(directory)/\(name)")
+        try? Directory.removeFile("\(directory)/\(name)")
         continue
       }
-      found[batch] = KernelFile.bytes(at: "\(directory)/\(name)", upTo: 8 * Secrets.maximumBytes)
+      found[batch] = try? File.contents(at: "\(directory)/\(name)", limit: 8 * Secrets.maximumBytes)
     }
     return found
   }

@@ -1,6 +1,6 @@
 import Digests
 import Flags
-import Glibc
+import Loop
 
 /// What proves to a callback's receiver that the coordinator sent it.
 package struct CallbackSecret: Sendable, Equatable {
@@ -19,12 +19,11 @@ package struct CallbackSecret: Sendable, Equatable {
   /// - Throws: a usage error, which never holds the secret.
   static func reading(file path: String, flag: String) throws(UsageError) -> CallbackSecret {
     func complaint(_ why: String) -> UsageError { UsageError(origin: "flag --\(flag)", why: "\(path) \(why)") }
-    guard let file = fopen(path, "re") else { throw complaint("cannot be read: \(String(cString: strerror(errno)))") }
-    defer { fclose(file) }
-    var bytes = [UInt8](repeating: 0, count: fileBytes)
-    let count = fread(&bytes, 1, fileBytes, file)
-    guard ferror(file) == 0 else { throw complaint("cannot be read: \(String(cString: strerror(errno)))") }
-    var line = bytes[..<count].prefix { $0 != 0x0a }
+    let bytes: [UInt8]
+    do { bytes = try File.contents(at: path, limit: fileBytes) } catch {
+      throw complaint("cannot be read: \(error.systemMessage)")
+    }
+    var line = bytes.prefix { $0 != 0x0a }
     guard line.count < fileBytes else { throw complaint("has a first line of more than \(fileBytes - 1) bytes") }
     if line.last == 0x0d { line.removeLast() }
     guard let secret = CallbackSecret(Array(line)) else {

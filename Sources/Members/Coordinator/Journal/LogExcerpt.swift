@@ -1,5 +1,5 @@
 import Batch
-import Glibc
+import Loop
 
 /// Ranges of a log, as they were when a read was requested. It holds the bytes that were in memory, which may be gone
 /// by the time another thread gets to them. The others are read from the file one range at a time.
@@ -40,14 +40,12 @@ struct LogExcerpt: Sendable {
   /// - Returns: what `look` made of the bytes, and whether a range could not be read.
   func read<Found>(from path: @autoclosure () -> String, _ look: (LogRanges) -> Found) -> (Found, isUnreadable: Bool) {
     guard !isInMemory else { return (look(bytes), false) }
-    let file = open(path(), O_RDONLY | O_CLOEXEC)
-    defer { if file >= 0 { close(file) } }
+    let file = try? File(path())
     var isUnreadable = false
     let found = look { offset in
       let part = parts[offset]
       guard !part.inFile.isEmpty else { return bytes(of: offset) }
-      guard file >= 0, var bytes = try? JournalFolder.read(file, from: part.inFile.lowerBound, count: part.inFile.count)
-      else {
+      guard var bytes = try? file?.read(part.inFile.count, at: part.inFile.lowerBound) else {
         isUnreadable = true
         return nil
       }

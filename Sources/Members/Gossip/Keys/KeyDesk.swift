@@ -61,11 +61,11 @@ final class KeyDesk: @unchecked Sendable {
     _ keyring: Keyring, to file: String, _ change: KeyChange, _ answer: (KeyAnswer) -> Void
   ) async {
     defer { isWriting = false }
-    do throws(LoopError) {
+    do {
       if case .unsynced(let cause) = try await KeyFileWriter.write(keyring, to: file, on: loop) {
         log.warning(
           "gossip_keys_unsynced",
-          ["cause": cause, "way_out": "check the disk of \(file): a power failure may restore the old keys"])
+          ["cause": "\(cause)", "way_out": "check the disk of \(file): a power failure may restore the old keys"])
       }
     } catch {
       return refuse(change, .notWritten("\(error)"), answer)

@@ -1,25 +1,17 @@
-import Glibc
 import Loop
 
 /// Writes a key file anew, so that a restart has the keys of today: all of it or nothing, on disk before anybody is
 /// told, and readable by its owner alone.
 enum KeyFileWriter {
   /// As the blocking one, on a thread of its own, since a disk keeps its writer waiting.
-  static func write(
-    _ keyring: Keyring, to path: String, on loop: EventLoop
-  ) async throws(LoopError) -> FileReplacement.Outcome {
-    let result = try await BlockingCall.run("key file", on: loop) { () -> Result<FileReplacement.Outcome, LoopError> in
-      do throws(LoopError) { return .success(try write(keyring, to: path)) } catch { return .failure(error) }
-    }
-    return try result.get()
+  static func write(_ keyring: Keyring, to path: String, on loop: EventLoop) async throws -> AtomicFile.Outcome {
+    try await BlockingCall.run("key file", on: loop) { Result { try write(keyring, to: path) } }.get()
   }
 
   /// Blocks.
-  static func write(_ keyring: Keyring, to path: String) throws(LoopError) -> FileReplacement.Outcome {
+  static func write(_ keyring: Keyring, to path: String) throws(FileError) -> AtomicFile.Outcome {
     // A link stays a link: the file that it leads to is written.
-    guard let resolved = realpath(path, nil) else { throw LoopError(errno: errno, "find \(path)") }
-    defer { free(resolved) }
-    return try FileReplacement.write(Array(keyring.fileText.utf8), to: String(cString: resolved))
+    try AtomicFile.write(Array(keyring.fileText.utf8), to: Directory.resolve(path))
   }
 }
 

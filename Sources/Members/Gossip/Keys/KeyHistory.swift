@@ -20,7 +20,7 @@ struct KeyHistory: Sendable {
     let path = path(for: keyFile)
     guard access(path, F_OK) == 0 else { return nil }
     let keyring = try Keyring.reading(file: path, origin: "flag --secure")
-    let text = String(decoding: KernelFile.bytes(at: path, upTo: GossipLimits.keyFileBytes) ?? [], as: UTF8.self)
+    let text = String(decoding: (try? File.contents(at: path, limit: GossipLimits.keyFileBytes)) ?? [], as: UTF8.self)
     let lines = text.split(separator: "\n").filter { $0.hasPrefix(removedPrefix) }
     return KeyHistory(
       keyring: keyring, removed: lines.compactMap { KeyFingerprint(String($0.dropFirst(removedPrefix.count))) })
@@ -57,7 +57,7 @@ struct KeyHistory: Sendable {
 
   private func write(for keyFile: String, log: Log) {
     let text = keyring.fileText + removed.map { "\(Self.removedPrefix)\($0)\n" }.joined()
-    do throws(LoopError) { _ = try FileReplacement.write(Array(text.utf8), to: Self.path(for: keyFile)) } catch {
+    do throws(FileError) { try AtomicFile.write(Array(text.utf8), to: Self.path(for: keyFile)) } catch {
       log.warning(
         "gossip_key_history_unwritten",
         ["cause": "\(error)", "effect": "a stale copy of \(keyFile) could restore a removed key"])

@@ -1,5 +1,5 @@
 package import Flags
-import Glibc
+import Loop
 package import Swim
 
 /// The gossip keys of a member: the first one encrypts, all are tried in order on what comes in.
@@ -23,26 +23,24 @@ package struct Keyring: Sendable {
   package static func reading(
     file path: String, origin: String = "flag --gossip-key-file"
   ) throws(UsageError) -> Keyring {
-    guard let file = fopen(path, "re") else {
-      throw UsageError(origin: origin, why: "\(path) cannot be read: \(String(cString: strerror(errno)))")
-    }
-    defer { fclose(file) }
-    return try reading(file, named: path, origin: origin)
+    try reading(named: path, origin: origin) { () throws(FileError) in try File(path) }
   }
 
-  /// The same from what is open already, such as standard input.
-  package static func reading(
-    _ file: UnsafeMutablePointer<FILE>, named path: String, origin: String
+  package static func readingStandardInput(origin: String) throws(UsageError) -> Keyring {
+    try reading(named: File.standardInput.name, origin: origin) { File.standardInput }
+  }
+
+  private static func reading(
+    named path: String, origin: String, open: () throws(FileError) -> File
   ) throws(UsageError) -> Keyring {
     func complaint(_ why: String) -> UsageError { UsageError(origin: origin, why: why) }
-    var bytes = [UInt8](repeating: 0, count: fileLimit)
-    let count = fread(&bytes, 1, fileLimit, file)
-    guard ferror(file) == 0 else {
-      throw complaint("\(path) cannot be read: \(String(cString: strerror(errno)))")
+    let bytes: [UInt8]
+    do { bytes = try open().readToEnd(limit: fileLimit) } catch {
+      throw complaint("\(path) cannot be read: \(error.systemMessage)")
     }
-    guard count < fileLimit else { throw complaint("\(path) is too long for a key file") }
+    guard bytes.count < fileLimit else { throw complaint("\(path) is too long for a key file") }
     var keys: [GossipKey] = []
-    let text = String(decoding: bytes[..<count], as: UTF8.self)
+    let text = String(decoding: bytes, as: UTF8.self)
     let lines = text.split(omittingEmptySubsequences: false) { $0.isNewline }
     for (index, line) in lines.enumerated() {
       let text = String(line.filter { !$0.isWhitespace })

@@ -20,49 +20,36 @@ struct PeersFile: Sendable {
   private let folder: String
   /// Held as long as the process lives: two members with one folder would each write over what the other knows, and
   /// join clusters that have nothing to do with each other.
-  private let lock: Int32
+  private let lock: File.LastingLock
 
   private var path: String { "\(folder)/peers" }
 
   /// Opens the folder, making it if there is none.
   static func open(folder: String) throws(PeersFileError) -> PeersFile {
-    try makeFolder(folder)
-    let path = "\(folder)/peers.lock"
-    let lock = Glibc.open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-    guard lock >= 0 else { throw PeersFileError("open \(path)", errno) }
-    guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
-      let reason = errno
-      Glibc.close(lock)
-      guard reason != EWOULDBLOCK else {
-        throw PeersFileError(text: "another process uses the directory \(folder); give each its own with --data")
-      }
-      throw PeersFileError("lock \(path)", reason)
+    do throws(FileError) {
+      try Directory.createWithParents(folder)
+      let lock = try File("\(folder)/peers.lock", [.readWrite, .create]).lockUntilReleased()
+      return PeersFile(folder: folder, lock: lock)
+    } catch {
+      guard error.code == EWOULDBLOCK else { throw PeersFileError(text: error.text) }
+      throw PeersFileError(text: "another process uses the directory \(folder); give each its own with --data")
     }
-    return PeersFile(folder: folder, lock: lock)
   }
 
-  func close() { Glibc.close(lock) }
+  func close() { lock.release() }
 
   /// - Returns: the peers, and how many lines mean nothing. No file means that nobody is remembered.
   func read() throws(PeersFileError) -> (peers: [RememberedPeer], badLines: Int) {
-    guard let file = fopen(path, "re") else {
-      guard errno == ENOENT else { throw PeersFileError("read \(path)", errno) }
-      return ([], 0)
+    do throws(FileError) {
+      return Self.parse(try File.openIfExists(path)?.readToEnd(limit: GossipLimits.peersFileBytes)[...] ?? [])
+    } catch {
+      throw PeersFileError(text: "cannot read \(path): \(error.reason)")
     }
-    defer { fclose(file) }
-    var bytes = [UInt8](repeating: 0, count: GossipLimits.peersFileBytes)
-    let count = fread(&bytes, 1, bytes.count, file)
-    guard ferror(file) == 0 else { throw PeersFileError("read \(path)", EIO) }
-    return Self.parse(bytes[..<count])
   }
 
   func write(_ peers: [RememberedPeer]) throws(PeersFileError) {
-    do throws(LoopError) {
-      // A power cut that brings the old file back costs a member nothing but its newest peers.
-      _ = try FileReplacement.write(Self.text(of: peers), to: path)
-    } catch {
-      throw PeersFileError(text: "cannot \(error)")
-    }
+    // A power cut that brings the old file back costs a member nothing but its newest peers.
+    do { try AtomicFile.write(Self.text(of: peers), to: path) } catch { throw PeersFileError(text: error.text) }
   }
 
   // MARK: The text
@@ -97,24 +84,9 @@ struct PeersFile: Sendable {
   static func canHold(_ name: String) -> Bool {
     !name.isEmpty && name.utf8.count <= 255 && name.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7f }
   }
-
-  private static func makeFolder(_ folder: String) throws(PeersFileError) {
-    if mkdir(folder, 0o700) == 0 || errno == EEXIST { return }
-    guard errno == ENOENT, let slash = folder.dropLast().lastIndex(of: "/"), slash > folder.startIndex else {
-      throw PeersFileError("create the directory \(folder)", errno)
-    }
-    try makeFolder(String(folder[..<slash]))
-    guard mkdir(folder, 0o700) == 0 || errno == EEXIST else {
-      throw PeersFileError("create the directory \(folder)", errno)
-    }
-  }
 }
 
 /// What went wrong with the file, for people.
 struct PeersFileError: Error, Equatable {
   let text: String
-
-  init(text: String) { self.text = text }
-
-  init(_ what: String, _ errno: Int32) { text = "cannot \(what): \(LoopError.text(of: errno))" }
 }

@@ -1,5 +1,4 @@
 internal import Clockwork
-internal import Glibc
 internal import JSON
 internal import Loop
 internal import Messages
@@ -14,7 +13,7 @@ package final class AttemptLog: Sendable {
   /// Bounds the time of one write. A larger result is kept only by the journal.
   private static let valueBytes = 256 << 10
 
-  private let file = Mutex<(descriptor: Int32, path: String)?>(nil)
+  private let file = Mutex<File?>(nil)
 
   /// Spares a job without side effects the lock.
   private let isOpen = Atomic(false)
@@ -24,11 +23,9 @@ package final class AttemptLog: Sendable {
   /// Appends to this file from now on, if it exists.
   package func open(_ path: String) {
     file.withLock { file in
-      if let old = file { close(old.descriptor) }
-      let descriptor = Glibc.open(path, O_WRONLY | O_APPEND | O_CLOEXEC)
-      if descriptor < 0 { unlink(path) }
-      file = descriptor < 0 ? nil : (descriptor, path)
-      isOpen.store(descriptor >= 0, ordering: .releasing)
+      file = try? File(path, [.writeOnly, .append])
+      if file == nil { try? Directory.removeFile(path) }
+      isOpen.store(file != nil, ordering: .releasing)
     }
   }
 
@@ -68,10 +65,9 @@ package final class AttemptLog: Sendable {
     line.endLine()
     let bytes = line.bytes
     file.withLock { file in
-      guard let (descriptor, path) = file, write(descriptor, bytes, bytes.count) != bytes.count else { return }
+      guard let log = file, (try? log.write(bytes[...])) == nil else { return }
       // A log with a gap would say that a request was never sent.
-      unlink(path)
-      close(descriptor)
+      try? Directory.removeFile(log.name)
       file = nil
     }
   }

@@ -24,7 +24,10 @@ final class CodeStore: Sendable {
   private let disk: SideThread
   private let entries = Mutex<[String: Entry]>([:])
 
-  init() throws(LoopError) { (disk, directory) = (try SideThread("code"), try ScratchDirectory.create()) }
+  init() throws(LoopError) {
+    disk = try SideThread("code")
+    do { directory = try ScratchDirectory.create() } catch { throw LoopError(errno: error.code, error.operation) }
+  }
 
   /// The program extracts itself to this path with `.d` appended.
   func path(of hash: String) -> String { "\(directory)/\(hash)" }
@@ -50,7 +53,7 @@ final class CodeStore: Sendable {
     }
     if !hasCapacity(for: code) { evict(unusedFor: Self.shortestLifetime) }
     guard hasCapacity(for: code) else { return noSpace("The node holds 1 GiB or 10,000 files of code that is in use") }
-    do { _ = try FileReplacement.write(code.bytes, to: path(of: code.hash)) } catch { return noSpace("\(error)") }
+    do { try AtomicFile.write(code.bytes, to: path(of: code.hash)) } catch { return noSpace("\(error)") }
     entries.withLock { $0[code.hash] = Entry(byteCount: code.bytes.count, usedAt: MonotonicClock.now) }
     return nil
   }
@@ -70,10 +73,10 @@ final class CodeStore: Sendable {
       for hash in hashes { entries[hash] = nil }
       return hashes
     }
-    for path in evicted.map(path).flatMap({ [$0, $0 + ".d"] }) { ScratchDirectory.remove(path) }
+    for path in evicted.map(path).flatMap({ [$0, $0 + ".d"] }) { Directory.removeTree(path) }
   }
 
   func close(on loop: EventLoop) async {
-    await disk.run(on: loop) { [directory] in ScratchDirectory.remove(directory) }
+    await disk.run(on: loop) { [directory] in Directory.removeTree(directory) }
   }
 }

@@ -1,5 +1,8 @@
 /// The bounds of downloads.
 enum StoreLimits {
+  /// The umask decides who may read downloads.
+  static let filePermissions: UInt32 = 0o666
+  static let directoryPermissions: UInt32 = 0o777
   /// A download hands its bytes to the store in blocks of about this size. A smaller file costs one hand-off.
   static let blockBytes = 512 << 10
   /// All downloads together. Beyond it, each one pauses until the store has taken its bytes.

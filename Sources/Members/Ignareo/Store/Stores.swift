@@ -1,5 +1,5 @@
 package import Flags
-internal import Glibc
+internal import Loop
 
 /// The directories and buckets that a node's tasks may write to, and those that they may read, by name.
 package struct Stores: Sendable {
@@ -29,8 +29,8 @@ package struct Stores: Sendable {
   package static func readable(_ flags: ScannedFlags) throws(UsageError) -> [String: ReadableStore] {
     var readable: [String: ReadableStore] = [:]
     for (name, path) in try flags.pairs(readFlag.name) {
-      do { _ = try OpenFile(path, O_RDONLY | O_DIRECTORY, followsLink: true) } catch {
-        throw flags.error(readFlag.name, "'\(path)' is not a readable directory: \(error.text)")
+      do { _ = try Directory(path) } catch {
+        throw flags.error(readFlag.name, "'\(path)' is not a readable directory: \(error.reason)")
       }
       readable[name] = ReadableStore([.directory(path)])
     }

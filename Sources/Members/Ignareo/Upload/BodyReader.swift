@@ -1,5 +1,5 @@
 internal import Fetch
-internal import Glibc
+internal import Loop
 
 /// Reads any range of a `FileBody`, and fails if one of its files has changed. Its methods block.
 ///
@@ -10,9 +10,9 @@ struct BodyReader: Sendable {
     let size: Int
     let modified: Duration
 
-    init(of file: OpenFile) throws(FileError) {
+    init(of file: File) throws(FileError) {
       let status = try file.status()
-      (inode, size, modified) = (status.st_ino, status.st_size, Duration(status.st_mtim))
+      (inode, size, modified) = (status.inode, status.size, status.modified)
     }
   }
 
@@ -43,7 +43,7 @@ struct BodyReader: Sendable {
       case .bytes(let bytes): block.replaceSubrange(target, with: bytes[offset..<offset + shared.count])
       case .file(let stored):
         let isUnchanged = try withOpen(stored) { file throws(FileError) in
-          try Self.fill(&block, target, from: file, at: offset) ? try Version(of: file) == part.version : false
+          try file.read(into: &block, target, at: offset) ? try Version(of: file) == part.version : false
         }
         guard isUnchanged else { throw TaskFailure(.internal, "'\(stored.path)' changed during its upload") }
       }
@@ -51,23 +51,7 @@ struct BodyReader: Sendable {
     return block
   }
 
-  /// False if the file ends first.
-  private static func fill(_ block: inout [UInt8], _ target: Range<Int>, from file: OpenFile, at offset: Int)
-    throws(FileError) -> Bool
-  {
-    var done = 0
-    while done < target.count {
-      let count = block.withUnsafeMutableBytes {
-        pread(
-          file.descriptor, $0.baseAddress?.advanced(by: target.lowerBound + done), target.count - done, offset + done)
-      }
-      if count == 0 { return false }
-      if count > 0 || errno != EINTR { done += try FileError.check(count) }
-    }
-    return true
-  }
-
-  private func withOpen<Value>(_ stored: StoredFile, _ body: (OpenFile) throws(FileError) -> Value) throws(TaskFailure)
+  private func withOpen<Value>(_ stored: StoredFile, _ body: (File) throws(FileError) -> Value) throws(TaskFailure)
     -> Value
   {
     func failure(_ code: TaskFailure.Code, _ cause: String) -> TaskFailure {
@@ -77,10 +61,10 @@ struct BodyReader: Sendable {
     guard let store = stores.readable[stored.store] else {
       throw failure(.badArguments, "this node may not read that store; start it with --read-store \(stored.store)=DIR")
     }
-    let file: OpenFile
+    let file: File
     do { file = try store.open(stored.path) } catch {
       throw failure(error.isTransient ? .internal : .badArguments, error.cause)
     }
-    do { return try body(file) } catch { throw failure(.internal, error.text) }
+    do { return try body(file) } catch { throw failure(.internal, error.reason) }
   }
 }

@@ -1,5 +1,6 @@
 internal import Digests
 internal import Glibc
+internal import Loop
 
 /// The files that tasks may upload under one store name. Its methods block.
 ///
@@ -21,8 +22,6 @@ package struct ReadableStore: Sendable {
   }
 
   private static let slash = UInt8(ascii: "/")
-  /// Opening a named pipe must not wait for its writer.
-  private static let fileFlags = O_RDONLY | O_NONBLOCK | O_NOCTTY
   /// Hashing a larger file would delay its upload noticeably.
   private static let hashedBytes = 256 << 20
 
@@ -36,15 +35,15 @@ package struct ReadableStore: Sendable {
   package func version(of path: String) throws -> String {
     let (file, digest) = (try open(path), Digest())
     let status = try file.status()
-    guard status.st_size <= Self.hashedBytes else {
-      let modified = Duration(status.st_mtim).components
-      return "\(status.st_size) \(modified.seconds) \(modified.attoseconds)"
+    guard status.size <= Self.hashedBytes else {
+      let modified = status.modified.components
+      return "\(status.size) \(modified.seconds) \(modified.attoseconds)"
     }
-    try file.hash(0..<status.st_size, into: digest)
+    try digest.update(0..<status.size, of: file)
     return digest.finish()
   }
 
-  func open(_ path: String) throws(Unreadable) -> OpenFile {
+  func open(_ path: String) throws(Unreadable) -> File {
     guard !path.isEmpty, !path.utf8.contains(0), path.utf8.count < PATH_MAX else {
       throw Unreadable(cause: "the path is empty or invalid")
     }
@@ -52,20 +51,20 @@ package struct ReadableStore: Sendable {
     for grant in grants {
       do {
         guard let file = try Self.open(Array(path.utf8), by: grant) else { continue }
-        if try file.status().st_mode & S_IFMT == S_IFREG { return file }
+        if try file.status().isRegular { return file }
         failure = Unreadable(cause: "it is not a regular file")
       } catch let error as FileError {
         failure = Unreadable(
-          cause: error.text, isTransient: [EMFILE, ENFILE, ENOMEM, EIO, ESTALE].contains(error.code))
+          cause: error.reason, isTransient: [EMFILE, ENFILE, ENOMEM, EIO, ESTALE].contains(error.code))
       } catch { failure = error as? Unreadable ?? failure }
     }
     throw failure
   }
 
   /// Nil if the grant is for other paths.
-  private static func open(_ path: [UInt8], by grant: Grant) throws -> OpenFile? {
+  private static func open(_ path: [UInt8], by grant: Grant) throws -> File? {
     switch grant {
-    case .file(let name): return path.elementsEqual(name.utf8) ? try OpenFile(name, fileFlags, followsLink: true) : nil
+    case .file(let name): return path.elementsEqual(name.utf8) ? try File(name, .nonBlocking) : nil
     case .directory(let root):
       guard path.first != slash else { throw Unreadable(cause: "the path must be relative to the store") }
       return try open(path[...], below: root)
@@ -79,12 +78,12 @@ package struct ReadableStore: Sendable {
     }
   }
 
-  private static func open(_ path: ArraySlice<UInt8>, below root: String) throws -> OpenFile {
+  private static func open(_ path: ArraySlice<UInt8>, below root: String) throws -> File {
     let names = path.split(separator: slash).map { String(decoding: $0, as: UTF8.self) }
     guard !names.contains("..") else { throw Unreadable(cause: "'..' could leave the readable directory") }
-    var current = try OpenFile(root, O_RDONLY | O_DIRECTORY, followsLink: true)
+    var current = try Directory(root).file
     for name in names {
-      do throws(FileError) { current = try OpenFile(name, in: current, fileFlags) } catch {
+      do throws(FileError) { current = try File(name, [.nonBlocking, .noFollow], in: current) } catch {
         guard error.code == ELOOP else { throw error }
         throw Unreadable(
           cause: "'\(name)' is a symbolic link, which could leave the readable directory; use its target")

@@ -1,5 +1,4 @@
 package import Flags
-import Glibc
 package import Gossip
 import Loop
 package import Net
@@ -20,7 +19,7 @@ package struct AuthorityFolder: Sendable {
   /// Makes the authority, the gossip key, and a token for each role, which stands beside in a file of its own.
   package init(making path: String) throws(UsageError) {
     self.path = path
-    guard access("\(path)/\(Name.authorityKey)", F_OK) != 0 else {
+    guard !Directory.exists("\(path)/\(Name.authorityKey)") else {
       throw UsageError(origin: "DIR", why: "\(path) already contains a CA; `ignareo certs rotate` replaces it")
     }
     try Self.makeFolder(path)
@@ -40,7 +39,7 @@ package struct AuthorityFolder: Sendable {
 
   /// - Parameter given: what was named; else the working folder is meant, or the one in it that is an authority's.
   package init(finding given: String?) throws(UsageError) {
-    func isAuthority(_ path: String) -> Bool { access("\(path)/\(Name.authorityKey)", F_OK) == 0 }
+    func isAuthority(_ path: String) -> Bool { Directory.exists("\(path)/\(Name.authorityKey)") }
     if let given {
       guard isAuthority(given) else {
         throw UsageError(
@@ -191,43 +190,31 @@ package struct AuthorityFolder: Sendable {
 
   /// The members' folders, by name.
   private var members: [String] {
-    Self.folders(in: path).filter { access("\(path)/\($0)/\(Name.certificate)", F_OK) == 0 }
+    Self.folders(in: path).filter { Directory.exists("\(path)/\($0)/\(Name.certificate)") }
   }
 
   private static func folders(in path: String) -> [String] {
-    guard let folder = opendir(path) else { return [] }
-    defer { closedir(folder) }
-    var names: [String] = []
-    while let entry = readdir(folder) {
-      let name = withUnsafePointer(to: entry.pointee.d_name) { name in
-        // Guarded by: the entry, until the next one is read.
-        name.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-      }
-      if !name.hasPrefix(".") { names.append(name) }
-    }
-    return names.sorted()
+    ((try? Directory.names(in: path)) ?? []).filter { !$0.hasPrefix(".") }.sorted()
   }
 
   private static func makeFolder(_ path: String) throws(UsageError) {
-    guard mkdir(path, 0o700) != 0, errno != EEXIST else { return }
-    throw UsageError("the directory \(path) cannot be created: \(LoopError.text(of: errno))")
+    do { try Directory.create(path) } catch {
+      throw UsageError("the directory \(path) cannot be created: \(error.reason)")
+    }
   }
 
   private func write(_ text: String, _ name: String) throws(UsageError) {
-    do throws(LoopError) { _ = try FileReplacement.write(Array(text.utf8), to: "\(path)/\(name)") } catch {
+    do throws(FileError) { try AtomicFile.write(Array(text.utf8), to: "\(path)/\(name)") } catch {
       throw UsageError("\(path)/\(name) cannot be written: \(error)")
     }
   }
 
-  private func text(_ name: String) -> String? {
-    KernelFile.bytes(at: "\(path)/\(name)").map { String(decoding: $0, as: UTF8.self) }
-  }
+  private func text(_ name: String) -> String? { try? needed(name) }
 
   private func needed(_ name: String) throws(UsageError) -> String {
-    guard let text = text(name) else {
-      throw UsageError("\(path)/\(name) cannot be read: \(LoopError.text(of: errno))")
+    do { return String(decoding: try File.contents(at: "\(path)/\(name)"), as: UTF8.self) } catch {
+      throw UsageError("\(path)/\(name) cannot be read: \(error.reason)")
     }
-    return text
   }
 
   private func authorityOfFiles() throws(UsageError) -> CertificateAuthority {

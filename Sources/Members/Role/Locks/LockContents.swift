@@ -1,6 +1,5 @@
 import Clockwork
 import Flags
-import Glibc
 import Gossip
 import Loop
 import Net
@@ -70,10 +69,9 @@ struct LockContents: Sendable {
   }
 
   private static func text(_ path: String) throws(UsageError) -> String {
-    guard let bytes = KernelFile.bytes(at: path, upTo: fileBytes) else {
-      throw UsageError("\(path) cannot be read: \(LoopError.text(of: errno))")
+    do { return String(decoding: try File.contents(at: path, limit: fileBytes), as: UTF8.self) } catch {
+      throw UsageError("\(path) cannot be read: \(error.reason)")
     }
-    return String(decoding: bytes, as: UTF8.self)
   }
 
   private static let answerToPlain: [UInt8] = {

@@ -10,7 +10,7 @@ struct AttemptHistory {
     case ended(JSONValue)
   }
 
-  static let currentBoot = KernelFile.text(at: "/proc/sys/kernel/random/boot_id").split(separator: "\n").first
+  static let currentBoot = File.text(at: "/proc/sys/kernel/random/boot_id").split(separator: "\n").first
     .map(String.init)
 
   private let reader: LineFile.Reader

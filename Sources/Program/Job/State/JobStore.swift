@@ -1,4 +1,3 @@
-import Glibc
 import JSON
 import Loop
 
@@ -41,7 +40,11 @@ final class JobStore {
 
   func results() throws(JobError) -> LineFile {
     if let openResults { return openResults }
-    guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw JobError(errno, "cannot create \(path)") }
+    do throws(FileError) {
+      try Directory.create(path)
+      // Without its name, a power failure would lose the whole record of the sent writes.
+      try Directory.syncParentIfReadable(of: path)
+    } catch { throw JobError(error, "cannot create \(path)") }
     let file = try LineFile(path: resultsPath, length: resultsBytes)
     openResults = file
     return file
@@ -50,10 +53,11 @@ final class JobStore {
   // MARK: Reading
 
   private func manifest() throws(JobError) -> JSONValue? {
-    guard let bytes = KernelFile.bytes(at: "\(path)/job.json", upTo: 64 << 20) else {
-      if errno == ENOENT { return nil }
-      throw JobError(errno, "cannot read \(path)/job.json")
+    let bytes: [UInt8]?
+    do throws(FileError) { bytes = try File.openIfExists("\(path)/job.json")?.readToEnd(limit: 64 << 20) } catch {
+      throw JobError(error, "cannot read \(path)/job.json")
     }
+    guard let bytes else { return nil }
     do { return try JSONValue.parse(bytes) } catch { throw corruption }
   }
 
@@ -115,7 +119,7 @@ final class JobStore {
     let (results, oldRows) = (try results(), rowsPath)
     if results.byteCount != resultsBytes { try results.sync() }
     (generation, checksum, resultsBytes, needed) = (generation + 1, Digest(), results.byteCount, nil)
-    unlink(rowsPath)
+    try? Directory.removeFile(rowsPath)
     let file = try LineFile(path: rowsPath, length: 0)
     for start in stride(from: 0, to: ledger.rows.count, by: Self.rowsPerPiece) {
       let piece = ledger.rows[start...].prefix(Self.rowsPerPiece).map(\.words).withUnsafeBytes { Array($0) }
@@ -124,7 +128,7 @@ final class JobStore {
     }
     try file.sync()
     try write(ledger.record)
-    unlink(oldRows)
+    try? Directory.removeFile(oldRows)
   }
 
   /// For a ledger whose rows are those of the last load or commit.
@@ -141,7 +145,7 @@ final class JobStore {
       $0.member("results", resultsNumber)
       $0.member("results_bytes", resultsBytes)
     }
-    do { _ = try FileReplacement.write(json.bytes + [0x0a], to: "\(path)/job.json") } catch {
+    do { try AtomicFile.write(json.bytes + [0x0a], to: "\(path)/job.json") } catch {
       throw JobError("cannot store the job's state: \(error)")
     }
     needed = files(of: record)
@@ -155,7 +159,7 @@ final class JobStore {
 
   /// Only the record goes at once, so that an interrupted removal leaves no job that lacks its files.
   func forget() {
-    unlink("\(path)/job.json")
+    try? Directory.removeFile("\(path)/job.json")
     (generation, resultsNumber, resultsBytes, openResults, needed) = (0, 0, 0, nil, [])
   }
 
@@ -166,10 +170,10 @@ final class JobStore {
     guard var needed else { return }
     if let journal { needed.append(journal) }
     openResults?.truncate(to: resultsBytes)
-    for name in DirectoryListing.names(in: path)
+    for name in (try? Directory.names(in: path)) ?? []
     where Self.prefixes.contains(where: name.hasPrefix) && !needed.contains("\(path)/\(name)") {
-      ScratchDirectory.remove("\(path)/\(name)")
+      Directory.removeTree("\(path)/\(name)")
     }
-    if needed.isEmpty { rmdir(path) }
+    if needed.isEmpty { try? Directory.removeEmpty(path) }
   }
 }

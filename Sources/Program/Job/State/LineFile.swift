@@ -11,7 +11,7 @@ package final class LineFile: @unchecked Sendable {
   private static let memoryBytes = 8 << 20
 
   private let name: String
-  private var descriptor: Int32?
+  private var file: File?
   private var fileBytes = 0
   /// What follows the bytes in the file.
   @exclusivity(unchecked) private var tail: [UInt8] = []
@@ -22,15 +22,15 @@ package final class LineFile: @unchecked Sendable {
   /// - Parameter length: how much of it counts; appending overwrites the rest. Nil is all of it, and 0 creates it.
   package init(path: String, length: Int? = nil) throws(JobError) {
     name = path
-    let descriptor = open(path, O_CLOEXEC | O_RDWR | (length == 0 ? O_CREAT : 0), 0o600)
-    guard descriptor >= 0 else { throw JobError(errno, "cannot open \(path)") }
-    self.descriptor = descriptor
-    let size = lseek(descriptor, 0, SEEK_END)
+    let size: Int
+    do throws(FileError) {
+      let file = try File(path, length == 0 ? [.readWrite, .create] : .readWrite)
+      size = try file.status().size
+      self.file = file
+    } catch { throw JobError(error, "cannot open \(path)") }
     fileBytes = length ?? size
     guard (0...size).contains(fileBytes) else { throw JobError("\(path) is truncated; \(JobError.freshAdvice)") }
   }
-
-  deinit { if let descriptor { close(descriptor) } }
 
   package var byteCount: Int { fileBytes + tail.count }
 
@@ -48,54 +48,47 @@ package final class LineFile: @unchecked Sendable {
 
   private func flushIfFull() throws(JobError) {
     // Pages that are only reserved cost nothing, whereas each doubling would copy all and touch new ones.
-    if descriptor == nil, tail.count >= Self.pieceBytes { tail.reserveCapacity(Self.memoryBytes + Self.pieceBytes) }
-    if tail.count >= (descriptor == nil ? Self.memoryBytes : Self.pieceBytes) { try flush() }
+    if file == nil, tail.count >= Self.pieceBytes { tail.reserveCapacity(Self.memoryBytes + Self.pieceBytes) }
+    if tail.count >= (file == nil ? Self.memoryBytes : Self.pieceBytes) { try flush() }
   }
 
   func sync() throws(JobError) {
     try flush()
-    guard let descriptor, fdatasync(descriptor) != 0 else { return }
-    throw JobError(errno, "cannot write \(name)")
+    do { try file?.sync(.data) } catch { throw JobError(error, "cannot write \(name)") }
   }
 
   /// Forgets what was appended beyond that length.
   func truncate(to length: Int) {
     tail = Array(tail.prefix(max(0, length - fileBytes)))
     fileBytes = min(fileBytes, length)
-    if let descriptor { _ = ftruncate(descriptor, fileBytes) }
+    try? file?.truncate(to: fileBytes)
   }
 
   func flush() throws(JobError) {
-    let descriptor = if let descriptor { descriptor } else { try createTemporary() }
-    self.descriptor = descriptor
-    var rest = tail[...]
-    while !rest.isEmpty {
-      let count = rest.withUnsafeBytes { pwrite(descriptor, $0.baseAddress, $0.count, fileBytes + rest.startIndex) }
-      guard count > 0 || errno == EINTR else { throw JobError(errno, "cannot write \(name)") }
-      rest = rest.dropFirst(max(0, count))
-    }
+    if file == nil { file = try createTemporary() }
+    do { try file?.write(tail[...], at: fileBytes) } catch { throw JobError(error, "cannot write \(name)") }
     fileBytes += tail.count
     tail.removeAll(keepingCapacity: true)
   }
 
-  private func createTemporary() throws(JobError) -> Int32 {
-    var path = Array("\(ScratchDirectory.parent)/ignareo-XXXXXX".utf8CString)
-    let descriptor = mkstemp(&path)
-    guard descriptor >= 0 else { throw JobError(errno, "cannot create \(name)") }
-    unlink(path)
-    _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
-    return descriptor
+  private func createTemporary() throws(JobError) -> File {
+    do {
+      let (file, path) = try File.createTemporary(prefix: "\(ScratchDirectory.parent)/ignareo-", name: name)
+      try? Directory.removeFile(path)
+      return file
+    } catch { throw JobError(error, "cannot create \(name)") }
   }
 
   /// Empty at the end.
   private func piece(at offset: Int, before end: Int) throws(JobError) -> ArraySlice<UInt8> {
     let limit = min(Self.pieceBytes, end - offset)
     guard limit > 0 else { return [] }
-    guard offset < fileBytes, let descriptor else { return tail.dropFirst(offset - fileBytes).prefix(limit) }
-    var piece = [UInt8](repeating: 0, count: min(limit, fileBytes - offset))
-    let count = pread(descriptor, &piece, piece.count, offset)
-    guard count > 0 else { throw JobError(count < 0 ? errno : EIO, "cannot read \(name)") }
-    return piece[..<count]
+    guard offset < fileBytes, let file else { return tail.dropFirst(offset - fileBytes).prefix(limit) }
+    do throws(FileError) {
+      let piece = try file.read(min(limit, fileBytes - offset), at: offset)
+      guard !piece.isEmpty else { throw FileError("read \(name)", code: EIO) }
+      return piece[...]
+    } catch { throw JobError(error, "cannot read \(name)") }
   }
 
   /// One pass over a file.

@@ -1,5 +1,4 @@
 import Flags
-import Glibc
 import HTTP
 import Loop
 import Net
@@ -33,19 +32,18 @@ struct ClusterAccess: Sendable {
     if let file = flags.text("ca") { self.flags += " --ca \(Table.printable(file))" }
     if let folder { self.flags += " --secure \(Table.printable(folder))" }
     if let file = flags.text("ca") ?? folder.map({ "\($0)/\(LockFiles.Name.authorities)" }) {
-      guard let text = Self.text(file) else {
-        throw flags.error(flags.has("ca") ? "ca" : "secure", "\(file) cannot be read: \(LoopError.text(of: errno))")
+      do { authorities = try Self.text(file) } catch {
+        throw flags.error(flags.has("ca") ? "ca" : "secure", "\(file) cannot be read: \(error.reason)")
       }
-      authorities = text
     }
     guard token == nil, let folder else { return }
     // The authority's own folder has one for each role; who was given less finds what he was given.
-    token = AccessRole.allCases.reversed().lazy.compactMap { Self.text("\(folder)/\($0.rawValue).token") }.first
+    token = AccessRole.allCases.reversed().lazy.compactMap { try? Self.text("\(folder)/\($0.rawValue).token") }.first
     token = token.map { String($0.prefix { !$0.isWhitespace }) }
   }
 
-  private static func text(_ file: String) -> String? {
-    KernelFile.bytes(at: file, upTo: fileBytes).map { String(decoding: $0, as: UTF8.self) }
+  private static func text(_ file: String) throws(FileError) -> String {
+    String(decoding: try File.contents(at: file, limit: fileBytes), as: UTF8.self)
   }
 
   func authenticate(_ request: inout HTTPClientRequest, at url: CoordinatorURL) {

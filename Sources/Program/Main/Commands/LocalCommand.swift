@@ -22,7 +22,7 @@ extension Command {
     let token = AccessToken.generate()
     let tokens = try TokenList(TokenList.line(token, name: "local", role: .operate))
     let journal = try ScratchDirectory.create()
-    defer { ScratchDirectory.remove(journal) }
+    defer { Directory.removeTree(journal) }
     return try runOnLoop { [configuration] loop in
       // The client shows what tasks print, and raises their errors.
       let cluster = try await EmbeddedCluster(

@@ -1,7 +1,7 @@
 import Clockwork
 import Flags
-import Glibc
 import JSON
+import Loop
 import Simulation
 
 extension SimulateCommand {
@@ -34,21 +34,11 @@ extension SimulateCommand {
   }
 
   private static func bytes(_ path: String, _ flags: ScannedFlags) throws(UsageError) -> [UInt8] {
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    var failure = errno
-    defer { if descriptor >= 0 { close(descriptor) } }
-    var bytes: [UInt8] = []
-    while descriptor >= 0, bytes.count < fileBytes {
-      var count = 0
-      bytes += [UInt8](unsafeUninitializedCapacity: 64 << 10) { buffer, initialized in
-        count = Glibc.read(descriptor, buffer.baseAddress, buffer.count)
-        failure = errno
-        initialized = max(count, 0)
-      }
-      if count == 0 { return bytes }
-      if count < 0 { break }
-    }
-    let why = bytes.count >= fileBytes ? "is too large for a scenario" : String(cString: strerror(failure))
+    var why = "is too large for a scenario"
+    do {
+      let bytes = try File.contents(at: path, limit: fileBytes)
+      if bytes.count < fileBytes { return bytes }
+    } catch { why = error.systemMessage }
     throw flags.error("scenario", "'\(Table.printable(path))' cannot be read: \(why)")
   }
 }

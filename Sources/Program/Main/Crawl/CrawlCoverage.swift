@@ -1,7 +1,7 @@
 import Crawl
 import Flags
-import Glibc
 import JSON
+import Loop
 
 /// Reads all results of a crawl, to tell the user what it has not covered.
 ///
@@ -28,9 +28,7 @@ final class CrawlCoverage: @unchecked Sendable {
   }
 
   private static func isSameFile(_ first: String, _ second: String) -> Bool {
-    var (one, other) = (stat(), stat())
-    return stat(first, &one) == 0 && stat(second, &other) == 0
-      && (one.st_dev, one.st_ino) == (other.st_dev, other.st_ino)
+    (try? FileStatus(at: first).isSameFile(as: FileStatus(at: second))) == true
   }
 
   /// All results follow, even if some have come before.

@@ -17,19 +17,11 @@ enum KeyOperand {
       CommandLineWiper.wipe(operand)
       return key
     }
-    let keyring = operand == "-" ? try standardInput() : try file(operand)
+    let keyring = operand == "-" ? try Keyring.readingStandardInput(origin: "KEY") : try file(operand)
     guard keyring.keys.count == 1 else {
       throw UsageError(origin: "KEY", why: "\(keyring.keys.count) keys were given; pass exactly one")
     }
     return keyring.keys[0]
-  }
-
-  private static func standardInput() throws(UsageError) -> Keyring {
-    guard let input = fdopen(dup(STDIN_FILENO), "r") else {
-      throw UsageError(origin: "KEY", why: "standard input cannot be read: \(String(cString: strerror(errno)))")
-    }
-    defer { fclose(input) }
-    return try Keyring.reading(input, named: "standard input", origin: "KEY")
   }
 
   private static func file(_ path: String) throws(UsageError) -> Keyring {

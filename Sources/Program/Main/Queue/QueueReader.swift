@@ -1,6 +1,5 @@
 import Batch
 import Flags
-import Glibc
 import JSON
 import Loop
 import Net
@@ -20,9 +19,9 @@ struct QueueReader {
       guard let path = cursorPath else { return }
       lock = try OutputFile("\(path).lock", flag: "cursor")
       let shown = "'\(Table.printable(path))'"
-      guard let bytes = KernelFile.bytes(at: path, upTo: 16 << 10) else {
-        if errno == ENOENT { return }
-        throw flags.error("cursor", "cannot read \(shown): \(LoopError.text(of: errno))")
+      let bytes: [UInt8]
+      do throws(FileError) { bytes = try File.openIfExists(path)?.readToEnd(limit: 16 << 10) ?? [] } catch {
+        throw flags.error("cursor", "cannot read \(shown): \(error.reason)")
       }
       let text = String(decoding: bytes.filter { $0 > 0x20 }, as: UTF8.self)
       // It is about to be replaced, and may be the user's data.
@@ -67,13 +66,9 @@ struct QueueReader {
 
   /// Whether standard output is a file in which a killed command has left part of a result.
   private static var endsInPartialLine: Bool {
-    var (facts, last) = (stat(), UInt8(ascii: "\n"))
-    guard fstat(STDOUT_FILENO, &facts) == 0, facts.st_mode & S_IFMT == S_IFREG, facts.st_size > 0 else { return false }
+    guard let status = try? File.standardOutput.status(), status.isRegular, status.size > 0 else { return false }
     // The shell has opened it only for writing.
-    let file = open("/proc/self/fd/1", O_RDONLY | O_CLOEXEC)
-    guard file >= 0 else { return false }
-    defer { close(file) }
-    return pread(file, &last, 1, facts.st_size - 1) == 1 && last != UInt8(ascii: "\n")
+    return (try? File("/proc/self/fd/1").read(1, at: status.size - 1))?.contains { $0 != UInt8(ascii: "\n") } == true
   }
 
   private func page(after cursor: String?) async throws(Failure) -> (results: [JSONValue], cursor: String) {
@@ -96,8 +91,8 @@ struct QueueReader {
 
   private func save(_ cursor: String) throws(Failure) {
     guard let path = options.cursorPath else { return }
-    do throws(LoopError) { _ = try FileReplacement.write(Array("\(cursor)\n".utf8), to: path) } catch {
-      throw Failure("cannot \(error.description)")
+    do throws(FileError) { try AtomicFile.write(Array("\(cursor)\n".utf8), to: path) } catch {
+      throw Failure(error.text)
     }
   }
 

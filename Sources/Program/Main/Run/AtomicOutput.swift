@@ -11,6 +11,7 @@ final class AtomicOutput {
   /// Both files stay open and locked until the command ends.
   private let current: OutputFile
   private var replacement: OutputFile?
+  private var staged: AtomicFile?
   private var writer: ResultWriter?
   private var hasKeptPrevious = false
   /// Without symbolic links, which a rename would replace.
@@ -18,14 +19,10 @@ final class AtomicOutput {
   private let name: Substring
 
   init(_ choice: OutputChoice, _ current: OutputFile) {
-    let resolved = realpath(choice.path ?? "", nil)
-    defer { free(resolved) }
-    let path = resolved.map { String(cString: $0) } ?? choice.path ?? ""
+    let path = (try? Directory.resolve(choice.path ?? "")) ?? choice.path ?? ""
     let start = path.lastIndex(of: "/").map(path.index(after:)) ?? path.startIndex
     (self.choice, self.current, directory, name) = (choice, current, path[..<start], path[start...])
   }
-
-  deinit { if replacement != nil { unlink(temporary) } }
 
   private var path: String { "\(directory)\(name)" }
   private var temporary: String { "\(directory).\(name).part" }
@@ -35,10 +32,12 @@ final class AtomicOutput {
   var written: OutputFile { replacement ?? current }
 
   func begin() throws {
-    unlink(temporary)
+    staged = nil
+    try? Directory.removeFile(temporary)
     let file = try OutputFile(temporary)
     file.copyAccess(of: current)
     file.begin()
+    staged = AtomicFile(replacing: path, with: file.file, at: temporary)
     (replacement, writer) = (file, ResultWriter(choice, file))
   }
 
@@ -47,7 +46,7 @@ final class AtomicOutput {
   func keepPrevious() throws {
     guard !current.isEmpty, !exchange(&hasKeptPrevious, with: true) else { return }
     let previous = PreviousOutput(of: name, in: directory)
-    unlink(previous.path)
+    try? Directory.removeFile(previous.path)
     if link(path, previous.path) != 0 {
       let copy = try OutputFile(previous.path)
       copy.copyAccess(of: current)
@@ -63,10 +62,11 @@ final class AtomicOutput {
     // Only the writer knows that. A file that is no larger has no rows either.
     if writer?.hasMissedRows == true, current.byteCount > written.byteCount { try keepPrevious() }
     current.keep()
-    guard rename(temporary, path) != 0 else { return _ = FileReplacement.syncFolder(of: path) }
-    // A file that is mounted into a container cannot be replaced.
-    guard errno == EBUSY || errno == EPERM else { throw Failure(errno, "cannot replace \(path)") }
-    try Self.copy(temporary, to: current)
+    do { _ = try staged?.publish() } catch {
+      // A file that is mounted into a container cannot be replaced.
+      guard error.code == EBUSY || error.code == EPERM else { throw Failure(error, "cannot replace \(path)") }
+      try Self.copy(temporary, to: current)
+    }
   }
 
   private static func copy(_ path: String, to file: OutputFile) throws {

@@ -76,7 +76,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   func close() async {
     await cluster?.close()
-    if let scratch { ScratchDirectory.remove(scratch) }
+    if let scratch { Directory.removeTree(scratch) }
   }
 
   // MARK: Submitting

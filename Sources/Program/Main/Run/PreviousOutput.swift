@@ -1,4 +1,3 @@
-import Glibc
 import Loop
 
 /// The file that keeps a job's last complete output, under a name that none of the user's files has.
@@ -34,8 +33,8 @@ struct PreviousOutput {
 
   /// Nil if the file does not exist.
   private var version: [UInt8]? {
-    var status = stat()
-    guard lstat(path, &status) == 0 else { return nil }
-    return Array("\(name) \(status.st_size) \(status.st_mtim.tv_sec).\(status.st_mtim.tv_nsec)".utf8)
+    guard let status = try? FileStatus(at: path, followsLink: false) else { return nil }
+    let modified = status.modified.components
+    return Array("\(name) \(status.size) \(modified.seconds).\(modified.attoseconds / 1_000_000_000)".utf8)
   }
 }

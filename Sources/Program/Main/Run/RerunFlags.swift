@@ -1,5 +1,4 @@
 import Flags
-import Glibc
 import HTTP
 import Job
 import Loop
@@ -64,8 +63,9 @@ enum RerunFlags {
   }
 
   private static func ids(in path: String, _ flags: ScannedFlags) throws(UsageError) -> [String] {
-    guard let bytes = KernelFile.bytes(at: path, upTo: idFileBytes) else {
-      throw flags.error("resend", "cannot read '\(Table.printable(path))': \(String(cString: strerror(errno)))")
+    let bytes: [UInt8]
+    do { bytes = try File.contents(at: path, limit: idFileBytes) } catch {
+      throw flags.error("resend", "cannot read '\(Table.printable(path))': \(error.systemMessage)")
     }
     let ids = bytes.dropFirst(bytes.starts(with: ResultRows.byteOrderMark) ? 3 : 0).split(separator: 0x0a).compactMap {
       line in

@@ -16,14 +16,16 @@ struct ResumeDirectory: Sendable {
 
   /// Creates it, and keeps other runs out of it until the process ends, if its file system has locks.
   func lock(on loop: EventLoop) async throws {
-    let directory = path + "/"
-    for end in directory.indices.dropFirst() where directory[end] == "/" {
-      guard mkdir(String(directory[..<end]), 0o777) == 0 || errno == EEXIST else { throw failure }
-    }
-    let descriptor = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    guard descriptor >= 0 else { throw failure }
+    let directory: Directory
+    do throws(FileError) {
+      for created in try Directory.createWithParents(path + "/", permissions: 0o777) {
+        try Directory.syncParentIfReadable(of: created)
+      }
+      directory = try Directory(path + "/")
+    } catch { throw Failure(error, "--resume cannot use the directory \(Table.printable(path))") }
     let deadline = MonotonicClock.now + Self.patience
-    while flock(descriptor, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK {
+    while true {
+      do { return _ = try directory.file.lockUntilReleased() } catch { if error.code != EWOULDBLOCK { return } }
       guard MonotonicClock.now < deadline else {
         throw Failure(
           "another run is using \(Table.printable(path)); try again when it has ended. One that was stopped first "
@@ -32,6 +34,4 @@ struct ResumeDirectory: Sendable {
       try await loop.sleep(for: .milliseconds(20))
     }
   }
-
-  private var failure: Failure { Failure(errno, "--resume cannot use the directory \(Table.printable(path))") }
 }

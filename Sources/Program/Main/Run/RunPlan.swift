@@ -1,8 +1,8 @@
 import Flags
-import Glibc
 import Ignareo
 import JSON
 import Job
+import Loop
 import Tables
 
 /// The flags of `run`.
@@ -61,8 +61,7 @@ struct RunPlan: Sendable {
       }
     }
     job.start = submit.request.startAt.map { (flags.text("at") ?? "", $0) }
-    var facts = stat()
-    if let path = submit.output.path, path != "-", stat(path, &facts) != 0 || facts.st_mode & S_IFMT == S_IFREG {
+    if let path = submit.output.path, path != "-", (try? FileStatus(at: path).isRegular) != false {
       job.stateDirectory = path + ".ignareo"
     }
     try readEventFlags(flags)
@@ -76,7 +75,7 @@ struct RunPlan: Sendable {
     }
     if submit.output.path != nil, job.stateDirectory == nil { throw flags.error("output", "must be a regular file") }
     if flags.text("resume") == "" { throw flags.error("resume", "needs the name of a directory") }
-    if resumeDirectory != nil, let state = job.stateDirectory, access(state, F_OK) == 0 {
+    if resumeDirectory != nil, let state = job.stateDirectory, Directory.exists(state) {
       throw flags.error(
         "resume", "would ignore the rows that \(Table.printable(state)) remembers; use --only-new instead")
     }

@@ -12,7 +12,7 @@ final class InputFile: @unchecked Sendable {
 
   /// As the person called it, for messages.
   let name: String
-  private let descriptor: Int32
+  private let file: File
   /// Instead of a file's bytes; nil for a file.
   private var held: [UInt8]?
   /// What makes UTF-8 of its bytes; nil where they are taken as they are.
@@ -27,27 +27,23 @@ final class InputFile: @unchecked Sendable {
   init(_ path: String, _ recoding: consuming CharsetStream? = nil) throws(UsageError) {
     self.recoding = recoding
     name = path == "-" ? "standard input" : path
-    descriptor = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else { throw Self.cannotRead(path, errno) }
-    var facts = stat()
-    guard fstat(descriptor, &facts) == 0 else { throw Self.cannotRead(path, errno) }
-    let kind = facts.st_mode & S_IFMT
-    if kind == S_IFDIR { throw Self.cannotRead(path, EISDIR) }
-    keepsWaiting = kind != S_IFREG
+    let status: FileStatus
+    do throws(FileError) {
+      file = path == "-" ? .standardInput : try File(path)
+      status = try file.status()
+    } catch { throw Self.cannotRead(path, error.code) }
+    if status.isDirectory { throw Self.cannotRead(path, EISDIR) }
+    keepsWaiting = !status.isRegular
   }
 
   /// What is known already, as if a file held it.
   init(holding text: some Collection<UInt8>, name: String) {
-    (self.name, held, keepsWaiting, descriptor) = (name, Array(text), false, STDIN_FILENO)
+    (self.name, held, keepsWaiting, file) = (name, Array(text), false, .standardInput)
   }
 
-  deinit { if descriptor != STDIN_FILENO { close(descriptor) } }
-
-  /// Whether another descriptor is of the same file on a disk, whatever name it was opened by.
-  func isFile(_ other: Int32) -> Bool {
-    var (own, its) = (stat(), stat())
-    guard held == nil, fstat(descriptor, &own) == 0, fstat(other, &its) == 0 else { return false }
-    return own.st_mode & S_IFMT == S_IFREG && own.st_dev == its.st_dev && own.st_ino == its.st_ino
+  /// Whether both are one regular file, under whichever names.
+  func isSameFile(as other: File) -> Bool {
+    held == nil && !keepsWaiting && (try? file.status().isSameFile(as: other.status())) == true
   }
 
   /// The next bytes, empty at the end.
@@ -87,14 +83,8 @@ final class InputFile: @unchecked Sendable {
     }
     while true {
       if keepsWaiting { try await readable(loop) }
-      var failure: Int32 = 0
-      let bytes = [UInt8](unsafeUninitializedCapacity: Self.pieceBytes) { buffer, count in
-        let got = read(descriptor, buffer.baseAddress, buffer.count)
-        (count, failure) = got < 0 ? (0, errno) : (got, 0)
-      }
-      if failure == 0 { return bytes }
-      guard failure == EINTR || failure == EAGAIN else {
-        throw Failure("cannot read \(name): \(String(cString: strerror(failure)))")
+      do { return try file.read(upTo: Self.pieceBytes) } catch {
+        guard error.code == EAGAIN else { throw Failure(error, "cannot read \(name)") }
       }
     }
   }
@@ -102,7 +92,7 @@ final class InputFile: @unchecked Sendable {
   /// Without a watch (a descriptor that epoll refuses, such as /dev/null) reading does not block.
   private func readable(_ loop: EventLoop) async throws(Failure) {
     try await Wait.until(on: loop) { end in
-      let watch = try? loop.watch(descriptor, .read) { _ in end() }
+      let watch = try? loop.watch(file.descriptor, .read) { _ in end() }
       if watch == nil { end() }
       return { watch?.cancel() }
     }

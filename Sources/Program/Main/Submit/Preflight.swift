@@ -1,8 +1,8 @@
 import Crawl
 import Fetch
-import Glibc
 import JSON
 import Job
+import Loop
 import Messages
 
 /// Applies the checks that refuse a job before its batch exists, and collects the warnings of those that are ignored.
@@ -35,8 +35,7 @@ final class Preflight: @unchecked Sendable {
   func checkBodyFiles(against rows: MadeTasks?) throws(Failure) {
     for body in request.constantBodies {
       let path = body.path
-      var facts = stat()
-      guard stat(path, &facts) == 0, facts.st_mode & S_IFMT == S_IFREG,
+      guard (try? FileStatus(at: path).isRegular) == true,
         let bytes = try? TemplateFile.read(path, or: { cause, _ in Failure(cause) }),
         let name = rows?.firstColumn(namedIn: String(decoding: bytes, as: UTF8.self))
           ?? Secrets.names(usedIn: bytes[...]).min().map({ "$secret.\($0)" })

@@ -1,6 +1,7 @@
 import Flags
 import Glibc
 import JSON
+import Loop
 import Messages
 
 /// Sets the argument `save.job`, with which a job keeps its files when its credentials are rotated.
@@ -62,11 +63,9 @@ enum SaveJob {
 
   private static func id(output: String) -> String? {
     let start = output.lastIndex(of: "/").map(output.index(after:)) ?? output.startIndex
-    var facts = stat()
-    guard output != "-", output != "/dev/stdout", stat(output, &facts) != 0 || facts.st_mode & S_IFMT == S_IFREG,
-      let directory = realpath(output[..<start] + ".", nil)
+    guard output != "-", output != "/dev/stdout", (try? FileStatus(at: output).isRegular) != false,
+      let directory = try? Directory.resolve(output[..<start] + ".")
     else { return nil }
-    defer { free(directory) }
-    return String(OnceKey("\(String(cString: directory))/\(output[start...])".utf8).hash, radix: 16)
+    return String(OnceKey("\(directory)/\(output[start...])".utf8).hash, radix: 16)
   }
 }

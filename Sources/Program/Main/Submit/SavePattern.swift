@@ -1,6 +1,6 @@
 import Flags
-import Glibc
 import JSON
+import Loop
 
 /// `--save` and `--store`: the store that bodies go to, and their path in it.
 struct SavePattern: Sendable {
@@ -33,9 +33,8 @@ struct SavePattern: Sendable {
       (self.store, location, path) = (store, nil, pattern)
       return
     }
-    var facts = stat()
     let isBucket = pattern.hasPrefix("s3://") && !pattern.dropFirst(5).contains("/")
-    if isBucket || !pattern.hasSuffix("/") && stat(pattern, &facts) == 0 && facts.st_mode & S_IFMT == S_IFDIR {
+    if isBucket || !pattern.hasSuffix("/") && (try? FileStatus(at: pattern).isDirectory) == true {
       pattern += "/"
     }
     let literal = pattern[..<(pattern.firstRange(of: "{{")?.lowerBound ?? pattern.endIndex)]

@@ -15,10 +15,11 @@ enum Terminal {
   ///
   /// - Parameter remark: what must be known all the same.
   static func write(_ bytes: [UInt8], orSay remark: String? = nil) {
-    guard let error = write(bytes[...], to: STDOUT_FILENO) else { return }
-    if error != EPIPE { say("ignareo: cannot write to standard output: \(String(cString: strerror(error)))") }
-    if let remark { say(remark) }
-    exit(ExitCode.failed.rawValue)
+    do { try write(bytes[...], to: .standardOutput) } catch {
+      if error.code != EPIPE { say("ignareo: cannot write to standard output: \(error.systemMessage)") }
+      if let remark { say(remark) }
+      exit(ExitCode.failed.rawValue)
+    }
   }
 
   /// Says a line to the person in front; a standard error that is closed changes nothing. What it cites of others is
@@ -30,32 +31,11 @@ enum Terminal {
   /// Sends the terminal of the person in front what it is to obey.
   ///
   /// - Parameter text: nobody else's, or made `printable`.
-  static func draw(_ text: String) { _ = writeAll(Array(text.utf8)[...], to: STDERR_FILENO) }
+  static func draw(_ text: String) { try? File.standardError.write(ArraySlice(text.utf8)) }
 
   /// Writes data; a terminal is shown them without what it would obey.
-  ///
-  /// - Returns: the error's number when the descriptor takes no more; nil when all is written.
-  static func write(_ bytes: ArraySlice<UInt8>, to descriptor: Int32) -> Int32? {
-    // What stands in for a closed stream takes all and keeps nothing.
-    if ProcessSetup.closedStandardStreams.contains(descriptor) { return EBADF }
-    return writeAll(isatty(descriptor) == 1 ? HiddenControls.shown(bytes) : bytes, to: descriptor)
-  }
-
-  private static func writeAll(_ bytes: ArraySlice<UInt8>, to descriptor: Int32) -> Int32? {
-    var rest = bytes
-    while !rest.isEmpty {
-      let written = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
-      let error = errno
-      if written > 0 {
-        rest = rest.dropFirst(written)
-      } else if error == EAGAIN {
-        var ready = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-        _ = poll(&ready, 1, -1)
-      } else if error != EINTR {
-        return error
-      }
-    }
-    return nil
+  static func write(_ bytes: ArraySlice<UInt8>, to file: File) throws(FileError) {
+    try file.write(file.isTerminal ? HiddenControls.shown(bytes) : bytes)
   }
 
   /// The columns of the terminal behind standard error, asked anew each time, because windows are resized.

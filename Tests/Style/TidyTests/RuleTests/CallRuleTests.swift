@@ -32,6 +32,21 @@ import Testing
 
   @Test("other calls are no printing", arguments: ["fingerprint(x)", "table.print(x)", "let print = 1", "// print(x)"])
   func noPrinting(_ line: String) { #expect(Calls.print(TreeFile("Sources/IO/Net/A.swift", line)).isEmpty) }
+
+  @Test(
+    "a system call of the file layer is reported elsewhere",
+    arguments: [
+      "mkstemp(&name)", "mkdir(a, 0)", "if rename(a, b) == 0 {}", "Glibc.fsync(a)", "_ = fdatasync(a)",
+      "pwrite(a, b, c, d)", "opendir(a)", "mkdirat(a, b, 0)",
+    ])
+  func fileCall(_ line: String) {
+    #expect(Calls.fileSystem(TreeFile("Sources/IO/Loop/A.swift", line)).count == 1)
+    #expect(Calls.fileSystem(TreeFile("Sources/IO/Loop/Files/A.swift", line)).isEmpty)
+  }
+
+  @Test(
+    "other uses of those names pass", arguments: ["key.rename(a)", "func rename(a)", "let rename = 1", "// fsync(2)"])
+  func noFileCall(_ line: String) { #expect(Calls.fileSystem(TreeFile("Sources/IO/Net/A.swift", line)).isEmpty) }
 }
 
 @Suite struct GuardRuleTests {

@@ -1,4 +1,5 @@
-/// Calls that have one home: tasks are born on a loop, and standard output belongs to the program.
+/// Calls that have one home: tasks are born on a loop, standard output belongs to the program, and the file layer makes
+/// the system calls that decide whether data is durable.
 enum Calls {
   /// `Task { }`, `Task(…)`, `Task.detached`, `Task.immediate` and `Task.sleep` outside Sources/IO/Loop.
   static func bareTask(_ file: TreeFile) -> [Complaint] {
@@ -26,6 +27,24 @@ enum Calls {
         return "\(call)( writes to standard output, which holds data only: log an event with `Log`, or return the text"
       }
       return nil
+    })
+  }
+
+  private static let fileCalls = [
+    "mkstemp", "mkostemp", "mkdir", "mkdirat", "rename", "renameat", "fsync", "fdatasync", "syncfs", "pwrite",
+    "opendir",
+    "fdopendir",
+  ]
+
+  /// The system calls of the file layer in the sources outside Sources/IO/Loop/Files.
+  static func fileSystem(_ file: TreeFile) -> [Complaint] {
+    guard file.path.hasPrefix("Sources/"), !file.path.hasPrefix("Sources/IO/Loop/Files/") else { return [] }
+    return file.complaints(aboutCode: { line in
+      let call = fileCalls.first { call in
+        guard line.mentions(call), !line.mentions("func \(call)") else { return false }
+        return (occurrences(of: call, in: line) + occurrences(of: "Glibc.\(call)", in: line)).contains(where: opensCall)
+      }
+      return call.map { "\($0)( belongs to the file layer: use `File`, `Directory` or `AtomicFile`" }
     })
   }
 

@@ -252,7 +252,7 @@ import Testing
       let head = try await active.database.head()
       #expect(head.losses == 1 && head.hasUnhandledLoss)
       let data = String(active.follower.cache.folder.path.dropLast("/cache".count))
-      let archive = try #require(DirectoryListing.names(in: data).first { $0.hasPrefix("diverged-") })
+      let archive = try #require(try Directory.names(in: data).first { $0.hasPrefix("diverged-") })
       #expect(JournalFolder(path: "\(data)/\(archive)").read(Self.log, from: 0, count: 9) == [1, 2])
       await active.close()
     }

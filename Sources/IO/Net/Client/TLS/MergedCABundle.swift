@@ -64,7 +64,7 @@ final class MergedCABundle: Sendable {
     var merged = bundle.flatMap(Self.read) ?? []
     var known = Set(Self.certificates(in: merged))
     for directory in directories {
-      for name in DirectoryListing.names(in: directory).sorted() {
+      for name in ((try? Directory.names(in: directory)) ?? []).sorted() {
         for text in Self.certificates(in: Self.read("\(directory)/\(name)") ?? []) where known.insert(text).inserted {
           // OpenSSL rejects a whole bundle for one corrupt certificate.
           if (try? TLSAuthorities(pem: text)) != nil { merged += "\n\(text)\n".utf8 }
@@ -76,9 +76,8 @@ final class MergedCABundle: Sendable {
 
   /// Nil for a directory, or for a pipe, which could block forever.
   private static func read(_ path: String) -> [UInt8]? {
-    var entry = Glibc.stat()
-    guard stat(path, &entry) == 0, entry.st_mode & S_IFMT == S_IFREG else { return nil }
-    return KernelFile.bytes(at: path, upTo: fileBytes)
+    guard (try? FileStatus(at: path).isRegular) == true else { return nil }
+    return try? File.contents(at: path, limit: fileBytes)
   }
 
   private static func certificates(in bytes: [UInt8]) -> [String] {

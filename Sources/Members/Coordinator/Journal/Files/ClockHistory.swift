@@ -83,7 +83,7 @@ struct ClockHistory: Sendable, Equatable {
 extension ClockHistory.Reading {
   /// Nil where the kernel does not tell one start of the machine from another. Blocks.
   static var now: ClockHistory.Reading? {
-    let boot = String(KernelFile.text(at: "/proc/sys/kernel/random/boot_id").prefix { !$0.isWhitespace })
+    let boot = String(File.text(at: "/proc/sys/kernel/random/boot_id").prefix { !$0.isWhitespace })
     var time = timespec()
     guard !boot.isEmpty, clock_gettime(CLOCK_BOOTTIME, &time) == 0 else { return nil }
     let sinceBoot = Int64(time.tv_sec) * 1_000 + Int64(time.tv_nsec) / 1_000_000

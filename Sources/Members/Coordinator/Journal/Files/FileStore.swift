@@ -61,7 +61,7 @@ final class FileStore: JournalStore, @unchecked Sendable {
 
   func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
     let remove: @Sendable () -> Void = { [directory, log] in
-      do throws(JournalError) {
+      do throws(FileError) {
         // If not even that record fits on the disk, free space matters more than the key.
         if leavesEnd, (try? directory.empty(owner)) != nil { return }
         try directory.remove(owner)

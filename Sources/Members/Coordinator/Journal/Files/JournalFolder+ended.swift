@@ -1,6 +1,5 @@
 import Batch
 import Clockwork
-import Glibc
 import Loop
 
 /// An ended batch as its folder tells of it.
@@ -18,7 +17,7 @@ extension JournalFolder {
   typealias Scan = (scanner: RecordScanner, end: Int, bytes: Int)
 
   /// Nil unless the record of its end is there, which is enough, whatever its other logs have lost.
-  func readEnded(_ id: UUIDv7) throws(JournalError) -> (batch: KeptBatch, read: Scan)? {
+  func readEnded(_ id: UUIDv7) throws(FileError) -> (batch: KeptBatch, read: Scan)? {
     var ended: (manifest: BatchManifest, outcome: BatchOutcome)?
     var callback: CallbackState?
     var isGone = false
@@ -50,25 +49,20 @@ extension JournalFolder {
 
   /// Removes all of an ended batch but the record of its end, behind which stands from then on that it is gone: who
   /// repeats its submission is to be told so.
-  func empty(_ id: UUIDv7) throws(JournalError) {
+  func empty(_ id: UUIDv7) throws(FileError) {
     let log = LogID(id, .ended)
     var record = RecordWriter()
     JournalRecord.gone.write(into: &record)
-    let path = path(of: log)
-    let file = open(path, O_WRONLY | O_APPEND | O_CLOEXEC)
-    guard file >= 0 else { throw JournalError("open \(path)", errno) }
-    defer { close(file) }
-    let count = record.bytes.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
-    guard count == record.bytes.count, fdatasync(file) == 0 else { throw JournalError("write \(path)", errno) }
+    let file = try File(path(of: log), [.writeOnly, .append])
+    try file.write(record.bytes[...])
+    try file.sync(.data)
     try clearEmptied(id)
   }
 
   /// What is left of it beside that record; also where a crash came between.
-  func clearEmptied(_ id: UUIDv7) throws(JournalError) {
-    for name in try Self.names(in: path(of: id)) where name != "ended" {
-      guard unlink("\(path(of: id))/\(name)") == 0 || errno == ENOENT else {
-        throw JournalError("remove \(path(of: id))/\(name)", errno)
-      }
+  func clearEmptied(_ id: UUIDv7) throws(FileError) {
+    for name in try Directory.names(in: path(of: id)) where name != "ended" {
+      try Directory.removeFile("\(path(of: id))/\(name)")
     }
   }
 }

@@ -1,5 +1,4 @@
 import Clockwork
-import Glibc
 import Loop
 
 /// How time went by for those who worked with a folder: `DIR/worked`.
@@ -13,10 +12,7 @@ extension JournalFolder {
   private static let workedBytes = 16 << 10
 
   var worked: WorkRecord {
-    let file = open("\(path)/worked", O_RDONLY | O_CLOEXEC)
-    guard file >= 0 else { return WorkRecord() }
-    defer { close(file) }
-    guard let bytes = try? Self.read(file, from: 0, count: Self.workedBytes) else { return WorkRecord() }
+    guard let bytes = try? File.contents(at: "\(path)/worked", limit: Self.workedBytes) else { return WorkRecord() }
     let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n", omittingEmptySubsequences: false)
     // The first release wrote that line alone.
     return WorkRecord(workedTime: lines.first.flatMap { Int64($0) } ?? 0, clock: ClockHistory(lines.dropFirst()))
@@ -26,19 +22,19 @@ extension JournalFolder {
     var clock = worked.clock
     if let now = ClockHistory.Reading.now { clock.note(now) }
     // A minute that is lost makes batches a minute younger.
-    _ = try? FileReplacement.write(Array("\(workedTime)\n\(clock.text)".utf8), to: "\(path)/worked")
+    _ = try? AtomicFile.write(Array("\(workedTime)\n\(clock.text)".utf8), to: "\(path)/worked")
   }
 
   /// Removes what processes left that ended before a small file had its name.
-  func removeHalfWritten() throws(JournalError) {
-    for name in try Self.names(in: path) {
-      // As `FileReplacement` calls them.
+  func removeHalfWritten() throws(FileError) {
+    for name in try Directory.names(in: path) {
+      // As `AtomicFile` calls them.
       let parts = name.split(separator: ".", omittingEmptySubsequences: false)
       guard parts.count == 2, ["worked", "format", "identity", "term"].contains(parts[0]), parts[1].utf8.count == 6
       else {
         continue
       }
-      unlink("\(path)/\(name)")
+      try? Directory.removeFile("\(path)/\(name)")
     }
   }
 }

@@ -45,7 +45,7 @@ struct JournalFolder: Sendable {
     var outcomes: [JournalTrouble?] = []
     var creations: [Creation?] = []
     for write in group {
-      do throws(JournalError) {
+      do throws(FileError) {
         creations.append(try self.write(write))
         outcomes.append(nil)
       } catch {
@@ -56,7 +56,7 @@ struct JournalFolder: Sendable {
     // Each once, however many batches of the group are new. Else a power failure could leave a synced file that no
     // folder names.
     for folder in Set(creations.lazy.compactMap { $0?.folders }.joined()) {
-      do throws(JournalError) { try Self.sync(folder: folder) } catch {
+      do throws(FileError) { try Directory(folder).sync() } catch {
         for place in group.indices where creations[place]?.folders.contains(folder) == true {
           outcomes[place] = error.trouble
         }
@@ -72,28 +72,25 @@ struct JournalFolder: Sendable {
     var folders: [String]
 
     /// Else the next try would find it there, and leave the folders out.
-    func undo() { unlink(path) }
+    func undo() { try? Directory.removeFile(path) }
   }
 
-  private func write(_ write: JournalWrite) throws(JournalError) -> Creation? {
+  private func write(_ write: JournalWrite) throws(FileError) -> Creation? {
     let path = path(of: write.log)
-    var file = open(path, O_WRONLY | O_CLOEXEC)
+    var file = try File.openIfExists(path, .writeOnly)
     var creation: Creation?
-    if file < 0, errno == ENOENT, write.offset == 0 {
+    if file == nil, write.offset == 0 {
       creation = Creation(path: path, folders: try makeFolder(of: write.log))
-      file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-      if write.log.kind == .tasks { makeResults(of: write.log.owner) }
+      file = try create(write.log)
     }
-    guard file >= 0 else { throw JournalError("open \(path)", errno) }
-    defer { Glibc.close(file) }
-    do throws(JournalError) {
+    guard let file else { throw FileError("open \(path)", code: ENOENT) }
+    do throws(FileError) {
       var offset = write.offset
       for part in write.parts {
-        let done = write.isCached ? 0 : PageCache.writeUncached(part, at: offset, to: file)
-        try Self.write(part.dropFirst(done), at: offset + done, to: file, path)
+        if write.isCached { try file.write(part, at: offset) } else { try file.writeUncached(part, at: offset) }
         offset += part.count
       }
-      guard fdatasync(file) == 0 else { throw JournalError("sync \(path)", errno) }
+      try file.sync(.data)
     } catch {
       creation?.undo()
       throw error
@@ -101,53 +98,29 @@ struct JournalFolder: Sendable {
     return creation
   }
 
-  /// A batch gets its log of results with that of its tasks: else its first result would wait for the folders, too. If
-  /// that fails, it does.
-  func makeResults(of batch: UUIDv7) {
-    let path = path(of: LogID(batch, .results))
-    let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-    if file >= 0 { Glibc.close(file) }
+  /// Creates a log in an existing directory. With a task log comes the result log, if possible: otherwise the first
+  /// result would have to wait for the syncs of the directories too.
+  func create(_ log: LogID) throws(FileError) -> File {
+    let file = try File(path(of: log), [.writeOnly, .create])
+    if log.kind == .tasks { _ = try? create(LogID(log.owner, .results)) }
+    return file
   }
 
   /// - Returns: what must be synced once a file is made in it. The folder above only with the first log, which makes
   ///   the folder: later ones come when that is durable.
-  private func makeFolder(of log: LogID) throws(JournalError) -> [String] {
-    if log.kind.isOfPool { mkdir(pools, 0o700) }
+  private func makeFolder(of log: LogID) throws(FileError) -> [String] {
+    if log.kind.isOfPool { _ = try? Directory.create(pools) }
     let path = folder(of: log)
-    let isMade = mkdir(path, 0o700) == 0
-    guard isMade || errno == EEXIST else { throw JournalError("create the directory \(path)", errno) }
+    let isMade = try Directory.create(path)
     guard isMade || log.kind == .tasks || log.kind == .items else { return [path] }
     return log.kind.isOfPool ? [path, pools, self.path] : [path, "\(self.path)/batches"]
-  }
-
-  static func write(_ bytes: [UInt8], at offset: Int, to file: Int32, _ path: String) throws(JournalError) {
-    try write(bytes[...], at: offset, to: file, path)
-  }
-
-  static func write(_ bytes: ArraySlice<UInt8>, at offset: Int, to file: Int32, _ path: String) throws(JournalError) {
-    var done = 0
-    while done < bytes.count {
-      let count = bytes.withUnsafeBytes {
-        pwrite(file, $0.baseAddress! + done, $0.count - done, off_t(offset + done))
-      }
-      if count < 0, errno == EINTR { continue }
-      guard count > 0 else { throw JournalError("write \(path)", count == 0 ? ENOSPC : errno) }
-      done += count
-    }
-  }
-
-  static func sync(folder: String) throws(JournalError) {
-    let file = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    guard file >= 0 else { throw JournalError("open \(folder)", errno) }
-    defer { Glibc.close(file) }
-    guard fsync(file) == 0 else { throw JournalError("sync \(folder)", errno) }
   }
 
   /// Why nothing could be written now; nil where that is not known to be so.
   var trouble: JournalTrouble? {
     let failure = access(batches, W_OK) == 0 ? 0 : errno
     if failure == ENOENT { return .failing("the directory \(path) is missing") }
-    if failure == EROFS || failure == EACCES { return JournalError("write to \(batches)", failure).trouble }
+    if failure == EROFS || failure == EACCES { return FileError("write to \(batches)", code: failure).trouble }
     return freeBytes > JournalLimits.spareBytes ? nil : .full
   }
 
@@ -156,69 +129,45 @@ struct JournalFolder: Sendable {
     if let trouble { return trouble }
     // The suffix makes the next start delete what a crash leaves of it.
     let directory = "\(batches)/probe-\(UInt64.random(in: .min ... .max))\(Self.removed)"
-    let context = "write to \(batches)"
-    let failure = { JournalError(context, errno).trouble }
-    guard mkdir(directory, 0o700) == 0 else { return failure() }
-    defer { rmdir(directory) }
-    let file = open("\(directory)/byte", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-    guard file >= 0 else { return failure() }
-    defer {
-      Glibc.close(file)
-      unlink("\(directory)/byte")
+    defer { Directory.removeTree(directory) }
+    do throws(FileError) {
+      try Directory.create(directory)
+      let file = try File("\(directory)/byte", [.writeOnly, .create])
+      try file.write([0])
+      try file.sync(.data)
+      return nil
+    } catch {
+      return FileError("write to \(batches)", code: error.code).trouble
     }
-    return Glibc.write(file, "0", 1) == 1 && fdatasync(file) == 0 ? nil : failure()
   }
 
   /// What is left for this process on the disk; very much where the disk does not say.
   var freeBytes: Int { DiskSpace(at: path)?.freeBytes ?? .max }
 
   /// Takes the end of a log away, for good: a crash must not bring back what nobody was promised.
-  func cut(_ log: LogID, at offset: Int) throws(JournalError) {
-    let path = path(of: log)
-    let file = open(path, O_WRONLY | O_CLOEXEC)
-    guard file >= 0 else { throw JournalError("open \(path)", errno) }
-    defer { Glibc.close(file) }
-    guard ftruncate(file, off_t(offset)) == 0, fdatasync(file) == 0 else {
-      throw JournalError("truncate \(path)", errno)
-    }
+  func cut(_ log: LogID, at offset: Int) throws(FileError) {
+    let file = try File(path(of: log), .writeOnly)
+    try file.truncate(to: offset)
+    try file.sync(.data)
   }
 
   // MARK: Reading
 
   /// Up to `count` bytes, fewer at the end; nil where that fails.
   func read(_ log: LogID, from offset: Int, count: Int) -> [UInt8]? {
-    guard count > 0 else { return [] }
-    let file = open(path(of: log), O_RDONLY | O_CLOEXEC)
-    guard file >= 0 else { return nil }
-    defer { Glibc.close(file) }
-    return try? Self.read(file, from: offset, count: count)
+    count > 0 ? try? File(path(of: log)).read(count, at: offset) : []
   }
 
   /// Nil for a log that is not there.
-  func byteCount(of log: LogID) throws(JournalError) -> Int? {
-    var status = stat()
-    if stat(path(of: log), &status) == 0 {
-      // Some file systems give a directory the size 0, which would read as an empty log.
-      guard status.st_mode & S_IFMT != S_IFDIR else { throw JournalError("read \(path(of: log))", EISDIR) }
-      return Int(status.st_size)
+  func byteCount(of log: LogID) throws(FileError) -> Int? {
+    let status: FileStatus
+    do { status = try FileStatus(at: path(of: log)) } catch {
+      guard error.code == ENOENT else { throw error }
+      return nil
     }
-    guard errno == ENOENT else { throw JournalError("stat \(path(of: log))", errno) }
-    return nil
-  }
-
-  static func read(_ file: Int32, from offset: Int, count: Int) throws(JournalError) -> [UInt8] {
-    var failure: Int32 = 0
-    let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
-      while filled < count {
-        let got = pread(file, buffer.baseAddress! + filled, count - filled, off_t(offset + filled))
-        if got < 0, errno == EINTR { continue }
-        if got < 0 { failure = errno }
-        guard got > 0 else { break }
-        filled += got
-      }
-    }
-    if failure != 0 { throw JournalError("read", failure) }
-    return bytes
+    // Some file systems give a directory the size 0, which would read as an empty log.
+    guard !status.isDirectory else { throw FileError("read \(path(of: log))", code: EISDIR) }
+    return status.size
   }
 
   /// Hands a log's records to `record`, piece by piece, and says what was between them; nil for a log that is not
@@ -227,7 +176,7 @@ struct JournalFolder: Sendable {
   /// - Returns: the scanner, and where the last record ends.
   func scan(
     _ log: LogID, _ record: (Int, ArraySlice<UInt8>) -> Bool
-  ) throws(JournalError) -> (scanner: RecordScanner, end: Int, bytes: Int)? {
+  ) throws(FileError) -> (scanner: RecordScanner, end: Int, bytes: Int)? {
     var scanner = RecordScanner()
     guard let bytes = try readPieces(of: log, 0..<Int.max, { scanner.take($0, record) }) else { return nil }
     // First, for it is what notices damage at the end.
@@ -240,18 +189,12 @@ struct JournalFolder: Sendable {
   /// - Returns: the offset that it has reached; nil if there is no such log.
   @discardableResult func readPieces(
     of log: LogID, _ range: Range<Int>, _ take: ([UInt8]) -> Bool
-  ) throws(JournalError) -> Int? {
-    let path = path(of: log)
-    let file = open(path, O_RDONLY | O_CLOEXEC)
-    guard file >= 0 else {
-      guard errno == ENOENT else { throw JournalError("open \(path)", errno) }
-      return nil
-    }
-    defer { Glibc.close(file) }
-    posix_fadvise(file, 0, 0, POSIX_FADV_SEQUENTIAL)
+  ) throws(FileError) -> Int? {
+    guard let file = try File.openIfExists(path(of: log)) else { return nil }
+    file.adviseSequentialReads()
     var offset = range.lowerBound
     while true {
-      let piece = try Self.read(file, from: offset, count: min(JournalLimits.scanBytes, range.upperBound - offset))
+      let piece = try file.read(min(JournalLimits.scanBytes, range.upperBound - offset), at: offset)
       offset += piece.count
       guard take(piece), piece.count == JournalLimits.scanBytes else { return offset }
     }
@@ -262,14 +205,6 @@ extension LogID.Kind {
   fileprivate var isOfPool: Bool { self == .items || self == .uses }
 }
 
-/// What went wrong with a file.
-struct JournalError: Error, Equatable {
-  let context: String
-  let errno: Int32
-
-  init(_ context: String, _ errno: Int32) { (self.context, self.errno) = (context, errno) }
-
-  var text: String { "cannot \(context): \(LoopError.text(of: errno))" }
-
-  var trouble: JournalTrouble { errno == ENOSPC || errno == EDQUOT ? .full : .failing(text) }
+extension FileError {
+  var trouble: JournalTrouble { isOutOfSpace ? .full : .failing(text) }
 }

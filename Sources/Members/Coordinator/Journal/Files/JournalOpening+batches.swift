@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Loop
 
 /// Reading back what a folder holds, and putting its logs into order: only what surely nobody was promised is removed.
 extension JournalOpening {
@@ -11,14 +12,14 @@ extension JournalOpening {
     let work = folder.worked
     (contents.workedTime, contents.clock, contents.now) = (work.workedTime, work.clock, .now)
     contents.clockChange = contents.now.flatMap { contents.clock.note($0) }
-    do throws(JournalError) {
+    do throws(FileError) {
       try folder.removeHalfWritten()
       try folder.endRemovals()
     } catch {
       contents.unreadable.append(Unreadable(kind: .pool, path: folder.path, why: error.text))
     }
     let neverMade = readPools(into: &contents)
-    do throws(JournalError) {
+    do throws(FileError) {
       for id in try identifiers(in: folder.batches) { readBatch(id, scans[id], into: &contents) }
     } catch {
       contents.unreadable.append(Unreadable(kind: .batch, path: folder.batches, why: error.text))
@@ -31,12 +32,12 @@ extension JournalOpening {
   }
 
   /// Ascending: the oldest first.
-  func identifiers(in path: String) throws(JournalError) -> [UUIDv7] {
-    try JournalFolder.names(in: path).compactMap { UUIDv7($0) }.sorted()
+  func identifiers(in path: String) throws(FileError) -> [UUIDv7] {
+    try Directory.names(in: path).compactMap { UUIDv7($0) }.sorted()
   }
 
   private func readBatch(_ id: UUIDv7, _ scan: BatchScan?, into contents: inout Contents) {
-    do throws(JournalError) {
+    do throws(FileError) {
       if let ended = try readEnded(id, &contents) {
         contents.batches.append(ended)
       } else if let running = try readRunning(id, scan, &contents) {
@@ -59,7 +60,7 @@ extension JournalOpening {
   /// Nil unless its log of tasks tells that it was accepted.
   private func readRunning(
     _ id: UUIDv7, _ begun: BatchScan?, _ contents: inout Contents
-  ) throws(JournalError) -> Batch? {
+  ) throws(FileError) -> Batch? {
     var scan = begun ?? BatchScan(noteLimit: CoordinatorLimits.attemptsNoted)
     let (tasks, results) = (LogID(id, .tasks), LogID(id, .results))
     try folder.readPieces(of: tasks, scan.tasks.bytes..<Int.max) {
@@ -80,7 +81,7 @@ extension JournalOpening {
   }
 
   /// Nil unless the record of its end is there.
-  private func readEnded(_ id: UUIDv7, _ contents: inout Contents) throws(JournalError) -> Batch? {
+  private func readEnded(_ id: UUIDv7, _ contents: inout Contents) throws(FileError) -> Batch? {
     guard let (batch, read) = try folder.readEnded(id) else { return nil }
     // What follows must not stand behind half a record.
     try cut(LogID(id, .ended), at: read.end, read, &contents)
@@ -104,7 +105,7 @@ extension JournalOpening {
   }
 
   /// Why a batch may have been accepted though no log of it says so; nil for one that surely was not.
-  private func promise(of id: UUIDv7) throws(JournalError) -> String? {
+  private func promise(of id: UUIDv7) throws(FileError) -> String? {
     if let damage = try damage(of: LogID(id, .tasks)) { return damage }
     for kind in [LogID.Kind.results, .ended] {
       guard let bytes = try folder.byteCount(of: LogID(id, kind)), bytes > 0 else { continue }
@@ -116,7 +117,7 @@ extension JournalOpening {
   // MARK: Either
 
   /// What of a log may have been a promise; nil where it is whole but for a torn tail, or not there.
-  func damage(of log: LogID) throws(JournalError) -> String? {
+  func damage(of log: LogID) throws(FileError) -> String? {
     guard let read = try folder.scan(log, { _, _ in true }), let first = read.scanner.damage.first else { return nil }
     return
       "\(read.scanner.damagedBytes) bytes of \(log.kind.rawValue).log are corrupt, starting at byte \(first.offset)"
@@ -125,7 +126,7 @@ extension JournalOpening {
   /// Cuts a log off behind what is to stay. What is damaged there may have been a promise: a copy of it stays.
   func cut(
     _ log: LogID, at end: Int, _ read: (scanner: RecordScanner, end: Int, bytes: Int), _ contents: inout Contents
-  ) throws(JournalError) {
+  ) throws(FileError) {
     guard end < read.bytes else { return }
     let copy = read.scanner.damageEnd > end ? try folder.setAside(log, from: end) : nil
     try folder.cut(log, at: end)

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Loop
 
 extension JournalOpening {
   /// A pool that cannot be read costs no other; batches that take from it get nothing more.
@@ -7,9 +8,9 @@ extension JournalOpening {
   /// - Returns: pools of which neither log says that anybody was told of them.
   func readPools(into contents: inout Contents) -> [UUIDv7] {
     var neverMade: [UUIDv7] = []
-    do throws(JournalError) {
+    do throws(FileError) {
       for id in try identifiers(in: folder.pools) {
-        do throws(JournalError) {
+        do throws(FileError) {
           if let pool = try readPool(id, &contents) {
             contents.pools.append(pool)
           } else if let why = try promise(ofPool: id) {
@@ -39,7 +40,7 @@ extension JournalOpening {
       if known.contains(id) {
         leave(id, "items.log has no pool record, but batches take from the pool", &contents)
       } else if isSure {
-        do throws(JournalError) { try folder.remove(id) } catch {
+        do throws(FileError) { try folder.remove(id) } catch {
           contents.unreadable.append(Unreadable(kind: .pool, path: folder.path(ofPool: id), why: error.text))
         }
       }
@@ -52,7 +53,7 @@ extension JournalOpening {
   }
 
   /// Nil unless its log of items tells what it is.
-  private func readPool(_ id: UUIDv7, _ contents: inout Contents) throws(JournalError) -> FoundPool? {
+  private func readPool(_ id: UUIDv7, _ contents: inout Contents) throws(FileError) -> FoundPool? {
     var recovery = PoolRecovery()
     let items = LogID(id, .items)
     let read = try folder.scan(items) { offset, payload in
@@ -79,7 +80,7 @@ extension JournalOpening {
   }
 
   /// Why somebody may have been told of a pool though its log does not say so; nil for one that surely nobody was.
-  private func promise(ofPool id: UUIDv7) throws(JournalError) -> String? {
+  private func promise(ofPool id: UUIDv7) throws(FileError) -> String? {
     if let damage = try damage(of: LogID(id, .items)) { return damage }
     guard let bytes = try folder.byteCount(of: LogID(id, .uses)), bytes > 0 else { return nil }
     return "items.log has no pool record, but there are \(bytes) bytes of its uses"

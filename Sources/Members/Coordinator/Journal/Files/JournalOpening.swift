@@ -99,18 +99,19 @@ struct JournalOpening: Sendable {
 
   let folder: JournalFolder
   /// Held until the process ends.
-  private let lock: Int32
+  private let lock: File.LastingLock
   /// Whether nobody had used it before.
   private let isNew: Bool
 
   /// - Parameter path: made where it is missing.
   init(_ path: String) throws(Refusal) {
     folder = JournalFolder(path: path)
-    do throws(JournalError) {
-      try Self.make(path)
+    do throws(FileError) {
+      try Directory.createWithParents(path)
+      try Directory.create(folder.batches)
       lock = try Self.lock(folder)
     } catch {
-      guard error.errno == EWOULDBLOCK else { throw Refusal(text: error.text) }
+      guard error.code == EWOULDBLOCK else { throw Refusal(text: error.text) }
       throw Refusal(
         text: "another coordinator\(Self.owner(of: folder)) uses the directory \(path); give each its own with --data",
         embeddedText: "another run\(Self.owner(of: folder)) uses the directory \(path); wait for it to end")
@@ -119,45 +120,26 @@ struct JournalOpening: Sendable {
       isNew = try Self.checkFormat(of: folder)
       try Self.makeDurable(folder)
     } catch {
-      Glibc.close(lock)
+      lock.release()
       throw error
     }
   }
 
-  func close() { Glibc.close(lock) }
+  func close() { lock.release() }
 
   // MARK: The folder
 
-  private static func make(_ path: String) throws(JournalError) {
-    for (place, character) in path.enumerated().dropFirst() where character == "/" {
-      mkdir(String(path.prefix(place)), 0o700)
-    }
-    for folder in [path, "\(path)/batches"] {
-      guard mkdir(folder, 0o700) == 0 || errno == EEXIST else {
-        throw JournalError("create the directory \(folder)", errno)
-      }
-    }
-  }
-
-  private static func lock(_ folder: JournalFolder) throws(JournalError) -> Int32 {
-    let path = "\(folder.path)/lock"
-    let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-    guard file >= 0 else { throw JournalError("open \(path)", errno) }
-    guard flock(file, LOCK_EX | LOCK_NB) == 0 else {
-      let reason = errno
-      Glibc.close(file)
-      throw JournalError("lock \(path)", reason)
-    }
-    let text = Array("\(getpid())\n".utf8)
-    ftruncate(file, 0)
-    _ = text.withUnsafeBytes { pwrite(file, $0.baseAddress, $0.count, 0) }
-    return file
+  private static func lock(_ folder: JournalFolder) throws(FileError) -> File.LastingLock {
+    let file = try File("\(folder.path)/lock", [.readWrite, .create])
+    let lock = try file.lockUntilReleased()
+    try? file.truncate(to: 0)
+    try? file.write(ArraySlice("\(getpid())\n".utf8))
+    return lock
   }
 
   /// ` (process 123)`, as far as the lock's file tells.
   private static func owner(of folder: JournalFolder) -> String {
-    guard let text = read("\(folder.path)/lock", 32), let pid = Int32(text.prefix { $0.isNumber }) else { return "" }
-    return " (process \(pid))"
+    Int32(File.text(at: "\(folder.path)/lock").prefix { $0.isNumber }).map { " (process \($0))" } ?? ""
   }
 
   /// - Returns: whether the folder had none, and has one now.
@@ -188,40 +170,23 @@ struct JournalOpening: Sendable {
   }
 
   private static func write(_ line: String, to path: String) throws(Refusal) {
-    let outcome: FileReplacement.Outcome
-    do throws(LoopError) { outcome = try FileReplacement.write(Array("\(line)\n".utf8), to: path) } catch {
-      throw Refusal(text: "cannot \(error.description)")
+    do throws(FileError) { try AtomicFile.write(Array("\(line)\n".utf8), to: path).requireDurable() } catch {
+      throw Refusal(text: error.text)
     }
-    if case .unsynced(let cause) = outcome { throw Refusal(text: "cannot \(cause)") }
   }
 
   /// Nil where there is none.
   private static func content(at path: String) throws(Refusal) -> String? {
-    if let text = read(path, 256) { return text }
-    guard errno == ENOENT else { throw Refusal(text: JournalError("read \(path)", errno).text) }
-    return nil
+    do { return String(decoding: try File.contents(at: path, limit: 256), as: UTF8.self) } catch {
+      guard error.code == ENOENT else { throw Refusal(text: "cannot read \(path): \(error.reason)") }
+      return nil
+    }
   }
 
   /// Before anything is read: what a process that was killed had written and not synced is still in the kernel's
   /// memory, and would be gone with the power after readers had seen it. One call, for a folder may hold ever so many
   /// files.
   private static func makeDurable(_ folder: JournalFolder) throws(Refusal) {
-    let path = folder.path
-    let file = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    guard file >= 0 else { throw Refusal(text: JournalError("open \(path)", errno).text) }
-    defer { Glibc.close(file) }
-    let failure = SideThread.syncFileSystem(of: file)
-    guard failure == 0 else { throw Refusal(text: JournalError("sync \(path)", failure).text) }
-  }
-
-  /// Nil where that fails, for which `errno` says the cause.
-  private static func read(_ path: String, _ count: Int) -> String? {
-    let file = open(path, O_RDONLY | O_CLOEXEC)
-    guard file >= 0 else { return nil }
-    defer { Glibc.close(file) }
-    var bytes = [UInt8](repeating: 0, count: count)
-    let got = Glibc.read(file, &bytes, count)
-    guard got >= 0 else { return nil }
-    return String(decoding: bytes[..<got], as: UTF8.self)
+    do throws(FileError) { try Directory(folder.path).file.syncFileSystem() } catch { throw Refusal(text: error.text) }
   }
 }

@@ -1,6 +1,7 @@
 import Batch
 package import Clockwork
 import Glibc
+import Loop
 
 /// Reads a batch's results from a journal's folder, whether a coordinator uses it or not. Blocks.
 package enum JournalReader {
@@ -22,7 +23,7 @@ package enum JournalReader {
     let read: JournalFolder.Scan?
     // First: a batch that ends meanwhile has more results than this says, not fewer.
     let ended = try? folder.readEnded(id)?.batch
-    do throws(JournalError) {
+    do throws(FileError) {
       read = try folder.scan(LogID(id, .results)) { _, payload in found.take(payload, take) }
     } catch {
       throw Failure(text: error.text)

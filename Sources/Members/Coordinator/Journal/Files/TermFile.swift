@@ -1,6 +1,5 @@
 import Batch
 import Clockwork
-import Glibc
 import Loop
 
 /// `DIR/term`, the latest term of a journal in files, and `DIR/restored`, which marks data from a backup.
@@ -13,21 +12,18 @@ struct TermFile: Sendable {
   private var marker: String { "\(directory)/restored" }
 
   /// Whether `ignareo restore` has written the directory, and no coordinator has paused its batches since.
-  var isRestored: Bool { access(marker, F_OK) == 0 }
+  var isRestored: Bool { Directory.exists(marker) }
 
   /// Blocks.
   ///
   /// - Returns: nil if there is none, or if it is corrupt. Nodes that know an earlier term then make the data look
   ///   stale, which is the safe side.
   func load() throws(JournalOpening.Refusal) -> JournalTerm? {
-    let file = open(path, O_RDONLY | O_CLOEXEC)
-    if file < 0, errno == ENOENT { return nil }
-    guard file >= 0 else { throw JournalOpening.Refusal(text: JournalError("open \(path)", errno).text) }
-    defer { close(file) }
-    let bytes: [UInt8]
-    do throws(JournalError) { bytes = try JournalFolder.read(file, from: 0, count: Self.maxBytes) } catch {
-      throw JournalOpening.Refusal(text: JournalError("read \(path)", error.errno).text)
+    let bytes: [UInt8]?
+    do throws(FileError) { bytes = try File.openIfExists(path)?.readToEnd(limit: Self.maxBytes) } catch {
+      throw JournalOpening.Refusal(text: error.text)
     }
+    guard let bytes else { return nil }
     var term = JournalTerm(text: String(decoding: bytes, as: UTF8.self))
     if isRestored { term?.isRestored = true }
     return term
@@ -56,15 +52,11 @@ struct TermFile: Sendable {
   /// - Returns: the cause of a failure.
   private func store(_ term: JournalTerm) -> String? {
     // The write syncs the directory, and with it this removal.
-    if !term.isRestored { unlink(marker) }
-    do throws(LoopError) {
-      guard case .unsynced(let cause) = try FileReplacement.write(Array("\(term.text)\n".utf8), to: path) else {
-        return nil
-      }
-      return "cannot \(cause)"
-    } catch {
-      return "cannot \(error.description)"
+    if !term.isRestored { try? Directory.removeFile(marker) }
+    do throws(FileError) { try AtomicFile.write(Array("\(term.text)\n".utf8), to: path).requireDurable() } catch {
+      return error.text
     }
+    return nil
   }
 }
 

@@ -14,25 +14,22 @@ struct CacheDirectory: Sendable {
   private var latestPath: String { "\(folder.path)/latest" }
   private var timelinePath: String { "\(folder.path)/timeline" }
 
-  var position: CachePosition? { CachePosition(KernelFile.text(at: positionPath)) }
+  var position: CachePosition? { CachePosition(File.text(at: positionPath)) }
 
-  var latest: CachePosition? { CachePosition(KernelFile.text(at: latestPath)) }
+  var latest: CachePosition? { CachePosition(File.text(at: latestPath)) }
 
   /// In place and unsynced, because it follows every commit. After a failure, an older position remains.
   func store(latest: CachePosition) {
-    let file = open(latestPath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-    guard file >= 0 else { return }
-    defer { close(file) }
     // The padding overwrites the rest of a longer text.
-    try? JournalFolder.write(
-      ArraySlice((latest.text + String(repeating: "\n", count: 32)).utf8), at: 0, to: file, latestPath)
+    let text = latest.text + String(repeating: "\n", count: 32)
+    try? File(latestPath, [.writeOnly, .create]).write(ArraySlice(text.utf8), at: 0)
   }
 
-  var timeline: Timeline? { Timeline(KernelFile.text(at: timelinePath)) }
+  var timeline: Timeline? { Timeline(File.text(at: timelinePath)) }
 
-  func store(_ timeline: Timeline?) throws(JournalError) { try replace(timelinePath, with: timeline?.text ?? "") }
+  func store(_ timeline: Timeline?) throws(FileError) { try replace(timelinePath, with: timeline?.text ?? "") }
 
-  func apply(_ changes: [JournalChange]) throws(JournalError) {
+  func apply(_ changes: [JournalChange]) throws(FileError) {
     for change in changes {
       switch change {
       case .write(let write): try apply(write)
@@ -44,69 +41,60 @@ struct CacheDirectory: Sendable {
     }
   }
 
-  private func apply(_ write: JournalWrite) throws(JournalError) {
-    let path = folder.path(of: write.log)
-    var file = open(path, O_WRONLY | O_CLOEXEC)
-    if file < 0, errno == ENOENT {
-      guard write.byteCount > 0 else { return }
-      for directory in [folder.pools, folder.folder(of: write.log)] { mkdir(directory, 0o700) }
-      file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-      if write.log.kind == .tasks { folder.makeResults(of: write.log.owner) }
-    }
-    guard file >= 0 else { throw JournalError("open \(path)", errno) }
-    defer { close(file) }
+  private func apply(_ write: JournalWrite) throws(FileError) {
+    guard let file = try open(for: write) else { return }
     var offset = write.offset
     for part in write.parts {
-      try JournalFolder.write(part, at: offset, to: file, path)
+      try file.write(part, at: offset)
       offset += part.count
     }
-    guard lseek(file, 0, SEEK_END) <= offset || ftruncate(file, off_t(offset)) == 0 else {
-      throw JournalError("truncate \(path)", errno)
-    }
+    if try file.status().size > offset { try file.truncate(to: offset) }
+  }
+
+  /// Nil if the log does not exist, and the write is empty.
+  private func open(for write: JournalWrite) throws(FileError) -> File? {
+    if let file = try File.openIfExists(folder.path(of: write.log), .writeOnly) { return file }
+    guard write.byteCount > 0 else { return nil }
+    for directory in [folder.pools, folder.folder(of: write.log)] { _ = try? Directory.create(directory) }
+    return try folder.create(write.log)
   }
 
   /// Syncs the files, then stores the position that they had reached before the call.
-  func checkpoint(_ position: CachePosition) throws(JournalError) {
-    let directory = open(folder.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    guard directory >= 0 else { throw JournalError("open \(folder.path)", errno) }
-    defer { close(directory) }
-    let failure = SideThread.syncFileSystem(of: directory)
-    guard failure == 0 else { throw JournalError("sync \(folder.path)", failure) }
+  func checkpoint(_ position: CachePosition) throws(FileError) {
+    try Directory(folder.path).file.syncFileSystem()
     try replace(positionPath, with: position.text)
   }
 
   /// Empties the cache for another journal or a rebuild.
   ///
   /// - Parameter archive: a new directory to which the logs are moved; nil deletes them.
-  func reset(identity: String, archive: String?) throws(JournalError) {
+  func reset(identity: String, archive: String?) throws(FileError) {
     // First, so that a crash in the middle leads to another reset.
-    for path in [positionPath, latestPath] where unlink(path) != 0 && errno != ENOENT {
-      throw JournalError("remove \(path)", errno)
-    }
-    try JournalFolder.sync(folder: folder.path)
+    for path in [positionPath, latestPath] { try Directory.removeFile(path) }
+    try Directory(folder.path).sync()
     if let archive {
-      guard mkdir(archive, 0o700) == 0 else { throw JournalError("create \(archive)", errno) }
-      for name in try JournalFolder.names(in: folder.path) where !["lock", "timeline"].contains(name) {
+      guard try Directory.create(archive) else { throw FileError("create \(archive)", code: EEXIST) }
+      for name in try Directory.names(in: folder.path) where !["lock", "timeline"].contains(name) {
         let (old, new) = ("\(folder.path)/\(name)", "\(archive)/\(name)")
         guard name != "format" else {
-          try replace(new, with: KernelFile.text(at: old))
+          try replace(new, with: File.text(at: old))
           continue
         }
-        guard rename(old, new) == 0 else { throw JournalError("move \(old)", errno) }
+        try Directory.move(old, to: new)
       }
       // Like a backup, the archive is older than what the cluster does from here on.
       try replace("\(archive)/restored", with: "")
     }
-    mkdir(folder.batches, 0o700)
+    _ = try? Directory.create(folder.batches)
     try folder.endRemovals()
     for id in try folder.owners { try folder.beginRemoval(id) }
     try folder.endRemovals()
     try replace("\(folder.path)/identity", with: "\(identity)\n")
   }
 
-  private func replace(_ path: String, with text: String) throws(JournalError) {
-    do throws(LoopError) { _ = try FileReplacement.write(Array(text.utf8), to: path) } catch {
-      throw JournalError("write \(path)", error.errno)
+  private func replace(_ path: String, with text: String) throws(FileError) {
+    do throws(FileError) { try AtomicFile.write(Array(text.utf8), to: path) } catch {
+      throw FileError("write \(path)", code: error.code)
     }
   }
 }

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Loop
 import Postgres
 
 /// The lengths of a cache's logs. A cache's position says only what was replayed into it. Its files may have lost bytes
@@ -11,7 +12,7 @@ struct CacheInventory: Sendable {
   private var lengths: [LogID: Int] = [:]
 
   /// Blocks.
-  init(_ folder: JournalFolder) throws(JournalError) {
+  init(_ folder: JournalFolder) throws(FileError) {
     for owner in try folder.owners {
       let ended = LogID(owner, .ended)
       if let length = try folder.byteCount(of: ended), length > 0 {
@@ -36,7 +37,7 @@ struct CacheInventory: Sendable {
   }
 
   /// The truncations and drops that have happened in the directory since. Blocks.
-  func changes(in folder: JournalFolder) throws(JournalError) -> [JournalChange] {
+  func changes(in folder: JournalFolder) throws(FileError) -> [JournalChange] {
     let removed = Set(lengths.keys.map(\.owner)).subtracting(try folder.owners)
     var changes = removed.map { JournalChange.drop($0, leavesEnd: false) }
     for (log, before) in lengths where before > 0 && !removed.contains(log.owner) {

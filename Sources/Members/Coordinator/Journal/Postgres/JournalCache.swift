@@ -42,10 +42,10 @@ final class JournalCache: @unchecked Sendable {
   }
 
   /// One call at a time. After a failure, the same changes must be applied again.
-  func apply(_ changes: [JournalChange], reaching next: CachePosition, _ then: @escaping (JournalError?) -> Void) {
+  func apply(_ changes: [JournalChange], reaching next: CachePosition, _ then: @escaping (FileError?) -> Void) {
     let isLatest = next != latest && next.seq >= latest?.seq ?? 0
     writer.run(on: loop) { [directory] in
-      let failure = Self.failure { () throws(JournalError) in try directory.apply(changes) }
+      let failure = Self.failure { () throws(FileError) in try directory.apply(changes) }
       if failure == nil, isLatest { directory.store(latest: next) }
       return (failure, directory.folder.freeBytes)
     } then: { [self] failure, free in
@@ -60,7 +60,7 @@ final class JournalCache: @unchecked Sendable {
     }
   }
 
-  func apply(_ changes: [JournalChange], reaching next: CachePosition) async throws(JournalError) {
+  func apply(_ changes: [JournalChange], reaching next: CachePosition) async throws(FileError) {
     let failure = await withUnsafeContinuation { continuation in
       apply(changes, reaching: next) { continuation.resume(returning: $0) }
     }
@@ -68,12 +68,12 @@ final class JournalCache: @unchecked Sendable {
   }
 
   /// - Parameter archive: a new directory to which the logs are moved; nil deletes them.
-  func reset(for head: JournalHead, archive: String?) async throws(JournalError) {
+  func reset(for head: JournalHead, archive: String?) async throws(FileError) {
     checkpointTimer?.cancel()
     (position, hasFailedSync) = (nil, false)
     for thread in [writer, syncer] { await thread.run(on: loop) {} }
     let failure = await janitor.run(on: loop) { [directory] in
-      Self.failure { () throws(JournalError) in try directory.reset(identity: head.identity, archive: archive) }
+      Self.failure { () throws(FileError) in try directory.reset(identity: head.identity, archive: archive) }
     }
     if let failure { throw failure }
     (position, latest) = (CachePosition(startingAt: head), nil)
@@ -102,7 +102,7 @@ final class JournalCache: @unchecked Sendable {
     checkpointTimer?.cancel()
     guard let position, !hasFailedSync else { return }
     syncer.run(on: loop) { [directory] in
-      Self.failure { () throws(JournalError) in try directory.checkpoint(position) }
+      Self.failure { () throws(FileError) in try directory.checkpoint(position) }
     } then: { [self] error in
       guard let error else { return }
       hasFailedSync = true
@@ -110,8 +110,8 @@ final class JournalCache: @unchecked Sendable {
     }
   }
 
-  private static func failure(_ body: () throws(JournalError) -> Void) -> JournalError? {
-    do throws(JournalError) { try body() } catch { return error }
+  private static func failure(_ body: () throws(FileError) -> Void) -> FileError? {
+    do throws(FileError) { try body() } catch { return error }
     return nil
   }
 }

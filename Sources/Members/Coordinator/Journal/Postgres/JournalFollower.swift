@@ -55,7 +55,7 @@ final class JournalFollower: @unchecked Sendable {
   }
 
   /// Empties the cache. One that has diverged is archived.
-  func reset(for head: JournalHead, hasDiverged: Bool) async throws(JournalError) {
+  func reset(for head: JournalHead, hasDiverged: Bool) async throws(FileError) {
     let archive = hasDiverged ? "\(dataDirectory)/diverged-\(WallClock.now.milliseconds)" : nil
     readAhead = nil
     try await cache.reset(for: head, archive: archive)

@@ -1,7 +1,6 @@
 import Batch
 import Clockwork
 package import Flags
-import Glibc
 package import Loop
 import Postgres
 
@@ -16,13 +15,12 @@ package enum JournalImport {
   package static func run(
     directory: String, into options: DatabaseOptions, on loop: EventLoop, onWait: (String) -> Void = { _ in }
   ) async throws(StartError) -> (batches: Int, pools: Int, bytes: Int) {
-    var facts = stat()
-    if stat(directory, &facts) == 0, facts.st_mode & S_IFMT == S_IFREG {
+    if (try? FileStatus(at: directory).isRegular) == true {
       throw StartError(
         "\(directory) is a file, not a data directory; if it is a backup, run "
           + "`ignareo restore \(directory) --data DIR` first, and import DIR")
     }
-    guard KernelFile.bytes(at: "\(directory)/format") != nil else {
+    guard (try? File("\(directory)/format")) != nil else {
       throw StartError("\(directory) is not a data directory; pass the one that a coordinator had as --data")
     }
     do {
@@ -95,7 +93,7 @@ extension StartError {
     case let error as StartError: self = error
     case let error as PostgresError: self.init(error.advice)
     case let error as JournalOpening.Refusal: self.init(error.text)
-    case let error as JournalError: self.init(error.text)
+    case let error as FileError: self.init(error.text)
     case let error as FencedWriter.Failure: self.init(error.text)
     default: self.init("\(error)")
     }

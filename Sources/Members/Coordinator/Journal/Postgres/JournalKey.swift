@@ -1,7 +1,6 @@
 import Clockwork
 import Digests
 import Flags
-import Glibc
 import Gossip
 import HTTP
 import Loop
@@ -17,8 +16,9 @@ struct JournalKey: Sendable {
 
   /// - Throws: a usage error, which never holds the key.
   init(file path: String, flag: String) throws(UsageError) {
-    guard var material = KernelFile.bytes(at: path, upTo: 4 << 10) else {
-      throw UsageError(origin: "flag --\(flag)", why: "\(path) cannot be read: \(LoopError.text(of: errno))")
+    var material: [UInt8]
+    do { material = try File.contents(at: path, limit: 4 << 10) } catch {
+      throw UsageError(origin: "flag --\(flag)", why: "\(path) cannot be read: \(error.reason)")
     }
     let size = material.count
     // An editor or a secret store may add or strip a line break.

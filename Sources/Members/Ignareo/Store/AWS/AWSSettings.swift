@@ -22,7 +22,7 @@ struct AWSSettings: Sendable {
   /// Reads files, so it blocks.
   init(
     environment: @escaping @Sendable (String) -> String? = { FlagScanner.environment($0) },
-    read: (_ path: String) -> [UInt8]? = { KernelFile.bytes(at: $0) }
+    read: (_ path: String) -> [UInt8]? = { try? File.contents(at: $0) }
   ) throws(StoreSetupError) {
     let variable: @Sendable (String) -> String? = { environment($0).flatMap { $0.isEmpty ? nil : $0 } }
     func contents(_ path: String) -> [UInt8] {

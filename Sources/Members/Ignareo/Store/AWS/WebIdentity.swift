@@ -20,7 +20,7 @@ struct WebIdentity: Sendable {
   func credentials(_ transport: S3Transport, readingOn thread: SideThread) async throws(StoreSetupError)
     -> SignatureV4.Credentials
   {
-    let token = await thread.run(on: transport.loop) { KernelFile.text(at: tokenFile).filter { !$0.isWhitespace } }
+    let token = await thread.run(on: transport.loop) { File.text(at: tokenFile).filter { !$0.isWhitespace } }
     guard !token.isEmpty else {
       throw StoreSetupError("cannot read a web identity token from \(tokenFile); check AWS_WEB_IDENTITY_TOKEN_FILE")
     }

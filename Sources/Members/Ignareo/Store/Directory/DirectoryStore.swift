@@ -28,26 +28,19 @@ final class DirectoryStore: Store {
     await writer.run(on: context.runner.loop) { [root] in try? Publisher(root: root).start(ofFileAt: target) }
   }
 
-  /// Like `mkdir -p`.
-  ///
-  /// - Returns: its absolute path.
+  /// - Returns: the directory's absolute path.
   private static func create(_ location: String) throws(StoreSetupError) -> String {
-    let bytes = Array((location + "/").utf8)
-    var failure: Int32?
-    for end in bytes.indices.dropFirst() where bytes[end] == UInt8(ascii: "/") {
-      let parent = String(decoding: bytes[..<end], as: UTF8.self)
-      if mkdir(parent, 0o777) != 0, errno != EEXIST { failure = failure ?? errno }
+    do throws(FileError) {
+      try Directory.createWithParents(location + "/", permissions: StoreLimits.directoryPermissions)
+      return try Directory.resolve(location + "/")
+    } catch {
+      throw StoreSetupError("cannot use \(location) as a directory: \(error.reason)")
     }
-    guard let resolved = realpath(location + "/", nil) else {
-      throw StoreSetupError("cannot use \(location) as a directory: \(FileError(code: failure ?? errno).text)")
-    }
-    defer { free(resolved) }
-    return String(cString: resolved)
   }
 
   private func translatingErrors<Value>(_ body: () async throws -> Value) async throws -> Value {
     do { return try await body() } catch let error as FileError {
-      let cause = "cannot write to \(root): \(error.text)"
+      let cause = "cannot write to \(root): \(error.reason)"
       let fix =
         switch error.code {
         case ENOSPC, EDQUOT: "free some disk space"

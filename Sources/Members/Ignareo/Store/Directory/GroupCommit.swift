@@ -72,7 +72,7 @@ final class GroupCommit: Sendable {
       case ENOTDIR, ELOOP: throw TaskFailure.badSavePath("'\(path)' leads through a file or a symbolic link")
       case EXDEV: throw TaskFailure.badSavePath("'\(path)' is on another file system; declare that as its own store")
       case EACCES, EPERM, EINVAL, EILSEQ, ENAMETOOLONG:
-        throw TaskFailure.badSavePath("'\(path)' cannot be created: \(error.text)")
+        throw TaskFailure.badSavePath("'\(path)' cannot be created: \(error.reason)")
       default: throw error
       }
     }

@@ -1,7 +1,7 @@
 internal import CLinux
 internal import Digests
 internal import Fetch
-internal import Glibc
+internal import Loop
 internal import Net
 
 /// Gives synced files their names for one group commit, and replaces no file but a download's own. All calls block.
@@ -18,44 +18,47 @@ struct Publisher {
   private static let attribute = "user.ignareo.owner"
   private static let markers = "\(SavePath.reservedPrefix)-owners"
 
-  private let root: OpenFile
-  private var lastDirectory: (path: [String], file: OpenFile)?
+  private let root: Directory
+  private var lastDirectory: (path: [String], directory: Directory)?
   private var changed = SyncGroup()
 
-  init(root path: String) throws(FileError) { root = try OpenFile(path, O_RDONLY | O_DIRECTORY, followsLink: true) }
+  init(root path: String) throws(FileError) { root = try Directory(path) }
 
   /// Call it before the file is synced.
   ///
   /// - Returns: false if the file system has no extended attributes.
   static func tag(_ complete: StagedFile.Complete) throws(FileError) -> Bool {
     let owner = complete.target.owner.id
-    if fsetxattr(complete.file.descriptor, attribute, owner, owner.utf8.count, 0) == 0 { return true }
-    guard errno == ENOSPC || errno == EDQUOT else { return false }
-    throw FileError(code: errno)
+    let result = fsetxattr(complete.file.descriptor, attribute, owner, owner.utf8.count, 0)
+    do { try FileError.check(result, "tag \(complete.file.name)") } catch {
+      guard error.isOutOfSpace else { return false }
+      throw error
+    }
+    return true
   }
 
   /// - Returns: the path in the store, and whether the staged file moved there.
   mutating func publish(_ complete: StagedFile.Complete, isTagged: Bool) throws -> (path: String, wasMoved: Bool) {
     let path = complete.target.path
     let directory = try directory(path.directories)
-    changed.add(directory)
+    changed.add(directory.file)
     var names = path.knownNames
     // A URL keeps the fallback name of an earlier run, even if a better name has become free.
-    if let kept = names.indices.dropFirst().last(where: { faccessat(directory.descriptor, names[$0], F_OK, 0) == 0 }) {
+    if let kept = names.indices.dropFirst().last(where: { Directory.exists(names[$0], in: directory) }) {
       names.insert(names.remove(at: kept), at: 0)
     }
     // A file that has a shared name already keeps it.
-    if let shared = complete.target.sharedName, faccessat(directory.descriptor, shared, F_OK, 0) != 0 {
+    if let shared = complete.target.sharedName, !Directory.exists(shared, in: directory) {
       names.removeAll { $0 == shared }
     }
     for name in names {
-      if try !move(complete.stagedPath, toFree: name, in: directory) {
+      if try !Directory.move(complete.file.name, toNew: name, in: directory) {
         switch occupant(of: name, in: directory, complete, isTagged: isTagged) {
         case .foreign: continue
         case .identical: return (path.path(of: name), false)
         case .own(let markers):
-          try FileError.check(renameat(AT_FDCWD, complete.stagedPath, directory.descriptor, name))
-          for marker in markers { unlinkat(root.descriptor, marker, 0) }
+          try Directory.move(complete.file.name, to: name, in: directory)
+          for marker in markers { try? Directory.removeFile(marker, in: root) }
         }
       }
       for owner in complete.target.owner.hashes where !isTagged {
@@ -68,17 +71,15 @@ struct Publisher {
 
   /// As `Store.start(ofFileAt:_:)`.
   func start(ofFileAt target: SaveTarget) -> [UInt8]? {
-    let directory = try? target.path.directories.reduce(root) { try OpenFile($1, in: $0, O_RDONLY | O_DIRECTORY) }
+    let directory = try? target.path.directories.reduce(root) { try Directory($1, in: $0, followsLink: false) }
     for name in target.path.knownNames.reversed() {
       guard let directory, let (file, size) = Self.regularFile(name, in: directory) else { continue }
       let isOwn =
         Self.owner(of: file).map(target.owner.owns)
-        ?? (faccessat(root.descriptor, Self.markers, F_OK, 0) == 0
+        ?? (Directory.exists(Self.markers, in: root)
           && !markers(of: name, target, sha256: Self.sha256(of: file, size: size) ?? "").isEmpty)
       guard isOwn else { continue }
-      return [UInt8](unsafeUninitializedCapacity: StoreLimits.sniffedBytes) {
-        $1 = max(0, pread(file.descriptor, $0.baseAddress, StoreLimits.sniffedBytes, 0))
-      }
+      return (try? file.read(StoreLimits.sniffedBytes, at: 0)) ?? []
     }
     return nil
   }
@@ -87,35 +88,21 @@ struct Publisher {
   func sync() throws(FileError) { try changed.sync() }
 
   /// Creates missing directories. It opens one component at a time, so that no symbolic link is followed.
-  private mutating func directory(_ path: [String]) throws(FileError) -> OpenFile {
-    if let lastDirectory, lastDirectory.path == path { return lastDirectory.file }
+  private mutating func directory(_ path: [String]) throws(FileError) -> Directory {
+    if let lastDirectory, lastDirectory.path == path { return lastDirectory.directory }
     var current = root
     for name in path {
-      if mkdirat(current.descriptor, name, 0o777) == 0 {
-        changed.add(current)
-      } else if errno != EEXIST {
-        throw FileError(code: errno)
+      if try Directory.create(name, permissions: StoreLimits.directoryPermissions, in: current) {
+        changed.add(current.file)
       }
-      current = try OpenFile(name, in: current, O_RDONLY | O_DIRECTORY)
+      current = try Directory(name, in: current, followsLink: false)
     }
     lastDirectory = (path, current)
     return current
   }
 
-  /// - Returns: false if the name is taken.
-  private func move(_ staged: String, toFree name: String, in directory: OpenFile) throws(FileError) -> Bool {
-    if shim_rename_exclusive(AT_FDCWD, staged, directory.descriptor, name) == 0 { return true }
-    // NFS has no exclusive rename, but a link never replaces a file either.
-    if errno == EINVAL || errno == ENOSYS, linkat(AT_FDCWD, staged, directory.descriptor, name, 0) == 0 {
-      unlink(staged)
-      return true
-    }
-    guard errno == EEXIST else { throw FileError(code: errno) }
-    return false
-  }
-
   private func occupant(
-    of name: String, in directory: OpenFile, _ complete: StagedFile.Complete, isTagged: Bool
+    of name: String, in directory: Directory, _ complete: StagedFile.Complete, isTagged: Bool
   ) -> Occupant {
     guard let (file, size) = Self.regularFile(name, in: directory) else { return .foreign }
     if let owner = Self.owner(of: file) {
@@ -128,28 +115,28 @@ struct Publisher {
     return !markers.isEmpty ? .own(markers: markers) : sha256 == complete.sha256 ? .identical : .foreign
   }
 
-  private static func regularFile(_ name: String, in directory: OpenFile) -> (file: OpenFile, size: Int)? {
-    guard let file = try? OpenFile(name, in: directory, O_RDONLY | O_NONBLOCK), let status = try? file.status(),
-      status.st_mode & S_IFMT == S_IFREG
+  private static func regularFile(_ name: String, in directory: Directory) -> (file: File, size: Int)? {
+    guard let file = try? File(name, [.nonBlocking, .noFollow], in: directory.file), let status = try? file.status(),
+      status.isRegular
     else { return nil }
-    return (file, status.st_size)
+    return (file, status.size)
   }
 
-  private static func owner(of file: OpenFile) -> String? {
+  private static func owner(of file: File) -> String? {
     var owner = [UInt8](repeating: 0, count: FileOwner.idBytes)
     let count = fgetxattr(file.descriptor, attribute, &owner, owner.count)
     return count > 0 ? String(decoding: owner[..<count], as: UTF8.self) : nil
   }
 
-  private static func sha256(of file: OpenFile, size: Int) -> String? {
+  private static func sha256(of file: File, size: Int) -> String? {
     let digest = Digest()
-    return (try? file.hash(0..<size, into: digest)).map { digest.finish() }
+    return (try? digest.update(0..<size, of: file)).map { digest.finish() }
   }
 
   /// Those that exist, and make the file the target's own.
   private func markers(of name: String, _ target: SaveTarget, sha256: String) -> [String] {
     target.owner.aliases.map { Self.marker($0, target.path.path(of: name), sha256: sha256) }
-      .filter { faccessat(root.descriptor, $0, F_OK, 0) == 0 }
+      .filter { Directory.exists($0, in: root) }
   }
 
   private static func marker(_ owner: String, _ path: String, sha256: String) -> String {
@@ -158,7 +145,7 @@ struct Publisher {
 
   /// A marker that a crash loses can only make a later download refuse to replace the file, so it is not synced.
   private func createMarker(_ marker: String) throws(FileError) {
-    mkdirat(root.descriptor, Self.markers, 0o777)
-    _ = try OpenFile(marker, in: root, O_WRONLY | O_CREAT)
+    _ = try? Directory.create(Self.markers, permissions: StoreLimits.directoryPermissions, in: root)
+    _ = try File(marker, [.writeOnly, .create, .noFollow], permissions: StoreLimits.filePermissions, in: root.file)
   }
 }

@@ -1,6 +1,4 @@
-internal import CLinux
 internal import Digests
-internal import Glibc
 internal import JSON
 internal import Loop
 internal import Net
@@ -10,11 +8,12 @@ internal import Net
 /// Guarded by: its download, which hands it to one thread at a time and waits.
 final class StagedFile: @unchecked Sendable {
   /// A partial file is not synced, so its length proves its content only to the kernel that wrote it.
-  private static let bootID = KernelFile.text(at: "/proc/sys/kernel/random/boot_id")
+  private static let bootID = File.text(at: "/proc/sys/kernel/random/boot_id")
 
   let target: SaveTarget
   private let area: StagingArea
-  private var opened: (file: OpenFile, path: String)?
+  /// Its name is its path in the staging area.
+  private var opened: File?
   private var digest = Digest()
   /// Set from `begin` until the first write.
   private var newVersion: RemoteVersion?
@@ -33,25 +32,25 @@ final class StagedFile: @unchecked Sendable {
 
   /// Locks the partial file of an earlier attempt. Call `rehash` next, until it has reached `offset`.
   func recover() throws(FileError) -> (version: RemoteVersion, offset: Int)? {
-    guard let text = KernelFile.bytes(at: area.recordPath(key)), let file = try area.lockPartial(key) else {
+    guard let text = try? File.contents(at: area.recordPath(key)), let file = try area.lockPartial(key) else {
       return nil
     }
-    (opened, hasRecord) = ((file, area.partialPath(key)), true)
+    (opened, hasRecord) = (file, true)
     // The first read was not under the lock.
-    guard text == KernelFile.bytes(at: area.recordPath(key)), let record = try? JSONValue.parse(text),
+    guard text == (try? File.contents(at: area.recordPath(key))), let record = try? JSONValue.parse(text),
       record["boot"]?.string == Self.bootID, let validator = record["validator"]?.string
     else { return nil }
     let version = RemoteVersion(validator: validator, length: record["length"]?.int)
     // A range must have at least one byte, even if the file was complete.
-    let offset = min(try file.status().st_size, max(1, version.length ?? .max) - 1)
-    try FileError.check(ftruncate(file.descriptor, offset))
+    let offset = min(try file.status().size, max(1, version.length ?? .max) - 1)
+    try file.truncate(to: offset)
     return (version, offset)
   }
 
   /// Hashes the next piece of a recovered file.
   func rehash(upTo offset: Int) throws(FileError) {
     let end = min(offset, size + StoreLimits.rehashedBytes)
-    try opened?.file.hash(size..<end, into: digest)
+    if let opened { try digest.update(size..<end, of: opened) }
     size = end
   }
 
@@ -60,45 +59,45 @@ final class StagedFile: @unchecked Sendable {
   func begin(_ version: RemoteVersion) { newVersion = version }
 
   func append(_ block: [UInt8]) throws(FileError) {
-    let file = try write(block, isLast: false).file
+    let file = try write(block, isLast: false)
     guard size - writebackOffset >= StoreLimits.writebackBytes else { return }
-    shim_start_writeback(file.descriptor, writebackOffset, size - writebackOffset)
+    file.startWriteback(of: writebackOffset..<size)
     writebackOffset = size
   }
 
   /// A complete file that has yet to be synced and named.
   struct Complete {
-    let file: OpenFile
-    let stagedPath: String
+    /// Its name is its path in the staging area.
+    let file: File
     let target: SaveTarget
     let size: Int
     let sha256: String
   }
 
   func finish(_ tail: [UInt8]) throws -> Complete {
-    let (file, path) = try write(tail, isLast: true)
+    let file = try write(tail, isLast: true)
     let sha256 = digest.finish()
     // Now, because the lock stops protecting the record once the file has been renamed.
     removeRecord()
     try target.verify(sha256: sha256)
-    return Complete(file: file, stagedPath: path, target: target, size: size, sha256: sha256)
+    return Complete(file: file, target: target, size: size, sha256: sha256)
   }
 
   /// The file has left the staging area.
   func didPublish() { opened = nil }
 
   func close(keepingPartial: Bool) {
-    guard let (file, path) = opened.take(), !(keepingPartial && hasRecord) else { return }
+    guard let file = opened.take(), !(keepingPartial && hasRecord) else { return }
     withExtendedLifetime(file) {
       removeRecord()
-      unlink(path)
+      try? Directory.removeFile(file.name)
     }
   }
 
-  private func write(_ bytes: [UInt8], isLast: Bool) throws(FileError) -> (file: OpenFile, path: String) {
+  private func write(_ bytes: [UInt8], isLast: Bool) throws(FileError) -> File {
     if let version = newVersion.take() { try restart(version, isResumable: !isLast) }
     guard let opened else { preconditionFailure("a download wrote before it began") }
-    try opened.file.write(bytes, at: size)
+    try opened.write(bytes[...], at: size)
     digest.update(bytes[...])
     size += bytes.count
     return opened
@@ -107,14 +106,14 @@ final class StagedFile: @unchecked Sendable {
   private func restart(_ version: RemoteVersion, isResumable: Bool) throws(FileError) {
     let isResumable = isResumable && version.validator != nil && version.length ?? .max >= StoreLimits.resumableBytes
     if opened == nil, isResumable, let file = try area.lockPartial(key) {
-      (opened, hasRecord) = ((file, area.partialPath(key)), true)
+      (opened, hasRecord) = (file, true)
     }
-    guard let (file, path) = opened else { return opened = try area.createTemporary() }
+    guard let file = opened else { return opened = try area.createTemporary() }
     // In this order, a crash never leaves a record that describes other bytes.
     removeRecord()
-    try FileError.check(ftruncate(file.descriptor, 0))
+    try file.truncate(to: 0)
     (digest, size, writebackOffset) = (Digest(), 0, 0)
-    guard isResumable, path == area.partialPath(key) else { return }
+    guard isResumable, file.name == area.partialPath(key) else { return }
     let record = JSONValue.object {
       $0.member("boot", Self.bootID)
       $0.member("validator", ifPresent: version.validator)
@@ -122,12 +121,13 @@ final class StagedFile: @unchecked Sendable {
     }
     hasRecord = true
     area.setHasPartial(key, true)
-    try OpenFile(area.recordPath(key), O_WRONLY | O_CREAT | O_TRUNC).write(Array(record.bytes), at: 0)
+    let options: File.Options = [.writeOnly, .create, .truncate, .noFollow]
+    try File(area.recordPath(key), options, permissions: StoreLimits.filePermissions).write(record.bytes)
   }
 
   private func removeRecord() {
     guard exchange(&hasRecord, with: false) else { return }
-    unlink(area.recordPath(key))
+    try? Directory.removeFile(area.recordPath(key))
     area.setHasPartial(key, false)
   }
 }

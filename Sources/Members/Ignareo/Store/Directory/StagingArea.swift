@@ -1,4 +1,3 @@
-internal import CLinux
 internal import Clockwork
 internal import Fetch
 internal import Glibc
@@ -30,71 +29,77 @@ final class StagingArea: Sendable {
   }
 
   /// A new, locked file that no other download can know.
-  func createTemporary() throws(FileError) -> (OpenFile, path: String) {
-    let name = "\(path)/\(String(UInt64.random(in: 0 ... .max), radix: 36)).tmp"
-    let file = try create(name, O_EXCL)
-    flock(file.descriptor, LOCK_EX | LOCK_NB)
-    return (file, name)
+  func createTemporary() throws(FileError) -> File {
+    let file = try create("\(path)/\(String(UInt64.random(in: 0 ... .max), radix: 36)).tmp", .createNew)
+    try? file.lock()
+    return file
   }
 
   /// Opens or creates the partial file. Nil if another copy of the task has it, or if locks do not work here.
-  func lockPartial(_ key: String) throws(FileError) -> OpenFile? {
-    let file = try create(partialPath(key), 0)
-    guard flock(file.descriptor, LOCK_EX | LOCK_NB) == 0 else {
-      if errno != EWOULDBLOCK { unlink(partialPath(key)) }
+  func lockPartial(_ key: String) throws(FileError) -> File? {
+    let file = try create(partialPath(key), .create)
+    do { try file.lock() } catch {
+      if error.code != EWOULDBLOCK { try? Directory.removeFile(file.name) }
       return nil
     }
-    return isStill(file, at: partialPath(key)) ? file : nil
+    return hasItsName(file) ? file : nil
   }
 
   /// Removes the directory if it is empty, and stale files now and then.
   func tidy() {
-    guard rmdir(path) != 0, errno == ENOTEMPTY else { return }
+    do { return try Directory.removeEmpty(path) } catch { guard error.code == ENOTEMPTY else { return } }
     let now = MonotonicClock.now
     guard now - lastSweep.withLock({ $0 }) > StoreLimits.sweepInterval else { return }
     lastSweep.withLock { $0 = now }
     sweep()
   }
 
-  private func create(_ name: String, _ flags: Int32) throws(FileError) -> OpenFile {
+  private func create(_ name: String, _ creation: File.Options) throws(FileError) -> File {
     // Another thread or process may remove the empty directory between any two calls.
     for _ in 0..<16 {
-      do { return try OpenFile(name, O_RDWR | O_CREAT | flags) } catch { if error.code != ENOENT { throw error } }
-      if mkdir(path, 0o777) == 0 || errno == EEXIST { continue }
-      guard errno == ENOENT else { throw FileError(code: errno) }
+      do { return try File(name, [.readWrite, .noFollow, creation], permissions: StoreLimits.filePermissions) } catch {
+        if error.code != ENOENT { throw error }
+      }
+      if try Self.createIfParentExists(path) { continue }
       // The store was deleted. If its parent is gone too, a disk is probably no longer mounted.
-      if mkdir(root, 0o777) != 0, errno != EEXIST { throw FileError(code: errno == ENOENT ? ENODEV : errno) }
+      if try !Self.createIfParentExists(root) { throw FileError("create the directory \(root)", code: ENODEV) }
     }
-    throw FileError(code: EAGAIN)
+    throw FileError("open \(name)", code: EAGAIN)
+  }
+
+  private static func createIfParentExists(_ path: String) throws(FileError) -> Bool {
+    do { try Directory.create(path, permissions: StoreLimits.directoryPermissions) } catch {
+      guard error.code == ENOENT else { throw error }
+      return false
+    }
+    return true
   }
 
   /// The previous holder of the lock may have published or removed the file after it was opened here.
-  private func isStill(_ file: OpenFile, at name: String) -> Bool {
-    var named = stat()
-    return lstat(name, &named) == 0 && (try? file.status())?.st_ino == named.st_ino
+  private func hasItsName(_ file: File) -> Bool {
+    (try? FileStatus(at: file.name, followsLink: false).inode == file.status().inode) == true
   }
 
   /// Deletes what dead processes left, except for recent files that can be resumed.
   private func sweep() {
-    var status = stat()
-    guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR, let listing = opendir(path) else { return }
-    defer { closedir(listing) }
-    while let entry = readdir(listing) {
-      let name = withUnsafePointer(to: &entry.pointee.d_name.0) { String(cString: $0) }
+    guard (try? FileStatus(at: path, followsLink: false).isDirectory) == true else { return }
+    for name in (try? Directory.names(in: path)) ?? [] {
       let key = String(name.prefix { $0 != "." })
-      if name.hasSuffix(".resume"), access(partialPath(key), F_OK) != 0 { unlink(recordPath(key)) }
-      if name.hasSuffix(".part") || name.hasSuffix(".tmp") { sweep("\(path)/\(name)", key: key) }
+      if name.hasSuffix(".resume"), !Directory.exists(partialPath(key)) { try? Directory.removeFile(recordPath(key)) }
+      if name.hasSuffix(".part") || name.hasSuffix(".tmp") { try? sweep("\(path)/\(name)", key: key) }
     }
-    rmdir(path)
+    try? Directory.removeEmpty(path)
   }
 
-  private func sweep(_ name: String, key: String) {
-    guard let file = try? OpenFile(name, O_RDWR | O_NONBLOCK), let status = try? file.status() else { return }
-    let isRecent = time(nil) - Int(Duration(status.st_mtim).components.seconds) < StoreLimits.partialRetentionSeconds
-    if isRecent, access(recordPath(key), F_OK) == 0 { return setHasPartial(key, true) }
-    guard flock(file.descriptor, LOCK_EX | LOCK_NB) == 0, isStill(file, at: name) else { return }
-    unlink(recordPath(key))
-    unlink(name)
+  private func sweep(_ name: String, key: String) throws(FileError) {
+    let file = try File(name, [.readWrite, .nonBlocking, .noFollow])
+    let age = time(nil) - Int(try file.status().modified.components.seconds)
+    if age < StoreLimits.partialRetentionSeconds, Directory.exists(recordPath(key)) { return setHasPartial(key, true) }
+    try file.lock()
+    guard hasItsName(file) else { return }
+    withExtendedLifetime(file) {
+      for path in [recordPath(key), name] { try? Directory.removeFile(path) }
+    }
     setHasPartial(key, false)
   }
 }

@@ -1,0 +1,276 @@
+import CLinux
+import Glibc
+
+/// An open file, which is closed with its last reference and is not inherited by child processes. Every call blocks.
+package final class File: Sendable {
+  /// The flags of open(2).
+  package struct Options: OptionSet, Sendable {
+    package let rawValue: Int32
+
+    package init(rawValue: Int32) { self.rawValue = rawValue }
+
+    package static let readOnly = Options(rawValue: O_RDONLY)
+    package static let writeOnly = Options(rawValue: O_WRONLY)
+    package static let readWrite = Options(rawValue: O_RDWR)
+    package static let create = Options(rawValue: O_CREAT)
+    /// Fails with `EEXIST` if the file exists.
+    package static let createNew = Options(rawValue: O_CREAT | O_EXCL)
+    package static let truncate = Options(rawValue: O_TRUNC)
+    package static let append = Options(rawValue: O_APPEND)
+    /// Does not wait for the other end of a named pipe, and does not adopt a terminal.
+    package static let nonBlocking = Options(rawValue: O_NONBLOCK | O_NOCTTY)
+    /// Fails with `ELOOP` if the last component is a symbolic link.
+    package static let noFollow = Options(rawValue: O_NOFOLLOW)
+    static let directory = Options(rawValue: O_DIRECTORY)
+  }
+
+  package enum SyncScope: Sendable {
+    /// fdatasync(2): the contents and the size.
+    case data
+    /// fsync(2): also the other metadata.
+    case all
+  }
+
+  package static let standardInput = File(standardStream: STDIN_FILENO, name: "standard input")
+  package static let standardOutput = File(standardStream: STDOUT_FILENO, name: "standard output")
+  package static let standardError = File(standardStream: STDERR_FILENO, name: "standard error")
+
+  private static let chunkBytes = 16 << 10
+
+  package let descriptor: Int32
+  /// Names the file in errors.
+  package let name: String
+  private let ownsDescriptor: Bool
+
+  /// - Parameters:
+  ///   - permissions: of a new file, before the umask.
+  ///   - directory: the base of a relative path, instead of the working directory.
+  ///   - name: replaces the path in errors.
+  package init(
+    _ path: String, _ options: Options = .readOnly, permissions: UInt32 = 0o600, in directory: File? = nil,
+    name: String? = nil
+  ) throws(FileError) {
+    let opened = openat(directory?.descriptor ?? AT_FDCWD, path, options.rawValue | O_CLOEXEC, permissions)
+    descriptor = try FileError.check(opened, "open \(name ?? path)")
+    self.name = name ?? path
+    ownsDescriptor = true
+  }
+
+  private init(standardStream descriptor: Int32, name: String) {
+    // An output that was closed at the start is `/dev/null` by now, and writing to it has to fail.
+    let isClosed = descriptor != STDIN_FILENO && ProcessSetup.closedStandardStreams.contains(descriptor)
+    self.descriptor = isClosed ? -1 : descriptor
+    self.name = name
+    ownsDescriptor = false
+  }
+
+  deinit { if ownsDescriptor { close(descriptor) } }
+
+  /// Nil if there is no such file.
+  package static func openIfExists(_ path: String, _ options: Options = .readOnly) throws(FileError) -> File? {
+    do { return try File(path, options) } catch {
+      guard error.code == ENOENT else { throw error }
+      return nil
+    }
+  }
+
+  /// Creates a file that only its owner may read, and whose path is `prefix` and six random characters.
+  package static func createTemporary(prefix: String, name: String) throws(FileError) -> (file: File, path: String) {
+    let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789")
+    var attempts = 100
+    while true {
+      let path = prefix + (0..<6).compactMap { _ in alphabet.randomElement() }
+      attempts -= 1
+      do { return (try File(path, [.readWrite, .createNew], name: name), path) } catch {
+        guard error.code == EEXIST, attempts > 0 else {
+          throw FileError("create a temporary file for \(name)", code: error.code)
+        }
+      }
+    }
+  }
+
+  // MARK: Metadata
+
+  package var isTerminal: Bool { isatty(descriptor) == 1 }
+
+  package func status() throws(FileError) -> FileStatus {
+    var status = stat()
+    try FileError.check(fstat(descriptor, &status), "stat \(name)")
+    return FileStatus(status)
+  }
+
+  /// Copies the owner and the permissions, as far as this process may.
+  package func copyAccess(from status: FileStatus) {
+    fchown(descriptor, status.owner, status.group)
+    fchmod(descriptor, status.permissions)
+  }
+
+  // MARK: Reading
+
+  /// The first `limit` bytes of a file or a pipe.
+  package static func contents(at path: String, limit: Int = 1 << 20) throws(FileError) -> [UInt8] {
+    try File(path).readToEnd(limit: limit)
+  }
+
+  /// The first MiB of a file; empty if it cannot be read.
+  package static func text(at path: String) -> String {
+    String(decoding: (try? contents(at: path)) ?? [], as: UTF8.self)
+  }
+
+  /// Reads from the current position.
+  package func readToEnd(limit: Int) throws(FileError) -> [UInt8] {
+    var bytes: [UInt8] = []
+    while bytes.count < limit {
+      let chunk = try read(upTo: min(Self.chunkBytes, limit - bytes.count))
+      guard !chunk.isEmpty else { break }
+      bytes += chunk
+    }
+    return bytes
+  }
+
+  /// Reads the bytes that are available at the current position; empty at the end.
+  package func read(upTo limit: Int) throws(FileError) -> [UInt8] {
+    try makeArray(capacity: limit) { buffer in
+      var count: Int
+      repeat { count = Glibc.read(descriptor, buffer.baseAddress, limit) } while count < 0 && errno == EINTR
+      return count
+    }
+  }
+
+  /// Returns fewer bytes only at the end of the file.
+  package func read(_ count: Int, at offset: Int) throws(FileError) -> [UInt8] {
+    try makeArray(capacity: count) { fill($0.extracting(0..<count), at: offset) }
+  }
+
+  /// Overwrites a range of `bytes`.
+  ///
+  /// - Returns: false if the file ends first.
+  package func read(into bytes: inout [UInt8], _ range: Range<Int>, at offset: Int) throws(FileError) -> Bool {
+    let count = bytes.withUnsafeMutableBufferPointer { fill($0.extracting(range), at: offset) }
+    return try FileError.check(count, "read \(name)") == range.count
+  }
+
+  /// - Parameter read: returns the number of bytes that it has read, or -1 with `errno`.
+  private func makeArray(capacity: Int, _ read: (UnsafeMutableBufferPointer<UInt8>) -> Int) throws(FileError)
+    -> [UInt8]
+  {
+    var code: Int32?
+    let bytes = [UInt8](unsafeUninitializedCapacity: capacity) { buffer, initialized in
+      let count = read(buffer)
+      if count < 0 { code = errno } else { initialized = count }
+    }
+    if let code { throw FileError("read \(name)", code: code) }
+    return bytes
+  }
+
+  /// - Returns: the number of bytes read, or -1 with `errno`.
+  private func fill(_ buffer: UnsafeMutableBufferPointer<UInt8>, at offset: Int) -> Int {
+    var done = 0
+    while done < buffer.count {
+      let count = pread(descriptor, buffer.extracting(done...).baseAddress, buffer.count - done, offset + done)
+      if count == 0 { break }
+      if count > 0 { done += count } else if errno != EINTR { return -1 }
+    }
+    return done
+  }
+
+  /// Makes the kernel read further ahead.
+  package func adviseSequentialReads() { posix_fadvise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL) }
+
+  // MARK: Writing
+
+  /// Writes all bytes, at `offset` or else at the current position.
+  package func write(_ bytes: ArraySlice<UInt8>, at offset: Int? = nil) throws(FileError) {
+    var done = 0
+    while done < bytes.count {
+      let count = bytes.dropFirst(done).withUnsafeBytes { rest in
+        guard let offset else { return Glibc.write(descriptor, rest.baseAddress, rest.count) }
+        return pwrite(descriptor, rest.baseAddress, rest.count, offset + done)
+      }
+      // Some file systems report a full disk by writing nothing, and a retry would never end.
+      let code = count < 0 ? errno : ENOSPC
+      if count > 0 {
+        done += count
+      } else if code == EAGAIN {
+        // Another process has made an inherited pipe non-blocking.
+        var writable = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+        poll(&writable, 1, -1)
+      } else if code != EINTR {
+        throw FileError("write \(name)", code: code)
+      }
+    }
+  }
+
+  /// Like `write`, but from Linux 6.14 the bytes leave the page cache once they are on the disk. For a long file that
+  /// saves two thirds of the CPU time, because the same few pages are reused.
+  package func writeUncached(_ bytes: ArraySlice<UInt8>, at offset: Int) throws(FileError) {
+    let done = max(0, bytes.withUnsafeBytes { shim_write_uncached(descriptor, $0.baseAddress, $0.count, offset) })
+    try write(bytes.dropFirst(done), at: offset + done)
+  }
+
+  package func truncate(to size: Int) throws(FileError) {
+    try FileError.check(ftruncate(descriptor, size), "truncate \(name)")
+  }
+
+  /// Moves the current position to the start. A pipe or a terminal has none.
+  package func rewind() { lseek(descriptor, 0, SEEK_SET) }
+
+  // MARK: Durability
+
+  package func sync(_ scope: SyncScope) throws(FileError) {
+    try FileError.check(scope == .data ? fdatasync(descriptor) : fsync(descriptor), "sync \(name)")
+  }
+
+  /// Succeeds for a pipe, a device, or a directory on a file system that cannot sync one.
+  package func syncIfSupported(_ scope: SyncScope) throws(FileError) {
+    do { try sync(scope) } catch { if error.code != EINVAL { throw error } }
+  }
+
+  /// Waits until everything that any process has written to this file's file system is on the disk.
+  package func syncFileSystem() throws(FileError) { try FileError.check(syncfs(descriptor), "sync \(name)") }
+
+  /// Starts writing a range to the disk, and does not wait.
+  package func startWriteback(of range: Range<Int>) { shim_start_writeback(descriptor, range.lowerBound, range.count) }
+
+  /// Throws the write errors that NFS reports only when a descriptor is closed.
+  package func checkDeferredWrites() throws(FileError) {
+    try FileError.check(close(duplicateDescriptor()), "write \(name)")
+  }
+
+  private func duplicateDescriptor() throws(FileError) -> Int32 {
+    try FileError.check(fcntl(descriptor, F_DUPFD_CLOEXEC, 0), "open \(name)")
+  }
+
+  // MARK: Locking
+
+  /// A lock that outlives its `File`: only `release` or the end of the process ends it.
+  package struct LastingLock: Sendable {
+    fileprivate let descriptor: Int32
+
+    /// Call it at most once.
+    package func release() { close(descriptor) }
+  }
+
+  /// Acquires an exclusive flock(2) until the file is closed.
+  ///
+  /// - Throws: `EWOULDBLOCK` if the lock is held, and other errors if the file system has no locks.
+  package func lock() throws(FileError) { try FileError.check(flock(descriptor, LOCK_EX | LOCK_NB), "lock \(name)") }
+
+  /// Like `lock`.
+  package func lockUntilReleased() throws(FileError) -> LastingLock {
+    try lock()
+    return LastingLock(descriptor: try duplicateDescriptor())
+  }
+
+  /// Acquires an open file description lock until the file is closed. It does not conflict with flock(2).
+  ///
+  /// - Returns: false if the lock is held. On a file system without locks, it returns true.
+  package func tryWriteLock() -> Bool {
+    // `F_OFD_SETLK` is hidden behind a feature macro.
+    let setLock: Int32 = 37
+    var lock = Glibc.flock()
+    lock.l_type = Int16(F_WRLCK)
+    lock.l_whence = Int16(SEEK_SET)
+    return fcntl(descriptor, setLock, &lock) == 0 || errno != EAGAIN && errno != EACCES
+  }
+}

@@ -1,0 +1,38 @@
+import CLinux
+import Glibc
+
+/// The result of stat(2).
+package struct FileStatus: Sendable {
+  package let isRegular: Bool
+  package let isDirectory: Bool
+  package let size: Int
+  package let inode: UInt
+  /// Since 1970.
+  package let modified: Duration
+  let owner: uid_t
+  let group: gid_t
+  let permissions: mode_t
+  private let device: dev_t
+
+  /// Blocks.
+  package init(at path: String, followsLink: Bool = true) throws(FileError) {
+    var status = stat()
+    try FileError.check(followsLink ? stat(path, &status) : lstat(path, &status), "stat \(path)")
+    self.init(status)
+  }
+
+  init(_ status: stat) {
+    isRegular = status.st_mode & S_IFMT == S_IFREG
+    isDirectory = status.st_mode & S_IFMT == S_IFDIR
+    size = status.st_size
+    inode = status.st_ino
+    modified = Duration(status.st_mtim)
+    owner = status.st_uid
+    group = status.st_gid
+    permissions = status.st_mode & 0o777
+    device = status.st_dev
+  }
+
+  /// Whether both describe one file, under whichever names.
+  package func isSameFile(as other: FileStatus) -> Bool { device == other.device && inode == other.inode }
+}
