@@ -154,7 +154,10 @@ let package = Package(
     machine("Simulation", ["Clockwork", "JSON", "Swim", "Messages", "Gate", "Batch"]),
     target(
       "Job",
-      ["Clockwork", "JSON", "HTTP", "Messages", "Fetch", "Flow", "Batch", "Loop", "Net", "Coordinator", "Tables"]),
+      [
+        "Clockwork", "JSON", "HTTP", "Messages", "Fetch", "Flow", "Pagination", "Batch", "Tables", "Loop", "Charsets",
+        "Net",
+      ]),
     .executableTarget(
       name: "Main",
       dependencies: [
@@ -215,7 +218,7 @@ let package = Package(
       [
         "Coordinator", "Digests", "Contract", "Messages", "Batch", "Flags", "Gossip", "Swim", "Net", "Loop", "JSON",
         "HTTP",
-        "Clockwork", "Postgres", "PostgresServer", "Optimized",
+        "Clockwork", "Postgres", "PostgresServer", "Optimized", "Tables",
       ]),
     tests(of: "Job", ["Job", "Batch", "Clockwork", "Fetch", "JSON", "Loop", "Tables"]),
     tests(of: "Simulation", ["Simulation", "Swim"]),

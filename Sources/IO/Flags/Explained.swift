@@ -1,3 +1,5 @@
+import Clockwork
+
 /// Names with what is to be said about each, wrapped to fit a terminal: a help page's commands and flags.
 package struct Explained {
   /// Help is wrapped to this many columns in a pipe and on wider terminals.

@@ -83,3 +83,10 @@ extension EventLoop {
     }
   }
 }
+
+extension Task {
+  /// Waits for the task's result, and cancels the task if the caller is cancelled.
+  package func join() async -> Result<Success, Failure> {
+    await withTaskCancellationHandler(operation: { await result }, onCancel: cancel)
+  }
+}

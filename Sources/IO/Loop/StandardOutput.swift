@@ -10,15 +10,14 @@ package enum StandardOutput {
   ///
   /// - Parameter unread: called where it waits.
   package static func write(_ bytes: [UInt8], unread: () -> Void) {
-    guard !hasRoom || bytes.count > roomBytes else { return writeAll(bytes) }
+    let writeAll: @Sendable () -> Void = { try? File.standardOutput.write(bytes[...]) }
+    guard !hasRoom || bytes.count > roomBytes else { return writeAll() }
     unread()
-    _ = BlockingThread("standard-output") { writeAll(bytes) }.start()
+    _ = BlockingThread("standard-output") { writeAll() }.start()
   }
 
   private static var hasRoom: Bool {
     var wanted = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
     return poll(&wanted, 1, 0) != 0
   }
-
-  private static func writeAll(_ bytes: [UInt8]) { try? File.standardOutput.write(bytes[...]) }
 }

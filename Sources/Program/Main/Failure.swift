@@ -1,4 +1,3 @@
-import Glibc
 import Job
 import Loop
 
@@ -14,16 +13,19 @@ struct Failure: Error, Equatable, CustomStringConvertible {
     (self.text, self.status, self.code) = (text, status, code)
   }
 
-  init(_ error: Int32, _ action: String) { self.init("\(action): \(String(cString: strerror(error)))") }
+  init(_ error: FileError, _ action: String) { self.init("\(action): \(error.systemMessage)") }
 
-  init(_ error: FileError, _ action: String) { self.init(error.code, action) }
+  init(_ error: JobError) {
+    self.init(
+      error.description, status: error.kind == .failure ? .failed : error.kind == .refusal ? .usage : .interrupted)
+  }
 
-  init(_ error: JobError) { self.init(error.description, status: error.isRefusal ? .usage : .failed) }
+  init(wrapping error: any Error) {
+    self = error as? Failure ?? (error as? JobError).map(Self.init) ?? Self("\(error)")
+  }
 
   static func wrapping<Value>(_ body: () throws -> Value) throws(Failure) -> Value {
-    do { return try body() } catch {
-      throw error as? Failure ?? (error as? JobError).map { Failure($0) } ?? Failure("\(error)")
-    }
+    do { return try body() } catch { throw Failure(wrapping: error) }
   }
 
   var description: String { text }

@@ -38,12 +38,9 @@ import Loop
       return try command.run(try scan(arguments, for: command))
     } catch let error as UsageError {
       return usage("ignareo \(name): \(error)")
-    } catch let failure as Failure {
-      Terminal.say("ignareo \(name): \(failure)")
-      return failure.status
     } catch {
       Terminal.say("ignareo \(name): \(error)")
-      return .failed
+      return Failure(wrapping: error).status
     }
   }
 

@@ -217,3 +217,10 @@ def test_a_backup_names_the_batches_that_it_cannot_read(cluster):
     shutil.rmtree(log.parent)
     cluster.restart_coordinator()
     assert backup(cluster)["batches"] == 1
+
+
+@pytest.mark.parametrize(("path", "left"), [("new/../empty", {"empty", "new"}), ("new//", {"empty"})])
+def test_a_failed_restore_removes_only_a_directory_that_it_created(path, left):
+    os.mkdir("empty")
+    assert ignareo("restore", write("backup.tar", ["no backup"]), "--data", path).returncode == 1
+    assert set(os.listdir()) == {"backup.tar", *left}

@@ -1,5 +1,6 @@
 """Jobs on file systems with quirks, which a preloaded library adds to the C library's calls."""
 
+import errno
 import os
 import pathlib
 import subprocess
@@ -29,8 +30,9 @@ static const char *path_of(int file, char path[4096]) {
 int fsync(int file) {
   char path[4096];
   struct stat status;
-  if (getenv("NO_DIRECTORY_SYNC") && fstat(file, &status) == 0 && S_ISDIR(status.st_mode)) {
-    errno = EINVAL;
+  int is_chosen = !getenv("ONLY") || strcmp(path_of(file, path), getenv("ONLY")) == 0;
+  if (getenv("NO_DIRECTORY_SYNC") && is_chosen && fstat(file, &status) == 0 && S_ISDIR(status.st_mode)) {
+    errno = atoi(getenv("NO_DIRECTORY_SYNC"));
     return -1;
   }
   int log = open("synced", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
@@ -73,10 +75,15 @@ def test_the_state_directory_is_durable_before_the_first_write_is_sent(shim, fla
 def test_a_job_runs_where_directories_cannot_be_synced(shim):
     site = Site()
     tasks = write("orders.ndjson", [post(site.url)])
-    done = ignareo("run", tasks, "-o", "out.ndjson", env={**shim, "NO_DIRECTORY_SYNC": "1"})
+    done = ignareo("run", tasks, "-o", "out.ndjson", env={**shim, "NO_DIRECTORY_SYNC": str(errno.EINVAL)})
     assert done.returncode == 0, done.stderr
     assert [result["status"] for result in results(pathlib.Path("out.ndjson").read_text())] == ["ok"]
     assert len(site.requests) == 1
+
+
+def test_a_job_runs_where_only_its_parent_cannot_be_synced(shim):
+    env = {**shim, "NO_DIRECTORY_SYNC": str(errno.EOPNOTSUPP), "ONLY": os.getcwd()}
+    assert ignareo("run", Site().url, "-o", "out.ndjson", env=env).returncode == 0
 
 
 def test_a_download_whose_write_stores_nothing_reports_a_full_disk(shim):

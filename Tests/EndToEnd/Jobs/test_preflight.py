@@ -140,3 +140,29 @@ def test_a_logged_in_crawl_needs_a_coordinator_that_routes_it(flags, is_refused)
     done = ignareo("crawl", Site().url, "--coordinator", old.url, *flags.split())
     assert ("--ignore-check old_coordinator" in done.stderr) == is_refused
     assert any(request.method == "POST" for request in old.requests) != is_refused
+
+
+@pytest.mark.parametrize(
+    ("flags", "error"),
+    [
+        (["-H", "Authorization: {{$secret.KEY}}"], "export KEY and add --secret KEY"),
+        (["--summary-by", "value.staus"], "did you mean value.status?"),
+        (["--template", '{"task":"http","args":{"url":"{{url}}"}}', "--format", "csv"], "contains no tasks"),
+    ],
+)
+def test_a_dry_run_refuses_what_submit_refuses(flags, error):
+    coordinator = Site()
+    rows = write("rows.txt", ["url" if "csv" in flags else coordinator.url])
+    dry, real = (ignareo("submit", rows, *flags, "--coordinator", coordinator.url, *end) for end in (["--dry-run"], []))
+    assert error in real.stderr
+    assert (dry.returncode, dry.stdout, dry.stderr) == (real.returncode, "", real.stderr)
+    assert real.returncode != 0
+    assert coordinator.requests == []
+
+
+def test_a_dry_run_with_its_secret_passes_and_does_not_print_it():
+    url = Site().url
+    flags = ["-H", "Authorization: {{$secret.KEY}}", "--secret", "KEY", "--coordinator", url, "--dry-run"]
+    done = ignareo("submit", url, *flags, env={"KEY": "hunter2-hunter2"})
+    assert done.returncode == 0, done.stderr
+    assert "hunter2" not in done.stdout + done.stderr

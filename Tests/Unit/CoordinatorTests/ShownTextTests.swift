@@ -1,5 +1,6 @@
 import JSON
 import Net
+import Tables
 import Testing
 
 @testable import Coordinator

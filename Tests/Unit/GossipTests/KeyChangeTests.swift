@@ -86,13 +86,13 @@ import Testing
     let link = file.path + "-link"
     #expect(symlink(file.path, link) == 0)
     defer { unlink(link) }
-    #expect(try KeyFileWriter.write(try #require(Keyring(keys: [second, first])), to: link) == .onDisk)
+    #expect(try #require(Keyring(keys: [second, first])).write(to: link) == .onDisk)
     #expect(try Keyring.reading(file: file.path).keys == [second, first])
     var facts = stat()
     #expect(stat(file.path, &facts) == 0 && facts.st_mode & 0o777 == 0o600)
     #expect(lstat(link, &facts) == 0 && facts.st_mode & S_IFMT == S_IFLNK)
     #expect(throws: FileError.self) {
-      try KeyFileWriter.write(try #require(Keyring(keys: [first])), to: "/nowhere/key")
+      try #require(Keyring(keys: [first])).write(to: "/nowhere/key")
     }
   }
 

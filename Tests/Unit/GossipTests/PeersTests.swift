@@ -71,9 +71,9 @@ import Testing
     let folder = try TemporaryFolder()
     let deep = folder.path + "/a/b"
     let first = try PeersFile.open(folder: deep)
-    #expect(throws: PeersFileError.self) { try PeersFile.open(folder: deep) }
+    #expect(throws: FileError.self) { try PeersFile.open(folder: deep) }
     do { _ = try PeersFile.open(folder: deep) } catch {
-      #expect(error.text.contains("another process uses the directory \(deep)"))
+      #expect(PeersFile.cause(of: error, in: deep).contains("another process uses the directory \(deep)"))
     }
     first.close()
     try PeersFile.open(folder: deep).close()

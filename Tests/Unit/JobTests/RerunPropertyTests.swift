@@ -52,7 +52,7 @@ import Testing
       let ending: JobRunner.Ending
       do { ending = try await runner.run(to: output) } catch {
         if !note.isEmpty, "\(error)".contains("restore the ids") { return false }
-        let isRightlyRefused = (error as? JobError)?.isRefusal == true && attachment != "old" && !job.sendsOnlyNew
+        let isRightlyRefused = (error as? JobError)?.kind == .refusal && attachment != "old" && !job.sendsOnlyNew
         guard isRightlyRefused || error is FakeCluster.Killed else { throw error }
         return false
       }

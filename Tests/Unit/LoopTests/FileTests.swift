@@ -67,9 +67,6 @@ import Testing
     try file.write([9, 1, 2, 3][1...], at: 2)
     try file.writeUncached([4, 5], at: 5)
     #expect(try file.read(100, at: 1) == [0, 1, 2, 3, 4, 5])
-    var block: [UInt8] = [7, 7, 7, 7]
-    #expect(try file.read(into: &block, 1..<3, at: 4) && block == [7, 3, 4, 7])
-    #expect(try !file.read(into: &block, 0..<4, at: 4))
     #expect(try File.contents(at: file.name, limit: 3) == [0, 0, 1])
   }
 

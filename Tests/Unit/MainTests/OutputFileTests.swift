@@ -1,5 +1,6 @@
 import Flags
 import Glibc
+import Job
 import Testing
 
 @testable import Main

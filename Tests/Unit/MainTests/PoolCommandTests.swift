@@ -1,6 +1,7 @@
 import Flags
 import HTTP
 import JSON
+import Job
 import Net
 import Testing
 
@@ -79,7 +80,7 @@ import Testing
       exchange.collectBody(upTo: 1_000) { _ in exchange.respond(text: #"{"id":"b"}"#) }
     } _: { client, fake in
       let input = try InputFile("/dev/null")
-      _ = try await Upload(client, input, idempotencyKey: nil, to: .batches(isOpen: true)).send()
+      _ = try await Upload(client, Submission(target: .batches(isOpen: true))).send(input)
       return fake.targets
     }
     #expect(target == ["/batches?open=true"])

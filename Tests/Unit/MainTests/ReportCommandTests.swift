@@ -1,5 +1,6 @@
 import Glibc
 import HTTP
+import Job
 import Net
 import Testing
 

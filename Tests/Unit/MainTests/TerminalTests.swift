@@ -91,7 +91,7 @@ import Testing
   @Test("why nothing can be written is known")
   func full() throws {
     let file = try File("/dev/full", .writeOnly)
-    #expect(throws: FileError("write /dev/full", code: ENOSPC)) { try Terminal.write([0x61], to: file) }
-    try Terminal.write([], to: file)
+    #expect(throws: FileError("write /dev/full", code: ENOSPC)) { try file.writeForDisplay([0x61]) }
+    try file.writeForDisplay([])
   }
 }

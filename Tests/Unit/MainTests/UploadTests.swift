@@ -1,5 +1,6 @@
 import Glibc
 import HTTP
+import Job
 import Loop
 import Net
 import Testing
@@ -32,7 +33,7 @@ import Testing
         exchange.respond(text: "{}")
       }
     } _: { client, _ in
-      _ = try await Upload(client, input, name: name, idempotencyKey: nil).send()
+      _ = try await Upload(client, Submission(name: name)).send(input)
       return box.sent
     }
   }
@@ -89,7 +90,7 @@ import Testing
     } _: { client, fake in
       // It gives its bytes once, as a pipe does.
       let input = InputFile(holding: text.utf8, name: "standard input")
-      return (try await Upload(client, input, idempotencyKey: "k").send().isNew, fake.targets.count)
+      return (try await Upload(client, Submission(idempotencyKey: "k")).send(input).isNew, fake.targets.count)
     }
     #expect(count == 2 && !isNew && box.sent.body == Array(text.utf8))
   }

@@ -19,11 +19,6 @@ package struct Directory: Sendable {
     try File(parent, .directory, name: "the directory").syncIfSupported(.all)
   }
 
-  /// Like `syncParent`, but accepts a parent that is writable and not readable, which cannot be opened for a sync.
-  package static func syncParentIfReadable(of path: String) throws(FileError) {
-    do { try syncParent(of: path) } catch { if error.code != EACCES { throw error } }
-  }
-
   // MARK: Looking up
 
   /// Follows symbolic links.

@@ -1,4 +1,5 @@
 import CLinux
+import Clockwork
 import Glibc
 
 /// An open file, which is closed with its last reference and is not inherited by child processes. Every call blocks.
@@ -91,8 +92,6 @@ package final class File: Sendable {
 
   // MARK: Metadata
 
-  package var isTerminal: Bool { isatty(descriptor) == 1 }
-
   package func status() throws(FileError) -> FileStatus {
     var status = stat()
     try FileError.check(fstat(descriptor, &status), "stat \(name)")
@@ -110,6 +109,14 @@ package final class File: Sendable {
   /// The first `limit` bytes of a file or a pipe.
   package static func contents(at path: String, limit: Int = 1 << 20) throws(FileError) -> [UInt8] {
     try File(path).readToEnd(limit: limit)
+  }
+
+  /// Like `contents`, but nil if there is no such file. Every error is one of reading.
+  package static func contentsIfExists(at path: String, limit: Int) throws(FileError) -> [UInt8]? {
+    do { return try contents(at: path, limit: limit) } catch {
+      guard error.code == ENOENT else { throw FileError("read \(path)", code: error.code) }
+      return nil
+    }
   }
 
   /// The first MiB of a file; empty if it cannot be read.
@@ -138,16 +145,16 @@ package final class File: Sendable {
   }
 
   /// Returns fewer bytes only at the end of the file.
-  package func read(_ count: Int, at offset: Int) throws(FileError) -> [UInt8] {
-    try makeArray(capacity: count) { fill($0.extracting(0..<count), at: offset) }
-  }
-
-  /// Overwrites a range of `bytes`.
-  ///
-  /// - Returns: false if the file ends first.
-  package func read(into bytes: inout [UInt8], _ range: Range<Int>, at offset: Int) throws(FileError) -> Bool {
-    let count = bytes.withUnsafeMutableBufferPointer { fill($0.extracting(range), at: offset) }
-    return try FileError.check(count, "read \(name)") == range.count
+  package func read(_ limit: Int, at offset: Int) throws(FileError) -> [UInt8] {
+    try makeArray(capacity: limit) { buffer in
+      var done = 0
+      while done < limit {
+        let count = pread(descriptor, buffer.extracting(done...).baseAddress, limit - done, offset + done)
+        if count == 0 { break }
+        if count > 0 { done += count } else if errno != EINTR { return -1 }
+      }
+      return done
+    }
   }
 
   /// - Parameter read: returns the number of bytes that it has read, or -1 with `errno`.
@@ -161,17 +168,6 @@ package final class File: Sendable {
     }
     if let code { throw FileError("read \(name)", code: code) }
     return bytes
-  }
-
-  /// - Returns: the number of bytes read, or -1 with `errno`.
-  private func fill(_ buffer: UnsafeMutableBufferPointer<UInt8>, at offset: Int) -> Int {
-    var done = 0
-    while done < buffer.count {
-      let count = pread(descriptor, buffer.extracting(done...).baseAddress, buffer.count - done, offset + done)
-      if count == 0 { break }
-      if count > 0 { done += count } else if errno != EINTR { return -1 }
-    }
-    return done
   }
 
   /// Makes the kernel read further ahead.
@@ -199,6 +195,11 @@ package final class File: Sendable {
         throw FileError("write \(name)", code: code)
       }
     }
+  }
+
+  /// Like `write`, but a terminal gets escapes instead of the control characters that it would obey.
+  package func writeForDisplay(_ bytes: ArraySlice<UInt8>) throws(FileError) {
+    try write(isatty(descriptor) == 1 ? HiddenControls.shown(bytes) : bytes)
   }
 
   /// Like `write`, but from Linux 6.14 the bytes leave the page cache once they are on the disk. For a long file that

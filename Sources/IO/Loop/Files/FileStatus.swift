@@ -1,8 +1,8 @@
 import CLinux
 import Glibc
 
-/// The result of stat(2).
-package struct FileStatus: Sendable {
+/// The result of stat(2). It changes when the file is written or replaced.
+package struct FileStatus: Equatable, Sendable {
   package let isRegular: Bool
   package let isDirectory: Bool
   package let size: Int
@@ -11,7 +11,8 @@ package struct FileStatus: Sendable {
   package let modified: Duration
   let owner: uid_t
   let group: gid_t
-  let permissions: mode_t
+  package let permissions: UInt32
+  private let changed: Duration
   private let device: dev_t
 
   /// Blocks.
@@ -30,6 +31,7 @@ package struct FileStatus: Sendable {
     owner = status.st_uid
     group = status.st_gid
     permissions = status.st_mode & 0o777
+    changed = Duration(status.st_ctim)
     device = status.st_dev
   }
 

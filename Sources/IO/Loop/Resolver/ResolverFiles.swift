@@ -10,7 +10,7 @@ final class ResolverFiles: Sendable {
 
   private let root: String
   /// Block lists make the hosts file large, so it is parsed only when it changes, and once for all loops.
-  private let hosts = Lock<(stamp: [Int], table: HostsFile)>(([], HostsFile()))
+  private let hosts = Lock<(stamp: FileStatus?, table: HostsFile)>((nil, HostsFile()))
 
   /// - Parameter root: the directory that contains `etc`.
   init(root: String) { self.root = root }
@@ -51,10 +51,8 @@ final class ResolverFiles: Sendable {
   }
 
   private func readHosts() -> HostsFile? {
-    var status = stat()
-    guard stat(root + "/etc/hosts", &status) == 0 else { return HostsFile() }
-    guard status.st_size < Self.largestFile else { return nil }
-    let stamp = [Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec]
+    guard let stamp = try? FileStatus(at: root + "/etc/hosts") else { return HostsFile() }
+    guard stamp.size < Self.largestFile else { return nil }
     return hosts.withLock { known in
       if known.stamp != stamp {
         guard let text = text(of: "hosts") else { return nil }

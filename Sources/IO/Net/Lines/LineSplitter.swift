@@ -20,8 +20,8 @@ package struct LineSplitter {
   package private(set) var number = 0
 
   /// - Parameter limit: bytes that a line may have, its line break not counted; what is held never exceeds it by more
-  ///   than one piece.
-  package init(limit: Int) { self.limit = limit }
+  ///   than one piece. Without one, no call throws.
+  package init(limit: Int = .max - 1) { self.limit = limit }
 
   /// What is kept of a line whose end has not come.
   package var heldBytes: Int { rest.count }

@@ -1,3 +1,4 @@
+import Flow
 package import JSON
 import Messages
 
@@ -30,6 +31,17 @@ package struct StoredFile: Sendable {
     let values = [request["body_file"]] + (request["files"]?.elements ?? []).map { $0["file"] }
     return values.compactMap { $0.flatMap { try? StoredFile(Argument($0), others: ["append_name"]) } }
   }
+
+  /// The well-formed ones in an `http` task, or in all requests of a flow.
+  package static func all(inTask task: JSONValue) -> [StoredFile] {
+    guard task.bytes.firstMatch(of: keySuffix) != nil, let kind = FetchKind(task: task), let args = task["args"] else {
+      return []
+    }
+    return (kind == .flow ? FlowOutline(args).requests : [args]).flatMap(all(in:))
+  }
+
+  /// The end of the keys `file` and `body_file`.
+  private static let keySuffix = Array("file\"".utf8)
 
   var name: String {
     String(decoding: path.utf8.split(separator: UInt8(ascii: "/")).last ?? ""[...].utf8, as: UTF8.self)

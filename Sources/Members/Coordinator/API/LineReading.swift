@@ -22,7 +22,7 @@ struct LineReading<Value: Sendable>: Sendable {
 
   /// - Returns: whether all of it could be cut into lines; behind one that is too long nothing can.
   mutating func take(_ bytes: [UInt8], _ read: Reader) -> Bool {
-    digest?.take(bytes)
+    digest?.update(bytes[...])
     do throws(LineSplitter.TooLong) { try lines.take(bytes) { found.append(($1, read($0))) } } catch { return fail() }
     return true
   }

@@ -1,4 +1,5 @@
 import JSON
+import Tables
 
 /// A result as a row of CSV (RFC 4180). Programs written for the first release read `null` where a value is null.
 enum ResultRow {

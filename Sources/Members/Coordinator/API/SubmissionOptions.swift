@@ -226,7 +226,7 @@ extension SubmissionOptions {
   /// The digest of a submission of which nothing has come.
   var digest: BodyDigest {
     var digest = BodyDigest()
-    digest.take(signature.utf8)
+    digest.update(ArraySlice(signature.utf8))
     return digest
   }
 
@@ -237,7 +237,7 @@ extension SubmissionOptions {
     var own = self.digest
     DecodedBody(exchange, coding).read { event in
       switch event {
-      case .chunk(let bytes): own.take(bytes)
+      case .chunk(let bytes): own.update(bytes[...])
       case .failed(let error): exchange.respond(error)
       case .end: then(own.kept == digest)
       }

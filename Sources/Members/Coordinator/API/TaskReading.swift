@@ -217,7 +217,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
     do throws(HTTPError) { try exchange.hold(FileTasks.heldBytes(for: bytes)) } catch { return refuse(Problem(error)) }
     let hash: @Sendable () -> BodyDigest? = { [digest] in
       var digest = digest
-      digest?.take(bytes)
+      digest?.update(bytes[...])
       return digest
     }
     SideThread.compute(bytes.count, on: loop, hash) { [self] in
@@ -262,7 +262,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
     let (purpose, digest) = (taker.purpose, digest)
     let parse: @Sendable () -> Parsed = {
       var digest = digest
-      if !isHashed { digest?.take(body) }
+      if !isHashed { digest?.update(body[...]) }
       do throws(Problem) { return (.success(try SubmissionDocument(body, for: purpose)), digest) } catch {
         return (.failure(error), digest)
       }

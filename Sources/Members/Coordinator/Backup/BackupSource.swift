@@ -11,7 +11,7 @@ final class BackupSource: @unchecked Sendable {
   private static let metadataBytes = 1 << 20
 
   /// An open descriptor keeps its bytes readable when retention deletes the file.
-  private final class OpenLog {
+  private struct OpenLog {
     let file: File
     var length: Int
 
@@ -112,7 +112,7 @@ final class BackupSource: @unchecked Sendable {
     for kind in LogID.Kind.allCases {
       guard let length = entry.lengths[kind] else { continue }
       let path = folder.path(of: LogID(entry.id, kind))
-      guard let log = try OpenLog(path) else {
+      guard var log = try OpenLog(path) else {
         // Only an ended batch is dropped, and what it leaves for its idempotency key belongs in the backup.
         let rest = entry.isRequired ? [] : try openEndedLogs(of: entry.id)
         if entry.isRequired || rest.isEmpty && exists(entry.id) { throw FileError("open \(path)", code: ENOENT) }

@@ -62,7 +62,8 @@ final class KeyDesk: @unchecked Sendable {
   ) async {
     defer { isWriting = false }
     do {
-      if case .unsynced(let cause) = try await KeyFileWriter.write(keyring, to: file, on: loop) {
+      let outcome = try await BlockingCall.run("key file", on: loop) { Result { try keyring.write(to: file) } }
+      if case .unsynced(let cause) = try outcome.get() {
         log.warning(
           "gossip_keys_unsynced",
           ["cause": "\(cause)", "way_out": "check the disk of \(file): a power failure may restore the old keys"])

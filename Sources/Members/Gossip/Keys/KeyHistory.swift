@@ -1,5 +1,4 @@
 import Flags
-import Glibc
 import Loop
 
 /// The keys that a member last used and the fingerprints of those that it removed, in a file next to its key file.
@@ -18,7 +17,7 @@ struct KeyHistory: Sendable {
   /// Nil until the member has removed a key. Blocks.
   private static func reading(for keyFile: String) throws(UsageError) -> KeyHistory? {
     let path = path(for: keyFile)
-    guard access(path, F_OK) == 0 else { return nil }
+    guard Directory.exists(path) else { return nil }
     let keyring = try Keyring.reading(file: path, origin: "flag --secure")
     let text = String(decoding: (try? File.contents(at: path, limit: GossipLimits.keyFileBytes)) ?? [], as: UTF8.self)
     let lines = text.split(separator: "\n").filter { $0.hasPrefix(removedPrefix) }
@@ -42,7 +41,7 @@ struct KeyHistory: Sendable {
     var keyring = found
     if valid.count < found.keys.count {
       keyring = valid.reduce(history.keyring) { (try? $0.applying(.install($1))) ?? $0 }
-      let isRewritten = (try? KeyFileWriter.write(keyring, to: keyFile)) != nil
+      let isRewritten = (try? keyring.write(to: keyFile)) != nil
       log.warning(
         "gossip_key_file_stale",
         [

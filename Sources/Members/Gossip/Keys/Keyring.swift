@@ -26,6 +26,15 @@ package struct Keyring: Sendable {
     try reading(named: path, origin: origin) { () throws(FileError) in try File(path) }
   }
 
+  package var fileText: String {
+    "# The first key encrypts, all decrypt. Written by `ignareo keys`.\n" + keys.map { $0.base64 + "\n" }.joined()
+  }
+
+  /// Replaces a key file, or the target of a symbolic link to one. Blocks.
+  func write(to path: String) throws(FileError) -> AtomicFile.Outcome {
+    try AtomicFile.write(Array(fileText.utf8), to: Directory.resolve(path))
+  }
+
   package static func readingStandardInput(origin: String) throws(UsageError) -> Keyring {
     try reading(named: File.standardInput.name, origin: origin) { File.standardInput }
   }

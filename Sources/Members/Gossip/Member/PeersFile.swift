@@ -25,32 +25,27 @@ struct PeersFile: Sendable {
   private var path: String { "\(folder)/peers" }
 
   /// Opens the folder, making it if there is none.
-  static func open(folder: String) throws(PeersFileError) -> PeersFile {
-    do throws(FileError) {
-      try Directory.createWithParents(folder)
-      let lock = try File("\(folder)/peers.lock", [.readWrite, .create]).lockUntilReleased()
-      return PeersFile(folder: folder, lock: lock)
-    } catch {
-      guard error.code == EWOULDBLOCK else { throw PeersFileError(text: error.text) }
-      throw PeersFileError(text: "another process uses the directory \(folder); give each its own with --data")
-    }
+  ///
+  /// - Throws: `EWOULDBLOCK` if another process uses it.
+  static func open(folder: String) throws(FileError) -> PeersFile {
+    try Directory.createWithParents(folder)
+    return PeersFile(folder: folder, lock: try File("\(folder)/peers.lock", [.readWrite, .create]).lockUntilReleased())
+  }
+
+  static func cause(of error: FileError, in folder: String) -> String {
+    error.code == EWOULDBLOCK
+      ? "another process uses the directory \(folder); give each its own with --data" : error.text
   }
 
   func close() { lock.release() }
 
   /// - Returns: the peers, and how many lines mean nothing. No file means that nobody is remembered.
-  func read() throws(PeersFileError) -> (peers: [RememberedPeer], badLines: Int) {
-    do throws(FileError) {
-      return Self.parse(try File.openIfExists(path)?.readToEnd(limit: GossipLimits.peersFileBytes)[...] ?? [])
-    } catch {
-      throw PeersFileError(text: "cannot read \(path): \(error.reason)")
-    }
+  func read() throws(FileError) -> (peers: [RememberedPeer], badLines: Int) {
+    Self.parse(try File.contentsIfExists(at: path, limit: GossipLimits.peersFileBytes)?[...] ?? [])
   }
 
-  func write(_ peers: [RememberedPeer]) throws(PeersFileError) {
-    // A power cut that brings the old file back costs a member nothing but its newest peers.
-    do { try AtomicFile.write(Self.text(of: peers), to: path) } catch { throw PeersFileError(text: error.text) }
-  }
+  /// A power cut that brings the old file back costs a member nothing but its newest peers.
+  func write(_ peers: [RememberedPeer]) throws(FileError) { try AtomicFile.write(Self.text(of: peers), to: path) }
 
   // MARK: The text
 
@@ -84,9 +79,4 @@ struct PeersFile: Sendable {
   static func canHold(_ name: String) -> Bool {
     !name.isEmpty && name.utf8.count <= 255 && name.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7f }
   }
-}
-
-/// What went wrong with the file, for people.
-struct PeersFileError: Error, Equatable {
-  let text: String
 }

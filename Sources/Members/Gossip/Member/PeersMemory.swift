@@ -26,7 +26,7 @@ final class PeersMemory: @unchecked Sendable {
     loop.assertCurrent()
     (self.loop, self.log) = (loop, log)
     var file: PeersFile?
-    do throws(PeersFileError) {
+    do throws(FileError) {
       let opened = try PeersFile.open(folder: folder)
       file = opened
       let (remembered, badLines) = try opened.read()
@@ -47,7 +47,7 @@ final class PeersMemory: @unchecked Sendable {
       log.warning(
         "peers_not_remembered",
         [
-          "cause": error.text,
+          "cause": PeersFile.cause(of: error, in: folder),
           "way_out": "until that is fixed, a restart finds the cluster through --join or through the others",
         ])
     }
@@ -99,7 +99,7 @@ final class PeersMemory: @unchecked Sendable {
     let failure: String?
     do throws(LoopError) {
       failure = try await BlockingCall.run("peers", on: loop) {
-        do throws(PeersFileError) { try file.write(list) } catch { return error.text }
+        do throws(FileError) { try file.write(list) } catch { return error.text }
         return nil
       }
     } catch {

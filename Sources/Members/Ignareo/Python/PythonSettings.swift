@@ -1,5 +1,6 @@
 package import Flags
 internal import Glibc
+internal import Loop
 
 /// How a node runs the Python code that clients send: `--python` and its flags.
 package struct PythonSettings: Sendable {
@@ -51,20 +52,15 @@ package struct PythonSettings: Sendable {
 
   /// That of the virtual environment into which pip has installed this program.
   private static var ownInterpreter: String? {
-    guard let resolved = realpath("/proc/self/exe", nil) else { return nil }
-    defer { free(resolved) }
-    let program = String(cString: resolved)
+    guard let program = try? Directory.resolve("/proc/self/exe") else { return nil }
     let directory = program[..<(program.lastIndex(of: "/") ?? program.startIndex)]
-    return access("\(directory)/../pyvenv.cfg", F_OK) == 0 ? "\(directory)/python3" : nil
+    return Directory.exists("\(directory)/../pyvenv.cfg") ? "\(directory)/python3" : nil
   }
 
   /// Symbolic links stay, because they are what makes a virtual environment.
   private static func executable(_ name: String) -> String? {
     let directories = (FlagScanner.environment("PATH") ?? "/usr/bin").split(separator: ":")
     let candidates = name.contains("/") ? [name] : directories.map { "\($0)/\(name)" }
-    return candidates.first { path in
-      var facts = stat()
-      return stat(path, &facts) == 0 && facts.st_mode & S_IFMT == S_IFREG && access(path, X_OK) == 0
-    }
+    return candidates.first { (try? FileStatus(at: $0).isRegular) == true && access($0, X_OK) == 0 }
   }
 }

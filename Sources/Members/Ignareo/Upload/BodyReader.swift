@@ -34,18 +34,21 @@ struct BodyReader: Sendable {
   var inlineBytes: [UInt8] { parts.flatMap(\.segment.inlineBytes) }
 
   func read(_ range: Range<Int>) throws(TaskFailure) -> [UInt8] {
-    var block = [UInt8](repeating: 0, count: range.count)
+    var block: [UInt8] = []
     for part in parts where part.range.overlaps(range) {
       let shared = part.range.clamped(to: range)
       let offset = shared.lowerBound - part.range.lowerBound
-      let target = shared.lowerBound - range.lowerBound..<shared.upperBound - range.lowerBound
       switch part.segment {
-      case .bytes(let bytes): block.replaceSubrange(target, with: bytes[offset..<offset + shared.count])
+      case .bytes(let bytes): block += bytes[offset..<offset + shared.count]
       case .file(let stored):
-        let isUnchanged = try withOpen(stored) { file throws(FileError) in
-          try file.read(into: &block, target, at: offset) ? try Version(of: file) == part.version : false
+        let (piece, version) = try withOpen(stored) { file throws(FileError) in
+          (try file.read(shared.count, at: offset), try Version(of: file))
         }
-        guard isUnchanged else { throw TaskFailure(.internal, "'\(stored.path)' changed during its upload") }
+        guard piece.count == shared.count, version == part.version else {
+          throw TaskFailure(.internal, "'\(stored.path)' changed during its upload")
+        }
+        // Most blocks come from one file, and need no copy.
+        if block.isEmpty { block = piece } else { block += piece }
       }
     }
     return block

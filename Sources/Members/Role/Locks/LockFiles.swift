@@ -1,5 +1,5 @@
 import Flags
-import Glibc
+import Loop
 
 /// Which files lock a member: by their own flags, or all in the folder that `ignareo certs issue` made.
 package struct LockFiles: Sendable, Equatable {
@@ -25,7 +25,7 @@ package struct LockFiles: Sendable, Equatable {
   /// - Throws: a usage error where the folder is not a member's.
   init(secure folder: String) throws(UsageError) {
     func complaint(_ why: String) -> UsageError { UsageError(origin: "flag --secure", why: "\(folder) \(why)") }
-    func has(_ name: String) -> Bool { access("\(folder)/\(name)", F_OK) == 0 }
+    func has(_ name: String) -> Bool { Directory.exists("\(folder)/\(name)") }
     guard has(Name.certificate) else {
       guard has(Name.authorityKey) else {
         throw complaint("is not a member's credentials directory: `ignareo certs issue NAME` creates one")

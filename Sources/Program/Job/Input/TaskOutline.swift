@@ -50,7 +50,7 @@ struct TaskOutline {
   /// The stored files that it sends. None for a flow that saves files, because it may replace them itself.
   var uploads: [StoredFile] {
     let requests = kind == .flow ? FlowOutline(args).requests : args.map { [$0] } ?? []
-    return kind == .flow && requests.contains { $0["save"] != nil } ? [] : requests.flatMap(StoredFile.all)
+    return kind == .flow && requests.contains { $0["save"] != nil } ? [] : requests.flatMap(StoredFile.all(in:))
   }
   /// The arguments that say what it requests: URLs, their queries, and a crawl's scope.
   var locations: [JSONValue] {

@@ -1,5 +1,5 @@
-import Glibc
 import JSON
+import Loop
 import Messages
 
 extension RerunPlan.Findings {
@@ -23,7 +23,7 @@ extension RerunPlan.Findings {
         guard unmatched.remove(id) != nil else { throw .refusal("--resend: several added tasks have the id \(id)") }
         chosenAddedTasks.insert(number)
       }
-      if let directory, let path = result?["value"]?["path"]?.string, access(directory + path, F_OK) != 0 {
+      if let directory, let path = result?["value"]?["path"]?.string, !Directory.exists(directory + path) {
         guard row.flags[.added] || !input.mayGrow else {
           throw .refusal(
             "\(directory + path) is missing, and fetching it would repeat its listing; \(JobError.freshAdvice)")

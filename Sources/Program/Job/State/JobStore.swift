@@ -40,11 +40,10 @@ final class JobStore {
 
   func results() throws(JobError) -> LineFile {
     if let openResults { return openResults }
-    do throws(FileError) {
-      try Directory.create(path)
-      // Without its name, a power failure would lose the whole record of the sent writes.
-      try Directory.syncParentIfReadable(of: path)
-    } catch { throw JobError(error, "cannot create \(path)") }
+    do { try Directory.create(path) } catch { throw JobError(FileError("create \(path)", code: error.code)) }
+    // Otherwise a power failure could lose the record of all sent writes. As for `job.json`, a directory that cannot
+    // be synced does not stop the job.
+    try? Directory.syncParent(of: path)
     let file = try LineFile(path: resultsPath, length: resultsBytes)
     openResults = file
     return file
@@ -53,12 +52,11 @@ final class JobStore {
   // MARK: Reading
 
   private func manifest() throws(JobError) -> JSONValue? {
-    let bytes: [UInt8]?
-    do throws(FileError) { bytes = try File.openIfExists("\(path)/job.json")?.readToEnd(limit: 64 << 20) } catch {
-      throw JobError(error, "cannot read \(path)/job.json")
+    do {
+      return try File.contentsIfExists(at: "\(path)/job.json", limit: 64 << 20).map { try JSONValue.parse($0) }
+    } catch {
+      throw (error as? FileError).map(JobError.init) ?? corruption
     }
-    guard let bytes else { return nil }
-    do { return try JSONValue.parse(bytes) } catch { throw corruption }
   }
 
   /// For a job that is about to be discarded.

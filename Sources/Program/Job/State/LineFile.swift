@@ -27,7 +27,7 @@ package final class LineFile: @unchecked Sendable {
       let file = try File(path, length == 0 ? [.readWrite, .create] : .readWrite)
       size = try file.status().size
       self.file = file
-    } catch { throw JobError(error, "cannot open \(path)") }
+    } catch { throw JobError(error) }
     fileBytes = length ?? size
     guard (0...size).contains(fileBytes) else { throw JobError("\(path) is truncated; \(JobError.freshAdvice)") }
   }
@@ -54,7 +54,7 @@ package final class LineFile: @unchecked Sendable {
 
   func sync() throws(JobError) {
     try flush()
-    do { try file?.sync(.data) } catch { throw JobError(error, "cannot write \(name)") }
+    do { try file?.sync(.data) } catch { throw JobError(FileError("write \(name)", code: error.code)) }
   }
 
   /// Forgets what was appended beyond that length.
@@ -66,7 +66,7 @@ package final class LineFile: @unchecked Sendable {
 
   func flush() throws(JobError) {
     if file == nil { file = try createTemporary() }
-    do { try file?.write(tail[...], at: fileBytes) } catch { throw JobError(error, "cannot write \(name)") }
+    do { try file?.write(tail[...], at: fileBytes) } catch { throw JobError(error) }
     fileBytes += tail.count
     tail.removeAll(keepingCapacity: true)
   }
@@ -76,7 +76,7 @@ package final class LineFile: @unchecked Sendable {
       let (file, path) = try File.createTemporary(prefix: "\(ScratchDirectory.parent)/ignareo-", name: name)
       try? Directory.removeFile(path)
       return file
-    } catch { throw JobError(error, "cannot create \(name)") }
+    } catch { throw JobError(FileError("create \(name)", code: error.code)) }
   }
 
   /// Empty at the end.
@@ -88,7 +88,7 @@ package final class LineFile: @unchecked Sendable {
       let piece = try file.read(min(limit, fileBytes - offset), at: offset)
       guard !piece.isEmpty else { throw FileError("read \(name)", code: EIO) }
       return piece[...]
-    } catch { throw JobError(error, "cannot read \(name)") }
+    } catch { throw JobError(error) }
   }
 
   /// One pass over a file.

@@ -1,5 +1,5 @@
-import Glibc
 import JSON
+import Loop
 
 /// The results of the open round, copied from its cluster as they arrive, so that they outlast their batch.
 ///
@@ -24,7 +24,7 @@ package final class ReceivedResults: @unchecked Sendable {
 
   /// Nil if the file is missing, and not to be created.
   convenience init?(at path: String, creates: Bool) throws(JobError) {
-    let exists = access(path, F_OK) == 0
+    let exists = Directory.exists(path)
     guard exists || creates else { return nil }
     try self.init(LineFile(path: path, length: exists ? nil : 0))
   }

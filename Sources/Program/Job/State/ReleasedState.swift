@@ -1,4 +1,4 @@
-import Coordinator
+import Batch
 import Fetch
 import JSON
 
@@ -83,7 +83,7 @@ struct ReleasedState {
   private func matchingPrefix(of input: JobInput) throws(JobError) -> Int? {
     let tasks = LineFile.Reader(input.lines)
     var (sum, count) = (BodyDigest(), 0)
-    sum.take(slice: ArraySlice((input.job.saveLocation ?? "").utf8))
+    sum.update(ArraySlice((input.job.saveLocation ?? "").utf8))
     while let task = try tasks.nextLine() {
       Self.add(JSONValue(trusted: task), to: &sum)
       count += 1
@@ -105,20 +105,20 @@ struct ReleasedState {
   }
 
   private static func add(_ task: JSONValue, to sum: inout BodyDigest) {
-    sum.take(slice: ArraySlice("\n\(task["task"]?.string ?? "")".utf8))
+    sum.update(ArraySlice("\n\(task["task"]?.string ?? "")".utf8))
     guard let args = task["args"] else { return }
     if FetchKind(task: task) == .flow, let last = args.members?.last, last.key == FlowOverrides.name {
-      return sum.take(slice: args.bytes[..<last.key.raw.startIndex].dropLast(2) + "}".utf8)
+      return sum.update(args.bytes[..<last.key.raw.startIndex].dropLast(2) + "}".utf8)
     }
-    guard FetchKind(task: task) == .http else { return sum.take(slice: args.bytes) }
+    guard FetchKind(task: task) == .http else { return sum.update(args.bytes) }
     args.forEachMember { key, value in
       guard !["want", "proxy", "timeout_s", "max_body_bytes", "ignore_checks", "ok_if"].contains(key.string) else {
         return
       }
-      sum.take(slice: ArraySlice("\n\(key.string):".utf8))
-      if key == "save", value["job"] != nil { return sum.take(slice: value.setting("job", to: nil).bytes) }
-      guard key == "next", value.kind == .object else { return sum.take(slice: value.bytes) }
-      for name in ["by", "while", "max_pages"] { sum.take(slice: (value[name] ?? .null).bytes) }
+      sum.update(ArraySlice("\n\(key.string):".utf8))
+      if key == "save", value["job"] != nil { return sum.update(value.setting("job", to: nil).bytes) }
+      guard key == "next", value.kind == .object else { return sum.update(value.bytes) }
+      for name in ["by", "while", "max_pages"] { sum.update((value[name] ?? .null).bytes) }
     }
   }
 }

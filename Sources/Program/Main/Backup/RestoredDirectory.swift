@@ -7,22 +7,19 @@ final class RestoredDirectory {
   private static let unfinished = "unfinished restore: delete this directory and restore again\n"
   private static let mostFormatBytes = 256
 
-  private enum Member {
-    case none
-    case format
-    case file(File)
-  }
-
   private let path: String
   private let directory: Directory
   private let wasCreated: Bool
-  private var member = Member.none
+  /// The member that is being written; nil for `format`, which stays in memory until the end.
+  private var member: File?
   private var format: [UInt8] = []
 
   init(_ path: String) throws(Failure) {
     self.path = path
-    wasCreated = !Directory.exists(path)
-    do { try Directory.createWithParents(path) } catch { throw Failure(error, "cannot create \(path)") }
+    do {
+      let innermost = try Directory.createWithParents(path).last
+      wasCreated = innermost?.split(separator: "/") == path.split(separator: "/")
+    } catch { throw Failure(error, "cannot create \(path)") }
     let names: [String]
     do throws(FileError) {
       directory = try Directory(path)
@@ -44,7 +41,7 @@ final class RestoredDirectory {
     switch event {
     case .member(let name):
       try closeMember()
-      if name == "format" { member = .format } else { try create(name) }
+      if name != "format" { try create(name) }
     case .data(let bytes): try write(bytes)
     }
   }
@@ -73,21 +70,18 @@ final class RestoredDirectory {
 
   private func create(_ name: String) throws(Failure) {
     for end in name.indices where name[end] == "/" { _ = try? Directory.create(String(name[..<end]), in: directory) }
-    do { member = .file(try File("\(path)/\(name)", [.writeOnly, .createNew])) } catch {
+    do { member = try File("\(path)/\(name)", [.writeOnly, .createNew]) } catch {
       throw Failure(error, "cannot create \(path)/\(name)")
     }
   }
 
   private func write(_ bytes: ArraySlice<UInt8>) throws(Failure) {
-    switch member {
-    case .none: preconditionFailure("data before the first member")
-    case .format: format += bytes.prefix(Self.mostFormatBytes - format.count)
-    case .file(let file): do { try file.write(bytes) } catch { throw Failure(error, "cannot write \(file.name)") }
-    }
+    guard let member else { return format += bytes.prefix(Self.mostFormatBytes - format.count) }
+    do { try member.write(bytes) } catch { throw Failure(error, "cannot write \(member.name)") }
   }
 
   private func closeMember() throws(Failure) {
-    guard case .file(let file) = exchange(&member, with: .none) else { return }
+    guard let file = member.take() else { return }
     do { try file.checkDeferredWrites() } catch { throw Failure(error, "cannot write \(file.name)") }
   }
 }

@@ -42,8 +42,10 @@ struct ClusterAccess: Sendable {
     token = token.map { String($0.prefix { !$0.isWhitespace }) }
   }
 
-  private static func text(_ file: String) throws(FileError) -> String {
-    String(decoding: try File.contents(at: file, limit: fileBytes), as: UTF8.self)
+  /// A directory counts as empty: a container mounts one for a missing file, and plain HTTP needs no CA.
+  private static func text(_ path: String) throws(FileError) -> String {
+    let file = try File(path)
+    return String(decoding: (try? file.readToEnd(limit: fileBytes)) ?? [], as: UTF8.self)
   }
 
   func authenticate(_ request: inout HTTPClientRequest, at url: CoordinatorURL) {

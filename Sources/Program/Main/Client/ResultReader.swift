@@ -1,6 +1,7 @@
 import Clockwork
 import JSON
 import Loop
+import Net
 
 /// Reads a batch's results from one on, and resumes at its cursor when the connection is cut or silent, also at another
 /// coordinator: `seq` rises by one, so that nothing is missed and nothing comes twice.
@@ -86,14 +87,14 @@ final class ResultReader: @unchecked Sendable {
   }
 
   private func readOnce(follow: Bool) async throws(Failure) {
-    var lines = AnswerLines()
+    var lines = LineSplitter()
     var isEmpty = true
     let wanted = statuses.isEmpty ? "" : "&status=\(statuses.joined(separator: ","))"
     let query = "\(isInOrder ? "order=index&from" : "after")=\(after)\(follow ? "&follow=true" : "")\(wanted)"
     do throws(Failure) {
       try await client.follow("/batches/\(id)/results?\(query)&heartbeat=true", silence: silenceLimit) { [self] chunk in
         (isEmpty, silenceLimit) = (false, ClusterClient.silenceLimit)
-        lines.feed(chunk) { line in
+        try? lines.take(chunk) { line, _ in
           // A line without a number is no result: a heartbeat, or a summary at the end.
           guard let seq = seq(of: line), seq > after else { return }
           after = seq
@@ -107,6 +108,6 @@ final class ResultReader: @unchecked Sendable {
       throw error
     }
     // A proxy that ends a response by closing the connection hides that it was cut off.
-    guard !lines.isWithinLine else { throw Failure("the result stream ended in mid-line", status: .unreachable) }
+    guard lines.heldBytes == 0 else { throw Failure("the result stream ended in mid-line", status: .unreachable) }
   }
 }

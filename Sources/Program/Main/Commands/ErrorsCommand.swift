@@ -1,3 +1,4 @@
+import Clockwork
 import Flags
 import JSON
 import Messages

@@ -1,7 +1,5 @@
 import Flags
-import HTTP
 import JSON
-import Net
 
 extension Command {
   static let pools = Command(
@@ -49,7 +47,7 @@ extension Command {
 struct PoolPlan: Sendable {
   enum Work: Sendable {
     case show, close, drop
-    case add(InputFile, SourcePlan, reuse: Int?, key: String?)
+    case add(AddPlan, reuse: Int?)
   }
 
   let name: String
@@ -67,10 +65,7 @@ struct PoolPlan: Sendable {
     case "drop"?: work = .drop
     case "add"?:
       let operands = try flags.operands("NAME", "add", "FILE")
-      try flags.checkIdempotencyKey()
-      let source = try SourcePlan(items: flags, file: operands[2])
-      work = .add(
-        try source.input(), source, reuse: try Self.reuse(flags), key: flags.text("idempotency-key"))
+      work = .add(try AddPlan(flags, file: operands[2], makesItems: true), reuse: try Self.reuse(flags))
     case let other?:
       throw UsageError(origin: "'\(Table.printable(other))'", why: "must be add, close or drop")
     }
@@ -104,13 +99,7 @@ struct PoolPlan: Sendable {
     case .drop:
       try await client.order("/pools/\(name)", method: "DELETE")
       return nil
-    case .add(let input, let source, let reuse, let key):
-      let target = UploadTarget.items(pool: name, reuse: reuse)
-      if source.isDryRun {
-        _ = try await DryRun(client, input, source.order, to: target).run()
-        return nil
-      }
-      return try await Upload(client, input, source.order, idempotencyKey: key, to: target).send().answer
+    case .add(let plan, let reuse): return try await plan.send(to: .items(pool: name, reuse: reuse), client)
     }
   }
 }

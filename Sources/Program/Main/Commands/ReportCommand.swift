@@ -1,4 +1,5 @@
 import Flags
+import Job
 
 extension Command {
   static let report = Command(
@@ -30,6 +31,6 @@ enum ReportCommand {
     output.begin()
     output.write(page)
     output.flush()
-    if let failure = output.failure { throw failure }
+    if let failure = output.failure { throw Failure(failure) }
   }
 }

@@ -1,6 +1,7 @@
 import Batch
 import Flags
 import Glibc
+import Job
 import Loop
 
 extension Command {

@@ -3,6 +3,7 @@ import Coordinator
 import Flags
 import Glibc
 import JSON
+import Job
 import Loop
 
 extension Command {
@@ -82,8 +83,8 @@ struct ResultsPlan {
   }
 
   private func writer(_ output: OutputFile) -> ResultWriter {
-    guard mayBeTable, Terminal.outputIsTerminal else { return ResultWriter(choice, output) }
-    return ResultWriter(tableOf: choice.columns, width: Terminal.outputColumns, output)
+    guard mayBeTable, Terminal.outputIsTerminal else { return ResultWriter(choice, output, emit: Terminal.show) }
+    return ResultWriter(ResultTable(names: choice.columns, width: Terminal.outputColumns), output)
   }
 
   func run(_ client: ClusterClient, _ output: OutputFile) async throws(Failure) -> ExitCode {
@@ -146,7 +147,7 @@ struct ResultsPlan {
 
   private func finish(_ writer: ResultWriter, _ output: OutputFile) throws(Failure) {
     writer.end()
-    if let failure = output.failure { throw failure }
+    if let failure = output.failure { throw Failure(failure) }
     guard !output.isStandardOutput, choice.split == nil, let path = choice.path else { return }
     Terminal.say("\(Quantity.counted(writer.count, "result")) in \(Table.printable(path))")
   }

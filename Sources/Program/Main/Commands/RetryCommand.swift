@@ -2,6 +2,7 @@ import Clockwork
 import Flags
 import HTTP
 import JSON
+import Job
 import Loop
 import Messages
 import Net
@@ -127,7 +128,7 @@ struct RetryPlan: Sendable {
         ).text(width: Terminal.outputColumns)
       }
     if output?.isStandardOutput == true { Terminal.say(text) } else { Terminal.write(text) }
-    if let failure = output?.failure { throw failure }
+    if let failure = output?.failure { throw Failure(failure) }
     return try await conditions.judge(ended, at: client)
   }
 

@@ -1,4 +1,5 @@
 import Flags
+import Job
 import Simulation
 
 extension Command {

@@ -1,6 +1,7 @@
 import Flags
 import Glibc
 import JSON
+import Job
 import Loop
 
 extension Command {
@@ -52,8 +53,8 @@ extension Command {
     let input = try plan.source.input()
     if plan.source.isDryRun {
       return try ClusterClient.run(flags) { client in
-        try await DryRun(client, input, plan.source.order, preflight: Preflight(plan, nil), to: plan.target)
-          .run()
+        try await DryRun(client, plan.submission(Preflight(plan, nil))).run(input)
+        return .well
       }
     }
     let output = try plan.output.path.map { path throws(UsageError) in try OutputFile(path, besides: input) }

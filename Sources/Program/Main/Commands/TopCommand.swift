@@ -3,6 +3,7 @@ import Flags
 import Glibc
 import JSON
 import Loop
+import Net
 
 extension Command {
   static let top = Command(
@@ -52,12 +53,12 @@ enum TopCommand {
 extension ClusterClient {
   /// Hands out what the coordinator tells of the whole cluster each second, until `take` wants no more.
   func followCluster(_ take: @escaping (JSONValue) -> Bool) async throws(Failure) {
-    var lines = AnswerLines()
+    var lines = LineSplitter()
     try await follow(
       "/events",
       while: { bytes in
         var isOver = false
-        lines.feed(bytes) { line in
+        try? lines.take(bytes) { line, _ in
           let label = Array("data: ".utf8)
           guard !isOver, line.starts(with: label), let frame = try? JSONValue.parse(line.dropFirst(label.count)) else {
             return

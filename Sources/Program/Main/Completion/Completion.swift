@@ -1,4 +1,5 @@
 import Flags
+import Job
 
 /// What a shell can offer for a word, read from the help page's own name for it: `FILE|-`, `text|json`, `ID`.
 enum Completion: Equatable {

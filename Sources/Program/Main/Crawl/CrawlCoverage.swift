@@ -1,12 +1,13 @@
 import Crawl
 import Flags
 import JSON
+import Job
 import Loop
 
 /// Reads all results of a crawl, to tell the user what it has not covered.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
-final class CrawlCoverage: @unchecked Sendable {
+final class CrawlCoverage: ResultObserver, @unchecked Sendable {
   private static let reportSign = Array("\"\(LinkReport.field)\":".utf8)
 
   private var skipped: SkippedList?
@@ -20,18 +21,15 @@ final class CrawlCoverage: @unchecked Sendable {
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     skipped = try flags.text("skipped").map { path throws(UsageError) in try SkippedList(path: path) }
-    if let path = flags.text("skipped"), let output = flags.text("output"), Self.isSameFile(path, output) {
+    if let path = flags.text("skipped"), let output = flags.text("output"),
+      (try? FileStatus(at: path).isSameFile(as: FileStatus(at: output))) == true
+    {
       throw flags.error("skipped", "needs a file of its own")
     }
     isBounded = flags.text("depth") == "0" || flags.text("max-pages") == "1"
     follow = FollowWatch(flags)
   }
 
-  private static func isSameFile(_ first: String, _ second: String) -> Bool {
-    (try? FileStatus(at: first).isSameFile(as: FileStatus(at: second))) == true
-  }
-
-  /// All results follow, even if some have come before.
   func begin() {
     (pageCount, hasFailure, hasBegun) = (0, false, true)
     follow.reset()

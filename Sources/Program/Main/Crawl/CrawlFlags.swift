@@ -3,6 +3,7 @@ import Fetch
 import Flags
 import HTTP
 import JSON
+import Job
 import Tables
 
 /// The flags of `crawl`, which amount to those of a `run` with one task.

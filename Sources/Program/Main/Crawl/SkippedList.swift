@@ -15,8 +15,7 @@ struct SkippedList {
   /// The crawl began without `--skipped`, and its tasks keep the options of the first.
   private(set) var lacksReports = false
   private let output: OutputFile
-  private let format: ResultFormat
-  private let isArray: Bool
+  private var choice = OutputChoice()
   /// A line `[URL,GROUP,REFERRER]` for each URL in `reported`.
   private var spool = LineFile()
   private var reported: Set<OnceKey> = []
@@ -26,7 +25,10 @@ struct SkippedList {
 
   init(path: String) throws(UsageError) {
     output = try OutputFile(path, flag: "skipped")
-    (format, isArray) = (ResultFormat(fileName: path) ?? .lines, path.lowercased().hasSuffix(".json"))
+    choice.path = path
+    choice.format = ResultFormat(fileName: path) ?? .lines
+    choice.columns = ["url", "reason", "referrer"]
+    choice.isArray = path.lowercased().hasSuffix(".json")
   }
 
   mutating func removeAll() { (spool, reported, requested, requestedKeys) = (LineFile(), [], [], []) }
@@ -50,8 +52,7 @@ struct SkippedList {
   /// - Parameter isComplete: if not, a URL that was offered may still get its result.
   /// - Returns: how many URLs it has listed.
   func write(isComplete: Bool) throws(Failure) -> Int {
-    var rows = ResultRows(format, columns: ["url", "reason", "referrer"], hasMark: format == .csv)
-    var (bytes, count) = ([UInt8](), 0)
+    let writer = ResultWriter(choice, output, emit: Terminal.show)
     output.begin()
     let reader = LineFile.Reader(spool)
     while let line = try Failure.wrapping(reader.nextLine) {
@@ -63,18 +64,11 @@ struct SkippedList {
         $0.member("reason", reason)
         $0.member("referrer", entry[2])
       }
-      if isArray {
-        bytes += Array((count == 0 ? "[\n" : ",\n").utf8) + row.bytes
-      } else {
-        _ = rows.take(row.bytes, into: &bytes)
-      }
-      output.write(exchange(&bytes, with: []))
-      count += 1
+      writer.add(row.bytes)
     }
-    if isArray { bytes += (count == 0 ? "[]\n" : "\n]\n").utf8 } else { _ = rows.end(into: &bytes) }
-    output.write(bytes)
-    try output.sync()
-    return count
+    writer.end()
+    try Failure.wrapping(output.sync)
+    return writer.count
   }
 
   /// Nil if the URL is not listed.
@@ -96,6 +90,6 @@ struct SkippedList {
     let entry = JSONValue.writing { writer in
       writer.array { list in for cell in [url, .string(group), referrer ?? .null] { list.value(cell) } }
     }
-    do { try Failure.wrapping { try spool.append(entry.bytes) } } catch { output.fail(error) }
+    do { try spool.append(entry.bytes) } catch { output.fail(error) }
   }
 }

@@ -1,9 +1,10 @@
 import Batch
 import JSON
+import Job
 
 /// The durations and retries of a job's results, whichever run or batch they come from.
-struct ResultFigures {
-  private var microseconds = Histogram()
+final class ResultFigures: ResultObserver {
+  @exclusivity(unchecked) private var microseconds = Histogram()
   private var retried = 0
 
   static func covers(_ measure: FailCondition.Measure) -> Bool { ![.rate, .late, .hedged].contains(measure) }
@@ -13,7 +14,11 @@ struct ResultFigures {
     guard conditions.all.contains(where: { $0.unit == .milliseconds || $0.measure == .retried }) else { return nil }
   }
 
-  mutating func add(_ result: JSONValue) {
+  func begin() {}
+  func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8> { result }
+
+  func add(_ line: ArraySlice<UInt8>) {
+    let result = JSONValue(trusted: line)
     retried += max(0, (result["attempts"]?.int ?? 0) - 1)
     guard let duration = result["duration_ms"]?.double, let value = UInt64(exactly: (duration * 1_000).rounded())
     else { return }

@@ -1,6 +1,6 @@
 import Flags
-import Glibc
 import Gossip
+import Loop
 
 /// The KEY of `keys install|use|remove`: a fingerprint where that will do, a file, standard input, or the key itself.
 enum KeyOperand {
@@ -25,7 +25,7 @@ enum KeyOperand {
   }
 
   private static func file(_ path: String) throws(UsageError) -> Keyring {
-    guard access(path, F_OK) == 0 else {
+    guard Directory.exists(path) else {
       CommandLineWiper.wipe(path)
       throw UsageError(
         origin: "KEY",

@@ -1,6 +1,7 @@
 import Batch
 import Flags
 import JSON
+import Job
 import Loop
 import Net
 
@@ -20,7 +21,7 @@ struct QueueReader {
       lock = try OutputFile("\(path).lock", flag: "cursor")
       let shown = "'\(Table.printable(path))'"
       let bytes: [UInt8]
-      do throws(FileError) { bytes = try File.openIfExists(path)?.readToEnd(limit: 16 << 10) ?? [] } catch {
+      do { bytes = try File.contentsIfExists(at: path, limit: 16 << 10) ?? [] } catch {
         throw flags.error("cursor", "cannot read \(shown): \(error.reason)")
       }
       let text = String(decoding: bytes.filter { $0 > 0x20 }, as: UTF8.self)
@@ -54,7 +55,7 @@ struct QueueReader {
       let (results, next) = try await page(after: cursor)
       for result in results { output.add(result.bytes) }
       if next != cursor {
-        try output.sync()
+        try Failure.wrapping(output.sync)
         try save(next)
       }
       cursor = next

@@ -86,19 +86,12 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   }
 
   func lookUp(key: String) async throws -> KeyLookup {
-    let page: JSONValue
-    do {
-      page = try await interruption.allowed { [client] in
-        try await client.ask("/batches?limit=1&idempotency_key=\(PercentEncoding.encoded(key))")
-      }
-    } catch let failure as Failure where failure.code == "batch_gone" { return .gone }
-    guard page["idempotency_key"] != nil else { return .unsupported }
-    return page["batches"]?.elements?.first?["id"]?.string.map(KeyLookup.batch) ?? .unused
+    try await interruption.allowed { [client] in try await CoordinatorFeatures(client).lookUp(key: key) }
   }
 
   func submit(_ request: BatchRequest) async throws -> String {
     let start = MonotonicClock.now
-    let (document, isNew): Upload.Answer
+    let (document, isNew): Upload.Response
     do {
       // A connected node starts on the batch at once, so only `follow` may stop for a signal. The same goes for a
       // cluster's batch that a program has left, which nobody else would cancel.
@@ -120,7 +113,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     return batch.id
   }
 
-  private func post(_ request: BatchRequest) async throws -> Upload.Answer {
+  private func post(_ request: BatchRequest) async throws -> Upload.Response {
     let submit = plan.submit
     var retry: HTTPClientRequest
     switch request.tasks {
@@ -137,15 +130,15 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       let target = UploadTarget.batches(
         isOpen: submit.isOpen, resultsTo: submit.resultsTo, stopAfter: plan.stopAfter(isRetry: request.isRetry),
         inherit: request.inherits, hasLinks: linked != nil)
-      let upload = Upload(
-        client, InputFile(holding: "".utf8, name: inputName), submit.source.order, name: submit.name,
-        defaultName: JobName(submit), idempotencyKey: request.key, sums: submit.summaryBy, secrets: submit.secrets,
-        to: target, view: view)
+      let submission = Submission(
+        order: submit.source.order, target: target, idempotencyKey: request.key, name: submit.name,
+        defaultName: JobName(submit), summaryField: submit.summaryBy, secrets: submit.secrets)
+      let upload = Upload(client, submission, view: view)
       do {
         // Not for the rows that keep their results, whose files may be gone.
         let reader = LineFile.Reader(lines)
         while let line = try reader.nextLine() { try submit.request.checkFiles(ofTask: JSONValue(trusted: line)) }
-        return try await upload.send(linked ?? lines, checksFirstTask: request.isFirstRound)
+        return try await upload.send(linked ?? lines, from: inputName, checksFirstTask: request.isFirstRound)
       } catch { throw upload.hasSent ? error : BatchRejection(unsent: error) }
     case .copies(let batch, let body):
       retry = client.request(

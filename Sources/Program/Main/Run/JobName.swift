@@ -1,4 +1,5 @@
 import HTTP
+import Job
 import Messages
 import Net
 

@@ -3,6 +3,7 @@ import JSON
 import Job
 import Loop
 import Messages
+import Net
 import Tables
 
 /// Turns the input of `run` into a `JobInput`.
@@ -15,60 +16,34 @@ struct JobReader {
   private let input: InputFile
   private let submit: SubmitPlan
   private let preflight: Preflight
-  private var splitter = AnswerLines()
-  private var lineNumber = 0
+  private var splitter = LineSplitter()
   /// Only a dry run checks the arguments of every task.
   private var faults: (count: Int, first: [String]) = (0, [])
 
   init(_ input: InputFile, _ job: JobDescription, _ submit: SubmitPlan, _ preflight: Preflight, on loop: EventLoop)
-    async throws(Failure)
+    async throws
   {
-    (tasks, self.input, self.submit, self.preflight) = (JobInput(job), input, submit, preflight)
-    let file = SubmissionFile(input)
-    let made = try await MadeTasks(file, order(of: file, job, on: loop), named: input.name, preflight, on: loop)
-    try preflight.checkBodyFiles(against: made)
-    if let made {
-      if let note = made.note, submit.source.urls.isEmpty { Terminal.say("\(Table.printable(input.name)): \(note)") }
-      if let document = try await made.document() {
-        try add(document: document)
-      } else {
-        while let piece = try await made.next() { try add(lines: piece, madeBy: made) }
-        try made.checkCount()
-        tasks.dateOrder = made.dateOrder
-      }
-    } else if try Submission.form(of: file.name, head: file.text) == .document {
-      try await file.read(on: loop) { $0.count > Submission.documentLimit }
-      guard file.text.count <= Submission.documentLimit else { throw Submission.tooLong(input.name) }
-      try add(document: file.text)
+    tasks = JobInput(job)
+    self.input = input
+    self.submit = submit
+    self.preflight = preflight
+    var submission = Submission(order: submit.source.order, preflight: preflight)
+    submission.order.digestsRows = job.stateDirectory != nil
+    // `--resume` implies `--only-new`, so a changed flag would otherwise make each task a new row, and send it again.
+    submission.order.treatsTasksAsRows = job.emitsResults
+    let showsFormat = submit.source.urls.isEmpty
+    let source = try await submission.open(input, idColumn: job.idColumn, showsFormat: showsFormat, on: loop)
+    if let body = try await source.document()?.body {
+      try add(document: JSONValue(trusted: body[...]))
     } else {
-      while case let piece = try await file.next(on: loop), !piece.isEmpty { try add(lines: piece) }
+      while let piece = try await source.nextLines() { try add(lines: piece, from: source) }
+      tasks.dateOrder = source.dateOrder
     }
     try add(lines: [0x0a])
     try finish()
     try await preflight.checkCoordinator()
     tasks.marksSharedNames = try await preflight.check(tasks.downloadNames, hasEarlierRows: job.sendsOnlyNew)
     if let files = submit.request.files { try await digestUploads(in: files, on: loop) }
-  }
-
-  private func order(of file: SubmissionFile, _ job: JobDescription, on loop: EventLoop) async throws(Failure)
-    -> TaskMaker.Order
-  {
-    var order = submit.source.order
-    order.digestsRows = job.stateDirectory != nil
-    // `--resume` implies `--only-new`, so a changed flag would otherwise make each task a new row, and send it again.
-    order.treatsTasksAsRows = job.emitsResults
-    guard let column = job.idColumn else { return order }
-    try await file.read(on: loop) { $0.count >= Submission.headBytes || Submission.isDecided(by: $0) }
-    var plain = TaskMaker.Order()
-    (plain.format, plain.template) = (order.format, order.template)
-    guard plain.passesThrough(file.text[...]) else {
-      order.overrides = (order.overrides ?? .null).setting("id", to: .string("{{\(column)|trim}}"))
-      return order
-    }
-    guard column == "id" else {
-      throw Failure("\(input.name) has tasks, not columns; use --id-column id", status: .usage)
-    }
-    return order
   }
 
   private mutating func finish() throws(Failure) {
@@ -92,28 +67,25 @@ struct JobReader {
     } catch { throw Failure("interrupted; nothing was sent", status: .interrupted) }
   }
 
-  /// - Parameter maker: has a digest for each line that it made of a row. Such a line needs no validation.
-  private mutating func add(lines: [UInt8], madeBy maker: MadeTasks? = nil) throws(Failure) {
+  /// - Parameter source: has a digest for each line that it made of a row. Such a line needs no validation.
+  private mutating func add(lines piece: [UInt8], from source: TaskSource? = nil) throws(Failure) {
     if Task.isCancelled { throw Failure("interrupted; nothing was sent", status: .interrupted) }
-    var (splitter, contents) = (exchange(&splitter, with: AnswerLines()), (maker?.rowDigests ?? []).makeIterator())
-    var normalized = (maker?.normalizedRows ?? []).makeIterator()
-    defer { self.splitter = splitter }
-    try splitter.feed(lines) { line throws(Failure) in
-      lineNumber += 1
+    var lines: [(text: ArraySlice<UInt8>, number: Int)] = []
+    try? splitter.take(piece) { lines.append(($0, $1)) }
+    var contents = (source?.rowDigests ?? []).makeIterator()
+    var normalized = (source?.normalizedRows ?? []).makeIterator()
+    for (text, number) in lines {
       if let content = contents.next() {
-        return try add(JSONValue(trusted: line), content: content.hash, normalized.next())
+        try add(JSONValue(trusted: text), content: content.hash, normalized.next())
+      } else if let task = try? JSONValue.parse(text), task.kind == .object {
+        try add(task)
+      } else if text.contains(where: { $0 > 0x20 }) {
+        throw Failure("\(input.name), line \(number): is not a JSON object; --skip-invalid runs the other lines")
       }
-      let text = line.dropFirst(lineNumber == 1 && line.starts(with: ResultRows.byteOrderMark) ? 3 : 0)
-      guard text.contains(where: { $0 > 0x20 }) else { return }
-      guard let task = try? JSONValue.parse(text), task.kind == .object else {
-        throw Failure("\(input.name), line \(lineNumber): is not a JSON object; --skip-invalid runs the other lines")
-      }
-      try add(task)
     }
   }
 
-  private mutating func add(document: [UInt8]) throws(Failure) {
-    let body = JSONValue(trusted: try Submission.body(of: input.name, document: document, name: nil)[...])
+  private mutating func add(document body: JSONValue) throws(Failure) {
     if let other = body.members?.first(where: { !["name", "tasks", "defaults"].contains($0.key.string) }) {
       throw Failure("\(input.name) has the field '\(other.key.string)', which only `ignareo submit` accepts")
     }

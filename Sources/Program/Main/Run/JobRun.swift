@@ -27,7 +27,7 @@ struct JobRun: Sendable {
     (self.plan, self.tasks, self.client, interruption) = (plan, tasks, client, Interruption(on: client.loop))
     events = plan.job.emitsResults ? try EventWriter(plan.submit, on: client.loop, onClose: interruption.trigger) : nil
     let stream = plan.job.stateDirectory == nil ? output : nil
-    view = events ?? TerminalView(stream.map { ResultWriter(plan.submit.output, $0) })
+    view = events ?? TerminalView(stream.map { ResultWriter(plan.submit.output, $0, emit: Terminal.show) })
     backend = ClusterBackend(plan, tasks, inputName: inputName, client, interruption, view)
     let name = plan.submit.output.path ?? plan.resumeDirectory?.path ?? "-"
     messages = JobMessages(
@@ -63,7 +63,7 @@ struct JobRun: Sendable {
       await backend.close()
       if !plan.submit.source.isDryRun { runner?.cleanUp() }
       events?.flush()
-      if let failure = events?.failure { throw failure }
+      if let failure = events?.failure { throw Failure(failure) }
       return try outcome.get()
     }
     events?.end(limit: plan.job.limit, stopAfter: plan.stopAfter(isRetry: false))
@@ -121,7 +121,7 @@ struct JobRun: Sendable {
     }
     var warnings = view.endResults()
     warnings.add(inputWarnings)
-    if let failure = view.failure { throw failure }
+    if let failure = view.failure { throw Failure(failure) }
     warnings.add(try endCrawl(isComplete: true))
     guard let status = try await conclude(totals: nil, omitted: view.omittedResults, warnings) else { return .well }
     if status.unknown > 0 {
@@ -131,9 +131,12 @@ struct JobRun: Sendable {
   }
 
   private func run(_ runner: JobRunner, planWarnings: () -> WarningCounts) async throws -> ExitCode {
-    let results = FinalResults(plan.submit, output, coverage: plan.coverage)
+    let figures = ResultFigures(for: plan.submit.conditions)
+    let observers: [(any ResultObserver)?] = [plan.coverage, figures]
+    let results = FinalResults(
+      plan.submit.output, to: output, observers: observers.compactMap(\.self), emit: Terminal.show)
     let ending = try await outcome(of: runner, to: results)
-    let (shownWarnings, omitted) = (view.endResults(), results.file?.written.omittedResults ?? view.omittedResults)
+    let (shownWarnings, omitted) = (view.endResults(), results.writer?.omittedCount ?? view.omittedResults)
     switch ending {
     case .detached(let batch): return Self.detach(from: batch)
     case .nothingToResend:
@@ -149,7 +152,7 @@ struct JobRun: Sendable {
       throw Self.failure(cause, "\(progress)\(fix) the command \(how).\(login)")
     case .done(let all):
       let totals = all.omitting(omitted)
-      var warnings = results.file?.outputWarnings ?? shownWarnings
+      var warnings = results.writer?.warnings ?? shownWarnings
       for entry in warnings.entries where !shownWarnings.entries.contains(where: { $0.code == entry.code }) {
         events?.show(.warning(code: entry.code, entry.example))
       }
@@ -165,7 +168,7 @@ struct JobRun: Sendable {
       if tasks.hasPages, tasks.hasSideEffects, totals.failed > 0 || last?.skipped.isEmpty == false {
         view.inform("to change --next, --next-while or --max-pages, add --fresh, which sends every request again")
       }
-      return try judge(status(of: totals, last, results, jobWarnings: warnings))
+      return try judge(status(of: totals, last, figures, results.warnings, jobWarnings: warnings))
     }
   }
 
@@ -227,16 +230,17 @@ struct JobRun: Sendable {
   }
 
   /// The whole job's status. `JobRunner` has refused the conditions that only the last batch has figures for.
-  private func status(of totals: JobTotals, _ last: BatchStatus?, _ output: FinalResults, jobWarnings: WarningCounts)
-    -> BatchStatus
-  {
+  private func status(
+    of totals: JobTotals, _ last: BatchStatus?, _ figures: ResultFigures?, _ warnings: WarningCounts,
+    jobWarnings: WarningCounts
+  ) -> BatchStatus {
     var status = last ?? BatchStatus(state: "done")
-    if last?.total != totals.results { output.figures?.apply(to: &status) }
+    if last?.total != totals.results { figures?.apply(to: &status) }
     status.cancelled = totals.cancelled
     (status.total, status.ok) = (totals.results, totals.ok)
     // A resend that failed without effect is an error, although its row keeps the earlier result.
     (status.error, status.unknown) = (max(status.error, totals.failed - status.cancelled), totals.unknown)
-    (status.warnings, status.outputWarnings) = (output.warnings, jobWarnings)
+    (status.warnings, status.outputWarnings) = (warnings, jobWarnings)
     return status
   }
 

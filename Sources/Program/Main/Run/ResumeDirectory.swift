@@ -19,7 +19,7 @@ struct ResumeDirectory: Sendable {
     let directory: Directory
     do throws(FileError) {
       for created in try Directory.createWithParents(path + "/", permissions: 0o777) {
-        try Directory.syncParentIfReadable(of: created)
+        try? Directory.syncParent(of: created)
       }
       directory = try Directory(path + "/")
     } catch { throw Failure(error, "--resume cannot use the directory \(Table.printable(path))") }

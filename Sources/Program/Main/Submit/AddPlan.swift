@@ -1,7 +1,8 @@
 import Flags
 import JSON
+import Job
 
-/// The input of `ignareo add` and `ignareo queue NAME add`.
+/// The input of `ignareo add`, `ignareo queue NAME add` and `ignareo pool NAME add`.
 struct AddPlan: Sendable {
   static let flags =
     SourcePlan.flags + [
@@ -12,19 +13,21 @@ struct AddPlan: Sendable {
   private let input: InputFile
   private let key: String?
 
-  init(_ flags: ScannedFlags, file: String?) throws(UsageError) {
+  init(_ flags: ScannedFlags, file: String?, makesItems: Bool = false) throws(UsageError) {
     try flags.checkIdempotencyKey()
-    source = try SourcePlan(flags, file: file)
-    (input, key) = (try source.input(), flags.text("idempotency-key"))
+    source = try SourcePlan(flags, file: file, makesItems: makesItems)
+    input = try source.input()
+    key = flags.text("idempotency-key")
   }
 
   /// - Returns: the coordinator's response; nil for a dry run.
   func send(to target: UploadTarget, _ client: ClusterClient) async throws(Failure) -> JSONValue? {
+    let submission = Submission(order: source.order, target: target, idempotencyKey: key)
     guard !source.isDryRun else {
-      _ = try await DryRun(client, input, source.order, to: target).run()
+      try await DryRun(client, submission).run(input)
       return nil
     }
-    let answer = try await Upload(client, input, source.order, idempotencyKey: key, to: target).send().answer
+    let answer = try await Upload(client, submission).send(input).document
     if let count = answer["duplicates"]?.int { Terminal.say(Submit.note(duplicates: count)) }
     await MissingTypes.tell(answer["missing_task_types"]?.elements?.compactMap(\.string) ?? [], client)
     return answer

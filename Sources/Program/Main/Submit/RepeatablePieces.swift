@@ -13,7 +13,6 @@ final class RepeatablePieces: @unchecked Sendable {
   private let source: Source
   /// Nil once there is too much, or it cannot be written.
   private var kept: LineFile?
-  private var keptBytes = 0
   /// Set while what is kept is being sent.
   private var replay: LineFile.Reader?
   /// An attempt that fails for another reason must not lose it.
@@ -36,8 +35,7 @@ final class RepeatablePieces: @unchecked Sendable {
       throw error
     }
     guard let piece else { return nil }
-    keptBytes += piece.count
-    if keptBytes > Self.mostBytes { kept = nil }
+    if (kept?.byteCount ?? 0) + piece.count > Self.mostBytes { kept = nil }
     do { try kept?.append(piece: piece) } catch { kept = nil }
     return piece
   }

@@ -1,94 +1,78 @@
+import Fetch
 import JSON
+import Job
+import Loop
+import Messages
+import Tables
 
-/// The two forms in which a batch goes to the coordinator.
-enum Submission: Equatable {
-  /// One JSON document, `{"tasks":[…],…}` or the bare array of tasks: sent whole, 64 MiB at most.
-  case document
-  /// NDJSON, a task a line: streamed, as long as it likes.
-  case lines
+/// The settings with which a command reads and submits its input. An upload, a dry run and a job all open their input
+/// here, and the first two share the check of the first task.
+struct Submission: Sendable {
+  var order = TaskMaker.Order()
+  var target = UploadTarget.batches(isOpen: false)
+  /// The user's key. Without one, the upload makes its own, so that it can be resent.
+  var idempotencyKey: String?
+  var name: String?
+  var defaultName: JobName?
+  /// The field by which the results are to be counted.
+  var summaryField: String?
+  var secrets = Secrets()
+  var preflight: Preflight?
 
-  /// As much of a file as is looked at to tell the forms apart: the longest task and its line break.
-  static let headBytes = 1 << 20 + 1
-  /// The contract's limit on a JSON body.
-  static let documentLimit = 64 << 20
-
-  /// Whether enough of a file was read to tell the forms apart: its first line that is not blank.
-  static func isDecided(by head: [UInt8]) -> Bool {
-    guard let start = beginning(of: head) else { return false }
-    return head[start...].contains(UInt8(ascii: "\n"))
+  /// - Parameter showsFormat: whether to say which format was detected.
+  func open(_ input: InputFile, idColumn: String? = nil, showsFormat: Bool = true, on loop: EventLoop)
+    async throws(Failure) -> TaskSource
+  {
+    var options = TaskSource.Options()
+    options.order = order
+    options.allowsEmpty = target.mayBeEmpty
+    options.idColumn = idColumn
+    options.canUpload = preflight?.files?.has
+    let source: TaskSource
+    do { source = try await TaskSource(input, options, on: loop, emit: show) } catch { throw Failure(error) }
+    try preflight?.checkBodyFiles(against: source)
+    if showsFormat, let note = source.note { Terminal.say("\(Table.printable(input.name)): \(note)") }
+    return source
   }
 
-  static func isEmpty(_ head: [UInt8]) -> Bool { beginning(of: head) == nil }
-
-  /// Whether it begins as tasks in UTF-8 do, which need nobody to make anything of them.
-  static func isPlainJSON(_ head: [UInt8]) -> Bool {
-    guard let start = beginning(of: head) else { return false }
-    // The zero is the other half of a letter in UTF-16.
-    return (head[start] == UInt8(ascii: "{") || head[start] == UInt8(ascii: "["))
-      && !head[start...].prefix(4).contains(0)
+  /// The first task in the first piece of NDJSON; nil if it is incomplete, or cannot be checked by itself.
+  func firstTask(in piece: [UInt8]) -> JSONValue? {
+    guard target.takesWholeTasks, let start = piece.firstIndex(where: { $0 > 0x20 }),
+      let end = piece[start...].firstIndex(of: 0x0a)
+    else { return nil }
+    return try? JSONValue.parse(piece[start..<end])
   }
 
-  static func tooLong(_ file: String) -> Failure {
-    Failure(
-      "\(file) is a JSON document of more than \(documentLimit >> 20) MiB: "
-        + "write one task per line (NDJSON), which has no file size limit")
-  }
-
-  /// The file's name decides where it says NDJSON. Else its first line does: a whole object that names a task is the
-  /// first of many; anything else begins a document. So a `.json` that holds a task a line is understood as well.
-  /// - Parameter head: the file's first bytes, up to `headBytes`.
-  /// - Throws: `Failure` for a file that holds nothing.
-  static func form(of file: String, head: [UInt8]) throws(Failure) -> Submission {
-    guard let start = beginning(of: head) else {
-      throw Failure("\(file) contains no tasks: write one task per line, or a JSON document with \"tasks\"")
+  /// Refuses flags that do not fit the first task, because they most likely fit no other.
+  func checkFlags(against task: JSONValue) throws(Failure) {
+    if let summaryField, FetchKind(task: task) == .http, let why = ResultField.problem(ofPage: summaryField) {
+      throw Failure("--summary-by: \(why)", status: .usage)
     }
-    if file.hasSuffix(".ndjson") || file.hasSuffix(".jsonl") { return .lines }
-    let line = head[start...].prefix { $0 != UInt8(ascii: "\n") }
-    guard let value = try? JSONValue.parse(line), value["task"] != nil else { return .document }
-    return .lines
+    if let args = task["args"] { try SecretFlag.check(args.bytes, against: secrets) }
   }
 
-  /// The body of `POST /batches`: an array of tasks becomes a document, and `name` takes the place of its name.
-  /// - Throws: `Failure` that says where the document breaks off.
-  static func body(of file: String, document: [UInt8], name: String?) throws(Failure) -> [UInt8] {
-    let value: JSONValue
-    do throws(JSONError) {
-      value = try JSONValue.parse(document)
-    } catch {
-      throw Failure("\(file) is not valid JSON: \(error.position(in: document)): \(error.cause)")
+  private func show(_ event: TaskSource.Event) {
+    switch event {
+    case .doubtfulHeading(let path):
+      let fix = "otherwise use --no-headings"
+      warn("first_line", "the first line is taken for a heading, so '\(path)' is not uploaded; \(fix)")
+    case .ended(let remarks):
+      if case let lines = remarks.addedSchemes, lines.count > 0 {
+        let count = Quantity.counted(lines.count, "line")
+        Terminal.say("added http:// to \(count), such as \(Table.printable(lines.first))")
+      }
+      if case let rows = remarks.totals, rows.count > 0 {
+        let others = rows.count > 1 ? ", and \(Quantity.counted(rows.count - 1, "more such row"))" : ""
+        Terminal.say("skipped \(rows.first), which has a table's totals\(others)")
+      }
+      if case let rows = remarks.errorCells, rows.count > 0 {
+        let count = Quantity.counted(rows.count, "row")
+        warn("error_cell", "a formula's error is sent as text in \(count): \(rows.first); correct the formula")
+      }
     }
-    var writer = JSONWriter()
-    switch value.kind {
-    case .array:
-      writer.object {
-        $0.member("name", ifPresent: name)
-        $0.member("tasks", value)
-      }
-    case .object where value["task"] != nil && value["tasks"] == nil:
-      // One task, over several lines.
-      writer.object {
-        $0.member("name", ifPresent: name)
-        $0.array("tasks") { $0.value(value) }
-      }
-    case .object:
-      guard let name else { return document }
-      writer.object { writer in
-        writer.member("name", name)
-        value.forEachMember { key, member in
-          if !(key == "name") { writer.member(key.string, member) }
-        }
-      }
-    case .string, .number, .bool, .null:
-      throw Failure("\(file) contains one \(value.kind.rawValue): write one task per line, or {\"tasks\":[…]}")
-    }
-    return writer.bytes
   }
 
-  /// Behind a byte order mark and blank lines; nil where nothing else is there.
-  private static func beginning(of head: [UInt8]) -> Int? {
-    let start = head.starts(with: [0xef, 0xbb, 0xbf]) ? 3 : 0
-    return head[start...].firstIndex { !isBlank($0) }
+  private func warn(_ code: String, _ text: String) {
+    if let preflight { preflight.warn(code, text) } else { Terminal.say(Table.printable("warning: \(text)")) }
   }
-
-  private static func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || (0x09...0x0d).contains(byte) }
 }

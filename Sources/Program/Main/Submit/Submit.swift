@@ -1,5 +1,6 @@
 import Clockwork
 import JSON
+import Job
 import Loop
 import Messages
 
@@ -53,12 +54,9 @@ final class Submit: @unchecked Sendable {
   }
 
   private func accepted() async throws(Failure) -> (JSONValue, BatchStatus, isNew: Bool) {
-    let upload = Upload(
-      client, input, plan.source.order, name: plan.name, idempotencyKey: plan.idempotencyKey, sums: plan.summaryBy,
-      secrets: plan.secrets, preflight: preflight, to: plan.target)
-    let (answer, isNew): Upload.Answer
+    let (answer, isNew): Upload.Response
     do throws(Failure) {
-      (answer, isNew) = try await upload.send()
+      (answer, isNew) = try await Upload(client, plan.submission(preflight)).send(input)
     } catch {
       guard Task.isCancelled else { throw error }
       throw Failure("interrupted before the coordinator had confirmed the batch", status: .interrupted)
@@ -76,7 +74,7 @@ final class Submit: @unchecked Sendable {
     let secrets = plan.secrets.names.map { " --secret \($0)" }.joined()
     let mayRetry = report.counts.worthRetrying > 0 && report.counts.notRepeatable == 0
     if let next = Self.nextStep(batch, client.sameFlags, retryFlags: mayRetry ? secrets : nil) { Terminal.say(next) }
-    if let failure = output?.failure { throw failure }
+    if let failure = output?.failure { throw Failure(failure) }
     if batch.total == 0, let pools = answer["take"]?.elements?.compactMap(\.string), let first = pools.first {
       Terminal.say(
         "no task was created: \(pools.joined(separator: " or ")) is closed and has no item left. "

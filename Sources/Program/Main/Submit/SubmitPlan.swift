@@ -2,6 +2,7 @@ import Batch
 import Fetch
 import Flags
 import JSON
+import Job
 import Messages
 import Tables
 
@@ -40,7 +41,12 @@ struct SubmitPlan: Sendable {
       Flag("summary-by", .value("FIELD"), "count the results by a field, such as value.status"),
     ] + OutputChoice.flags + FailConditions.flags
 
-  var target: UploadTarget { .batches(isOpen: isOpen, resultsTo: resultsTo, limit: limit, stopAfter: sentStopAfter) }
+  func submission(_ preflight: Preflight) -> Submission {
+    Submission(
+      order: source.order,
+      target: .batches(isOpen: isOpen, resultsTo: resultsTo, limit: limit, stopAfter: sentStopAfter),
+      idempotencyKey: idempotencyKey, name: name, summaryField: summaryBy, secrets: secrets, preflight: preflight)
+  }
 
   /// A released coordinator ignores the header with the secrets, and would send placeholders. It refuses this field.
   private var sentStopAfter: Int? { stopAfter ?? (secrets.isEmpty ? nil : 0) }

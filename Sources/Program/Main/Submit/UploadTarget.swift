@@ -48,6 +48,5 @@ enum UploadTarget: Equatable {
   /// An open batch has defaults of its own, and items are no tasks.
   var takesWholeTasks: Bool { if case .batches = self { true } else { false } }
 
-  /// Items are any values, so that nothing tells a document of them from a line.
-  var takesLinesAlone: Bool { if case .items = self { true } else { false } }
+  var isPool: Bool { if case .items = self { true } else { false } }
 }

@@ -1,14 +1,8 @@
+import Clockwork
+
 /// Numbers as people read them: `12,345`, `3,110/s`, `18.4 ms`, `2 min 05 s`.
 enum Quantity {
-  static func count(_ value: Int) -> String {
-    let digits = String(value.magnitude)
-    var text = ""
-    for (place, digit) in digits.enumerated() {
-      if place > 0, (digits.count - place) % 3 == 0 { text.append(",") }
-      text.append(digit)
-    }
-    return value < 0 ? "-" + text : text
-  }
+  static func count(_ value: Int) -> String { value.grouped }
 
   /// Tasks a second: one decimal below 100, none above.
   static func rate(_ perSecond: Double) -> String {
@@ -71,8 +65,7 @@ enum Quantity {
     return sign + count(thousandths / 1000) + (fraction.isEmpty ? "" : "." + fraction)
   }
 
-  /// `count` and the noun: `1 task`, `2 tasks`.
-  static func counted(_ value: Int, _ noun: String) -> String { "\(count(value)) \(noun)\(value == 1 ? "" : "s")" }
+  static func counted(_ value: Int, _ noun: String) -> String { value.counted(noun) }
 
   private static func decimal(_ value: Double) -> String {
     let tenths = Int((value * 10).rounded())

@@ -1,5 +1,4 @@
 import Clockwork
-import Flags
 
 /// Rows under headings, each column as wide as its widest cell: what people read where machines take `--json`.
 struct Table {

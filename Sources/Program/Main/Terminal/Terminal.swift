@@ -1,4 +1,6 @@
+import Clockwork
 import Glibc
+import Job
 import Loop
 
 /// The two streams of the program: data goes to standard output, all that is said about it to standard error.
@@ -15,7 +17,7 @@ enum Terminal {
   ///
   /// - Parameter remark: what must be known all the same.
   static func write(_ bytes: [UInt8], orSay remark: String? = nil) {
-    do { try write(bytes[...], to: .standardOutput) } catch {
+    do { try File.standardOutput.writeForDisplay(bytes[...]) } catch {
       if error.code != EPIPE { say("ignareo: cannot write to standard output: \(error.systemMessage)") }
       if let remark { say(remark) }
       exit(ExitCode.failed.rawValue)
@@ -28,15 +30,22 @@ enum Terminal {
     draw(String(decoding: HiddenControls.shown(Array(text.utf8)[...]), as: UTF8.self) + "\n")
   }
 
+  static func show(_ event: OutputEvent) {
+    switch event {
+    case .formatNote(let text): say(text)
+    case .remark(let text):
+      // The line may have a progress bar.
+      if errorIsTerminal { draw("\r\u{1b}[J") }
+      say(text)
+    case .keptPrevious(let name):
+      say("this output is incomplete, so the last complete one is kept as \(name.printable)")
+    }
+  }
+
   /// Sends the terminal of the person in front what it is to obey.
   ///
   /// - Parameter text: nobody else's, or made `printable`.
   static func draw(_ text: String) { try? File.standardError.write(ArraySlice(text.utf8)) }
-
-  /// Writes data; a terminal is shown them without what it would obey.
-  static func write(_ bytes: ArraySlice<UInt8>, to file: File) throws(FileError) {
-    try file.write(file.isTerminal ? HiddenControls.shown(bytes) : bytes)
-  }
 
   /// The columns of the terminal behind standard error, asked anew each time, because windows are resized.
   static var columns: Int { columns(of: STDERR_FILENO) }

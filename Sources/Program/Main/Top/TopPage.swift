@@ -1,4 +1,4 @@
-import Flags
+import Clockwork
 import JSON
 
 /// The cluster on one page of a terminal: whether all is well, how much there is to do, the batches, the nodes.

@@ -30,11 +30,7 @@ final class TopScreen: @unchecked Sendable {
     // The page shows an outage itself.
     client.group.notify = { _ in }
     draw()
-    await withTaskCancellationHandler {
-      await story.value
-    } onCancel: {
-      story.cancel()
-    }
+    await story.join().get()
     timer?.cancel()
     screen.close()
   }

@@ -67,10 +67,7 @@ final class MemberProcess: ChildProcessDelegate, @unchecked Sendable {
   /// still knows the one that runs.
   private static let program: String = {
     let link = "/proc/self/exe"
-    var bytes = [CChar](repeating: 0, count: Int(PATH_MAX))
-    let count = readlink(link, &bytes, bytes.count)
-    let path = String(decoding: bytes.prefix(max(0, count)).map { UInt8(bitPattern: $0) }, as: UTF8.self)
-    return access(path, X_OK) == 0 ? path : link
+    return (try? Directory.resolve(link)).flatMap { access($0, X_OK) == 0 ? $0 : nil } ?? link
   }()
 }
 

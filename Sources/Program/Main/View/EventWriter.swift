@@ -2,6 +2,7 @@ import Fetch
 import Flags
 import Glibc
 import JSON
+import Job
 import Loop
 import Messages
 import Pagination
@@ -41,12 +42,12 @@ final class EventWriter: JobView, @unchecked Sendable {
     // A job may write nothing for hours. epoll refuses a regular file, which has no reader to lose.
     watch = try? loop.watch(STDOUT_FILENO, .failed) { [self] _ in
       close()
-      output.fail(Failure(EPIPE, "cannot write to standard output"))
+      output.fail(FileError("write", code: EPIPE))
       onClose()
     }
   }
 
-  var failure: Failure? { output.failure }
+  var failure: JobError? { output.failure }
 
   func close() { watch.take()?.cancel() }
 

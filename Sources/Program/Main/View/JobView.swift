@@ -15,7 +15,7 @@ extension NoticeView {
 /// Shows the notices and results of a job, to a person or to a program.
 protocol JobView: NoticeView, ResultSink {
   /// Why it takes no more results.
-  var failure: Failure? { get }
+  var failure: JobError? { get }
   /// Whether each result must be validated as JSON first.
   var needsValidation: Bool { get }
   /// How many results it has left out: see `CrawlSetup`.

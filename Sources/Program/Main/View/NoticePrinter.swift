@@ -1,4 +1,5 @@
 import Clockwork
+import Job
 import Loop
 
 /// Prints notices to standard error, above a progress bar if that is a terminal.

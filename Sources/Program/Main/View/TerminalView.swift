@@ -10,9 +10,9 @@ final class TerminalView: JobView {
   init(_ writer: ResultWriter? = nil) { (self.writer, printer) = (writer, NoticePrinter(sharingWith: writer?.output)) }
 
   var drawsProgress: Bool { printer.drawsProgress }
-  var failure: Failure? { writer?.output.failure }
+  var failure: JobError? { writer?.output.failure }
   var needsValidation: Bool { writer?.parsesLines ?? false }
-  var omittedResults: Int { writer?.output.omittedResults ?? 0 }
+  var omittedResults: Int { writer?.omittedCount ?? 0 }
 
   func show(_ notice: Notice) { printer.show(notice) }
   func add(_ result: ArraySlice<UInt8>) { writer?.add(result) }

@@ -1,3 +1,5 @@
+import Clockwork
+
 /// The message of a task that checks have failed.
 ///
 /// The names travel in the text, which coordinators of every release store unchanged. A rerun reads them from stored
@@ -27,4 +29,10 @@ package struct CheckFailure: Equatable, Sendable {
   }
 
   package var message: String { cause + advice }
+
+  /// Cuts any task's message to a width for display, but keeps the names of failed checks at its end.
+  package static func shortened(_ message: String, to width: Int) -> String {
+    let failure = message.count > width ? CheckFailure(message: message) : nil
+    return TextWidth.cut((failure?.cause ?? message).printable, to: width) + (failure?.advice ?? "")
+  }
 }

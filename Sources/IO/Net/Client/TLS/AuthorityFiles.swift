@@ -9,16 +9,8 @@ import TLS
 enum AuthorityFiles {
   private struct File {
     var authorities: TLSAuthorities?
-    var stamp = Stamp()
+    var stamp: FileStatus?
     var readers: [@Sendable (Result<TLSAuthorities, TLSFailure>) -> Void] = []
-  }
-
-  /// What changes when a file is written anew or replaced.
-  private struct Stamp: Equatable, Sendable {
-    var inode: UInt = 0
-    var size = 0
-    var seconds = 0
-    var nanoseconds = 0
   }
 
   private static let files = Lock<[String: File]>([:])
@@ -41,7 +33,7 @@ enum AuthorityFiles {
 
   private static func readNow(_ path: String) {
     if let merged, path == merged.path { merged.refresh() }
-    let stamp = stamp(of: path)
+    let stamp = try? FileStatus(at: path)
     let known = files.withLock { files in files[path].flatMap { $0.stamp == stamp ? $0.authorities : nil } }
     if let known { return finish(path, .success(known)) }
     do throws(TLSFailure) {
@@ -61,14 +53,6 @@ enum AuthorityFiles {
       return readers
     }
     for reader in readers { reader(result) }
-  }
-
-  private static func stamp(of path: String) -> Stamp {
-    var entry = Glibc.stat()
-    guard stat(path, &entry) == 0 else { return Stamp() }
-    return Stamp(
-      inode: UInt(entry.st_ino), size: Int(entry.st_size), seconds: entry.st_mtim.tv_sec,
-      nanoseconds: entry.st_mtim.tv_nsec)
   }
 
   // MARK: The system's

@@ -177,9 +177,8 @@ struct JournalOpening: Sendable {
 
   /// Nil where there is none.
   private static func content(at path: String) throws(Refusal) -> String? {
-    do { return String(decoding: try File.contents(at: path, limit: 256), as: UTF8.self) } catch {
-      guard error.code == ENOENT else { throw Refusal(text: "cannot read \(path): \(error.reason)") }
-      return nil
+    do { return try File.contentsIfExists(at: path, limit: 256).map { String(decoding: $0, as: UTF8.self) } } catch {
+      throw Refusal(text: error.text)
     }
   }
 

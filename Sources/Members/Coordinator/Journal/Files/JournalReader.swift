@@ -1,6 +1,5 @@
 import Batch
 package import Clockwork
-import Glibc
 import Loop
 
 /// Reads a batch's results from a journal's folder, whether a coordinator uses it or not. Blocks.
@@ -29,7 +28,7 @@ package enum JournalReader {
       throw Failure(text: error.text)
     }
     // A batch that has lost the log of its tasks has its results still.
-    guard read != nil || access(folder.path(of: id), F_OK) == 0 else {
+    guard read != nil || Directory.exists(folder.path(of: id)) else {
       throw Failure(text: "\(path) contains no batch \(id.text); `ls \(path)/batches` lists its batches")
     }
     if ended?.isGone == true {

@@ -20,9 +20,7 @@ struct TermFile: Sendable {
   ///   stale, which is the safe side.
   func load() throws(JournalOpening.Refusal) -> JournalTerm? {
     let bytes: [UInt8]?
-    do throws(FileError) { bytes = try File.openIfExists(path)?.readToEnd(limit: Self.maxBytes) } catch {
-      throw JournalOpening.Refusal(text: error.text)
-    }
+    do { bytes = try File.contentsIfExists(at: path, limit: Self.maxBytes) } catch { throw .init(text: error.text) }
     guard let bytes else { return nil }
     var term = JournalTerm(text: String(decoding: bytes, as: UTF8.self))
     if isRestored { term?.isRestored = true }

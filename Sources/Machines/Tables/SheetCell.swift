@@ -1,0 +1,94 @@
+package import JSON
+
+/// A value as a cell of CSV (RFC 4180): text as it is, `null` as nothing, all else as JSON.
+///
+/// Text that a spreadsheet would take for a formula has an apostrophe before it: it may come from any page.
+package enum SheetCell {
+  package static func append(_ value: JSONValue, delimiter: UInt8, to bytes: inout [UInt8]) {
+    if appendIfPlain(value.bytes.span, delimiter: delimiter, to: &bytes) { return }
+    guard value.kind == .string else {
+      // Where semicolons part cells, commas part decimals.
+      let isDecimal = value.kind == .number && delimiter == UInt8(ascii: ";") && value.bytes.contains(UInt8(ascii: "."))
+      let number = isDecimal ? value.bytes.map { $0 == UInt8(ascii: ".") ? UInt8(ascii: ",") : $0 }[...] : value.bytes
+      return append(raw: number, delimiter: delimiter, to: &bytes)
+    }
+    let inside = value.bytes.dropFirst().dropLast()
+    // Most texts are in JSON as they are.
+    let isPlain = !inside.contains(UInt8(ascii: "\\"))
+    append(text: isPlain ? inside : Array((value.string ?? "").utf8)[...], delimiter: delimiter, to: &bytes)
+  }
+
+  /// - Parameter inputCount: the number of leading headings that are the user's own text.
+  package static func append(headings: [String], inputCount: Int, delimiter: UInt8, to bytes: inout [UInt8]) {
+    for (index, heading) in headings.enumerated() {
+      if index > 0 { bytes.append(delimiter) }
+      let append = index < inputCount ? Self.append(raw:delimiter:to:) : Self.append(text:delimiter:to:)
+      append(ArraySlice(heading.utf8), delimiter, &bytes)
+    }
+    bytes += [0x0d, 0x0a]
+  }
+
+  /// The usual cell in one pass: it is `null`, or begins with a letter or a digit and has nothing to quote or unescape.
+  ///
+  /// - Parameter value: one checked JSON value.
+  package static func appendIfPlain(_ value: Span<UInt8>, delimiter: UInt8, to bytes: inout [UInt8]) -> Bool {
+    value.withUnsafeBufferPointer { json in
+      if json[0] == UInt8(ascii: "n") { return true }
+      let isString = json[0] == UInt8(ascii: "\"")
+      let text = isString ? UnsafeBufferPointer(rebasing: json[1..<json.count - 1]) : json
+      guard let first = text.first, first &- 0x30 < 10 || (first | 0x20) &- 0x61 < 26 else { return false }
+      let rewritten = !isString && delimiter == UInt8(ascii: ";") ? UInt8(ascii: ".") : UInt8(ascii: "\\")
+      // Without an early exit, the loop is vectorized.
+      guard text.reduce(0 as UInt8, { $0 | ($1 == delimiter ? 1 : 0) | ($1 == rewritten ? 1 : 0) }) == 0 else {
+        return false
+      }
+      bytes.append(contentsOf: text)
+      return true
+    }
+  }
+
+  package static func append(text: ArraySlice<UInt8>, delimiter: UInt8, to bytes: inout [UInt8]) {
+    let isFormula = isFormula(text, hasDecimalCommas: delimiter == UInt8(ascii: ";"))
+    append(raw: isFormula ? [UInt8(ascii: "'")] + text : text, delimiter: delimiter, to: &bytes)
+  }
+
+  /// For the user's own text, which must come out as it went in.
+  package static func append(raw text: ArraySlice<UInt8>, delimiter: UInt8, to bytes: inout [UInt8]) {
+    let quote = UInt8(ascii: "\"")
+    guard text.contains(where: { $0 == quote || $0 == delimiter || $0 == 0x0a || $0 == 0x0d }) else {
+      bytes += text
+      return
+    }
+    bytes.append(quote)
+    for byte in text {
+      if byte == quote { bytes.append(quote) }
+      bytes.append(byte)
+    }
+    bytes.append(quote)
+  }
+
+  /// What OWASP's page on CSV injection lists, but for a line feed that no sign follows: many a page's text begins with
+  /// one, and is no formula. Blanks before a sign change nothing, since programs can be told to leave them out.
+  private static func isFormula(_ text: ArraySlice<UInt8>, hasDecimalCommas: Bool) -> Bool {
+    guard text.count > 1, let first = text.first, first <= 0x20 || "=+-@".utf8.contains(first) || first == 0xef else {
+      return false
+    }
+    let inside = text.drop { " \t\r\n".utf8.contains($0) }
+    guard !isWideSign(inside) else { return true }
+    guard inside.count > 1, let sign = inside.first, "=+-@".utf8.contains(sign) else {
+      return (first == 0x09 || first == 0x0d) && !isNumber(inside, hasDecimalCommas)
+    }
+    // A number is one there, too, with either sign.
+    return !isNumber(sign == UInt8(ascii: "+") ? inside.dropFirst() : inside, hasDecimalCommas)
+  }
+
+  private static func isNumber(_ text: ArraySlice<UInt8>, _ hasDecimalCommas: Bool) -> Bool {
+    let digits = hasDecimalCommas ? text.map { $0 == UInt8(ascii: ",") ? UInt8(ascii: ".") : $0 }[...] : text
+    return (try? JSONValue.parse(digits))?.kind == .number
+  }
+
+  /// `＝`, `＋`, `－` and `＠` as Japanese keyboards write them, and more behind it.
+  private static func isWideSign(_ text: ArraySlice<UInt8>) -> Bool {
+    text.count > 3 && ["＝", "＋", "－", "＠"].contains { text.starts(with: $0.utf8) }
+  }
+}

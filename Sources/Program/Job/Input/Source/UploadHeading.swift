@@ -1,0 +1,50 @@
+import Fetch
+import JSON
+import Tables
+
+/// Classifies an apparent heading in a job that uploads the files which its rows name. The output of `find` has no
+/// heading, and its paths look like any other words.
+enum UploadHeading {
+  case heading
+  /// Its upload is a regular file.
+  case data
+  /// Its upload looks like the next row's, but is missing, or is on a cluster's nodes.
+  case doubtful(path: String)
+
+  /// - Parameters:
+  ///   - canUpload: nil on a cluster.
+  ///   - maker: starts to read the file with an order.
+  init(_ order: TaskMaker.Order, canUpload: ((StoredFile) -> Bool)?, maker: (TaskMaker.Order) -> TaskMaker?) {
+    let template = TaskLayers(defaults: order.defaults, overrides: order.overrides)
+      .applied(to: order.template?.value ?? .object { $0.member("task", "http") })
+    let patterns = StoredFile.all(inTask: template)
+    var trial = order
+    trial.hasNoHeadings = true
+    trial.isOneByOne = true
+    trial.skipsInvalid = true
+    self = .heading
+    guard !patterns.isEmpty, var maker = maker(trial) else { return }
+    func nextUploads() -> [StoredFile] {
+      (try? maker.next()).flatMap { try? JSONValue.parse($0) }.map(StoredFile.all(inTask:)) ?? []
+    }
+    let (first, second) = (nextUploads(), nextUploads())
+    // A file that every row attaches says nothing about this one.
+    let filled = (0..<min(first.count, patterns.count)).filter { first[$0].path != patterns[$0].path }
+    if let canUpload, filled.contains(where: { canUpload(first[$0]) }) {
+      self = .data
+    } else if let index = filled.first, index < second.count,
+      Self.isPath(first[index].path, like: second[index].path, from: patterns[index].path)
+    {
+      self = .doubtful(path: first[index].path)
+    }
+  }
+
+  /// Whether the cells have given two paths the same directory or extension.
+  private static func isPath(_ path: String, like next: String, from pattern: String) -> Bool {
+    let literal = pattern.prefix { $0 != "{" }.count
+    func directory(_ path: String) -> Substring? { path.dropFirst(literal).split(separator: "/").dropLast().first }
+    func suffix(_ path: String) -> Substring? { path.split(separator: ".").dropFirst().last }
+    return directory(path) != nil && directory(path) == directory(next)
+      || pattern.hasSuffix("}}") && suffix(path) != nil && suffix(path) == suffix(next)
+  }
+}

@@ -1,0 +1,195 @@
+import Clockwork
+package import Fetch
+import JSON
+package import Loop
+package import Messages
+package import Tables
+
+/// The tasks of an input file, or the items for a pool: one JSON document, or lines that are made as the file is read.
+///
+/// Call `document` once. If it returns nil, call `nextLines` or `nextEncodedLines` until that returns nil.
+///
+/// Guarded by: the loop's thread, on which the command runs.
+package final class TaskSource: @unchecked Sendable {
+  package struct Options {
+    package var order = TaskMaker.Order()
+    /// Whether a file without tasks is valid, as for an open batch.
+    package var allowsEmpty = false
+    /// The column that has each row's id.
+    package var idColumn: String?
+    /// Whether a task could upload this file; nil if the files are on other hosts.
+    package var canUpload: ((StoredFile) -> Bool)?
+
+    package init() {}
+  }
+
+  /// A finding about the input that the user should know.
+  package enum Event: Sendable {
+    /// The first line is treated as a heading, but may name a file to upload.
+    case doubtfulHeading(path: String)
+    /// All rows are read.
+    case ended(RowRemarks)
+  }
+
+  /// The longest task and its line break.
+  package static let lineBytes = InputForm.headBytes
+
+  /// The name in messages.
+  package let name: String
+  private let loop: EventLoop
+  private let emit: (Event) -> Void
+  private var options: Options
+  private var buffer: InputBuffer
+  /// Nil if the file's own text can be sent.
+  private var maker: TaskMaker?
+  private var hasReadAll = false
+  private var hasEnded = false
+
+  /// Reads only as much as it needs to detect the format.
+  package init(_ input: InputFile, _ options: Options, on loop: EventLoop, emit: @escaping (Event) -> Void)
+    async throws(JobError)
+  {
+    self.options = options
+    self.loop = loop
+    self.emit = emit
+    name = input.name
+    buffer = InputBuffer(input)
+    try await buffer.read(on: loop, until: InputForm.isDecided)
+    if let column = options.idColumn { try assignIDs(from: column) }
+    while let container = try await container(in: input) {
+      buffer = InputBuffer(container)
+      try await buffer.read(on: loop, until: InputForm.isDecided)
+    }
+    guard options.order.sheet == nil || buffer.stage.origin == .sheet else {
+      throw .refusal("--sheet needs an .xlsx workbook, and \(name.printable) is not one")
+    }
+    if InputForm.isPlainJSON(buffer.text), self.options.order.passesThrough(buffer.text[...]) { return }
+    try await buffer.read(on: loop) { $0.count >= TableLimits.headBytes }
+    maker = try chooseMaker()
+  }
+
+  // MARK: Properties
+
+  /// Says which format was detected; nil for JSON that is sent unchanged.
+  package var note: String? {
+    let parts = maker.map { [buffer.stage.note, $0.note].compactMap(\.self) } ?? []
+    return parts.isEmpty ? nil : parts.joined(separator: ": ").printable
+  }
+
+  /// Whether `nextEncodedLines` returns gzip.
+  package var isCompressed: Bool { maker == nil && buffer.isGzip }
+  /// The number of invalid lines that have become failing tasks so far, under `skipsInvalid`.
+  package var invalidCount: Int { maker?.invalid.count ?? 0 }
+  /// The latest row's line number; nil for JSON, whose lines are the tasks'.
+  package var lineNumber: Int? { maker?.isText == false ? maker?.line : nil }
+  /// Under `digestsRows`, one for each line that `nextLines` has just returned. Empty for a file of tasks.
+  package var rowDigests: [OnceKey] { maker?.rowDigests ?? [] }
+  package var normalizedRows: [NormalizedRow] { maker?.normalizedRows ?? [] }
+  package var dateOrder: DateOrder { maker?.dateOrder ?? DateOrder() }
+
+  package func firstColumn(namedIn text: String) -> String? { maker?.firstColumn(namedIn: text) }
+
+  // MARK: Reading
+
+  /// The body of `POST /batches`; nil if the input consists of lines.
+  ///
+  /// - Parameter batchName: replaces the document's own name.
+  /// - Returns: also the file's bytes, if they are the body in gzip.
+  package func document(batchName: String? = nil) async throws(JobError) -> (body: [UInt8], gzip: [UInt8]?)? {
+    // An item is any JSON value, so a document of items would look like one item.
+    guard !options.order.makesItems, maker?.isText ?? !(options.allowsEmpty && InputForm.isEmpty(buffer.text)),
+      try InputForm(of: buffer.name, head: maker?.head ?? buffer.text) == .document
+    else { return nil }
+    var text: [UInt8] = []
+    if maker == nil {
+      try await buffer.read(on: loop) { $0.count > InputForm.documentBytes }
+      text = buffer.text
+    }
+    while maker != nil, text.count <= InputForm.documentBytes, let piece = try await nextLines() { text += piece }
+    try InputForm.checkSize(of: text, name)
+    do throws(TableError) { text = try maker?.merged(document: text) ?? text } catch { throw failure(error) }
+    try InputForm.checkSize(of: text, name)
+    let body = try InputForm.body(of: name, document: text, name: batchName)
+    return (body, isCompressed && body == text ? buffer.bytes : nil)
+  }
+
+  /// The next piece of NDJSON, which may end within a line if the file is sent unchanged; nil at the end.
+  ///
+  /// - Throws: one error for all invalid lines, instead of returning nil.
+  package func nextLines() async throws(JobError) -> [UInt8]? {
+    while true {
+      do { if let piece = try maker?.next() { return piece } } catch { throw failure(error) }
+      guard !hasReadAll else { break }
+      let piece = try await buffer.nextText(on: loop)
+      hasReadAll = piece.isEmpty
+      if maker == nil { return hasReadAll ? nil : piece }
+      if hasReadAll { maker?.end() } else { maker?.take(piece) }
+    }
+    guard let maker else { return nil }
+    if !exchange(&hasEnded, with: true) { emit(.ended(maker.remarks)) }
+    guard maker.count == 0, !maker.isText, !options.order.makesItems, !options.allowsEmpty else { return nil }
+    throw JobError(
+      "\(name.printable) contains no tasks: all of its rows are empty, skipped, or treated as headings "
+        + "(--no-headings makes the first one a row)")
+  }
+
+  /// Like `nextLines`, but a file that `isCompressed` is not decompressed.
+  package func nextEncodedLines() async throws(JobError) -> [UInt8]? {
+    guard isCompressed else { return try await nextLines() }
+    let piece = try await buffer.nextBytes(on: loop)
+    return piece.isEmpty ? nil : piece
+  }
+
+  // MARK: Detecting the format
+
+  private func assignIDs(from column: String) throws(JobError) {
+    var plain = TaskMaker.Order()
+    plain.format = options.order.format
+    plain.template = options.order.template
+    if !plain.passesThrough(buffer.text[...]) {
+      options.order.overrides = (options.order.overrides ?? .null).setting("id", to: .string("{{\(column)|trim}}"))
+    } else if column != "id" {
+      throw .refusal("\(name) has tasks, not columns; use --id-column id")
+    }
+  }
+
+  /// The next stage, if the text begins a zip archive or a sitemap.
+  private func container(in input: InputFile) async throws(JobError) -> (any InputStage)? {
+    if buffer.stage === input, ZipArchive.begins(buffer.text) {
+      return try await ArchiveStage(buffer, in: input, sheet: options.order.sheet, on: loop)
+    }
+    let allowsSitemap = [.auto, .urls].contains(options.order.format) && buffer.stage.origin == .file
+    return allowsSitemap && SitemapReader.begins(buffer.text) ? SitemapStage(buffer, name: name) : nil
+  }
+
+  /// Nil if the maker would change nothing.
+  private func chooseMaker() throws(JobError) -> TaskMaker? {
+    let head = buffer.text.prefix(TableLimits.headBytes)
+    let isWhole = buffer.text.count < TableLimits.headBytes
+    func start(_ order: TaskMaker.Order) throws(JobError) -> TaskMaker {
+      do {
+        return try TaskMaker(order, name: buffer.name, origin: buffer.stage.origin, head: head, isWhole: isWhole)
+      } catch {
+        throw JobError(error, in: name, advice: error.code == .charset ? InputEncoding.advice(for: buffer.text) : "")
+      }
+    }
+    let maker = try start(options.order)
+    guard maker.guessesHeading else { return maker.changesNothing ? nil : maker }
+    let heading = UploadHeading(options.order, canUpload: options.canUpload) { trial in
+      var maker = try? start(trial)
+      maker?.take(Array(head) + (isWhole ? [0x0a] : []))
+      return maker
+    }
+    if case .doubtful(let path) = heading { emit(.doubtfulHeading(path: path)) }
+    guard case .data = heading else { return maker }
+    options.order.hasNoHeadings = true
+    return try start(options.order)
+  }
+
+  private func failure(_ error: TableError) -> JobError {
+    guard error.code == .invalidLines, !options.order.makesItems else { return JobError(error, in: name) }
+    let them = error.invalid.count == 1 ? "it" : "them"
+    let fix = "fix \(them), or pass --skip-invalid to run the others and get an error result for \(them)"
+    return JobError(error, in: name, advice: "\nno task was run: \(fix)")
+  }
+}

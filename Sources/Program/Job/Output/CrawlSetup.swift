@@ -1,0 +1,53 @@
+import Clockwork
+package import JSON
+
+/// The successful result of a task that read robots.txt or a sitemap, or requested nothing. It is no page, so `crawl`
+/// leaves it out of its output and its counts.
+package struct CrawlSetup {
+  private let value: JSONValue
+
+  package init?(_ line: ArraySlice<UInt8>) {
+    guard line.firstMatch(of: Self.sign) != nil, let value = (try? JSONValue.parse(line))?["value"],
+      value["crawl"] != nil
+    else { return nil }
+    self.value = value
+  }
+
+  private static let sign = Array("\"crawl\":".utf8)
+
+  /// What the user has to know of it.
+  package var remarks: [String] {
+    (value["origins"]?.elements ?? []).compactMap { site in
+      guard let origin = site["origin"]?.string, let cause = site["unreachable"]?.string else { return nil }
+      return "\(origin) is not crawled, because its robots.txt is unreachable: \(cause)".printable
+    }
+  }
+
+  /// A summary by a part of `value`, without so many of these results, which have none of a page's parts.
+  package static func subtracting(_ count: Int, fromSummary summary: JSONValue) -> JSONValue {
+    let absent = "(none)"
+    guard count > 0, summary["by"]?.string?.hasPrefix("value.") == true, let counts = summary["counts"],
+      let left = counts[absent]?.int.map({ $0 - count })
+    else { return summary }
+    return .object { object in
+      summary.forEachMember { if $0.string != "counts" { object.member($0.string, $1) } }
+      object.object("counts") { values in
+        counts.forEachMember { if $0.string != absent { values.member($0.string, $1) } }
+        if left > 0 { values.member(absent, left) }
+      }
+    }
+  }
+
+  /// A batch, as the API describes it, without so many of these results.
+  package static func subtracting(_ count: Int, from batch: JSONValue) -> JSONValue {
+    guard count > 0 else { return batch }
+    // The first of them was submitted, and the others were added.
+    let surplus = ["total": count, "ok": count, "added": count - 1]
+    return .object { object in
+      batch.forEachMember { key, value in
+        guard let surplus = surplus[key.string], let number = value.int else { return object.member(key.string, value) }
+        object.member(key.string, number - surplus)
+      }
+    }
+  }
+}

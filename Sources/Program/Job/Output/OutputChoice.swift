@@ -1,0 +1,43 @@
+import Clockwork
+
+/// The destination and the format of a command's results.
+package struct OutputChoice: Equatable, Sendable {
+  /// Nil if the user has named none; `-` is standard output.
+  package var path: String?
+  package var format = ResultFormat.lines
+  /// Nil for all fields.
+  package var columns: [String]?
+  /// The output omits each `CrawlSetup`.
+  package var isCrawl = false
+  /// The members of `meta` come first, and the rows are in input order.
+  package var keepsColumns = false
+  /// The output is one JSON array instead of a value per line.
+  package var isArray = false
+  /// Nil if each result is a row.
+  package var split: ResultSplit?
+  /// The members of the value, or of each item, that `--extract` fills.
+  package var extracted: [String] = []
+  package var hasMarkdown = false
+
+  package init() {}
+
+  /// Whether the user has asked for the bodies of responses, or for parts of them.
+  package var namesResponseBody: Bool {
+    let paths = (columns ?? []).map { $0.split(separator: ".") }.filter { $0.first == "value" }
+    return split != nil || paths.contains { $0.count == 1 || ["body", "body_base64", "json"].contains($0[1]) }
+  }
+
+  /// Rows keep the order of the input, so that repeating a job gives the same file.
+  package var needsInputOrder: Bool { keepsColumns || split != nil && path ?? "-" != "-" }
+
+  /// A spreadsheet needs the mark in a file. A program that reads a pipe would treat it as part of the first heading.
+  package var hasByteOrderMark: Bool { [.csv, .semicolons].contains(format) && path ?? "-" != "-" }
+
+  /// The message for a file whose extension suggests another format.
+  package var formatNote: String? {
+    guard let path, !isArray, format == .lines, path.lowercased().hasSuffix(".json") else { return nil }
+    return "\(path.printable) gets JSON Lines (NDJSON), one result per line; `jq -s` makes one array of them"
+  }
+
+  var rows: ResultRows { ResultRows(format, columns: columns, hasMark: hasByteOrderMark, keepsColumns: keepsColumns) }
+}

@@ -1,0 +1,116 @@
+import Clockwork
+import JSON
+
+/// Turns results, one after the other, into the bytes of a file: as they are, or the chosen fields of each.
+package struct ResultRows {
+  /// A table without named columns takes them from so many results, which are held back until then.
+  static let sampleResults = 1000
+  static let sampleBytes = 4 << 20
+  /// UTF-8's mark: without it Excel takes the letters beyond ASCII for others.
+  package static let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
+  private static let mostMissing = 10
+
+  private enum State {
+    /// No row has been written.
+    case sampling(ColumnSample, held: [ArraySlice<UInt8>], heldBytes: Int)
+    /// With the sample where the columns come from one.
+    case writing(ResultColumns, ColumnSample?)
+    /// Lines go through as they are.
+    case passing
+  }
+
+  private let format: ResultFormat
+  private let hasMark: Bool
+  private let named: [String]?
+  private let keepsColumns: Bool
+  private var state: State
+  private var watch: FieldWatch?
+  private var missing: [String] = []
+  private var hasHead = false
+
+  /// - Parameters:
+  ///   - columns: the names of the fields, nil for all.
+  ///   - hasMark: whether CSV begins with a byte order mark.
+  init(_ format: ResultFormat, columns: [String]?, hasMark: Bool, keepsColumns: Bool = false) {
+    (self.format, self.hasMark, named, self.keepsColumns) = (format, hasMark, columns, keepsColumns)
+    watch = columns.map { FieldWatch($0) }
+    if let columns, !keepsColumns {
+      state = .writing(ResultColumns(columns), nil)
+    } else {
+      state = format == .lines && columns == nil ? .passing : .sampling(ColumnSample(), held: [], heldBytes: 0)
+    }
+  }
+
+  /// Whether lines go through unchanged.
+  var isVerbatim: Bool { if case .passing = state { true } else { false } }
+
+  /// - Parameter line: a result without its line break.
+  /// - Returns: remarks for the person in front.
+  mutating func take(_ line: ArraySlice<UInt8>, into bytes: inout [UInt8]) -> [String] {
+    switch state {
+    case .passing:
+      bytes += line
+      bytes.append(UInt8(ascii: "\n"))
+      return []
+    case .sampling(var sample, var held, let heldBytes):
+      state = .passing  // The arrays are changed in place while nobody else holds them.
+      sample.take(JSONValue(trusted: line))
+      held.append(line)
+      state = .sampling(sample, held: held, heldBytes: heldBytes + line.count)
+      if held.count >= Self.sampleResults || heldBytes + line.count >= Self.sampleBytes { decide(into: &bytes) }
+      return watch?.take(JSONValue(trusted: line)) ?? []
+    case .writing(let columns, let sample):
+      let result = JSONValue(trusted: line)
+      let isCovered = write(result, columns, into: &bytes)
+      let lacking = (named == nil ? sample?.missing(in: result, isCovered: isCovered) : nil) ?? []
+      for name in lacking + (keepsColumns ? sample?.missingInput(in: result) ?? [] : [])
+      where missing.count < Self.mostMissing && !missing.contains(name) {
+        missing.append(name)
+      }
+      return watch?.take(result) ?? []
+    }
+  }
+
+  /// Writes what is still held back, and the headings of a table that has no row.
+  mutating func end(into bytes: inout [UInt8]) -> [String] {
+    if case .sampling = state { decide(into: &bytes) }
+    if case .writing(let columns, _) = state, !hasHead { writeHead(columns, into: &bytes) }
+    return (watch?.end() ?? []) + omittedColumns
+  }
+
+  var emptyColumns: [String] { watch?.warnings ?? [] }
+
+  var omittedColumns: [String] {
+    guard !missing.isEmpty else { return [] }
+    let names = missing.joined(separator: ", ").printable
+    return [
+      "the columns come from the first results, and later ones have more: \(names). "
+        + "List the columns you need with --columns."
+    ]
+  }
+
+  private mutating func decide(into bytes: inout [UInt8]) {
+    guard case .sampling(let sample, let held, _) = state else { return }
+    let columns = ResultColumns(named ?? sample.columns.fields.map(\.name), after: keepsColumns ? sample.input : [])
+    state = .writing(columns, sample)
+    for line in held { write(JSONValue(trusted: line), columns, into: &bytes) }
+  }
+
+  /// - Returns: false if the result's value may have members without a column.
+  @discardableResult
+  private mutating func write(_ result: JSONValue, _ columns: ResultColumns, into bytes: inout [UInt8]) -> Bool {
+    guard let delimiter = format.delimiter else {
+      columns.appendLine(result, to: &bytes)
+      return false
+    }
+    if !hasHead { writeHead(columns, into: &bytes) }
+    return columns.appendRow(result, delimiter: delimiter, to: &bytes)
+  }
+
+  private mutating func writeHead(_ columns: ResultColumns, into bytes: inout [UInt8]) {
+    hasHead = true
+    guard let delimiter = format.delimiter else { return }
+    if hasMark { bytes += Self.byteOrderMark }
+    columns.appendHead(delimiter: delimiter, to: &bytes)
+  }
+}

@@ -1,0 +1,70 @@
+import Clockwork
+import Fetch
+package import JSON
+
+/// Notices a selector of `--extract` or `--each` that matches on no page.
+package struct SelectorWatch {
+  private struct Watched {
+    /// The member of a value or an item that it fills.
+    let name: String
+    /// As the user knows it.
+    let flag: String
+    let isInItems: Bool
+    /// On how many pages it was looked for.
+    var pages = 0
+
+    /// Nil if the page was not searched for it.
+    func hasMatch(in value: JSONValue) -> Bool? {
+      guard isInItems else { return value[name].map(Self.isMatch) }
+      var hasMatch: Bool?
+      value[ItemSelectors.field]?.forEachElement { item in
+        if hasMatch != true { hasMatch = item[name].map(Self.isMatch) }
+      }
+      return hasMatch
+    }
+
+    private static func isMatch(_ field: JSONValue) -> Bool { !field.isNull && field.elements?.isEmpty != true }
+
+    var warning: String {
+      let place = (isInItems ? "in the items of " : "on ") + pages.counted("page")
+      let advice = isInItems ? ", which is relative to an item," : ""
+      return
+        "\(flag.printable) matched nothing \(place); check its selector\(advice) against the page's source, "
+        + "because scripts do not run"
+    }
+  }
+
+  /// The selectors without a match so far.
+  private var unmatched: [Watched] = []
+
+  init() {}
+
+  package init(_ choice: OutputChoice) {
+    var isInItems = false
+    if case .items(let selector) = choice.split {
+      let flag = "--each" + (selector.map { " '\($0)'" } ?? "")
+      (unmatched, isInItems) = ([Watched(name: ItemSelectors.field, flag: flag, isInItems: false)], true)
+    }
+    unmatched += choice.extracted.map { Watched(name: $0, flag: "--extract \($0)", isInItems: isInItems) }
+  }
+
+  package var isWatching: Bool { !unmatched.isEmpty }
+  package var warnings: [String] { unmatched.filter { $0.pages > 0 }.map(\.warning) }
+  /// The warnings that `observe` has not returned.
+  package var unreported: [String] { unmatched.filter { (1..<FieldWatch.enough).contains($0.pages) }.map(\.warning) }
+
+  /// - Returns: the warnings that are due now.
+  package mutating func observe(_ result: JSONValue) -> [String] {
+    guard isWatching, let value = result["value"] else { return [] }
+    var due: [String] = []
+    unmatched = unmatched.compactMap { watched in
+      guard let hasMatch = watched.hasMatch(in: value) else { return watched }
+      guard !hasMatch else { return nil }
+      var watched = watched
+      watched.pages += 1
+      if watched.pages == FieldWatch.enough { due.append(watched.warning) }
+      return watched
+    }
+    return due
+  }
+}

@@ -1,0 +1,92 @@
+import Clockwork
+import Fetch
+import JSON
+import Messages
+
+/// The rows of `--each`. A page has no row of its own, so this reports what such a row would have shown.
+struct ItemFinder: RowFinder {
+  private static let rememberedPages = 1_000_000
+
+  /// Pages of one kind, and the first of them.
+  private struct Tally {
+    var count = 0
+    var example = ""
+
+    mutating func add(_ name: String) {
+      if count == 0 { example = String(name.prefix(2_048)) }
+      count += 1
+    }
+
+    /// Nil if there is no such page.
+    func text(_ finding: String) -> String? {
+      let pages = count == 1 ? example : "\(count.counted("page")), such as \(example),"
+      return count == 0 ? nil : "\(pages) \(finding)".printable
+    }
+  }
+
+  /// The URLs of `run` are the user's choice, but a crawl may find one list under several.
+  private let isCrawl: Bool
+  private var seen: Set<UInt64> = []
+  private var hasItems = false
+  private var unsearched = Tally()
+  private var empty = Tally()
+  private var deadLinks = Tally()
+  private var deadEnds = Tally()
+  private var repeated = Tally()
+
+  init(isCrawl: Bool) { self.isCrawl = isCrawl }
+
+  /// The column for the page's URL, next to fields with these names.
+  static func urlColumn(besides names: [String]) -> String {
+    sequence(first: "url") { "page_" + $0 }.first { !names.contains($0) } ?? "url"
+  }
+
+  mutating func rows(in value: JSONValue, members: [String: JSONValue], of name: String) -> JSONValue? {
+    guard let items = members[ItemSelectors.field], items.kind == .array else {
+      // The page after a listing's last one and a crawl's robots.txt need none.
+      if (members["page_end"] ?? members["crawl"]) == nil { unsearched.add(name) }
+      return nil
+    }
+    var count = 0
+    items.forEachElement { _ in count += 1 }
+    hasItems = hasItems || count > 0
+    if count == 0, members["page"]?.int ?? 1 == 1 { empty.add(name) }
+    guard isCrawl else { return items }
+    if members["status"]?.int ?? 0 >= 400 { deadLinks.add(name) }
+    if count == 0, members[LinkSelectors.field]?.elements?.contains(where: { $0.bool == true }) == false {
+      deadEnds.add(name)
+    }
+    // Single items can be equal by right.
+    if count > 1, seen.count < Self.rememberedPages, !seen.insert(TaskKey(items.bytes).hash).inserted {
+      repeated.add(name)
+    }
+    return items
+  }
+
+  func shared(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue {
+    let names = rows.at(JSONPointer(tokens: ["0"]))?.members?.map(\.key.string) ?? []
+    return .object { $0.member(Self.urlColumn(besides: names), members["url"] ?? .null) }
+  }
+
+  var hasResultWithoutRows: Bool { empty.count > 0 || unsearched.count > 0 }
+
+  /// Most pages of a crawl may have no items. If none has any, `SelectorWatch` warns.
+  var notes: [String] { isCrawl || !hasItems ? [] : [empty.text("had no items")].compactMap(\.self) }
+
+  var warnings: [(code: String, text: String)] {
+    let exactly = repeated.example.map { $0 == "'" ? "." : "\\.^$|?*+()[]{}".contains($0) ? "\\\($0)" : "\($0)" }
+    let findings = [
+      ("rows_mismatch", unsearched.text("ran without --each, and gave no rows; --fresh sends every request again")),
+      ("dead_links", deadLinks.text("could not be found, and gave no rows")),
+      (
+        "dead_end",
+        hasItems ? deadEnds.text("had neither items nor a link to follow; a login or an error may hide the rest") : nil
+      ),
+      (
+        "repeated_items",
+        repeated.text("had the same items as an earlier page; --exclude '^\(exactly.joined())$' skips it and its links")
+      ),
+    ]
+    return findings.compactMap { code, text in text.map { (code, $0) } }
+  }
+}

@@ -1,0 +1,72 @@
+import Clockwork
+package import JSON
+import Messages
+
+/// Turns results into the rows of `--rows` or `--each`, and keeps track of the results that have failed.
+package struct PageReader {
+  package struct Page {
+    /// An array, on one line.
+    package let rows: JSONValue
+    /// An object with the members that a file adds to each row, or null.
+    let shared: JSONValue
+    let meta: JSONValue?
+    /// Nil for a task without `next`.
+    let listing: String?
+    let isLast: Bool
+  }
+
+  private static let shownFailures = 5
+  private static let longestMessage = 500
+
+  private var finder: any RowFinder
+  private var failed = 0
+  private var failures: [String] = []
+
+  package init(_ source: ResultSplit, isCrawl: Bool) {
+    finder =
+      switch source {
+      case .elements(let pointer): ElementFinder(at: pointer)
+      case .items: ItemFinder(isCrawl: isCrawl)
+      }
+  }
+
+  /// Nil for a result that is no page of rows.
+  package mutating func page(of result: JSONValue) -> Page? {
+    let members = result.fields
+    guard members["status"]?.isString("ok") == true else {
+      recordFailure(members)
+      return nil
+    }
+    let value = members["value"] ?? .null
+    // A stored failure that a rerun has turned into a warning.
+    if value.isNull, members["warnings"] != nil { return nil }
+    let fields = value.fields
+    guard let rows = finder.rows(in: value, members: fields, of: Self.name(members)) else { return nil }
+    return Page(
+      rows: rows, shared: finder.shared(by: rows, members: fields), meta: members["meta"],
+      listing: fields["listing"]?.string, isLast: fields["page_end"] != nil)
+  }
+
+  var hasResultWithoutRows: Bool { finder.hasResultWithoutRows }
+  package var warnings: [(code: String, text: String)] { finder.warnings }
+
+  var remarks: [String] {
+    var remarks: [String] = []
+    if failed > 0 {
+      remarks.append("the rows are incomplete: \(failed.counted("page")) failed")
+      remarks += failures + (failed > failures.count ? ["  and \((failed - failures.count).grouped) more"] : [])
+    }
+    return finder.notes + warnings.map(\.text) + remarks.map(\.printable)
+  }
+
+  private mutating func recordFailure(_ result: [String: JSONValue]) {
+    failed += 1
+    guard failures.count < Self.shownFailures else { return }
+    let message = result["error"]?["message"]?.string ?? result["status"]?.string ?? ""
+    failures.append("  \(Self.name(result)): \(CheckFailure.shortened(message, to: Self.longestMessage))")
+  }
+
+  private static func name(_ result: [String: JSONValue]) -> String {
+    result["id"]?.string ?? "task \(result["index"]?.int ?? 0)"
+  }
+}

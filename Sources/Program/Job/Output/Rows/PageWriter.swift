@@ -1,0 +1,91 @@
+import Clockwork
+import JSON
+
+/// Writes the rows of `--rows` or `--each`.
+///
+/// A file, and a table whose columns the rows decide, is written at the end, so that it has the columns of all pages.
+/// Anything else streams.
+///
+/// Guarded by: the loop's thread, on which the command runs.
+final class PageWriter {
+  private static let chunkBytes = 64 << 10
+
+  private let choice: OutputChoice
+  private var reader: PageReader
+  private var columns: RowColumns
+  /// Nil while streaming.
+  private var spool: PageSpool?
+  private var hasHeading = false
+  private var pageCount = 0
+  private var rowCount = 0
+
+  init(_ source: ResultSplit, _ choice: OutputChoice) {
+    (self.choice, reader) = (choice, PageReader(source, isCrawl: choice.isCrawl))
+    var named = choice.columns
+    if case .items = source, named == nil, choice.format != .lines, !choice.extracted.isEmpty {
+      named = choice.extracted + [ItemFinder.urlColumn(besides: choice.extracted)]
+    }
+    columns = RowColumns(named: named, keepsInput: choice.keepsColumns)
+    let knowsColumns = choice.format == .lines || named != nil && !choice.keepsColumns
+    spool = knowsColumns && choice.path ?? "-" == "-" ? nil : PageSpool()
+  }
+
+  /// - Parameter line: a result.
+  func add(_ line: ArraySlice<UInt8>, write: ([UInt8]) -> Void) throws(JobError) {
+    guard let page = reader.page(of: JSONValue(trusted: line)) else { return }
+    let before = rowCount
+    page.rows.forEachElement { element in
+      columns.observe(Self.row(element, page.shared), meta: page.meta)
+      rowCount += 1
+    }
+    if rowCount > before { pageCount += 1 }
+    guard spool != nil else { return self.write(page.rows, page.shared, meta: page.meta, to: write) }
+    try spool?.append(page)
+  }
+
+  func end(write: ([UInt8]) -> Void) throws(JobError) {
+    write(heading())
+    try spool.take()?.forEach { self.write($0, $1, meta: $2, to: write) }
+  }
+
+  var remarks: [String] {
+    let file = choice.path.flatMap { $0 == "-" ? nil : " in \($0.printable)" } ?? ""
+    let counts = "\(rowCount.counted("row")) from \(pageCount.counted("page"))\(file)"
+    return [counts] + reader.remarks + columns.remarks(isTable: choice.format != .lines)
+  }
+
+  /// No response had rows at the pointer or selector, which is probably misspelled.
+  var hasMissedRows: Bool { rowCount == 0 && reader.hasResultWithoutRows }
+
+  /// The remarks that count as warnings.
+  var warnings: [(code: String, text: String)] {
+    reader.warnings + columns.remarks(isTable: choice.format != .lines).map { ("rows_mismatch", $0) }
+  }
+
+  /// Empty after the first call.
+  private func heading() -> [UInt8] {
+    guard let delimiter = choice.format.delimiter, !exchange(&hasHeading, with: true) else { return [] }
+    var bytes = choice.hasByteOrderMark ? ResultRows.byteOrderMark : []
+    columns.appendHeading(delimiter: delimiter, to: &bytes)
+    return bytes
+  }
+
+  private static func row(_ element: JSONValue, _ shared: JSONValue) -> JSONValue {
+    shared.isNull ? element : element.appending(membersOf: shared)
+  }
+
+  private func write(_ rows: JSONValue, _ shared: JSONValue, meta: JSONValue?, to write: ([UInt8]) -> Void) {
+    var bytes = heading()
+    rows.forEachElement { element in
+      if let delimiter = choice.format.delimiter {
+        columns.appendRow(Self.row(element, shared), meta: meta, delimiter: delimiter, to: &bytes)
+      } else {
+        columns.appendLine(Self.row(element, shared), meta: meta, to: &bytes)
+      }
+      guard bytes.count >= Self.chunkBytes else { return }
+      write(bytes)
+      bytes.removeAll(keepingCapacity: true)
+    }
+    write(bytes)
+  }
+}

@@ -1,0 +1,36 @@
+import Clockwork
+import JSON
+import Messages
+import Pagination
+
+/// Notices an export that may lack rows although all its requests succeeded.
+struct RowDoubts {
+  private static let rememberedRows = 1_000_000
+
+  private var seen: Set<UInt64> = []
+  private var repeats = 0
+  private var unfetched = UnfetchedPages()
+
+  /// - Parameter value: the members of the task's value.
+  mutating func add(_ rows: JSONValue, at pointer: PagePointer, in document: JSONValue, value: [String: JSONValue]) {
+    guard let listing = value["listing"]?.string else {
+      return unfetched.add(
+        url: value["url"]?.string ?? "", headers: value["headers"] ?? .null, document: document, rows: pointer)
+    }
+    let salt = TaskKey(listing.utf8).hash
+    rows.forEachElement { row in
+      // Rows without an id can be equal by right.
+      guard seen.count < Self.rememberedRows, row["id"] != nil else { return }
+      if !seen.insert(salt ^ TaskKey(row.bytes).hash).inserted { repeats += 1 }
+    }
+  }
+
+  var warnings: [String] {
+    var warnings = unfetched.warning.map { [$0] } ?? []
+    if repeats > 0 {
+      warnings.append(
+        "\(repeats.counted("row")) came twice, so others may be missing; ask the API for a stable order")
+    }
+    return warnings.map(\.printable)
+  }
+}

@@ -1,0 +1,161 @@
+import Clockwork
+import Ignareo
+import JSON
+import Job
+import Loop
+import Messages
+
+/// Asks how far a batch is until it has ended, and reports its progress and what holds it up.
+///
+/// Guarded by: the loop's thread, on which the command runs.
+final class ProgressFollower: @unchecked Sendable {
+  /// A small batch is over at once, a large one is asked about a few times a second.
+  private static let firstPause = Duration.milliseconds(20)
+  private static let longestPause = Duration.milliseconds(250)
+  /// Where nothing is drawn and `wake()` announces the end, polls only feed the log.
+  private static let quietPause = Duration.seconds(1)
+  /// A node that has just been started may have the type that a batch waits for.
+  private static let typesMayCome = Duration.seconds(2)
+
+  /// The code of the `Failure` for a batch that the coordinator has paused.
+  static let stopped = "batch_stopped"
+
+  private let client: ClusterClient
+  private let id: String
+  private let view: any JobView
+  private var tracker: ProgressTracker
+  private var journal: JournalWatch
+  private var hasCheckedTimeouts = false
+  private var hasReportedOutput = false
+  private var log = ProgressLog(from: MonotonicClock.now)
+  /// When it was first seen that no node has a type of the batch's tasks.
+  private var missingSince: Instant?
+  private var hasToldMissing = false
+  private var hasReportedUnreachable = false
+  private var toldDetail: String?
+  private var reportedWarnings: Set<String> = []
+  private var sleeper: Task<Void, any Error>?
+  private var isWoken = false
+
+  /// - Parameter waitsForDisk: whether an embedded run waits on a full disk instead of ending.
+  init(_ client: ClusterClient, _ id: String, _ view: any JobView, waitsForDisk: Bool = true) {
+    (self.client, self.id, self.view) = (client, id, view)
+    tracker = ProgressTracker(isEmbedded: client.isEmbedded)
+    journal = JournalWatch(!client.isEmbedded ? .cluster : waitsForDisk ? .wait : .end)
+  }
+
+  /// The batch has probably ended: polls at once.
+  func wake() {
+    isWoken = true
+    sleeper?.cancel()
+  }
+
+  /// - Parameter expectsWake: the caller calls `wake()` at the batch's end.
+  /// - Returns: the batch as it ended, as bytes and as values.
+  func follow(expectsWake: Bool = false) async throws(Failure) -> (JSONValue, BatchStatus) {
+    let notify = exchange(&client.group.notify, with: view.alert)
+    defer {
+      client.group.notify = notify
+      view.show(.progressEnded)
+    }
+    var pause = Self.firstPause
+    while true {
+      let answer = try await client.poll("/batches/\(id)")
+      guard let batch = BatchStatus(answer) else { throw Failure("the coordinator's response is not a batch") }
+      let bar = tracker.bar(for: batch, DownloadMeter.totals, at: MonotonicClock.now, time: WallClock.now)
+      let isLogged = !batch.hasEnded && log.isDue(at: MonotonicClock.now, topics: Self.topics(of: batch))
+      view.show(.progress(bar, isLogged: isLogged, isHostDown: batch.awaited?.reason == "host_down"))
+      if batch.hasEnded { return (answer, batch) }
+      for warning in batch.warnings.entries where reportedWarnings.insert(warning.code).inserted {
+        view.show(.warning(code: warning.code, Table.printable(warning.example)))
+      }
+      // A job without a cluster has no node to speak of.
+      if let reason = batch.stopReason?.replacing(" (on node \(EmbeddedNode.name))", with: "") {
+        throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped)
+      }
+      if let notice = try journal.check(batch, at: MonotonicClock.now) { view.alert(notice) }
+      try checkOutput()
+      try await checkUnservable(batch)
+      await adviseOnTimeouts(batch)
+      if !isWoken { try await sleep(pause) }
+      isWoken = false
+      pause = min(pause * 1.5, expectsWake && !view.drawsProgress ? Self.quietPause : Self.longestPause)
+    }
+  }
+
+  private static func topics(of batch: BatchStatus) -> [String] {
+    let downHost = batch.awaited.flatMap { $0.reason == "host_down" ? $0.host : nil }
+    return [batch.leadingError?.code, batch.failing?.code, downHost].compactMap(\.self)
+  }
+
+  /// A cluster keeps the results, but an embedded run would discard every further response.
+  private func checkOutput() throws(Failure) {
+    guard let failure = view.failure, !exchange(&hasReportedOutput, with: true) else { return }
+    if client.isEmbedded { throw Failure(failure.description, code: Self.stopped) }
+    view.alert("\(failure); the batch continues, and keeps its results")
+  }
+
+  /// Reports tasks that no node can run: a name may be misspelt, or a node yet to come.
+  private func checkUnservable(_ batch: BatchStatus) async throws(Failure) {
+    if client.isEmbedded {
+      guard batch.unservable > 0, let obstacle = await MissingTypes.obstacle(to: batch, client).map(Table.printable)
+      else { return }
+      if batch.done + batch.unservable == batch.total { throw Failure("stopped: \(obstacle)", code: Self.stopped) }
+      if exchange(&toldDetail, with: obstacle) != obstacle { view.alert(obstacle) }
+      return
+    }
+    if let node = batch.unreachableNodes.first, !exchange(&hasReportedUnreachable, with: true) {
+      view.alert(Table.printable("the batch is waiting, and node \(node.name) is unreachable: \(node.cause)"))
+    }
+    if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {
+      view.alert("the batch is waiting: \(Table.printable(detail))")
+    }
+    guard !batch.missingTypes.isEmpty else { return missingSince = nil }
+    let since = missingSince ?? MonotonicClock.now
+    missingSince = since
+    guard MonotonicClock.now - since >= Self.typesMayCome, !exchange(&hasToldMissing, with: true) else { return }
+    await MissingTypes.tell(batch.missingTypes, client, say: view.alert)
+  }
+
+  private func adviseOnTimeouts(_ batch: BatchStatus) async {
+    guard [batch.failing?.code, batch.leadingError?.code].contains("timeout"),
+      !exchange(&hasCheckedTimeouts, with: true),
+      let advice = TimeoutAdvice.text(errors: try? await client.poll("/batches/\(id)/errors"))
+    else { return }
+    view.alert(advice)
+  }
+
+  private func sleep(_ pause: Duration) async throws(Failure) {
+    let sleeper = client.loop.spawn { [client] () async throws in try await client.loop.sleep(for: pause) }
+    self.sleeper = sleeper
+    _ = await sleeper.join()
+    if Task.isCancelled { throw Failure("interrupted", status: .interrupted) }
+  }
+}
+
+/// When a log is told how far a batch is, where there is no terminal: seldom enough that a day's batch fills no page.
+struct ProgressLog {
+  static let longestGap = Duration.seconds(600)
+  private static let mostTopics = 20
+  /// The summary says everything about a shorter batch.
+  private static let quietStart = Duration.seconds(2)
+
+  private let start: Instant
+  private var due: Instant
+  private var gap = Duration.seconds(10)
+  private var logged: Set<String> = []
+
+  init(from start: Instant) { (self.start, due) = (start, start + gap) }
+
+  /// After ten seconds, then each time that twice as long has passed.
+  ///
+  /// - Parameter topics: causes of failures, and hosts that are down. A new one does not wait for the next line.
+  mutating func isDue(at now: Instant, topics: [String] = []) -> Bool {
+    let known = logged.count
+    if now - start >= Self.quietStart, known < Self.mostTopics { logged.formUnion(topics) }
+    guard now >= due else { return logged.count > known }
+    gap = min(gap * 2, Self.longestGap)
+    due = now + gap
+    return true
+  }
+}

@@ -1,0 +1,68 @@
+import Clockwork
+import Flags
+import Job
+
+/// `--output`, `--columns` and the related flags of every command that writes results.
+extension OutputChoice {
+  static let flags = [
+    Flag(
+      "output", .value("FILE"), "write the results to a .csv, .tsv or .ndjson file; - is standard output",
+      short: "o"),
+    Flag("columns", .list("FIELD"), "only these fields of each result, such as id,value.status,error.code"),
+    Flag("rows", .value("POINTER"), "one row for each element at /data in each response; / is the whole body"),
+    Flag("csv", .toggle, "write the results as CSV, regardless of the file name"),
+    Flag("semicolons", .toggle, "CSV for a spreadsheet that writes 1,5: semicolons between cells, decimal commas"),
+  ]
+
+  static var names: [String] { flags.map(\.name) }
+
+  /// - Parameter isJob: for `run`. The released commands write JSON Lines also to a file named `.json`.
+  init(_ flags: ScannedFlags, keepsColumns: Bool = false, isJob: Bool = false) throws(UsageError) {
+    self.init()
+    path = flags.text("output")
+    self.keepsColumns = keepsColumns
+    if let path, path != "-", !flags.has("csv"), !flags.has("semicolons"),
+      let refusal = ResultFormat.refusal(ofFileName: path)
+    {
+      throw flags.error("output", "'\(path.printable)': \(refusal)")
+    }
+    format =
+      flags.has("semicolons")
+      ? .semicolons : flags.has("csv") ? .csv : path.flatMap(ResultFormat.init(fileName:)) ?? .lines
+    let names = flags.texts("columns").map { String($0.trimmed) }.filter { !$0.isEmpty }
+    split = try Self.split(flags)
+    for name in names where split == nil {
+      if let problem = ResultField.problem(of: name) { throw flags.error("columns", problem.printable) }
+    }
+    extracted =
+      flags.isDeclared("extract") ? flags.texts("extract").map { String($0.prefix { !"=[".contains($0) }) } : []
+    hasMarkdown = flags.isDeclared("markdown") && ExtractFlag.wantsMarkdown(flags)
+    columns = names.isEmpty ? nil : names
+    isArray = isJob && format == .lines && path?.lowercased().hasSuffix(".json") == true
+  }
+
+  private static func split(_ flags: ScannedFlags) throws(UsageError) -> ResultSplit? {
+    let isSelected = flags.isDeclared("each") && flags.has("each")
+    guard isSelected || flags.isDeclared("items") && flags.has("items") else {
+      return try flags.pointer("rows").map(ResultSplit.elements)
+    }
+    guard !flags.has("rows") else {
+      throw flags.error("rows", "cannot be combined with --\(isSelected ? "each" : "items"), which makes the rows")
+    }
+    return .items(isSelected ? flags.text("each") : nil)
+  }
+}
+
+extension OutputFile {
+  /// Opens the file that a flag names.
+  convenience init(_ path: String, flag: String = "output", besides input: InputFile? = nil) throws(UsageError) {
+    do { try self.init(path: path, input: input) } catch { throw UsageError(origin: "flag --\(flag)", why: "\(error)") }
+  }
+}
+
+extension String {
+  fileprivate var trimmed: Substring {
+    let start = drop { $0 == " " }
+    return start.prefix(upTo: start.lastIndex { $0 != " " }.map(start.index(after:)) ?? start.startIndex)
+  }
+}

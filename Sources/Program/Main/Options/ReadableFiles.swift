@@ -1,0 +1,53 @@
+import Fetch
+import Flags
+import Ignareo
+import JSON
+
+/// What the embedded node may upload: the files that the command's options name, and its `--read-store` directories.
+struct ReadableFiles: Sendable {
+  static let flag = Flag(
+    "read-store", .repeated("NAME[=DIR]"),
+    "on a cluster, the store with the files of -T and -F; otherwise a directory that tasks may upload from",
+    isFromEnvironment: false)
+
+  /// The store of the files that options name.
+  private static let commandStore = "command"
+
+  let stores: [String: ReadableStore]
+  /// With `--skip-invalid`, a missing file fails only its own task.
+  private let checksPaths: Bool
+
+  /// The store that `-T`, `-F` and `-d` refer to.
+  static func store(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) -> String? {
+    guard !isEmbedded else { return commandStore }
+    guard flags.text(flag.name)?.contains("=") != true else {
+      throw flags.error(flag.name, "on a cluster takes only the NAME; its nodes declare the directory")
+    }
+    return flags.text(flag.name)
+  }
+
+  init(_ flags: ScannedFlags, uploads: [OptionText]) throws(UsageError) {
+    var stores = try Stores.readable(flags)
+    guard stores[Self.commandStore] == nil else {
+      throw flags.error(Self.flag.name, "the name '\(Self.commandStore)' is reserved; choose another")
+    }
+    let grants: [ReadableStore.Grant] = uploads.map {
+      $0.hasPlaceholders ? .pattern(prefix: $0.literalPrefix, suffix: $0.literalSuffix) : .file($0.literalPrefix)
+    }
+    if !grants.isEmpty { stores[Self.commandStore] = ReadableStore(grants) }
+    (self.stores, checksPaths) = (stores, !flags.has("skip-invalid"))
+  }
+
+  /// Whether it is a regular file that the node may read.
+  func has(_ file: StoredFile) -> Bool { (try? stores[file.store]?.check(file.path)) != nil }
+
+  func check(_ task: JSONValue) throws(Failure) {
+    for file in StoredFile.all(inTask: task) {
+      func failure(_ cause: String) -> Failure { Failure(Table.printable("cannot upload '\(file.path)': \(cause)")) }
+      guard let store = stores[file.store] else { throw failure("pass --read-store \(file.store)=DIR") }
+      // A flow may save the file first, and only the node fills in secrets.
+      guard checksPaths, FetchKind(task: task) == .http, !file.path.contains("{{$") else { continue }
+      do { try store.check(file.path) } catch { throw failure(error.cause) }
+    }
+  }
+}

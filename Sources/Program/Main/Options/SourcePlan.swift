@@ -1,0 +1,169 @@
+import Charsets
+import Flags
+import JSON
+import Job
+import Loop
+import Tables
+
+/// Where tasks come from, and what is to be made of them.
+struct SourcePlan: Sendable {
+  /// nil where the command line holds the one task.
+  let file: String?
+  private let task: JSONValue?
+  /// URLs from the command line, in place of a file.
+  private(set) var urls: [String] = []
+  private(set) var order: TaskMaker.Order
+  let isDryRun: Bool
+  private let decoder: CharsetStream?
+
+  static let fileFlags = [
+    Flag("format", .value("F"), "input format: auto (default), tasks, urls, csv, tsv or rows (JSON)"),
+    Flag(
+      "no-headings", .toggle, "the table has no header row; its columns are {{1}}, {{2}} and so on"),
+    Flag("sheet", .value("NAME"), "the worksheet of an .xlsx file (default: the first visible one)"),
+    Flag("encoding", .value("E"), "character encoding of FILE, such as windows-1250 (default: auto-detect)"),
+    Flag("dry-run", .toggle, "print the first tasks and the plan, and send nothing"),
+  ]
+
+  static let flags =
+    [
+      Flag(
+        "template", .value("JSON|FILE"), "the task for each row of FILE, with placeholders like {{Heading}} or {{3}}"),
+      Flag("task", .value("TYPE"), "instead of a template: the task's type; without FILE, one task is sent"),
+      Flag(
+        "arg", .repeated("K=V"),
+        "with --task or --format tasks: an argument; numbers, true, false, {…} and […] are JSON"),
+    ] + fileFlags
+
+  /// - Parameters:
+  ///   - file: the operand, if there is one.
+  ///   - curl: the task of `--curl`.
+  ///   - makesItems: for a pool, whose command has only the `fileFlags`.
+  init(_ flags: ScannedFlags, file: String?, curl: JSONValue? = nil, makesItems: Bool = false) throws(UsageError) {
+    var order = TaskMaker.Order()
+    order.format = try flags.choice("format", of: FileFormat.self) ?? .auto
+    order.sheet = flags.text("sheet")
+    order.hasNoHeadings = flags.has("no-headings")
+    order.makesItems = makesItems
+    order.template = makesItems ? nil : try Self.template(flags, curl: curl)
+    guard file != nil || flags.has("task") || curl != nil else { throw UsageError(origin: "FILE", why: "is missing") }
+    if file == nil, order.template?.hasPlaces == true {
+      throw flags.error(
+        curl == nil ? "arg" : "curl", "has a {{placeholder}}, but there is no FILE with rows to fill it")
+    }
+    if order.format == .tasks, order.template != nil {
+      throw flags.error("format", "tasks cannot be used with --template or --task: they are already complete")
+    }
+    // Without rows, nothing else removes the escapes of literal braces.
+    task = order.template.map {
+      curl == nil ? $0.task : JSONValue(trusted: Array($0.task.text.replacing(#"\\{{"#, with: "{{").utf8)[...])
+    }
+    if file == nil { order.template = nil }
+    (self.file, self.order, isDryRun) = (file, order, flags.has("dry-run"))
+    decoder = try Self.decoder(flags)
+  }
+
+  /// For `submit` and `run`, whose operands are one file or any number of URLs.
+  init(_ flags: ScannedFlags, request: RequestFlags, isEmbedded: Bool) throws(UsageError) {
+    let areURLs = !flags.operands.isEmpty && flags.operands.allSatisfy { $0.contains("://") && !Directory.exists($0) }
+    if !areURLs { try flags.expectOperands(atMost: 1) }
+    try self.init(flags, file: flags.operands.first.flatMap { $0.isEmpty ? nil : $0 }, curl: request.template)
+    (order.overrides, order.keepsColumns) = (request.overrides, flags.has("keep-columns"))
+    if isEmbedded { order.overrides = SaveJob.marking(request.overrides, template: task, flags) }
+    (order.skipsInvalid, order.defaults) = (flags.has("skip-invalid"), request.defaults)
+    for (key, text) in order.format == .tasks ? try flags.pairs("arg") : [] {
+      let arguments = (order.defaults?["args"] ?? .null).setting(key, to: Self.argument(text))
+      order.defaults = (order.defaults ?? .null).setting("args", to: arguments)
+    }
+    if areURLs { (urls, order.format) = (flags.operands, .urls) }
+  }
+
+  func input() throws(UsageError) -> InputFile {
+    if !urls.isEmpty { return InputFile(holding: urls.map { $0 + "\n" }.joined().utf8, name: "the command line") }
+    if let file { return try InputFile(file, decoder: decoder) }
+    return InputFile(holding: (task?.line ?? "").utf8, name: "the command line")
+  }
+
+  /// Nil for the Unicode encodings, which are detected.
+  private static func decoder(_ flags: ScannedFlags) throws(UsageError) -> CharsetStream? {
+    guard let name = flags.text("encoding") else { return nil }
+    guard let charset = Charset(label: Array(name.utf8)[...]) else {
+      let common = InputEncoding.common.joined(separator: ", ")
+      throw flags.error("encoding", "'\(Table.printable(name))' is not a known encoding; use utf-8, \(common)")
+    }
+    if let stream = CharsetStream(charset) { return stream }
+    guard case .pairs = charset else { return nil }
+    throw flags.error("encoding", "this system lacks the C library's table for \(name) (libc-gconv-modules-extra)")
+  }
+
+  private static func template(_ flags: ScannedFlags, curl: JSONValue?) throws(UsageError) -> RowTemplate? {
+    if let curl {
+      for flag in ["template", "task"] where flags.has(flag) {
+        throw flags.error(flag, "cannot be used with --curl, which defines the task")
+      }
+      let arguments = try flags.pairs("arg").reduce(curl["args"]) { $0?.setting($1.key, to: argument($1.value)) }
+      return try template(curl.setting("args", to: arguments), "curl", flags)
+    }
+    if let text = flags.text("template") {
+      for flag in ["task", "arg"] where flags.has(flag) {
+        throw flags.error(flag, "cannot be used with --template, which defines the whole task")
+      }
+      return try template(try value(text, flags), "template", flags)
+    }
+    let arguments = try flags.pairs("arg")
+    guard let type = flags.text("task") else {
+      // For complete tasks, the commands that have request flags take them as defaults.
+      let areDefaults = flags.text("format") == "tasks" && flags.isDeclared("header")
+      guard arguments.isEmpty || areDefaults else {
+        throw flags.error("arg", "needs --task: the type of the task, such as http")
+      }
+      return nil
+    }
+    let value = JSONValue.object { task in
+      task.member("task", type)
+      task.object("args") { args in
+        for (key, text) in arguments { args.member(key, argument(text)) }
+      }
+    }
+    return try template(value, "task", flags)
+  }
+
+  private static func template(
+    _ value: JSONValue, _ flag: String, _ flags: ScannedFlags
+  ) throws(UsageError) -> RowTemplate {
+    do throws(TableError) { return try RowTemplate(value) } catch { throw flags.error(flag, error.text) }
+  }
+
+  /// `null` and `"text"` are words that people mean.
+  static func argument(_ text: String) -> JSONValue {
+    guard let value = try? JSONValue.parse(text), value.kind != .null, value.kind != .string else {
+      return .string(text)
+    }
+    return value
+  }
+
+  private static func value(_ text: String, _ flags: ScannedFlags) throws(UsageError) -> JSONValue {
+    let isJSON = text.contains("{") || text.contains("\n")
+    let bytes = isJSON ? Array(text.utf8) : try contents(of: text, flags)
+    do throws(JSONError) { return try JSONValue.parse(bytes) } catch {
+      let hint = isJSON ? ". If the shell strips the quotes, put the template in a file and pass its path" : ""
+      throw flags.error("template", "is not valid JSON: \(error.position(in: bytes)): \(error.cause)\(hint)")
+    }
+  }
+
+  private static func contents(of path: String, _ flags: ScannedFlags) throws(UsageError) -> [UInt8] {
+    try TemplateFile.read(path) { cause, _ in
+      flags.error("template", "'\(Table.printable(path))' is neither a JSON object nor a readable file: \(cause)")
+    }
+  }
+}
+
+extension InputFile {
+  /// Opens the operand FILE.
+  convenience init(_ path: String, decoder: CharsetStream? = nil) throws(UsageError) {
+    do { try self.init(path: path, decoder: decoder) } catch {
+      let hint = path.contains("://") ? ". For one URL: --task http --arg url=\(Table.printable(path))" : ""
+      throw UsageError(origin: "FILE", why: "'\(Table.printable(path))' cannot be read: \(error.systemMessage)\(hint)")
+    }
+  }
+}

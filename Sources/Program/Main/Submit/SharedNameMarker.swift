@@ -1,0 +1,35 @@
+import JSON
+import Job
+
+/// Marks the downloads of a submission that may get the same name on different nodes.
+///
+/// Guarded by: the loop's thread, on which the command runs.
+final class SharedNameMarker: @unchecked Sendable {
+  private let preflight: Preflight
+  private var names = DownloadNames()
+
+  init(_ preflight: Preflight) { self.preflight = preflight }
+
+  /// Earlier pieces are sent already, so a download in one of them keeps its plain name.
+  func marking(lines piece: [UInt8]) async throws(Failure) -> [UInt8] {
+    let lines = piece.split(separator: 0x0a)
+    guard let tasks = try await marked(lines.map { try? JSONValue.parse($0) }) else { return piece }
+    return zip(tasks, lines).flatMap { ($0?.bytes ?? $1) + [0x0a] }
+  }
+
+  func marking(document body: [UInt8]) async throws(Failure) -> [UInt8] {
+    guard let document = try? JSONValue.parse(body), let originals = document["tasks"]?.elements,
+      let tasks = try await marked(originals)
+    else { return body }
+    var list = JSONWriter()
+    list.array { for (task, original) in zip(tasks, originals) { $0.raw((task ?? original).bytes) } }
+    return Array(document.setting("tasks", to: JSONValue(trusted: list.bytes[...])).bytes)
+  }
+
+  /// - Returns: the tasks that have changed, at their positions; nil if none can have.
+  private func marked(_ tasks: [JSONValue?]) async throws(Failure) -> [JSONValue?]? {
+    for case let task? in tasks { names.add(task) }
+    guard try await preflight.check(names) else { return nil }
+    return tasks.map { $0.flatMap(names.marked) }
+  }
+}

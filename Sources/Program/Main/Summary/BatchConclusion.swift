@@ -1,0 +1,77 @@
+import HTTP
+import Ignareo
+import JSON
+import Job
+import Messages
+import Net
+
+/// What `submit` and `run` say when their batch has ended.
+struct BatchConclusion {
+  private(set) var batch: BatchStatus
+  let counts: SummaryCounts
+
+  /// Prints the summary, to standard output unless the results are there, and what is worth knowing about it.
+  ///
+  /// - Parameters:
+  ///   - took: nil if the batch began before this command did.
+  ///   - resumption: the time before it does not count as lateness.
+  ///   - omitted: how many results of the batch are a `CrawlSetup`.
+  ///   - outputIndexes: by index in the batch, that in the output of a job that has taken several batches.
+  init(
+    printing answer: JSONValue, _ batch: BatchStatus, took: Duration?, _ plan: SubmitPlan, _ client: ClusterClient,
+    hasResultsOnStandardOutput: Bool, resumption: Resumption? = nil, omitted: Int = 0, outputIndexes: [Int32] = [],
+    view: any NoticeView = NoticePrinter()
+  ) async throws(Failure) {
+    let by = plan.summaryBy.map { "?by=\(PercentEncoding.encoded($0))" } ?? ""
+    // It may read every result, which may be more than a minute's work.
+    var request = client.request("/batches/\(batch.id)/summary\(by)")
+    request.timeout = nil
+    var summary = CrawlSetup.subtracting(omitted, fromSummary: try await client.ask(request))
+    if let errors = summary["errors"], !outputIndexes.isEmpty {
+      summary = summary.setting("errors", to: Self.renumbered(errors, outputIndexes))
+    }
+    var starts = StartSpan(batch, summary: summary)
+    if let resumption, plan.limit?["rate_per_s"] != nil {
+      starts = try await StartSpan(batch, since: resumption, client)
+    }
+    let lateness = Lateness(starts, summary: summary, limit: plan.limit)
+    (self.batch, counts) = (batch, SummaryCounts(summary))
+    (self.batch.lateMilliseconds, self.batch.warnings) = (lateness.milliseconds, WarningCounts(in: summary))
+    self.batch.downloadedBytes = DownloadMeter.totals.received
+    if plan.wantsJSON {
+      Terminal.write(SummaryReport.json(answer, summary, outputWarnings: batch.outputWarnings).line)
+    } else {
+      let text = SummaryReport(self.batch, summary, field: plan.summaryBy, took: took).text(
+        width: Terminal.outputColumns)
+      if hasResultsOnStandardOutput { view.inform(String(text.dropLast())) } else { Terminal.write(text) }
+    }
+    lateness.notes.forEach(view.inform)
+    if plan.request.paginates {
+      for note in await PagingAdvice.notes(for: batch, client) { view.show(.doubt(code: "listing_stopped", note)) }
+    }
+    if summary["errors"]?["http_status"] != nil || summary["errors"]?["timeout"] != nil {
+      let errors = try? await client.ask("/batches/\(batch.id)/errors")
+      if let advice = TimeoutAdvice.text(errors: errors) { view.inform(advice) }
+      if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { view.inform(advice) }
+    }
+    guard counts.notRepeatable > 0 else { return }
+    view.inform(
+      "\(Quantity.counted(counts.notRepeatable, "task")) had attempts left, but the server may have executed the "
+        + "request; if sending it twice does no harm, `run --resend failed` repeats it. --repeatable, or "
+        + "\"repeatable\":true in a task, allows retries, and makes a finished `run` start over unless it has "
+        + "--only-new")
+  }
+
+  /// Each code, and each status below one, has a result as its example.
+  private static func renumbered(_ kinds: JSONValue, _ outputIndexes: [Int32]) -> JSONValue {
+    .object { object in
+      kinds.forEachMember { name, kind in
+        var kind = kind
+        if let example = kind["example"], let index = example["index"]?.int, outputIndexes.indices.contains(index) {
+          kind = kind.setting("example", to: example.setting("index", to: .int(Int(outputIndexes[index]))))
+        }
+        object.member(name.string, kind.setting("statuses", to: kind["statuses"].map { renumbered($0, outputIndexes) }))
+      }
+    }
+  }
+}

@@ -1,0 +1,33 @@
+import JSON
+import Net
+
+/// What a batch with `--next` has to say about pages that it may have missed.
+enum PagingAdvice {
+  private static let explanations = [
+    "max_pages": "stopped at the page cap, and may have more pages; --max-pages raises it",
+    "while": "stopped at the condition of --next-while, and has more pages",
+    "cycle": "stopped at a next URL or cursor that had been used before; if the server has more, check --next",
+    "empty_pages": "stopped after 100 empty pages in a row; to continue beyond that, set --next-while or --max-pages",
+    "offset_gap": "had a page with fewer rows than the counter's step, so rows may be missing; use the step +rows",
+  ]
+
+  static func notes(for batch: BatchStatus, _ client: ClusterClient) async -> [String] {
+    let stops = batch.skipped.compactMap { reason, count in
+      explanations[reason].map { "\(Quantity.counted(count, "listing")) \($0)" }
+    }
+    // Many APIs leave the pointer's member out of their last page, so its absence matters only if nothing was followed.
+    guard batch.added == 0, batch.ok > 0,
+      let note = await firstResult(of: batch, client)?["value"]?["page_note"]?.string
+    else { return stops }
+    return stops + [Table.printable(note)]
+  }
+
+  private static func firstResult(of batch: BatchStatus, _ client: ClusterClient) async -> JSONValue? {
+    var (lines, first) = (LineSplitter(), JSONValue?.none)
+    try? await client.follow("/batches/\(batch.id)/results?status=ok") { chunk in
+      try? lines.take(chunk) { line, _ in first = first ?? (try? JSONValue.parse(line)) }
+      return first == nil
+    }
+    return first
+  }
+}

@@ -1,0 +1,100 @@
+import Clockwork
+import Flags
+import Ignareo
+import JSON
+import Messages
+
+/// What a batch came to, for people: counts, durations, where it ran, what failed and how.
+struct SummaryReport {
+  let batch: BatchStatus
+  /// The coordinator's answer to `GET /batches/{id}/summary`.
+  let summary: JSONValue
+  let field: String?
+  /// Nil where nobody took the time.
+  let took: Duration?
+
+  private static let mostValues = 20
+  /// Lines are broken there also where no terminal sets a limit.
+  private static let widest = 160
+  private static let longestExample = 300
+
+  init(_ batch: BatchStatus, _ summary: JSONValue, field: String?, took: Duration?) {
+    (self.batch, self.summary, self.field, self.took) = (batch, summary, field, took)
+  }
+
+  /// The batch's own answer with the summary as one more member.
+  static func json(_ batch: JSONValue, _ summary: JSONValue, outputWarnings: WarningCounts = WarningCounts())
+    -> JSONValue
+  {
+    .object { writer in
+      batch.forEachMember { key, value in writer.member(key.string, value) }
+      var warnings = WarningCounts(in: summary)
+      warnings.add(outputWarnings)
+      writer.object("summary") { object in
+        summary.forEachMember { key, value in if key.string != "warnings" { object.member(key.string, value) } }
+        warnings.write(into: &object)
+      }
+    }
+  }
+
+  /// - Parameter width: the columns that there are.
+  func text(width: Int = .max) -> String {
+    let width = min(width, Self.widest)
+    return head + facts + values(width) + Self.section("errors", SummaryCounts(summary).errors, width)
+      + Self.text(of: WarningCounts(in: summary).entries + batch.outputWarnings.entries, width: width)
+  }
+
+  /// Empty if there are no warnings.
+  static func text(of warnings: [WarningCounts.Entry], width: Int = Terminal.outputColumns) -> String {
+    let kinds = warnings.map { SummaryCounts.Kind(code: $0.code, count: $0.count, example: $0.example) }
+    return section("warnings", kinds, min(width, widest))
+  }
+
+  private var head: String {
+    let name = batch.name.map { " \"\(Table.printable($0))\"" } ?? ""
+    let head = "\(Quantity.counted(batch.total, "task"))\(name) \(batch.state)"
+    guard let took else { return head + "\n" }
+    let rate = took > .zero ? ", " + Quantity.rate(Double(batch.total) / took.inSeconds) : ""
+    return "\(head) in \(Quantity.milliseconds(took.inMilliseconds))\(rate)\n"
+  }
+
+  private var facts: String {
+    var table = Table([.left(""), .right(""), .left("")])
+    for (label, count) in batch.counts { table.add([label, Quantity.count(count), ""]) }
+    if batch.downloadedBytes > 0 { table.add(["downloaded", Quantity.bytes(batch.downloadedBytes), ""]) }
+    for share in batch.nodes where share.node != EmbeddedNode.name {
+      table.add(["on \(share.node)", Quantity.count(share.tasks), ""])
+    }
+    let durations = batch.duration.map { duration in
+      [("p50", duration.p50), ("p90", duration.p90), ("p99", duration.p99), ("max", duration.max)]
+    }
+    for (label, value) in durations ?? [] { table.add(["duration \(label)", Quantity.milliseconds(value), ""]) }
+    return table.text(indent: 2)
+  }
+
+  /// How often each value of the field came, the most frequent first.
+  private func values(_ width: Int) -> String {
+    guard let field else { return "" }
+    let counts = SummaryCounts(summary).values
+    var table = Table([.left("", .cut), .right("")])
+    for (value, count) in counts.prefix(Self.mostValues) { table.add([value, Quantity.count(count)]) }
+    let more = counts.count - Self.mostValues
+    return "\(Table.printable(field))\n"
+      + (counts.isEmpty ? "  no result has it\n" : table.text(indent: 2, width: width))
+      + (more > 0 ? "  and \(Quantity.counted(more, "more value"))\n" : "")
+  }
+
+  /// Codes with their counts, and an example of each.
+  private static func section(_ title: String, _ kinds: [SummaryCounts.Kind], _ width: Int) -> String {
+    guard !kinds.isEmpty else { return "" }
+    let widest = kinds.map { Quantity.count($0.count).count }.max() ?? 0
+    let codes = kinds.map(\.code.count).max() ?? 0
+    var lines = Explained()
+    for kind in kinds {
+      let count = Table.pad(Quantity.count(kind.count), widest, .right)
+      let example = CheckFailure.shortened(kind.example, to: Self.longestExample)
+      lines.add("\(Table.pad(Table.printable(kind.code), codes, .left))  \(count)", example)
+    }
+    return "\(title)\n" + lines.text(indent: 2, width: width)
+  }
+}
