@@ -1,3 +1,4 @@
+import CLinux
 import Glibc
 
 /// A thread for what no loop may do: calls that wait for a disk, or compute for long, one after the other in the order

@@ -92,11 +92,7 @@ package final class File: Sendable {
 
   // MARK: Metadata
 
-  package func status() throws(FileError) -> FileStatus {
-    var status = stat()
-    try FileError.check(fstat(descriptor, &status), "stat \(name)")
-    return FileStatus(status)
-  }
+  package func status() throws(FileError) -> FileStatus { try FileStatus(of: self) }
 
   /// Copies the owner and the permissions, as far as this process may.
   package func copyAccess(from status: FileStatus) {

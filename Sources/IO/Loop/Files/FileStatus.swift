@@ -1,4 +1,3 @@
-import CLinux
 import Glibc
 
 /// The result of stat(2). It changes when the file is written or replaced.
@@ -22,7 +21,14 @@ package struct FileStatus: Equatable, Sendable {
     self.init(status)
   }
 
-  init(_ status: stat) {
+  /// Blocks.
+  init(of file: File) throws(FileError) {
+    var status = stat()
+    try FileError.check(fstat(file.descriptor, &status), "stat \(file.name)")
+    self.init(status)
+  }
+
+  private init(_ status: stat) {
     isRegular = status.st_mode & S_IFMT == S_IFREG
     isDirectory = status.st_mode & S_IFMT == S_IFDIR
     size = status.st_size
