@@ -8,8 +8,6 @@ package struct JSONLayout {
   package init(_ bytes: ArraySlice<UInt8>) { self.bytes = bytes }
 
   package var isAtEnd: Bool { place == bytes.count }
-  /// The index of the first byte that is not read yet.
-  package var index: Int { bytes.startIndex + place }
 
   /// Steps over the text; false when it does not come next.
   package mutating func skip(_ text: StaticString) -> Bool { skip(text.bytes) }

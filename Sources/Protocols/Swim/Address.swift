@@ -44,10 +44,6 @@ extension Swim {
       }
     }
 
-    package var ipByteCount: Int {
-      if case .version4 = ip { 4 } else { 16 }
-    }
-
     package func with(port: UInt16) -> Address { Address(ip: ip, port: port) }
 
     /// `127.0.0.1:7946`, `[::1]:7946` (RFC 5952).

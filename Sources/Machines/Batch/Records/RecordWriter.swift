@@ -42,6 +42,24 @@ package struct RecordWriter {
   }
 }
 
+/// Consecutive little-endian integers of at most 32 bytes. Appending all of them costs as much as appending one.
+struct PackedIntegers {
+  private var storage = SIMD32<UInt8>()
+  private var count = 0
+
+  mutating func add<Number: FixedWidthInteger & BitwiseCopyable>(_ value: Number) {
+    precondition(count + MemoryLayout<Number>.size <= storage.scalarCount)
+    withUnsafeMutableBytes(of: &storage) { [count] in
+      $0.storeBytes(of: value.littleEndian, toByteOffset: count, as: Number.self)
+    }
+    count += MemoryLayout<Number>.size
+  }
+
+  func append(to bytes: inout [UInt8]) {
+    withUnsafeBytes(of: storage) { bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: $0[..<count])) }
+  }
+}
+
 /// Reads a payload from front to back; nil, from then on, where it is too short.
 struct RecordReader {
   private let payload: ArraySlice<UInt8>

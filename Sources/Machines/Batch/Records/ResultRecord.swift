@@ -44,12 +44,14 @@ extension JournalRecord.ResultRecord {
   /// - Parameter rest: appends to the line in place, which saves a copy of a long value.
   package func write(into writer: inout RecordWriter, rest: (inout [UInt8]) -> Void = { _ in }) {
     writer.record(.result) {
-      $0.uint32(seq)
-      $0.uint32(index)
-      $0.uint8(status.rawValue | itemsEnd.rawValue << 6 | (additions.isEmpty ? 0 : Self.hasAdditions))
-      $0.uint16(node ?? .max)
-      $0.uint16(attempts)
-      $0.uint64(durationMicroseconds)
+      var fields = PackedIntegers()
+      fields.add(seq as UInt32)
+      fields.add(index as UInt32)
+      fields.add(status.rawValue | itemsEnd.rawValue << 6 | (additions.isEmpty ? 0 : Self.hasAdditions) as UInt8)
+      fields.add(node ?? UInt16.max)
+      fields.add(attempts as UInt16)
+      fields.add(durationMicroseconds as UInt64)
+      fields.append(to: &$0.bytes)
       if !additions.isEmpty {
         $0.uint32(UInt32(additions.count))
         $0.raw(additions)

@@ -43,14 +43,16 @@ extension JournalRecord.TaskRecord {
 
   func write(into writer: inout RecordWriter) {
     writer.record(.task) {
-      $0.uint32(index)
-      $0.uint32(lane)
-      $0.uint16(attempts)
+      var fields = PackedIntegers()
+      fields.add(index as UInt32)
+      fields.add(lane as UInt32)
+      fields.add(attempts as UInt16)
       let flags = (isRepeatable ? 1 : 0) | (isRefused ? 2 : 0) | (followsType ? 4 : 0) as UInt8
       let more = (concernsCoordinator ? 8 : 0) | (forbidsHedging ? 16 : 0) | (once == nil ? 0 : 32) as UInt8
-      $0.uint8(flags | more)
-      if let once { $0.uint64(once.hash) }
-      $0.uint32(UInt32(id.count))
+      fields.add(flags | more)
+      if let once { fields.add(once.hash as UInt64) }
+      fields.add(UInt32(id.count))
+      fields.append(to: &$0.bytes)
       $0.raw(id)
       $0.raw(bytes)
     }

@@ -12,8 +12,6 @@ struct PendingCancels {
   /// Whether a task has outlasted its timer.
   var hasOverdue: Bool { !abandoned.isEmpty && abandoned.contains { timers[$0]?.isPending != true } }
 
-  func isAbandoned(_ id: Int) -> Bool { abandoned.contains(id) }
-
   mutating func add(_ id: Int, timer: LoopTimer) { timers[id] = timer }
 
   mutating func abandon(_ id: Int) { abandoned.insert(id) }

@@ -31,9 +31,6 @@ package final class TaskSource: @unchecked Sendable {
     case ended(RowRemarks)
   }
 
-  /// The longest task and its line break.
-  package static let lineBytes = InputForm.headBytes
-
   /// The name in messages.
   package let name: String
   private let loop: EventLoop

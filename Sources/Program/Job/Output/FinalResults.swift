@@ -16,7 +16,7 @@ package final class FinalResults: JobOutput {
   private let file: AtomicOutput?
   private let observers: [any ResultObserver]
   /// The warnings that the results contain.
-  package private(set) var warnings = WarningCounts()
+  @exclusivity(unchecked) package private(set) var warnings = WarningCounts()
 
   package init(
     _ choice: OutputChoice, to output: OutputFile?, observers: [any ResultObserver],

@@ -1,12 +1,9 @@
 import Clockwork
 import Flags
 import JSON
-import Loop
 import Simulation
 
 extension SimulateCommand {
-  private static let fileBytes = 1 << 20
-
   /// What precedes a line `----` in a file, and the record that follows it, if one does.
   static func read(
     _ path: String, _ flags: ScannedFlags
@@ -34,12 +31,10 @@ extension SimulateCommand {
   }
 
   private static func bytes(_ path: String, _ flags: ScannedFlags) throws(UsageError) -> [UInt8] {
-    var why = "is too large for a scenario"
-    do {
-      let bytes = try File.contents(at: path, limit: fileBytes)
-      if bytes.count < fileBytes { return bytes }
-    } catch { why = error.systemMessage }
-    throw flags.error("scenario", "'\(Table.printable(path))' cannot be read: \(why)")
+    try TemplateFile.read(path) { cause, isTooLarge in
+      let why = isTooLarge ? "is too large for a scenario" : cause
+      return flags.error("scenario", "'\(Table.printable(path))' cannot be read: \(why)")
+    }
   }
 }
 

@@ -1,8 +1,8 @@
 import Loop
 
-/// Reads a file whose content goes into every task.
+/// Reads a template, a constant body or a scenario, which a flag names.
 enum TemplateFile {
-  /// That of a task.
+  /// The limit of a task.
   private static let maximumBytes = 1 << 20
 
   static func read<Problem: Error>(_ path: String, or problem: (_ cause: String, _ isTooLarge: Bool) -> Problem)

@@ -39,8 +39,8 @@ final class DryRun: @unchecked Sendable {
     if source.invalidCount > 0 {
       Terminal.say("\(Quantity.counted(source.invalidCount, "invalid line")) would get an error result")
     }
-    if count == 0, !target.isPool, !target.mayBeEmpty { throw Failure("\(input.name) contains no tasks") }
-    let amount = Quantity.counted(count, target.isPool ? "item" : "task")
+    if count == 0, !submission.order.makesItems, !target.mayBeEmpty { throw Failure("\(input.name) contains no tasks") }
+    let amount = Quantity.counted(count, submission.order.makesItems ? "item" : "task")
     let more = count > Self.shownTasks ? ", the first \(Self.shownTasks) of them above" : ""
     Terminal.say("would send \(amount)\(more), to \(client.base)\(target.path); nothing was sent")
     // This comes last, because an unreachable cluster delays it.
@@ -48,7 +48,7 @@ final class DryRun: @unchecked Sendable {
   }
 
   private func checkLines(_ source: TaskSource) async throws {
-    var lines = LineSplitter(limit: TaskSource.lineBytes)
+    var lines = LineSplitter(limit: InputForm.headBytes)
     // An upload does not look into a compressed file.
     var checksFlags = !source.isCompressed
     while let piece = try await source.nextLines() {
@@ -87,7 +87,7 @@ final class DryRun: @unchecked Sendable {
     } else if invalid.count == 0, count <= Self.shownTasks {
       if count == 1 {
         if let doubt = TaskCheck.doubt(of: task) { Terminal.say(doubt) }
-        if !target.isPool { firstType = JSONValue(trusted: task)["task"]?.string }
+        if !submission.order.makesItems { firstType = JSONValue(trusted: task)["task"]?.string }
       }
       Terminal.write(Array(task) + [0x0a])
     }

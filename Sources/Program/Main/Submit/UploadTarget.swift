@@ -47,6 +47,4 @@ enum UploadTarget: Equatable {
 
   /// An open batch has defaults of its own, and items are no tasks.
   var takesWholeTasks: Bool { if case .batches = self { true } else { false } }
-
-  var isPool: Bool { if case .items = self { true } else { false } }
 }

@@ -13,6 +13,8 @@ package final class InputFile: InputStage, @unchecked Sendable {
   package let name: String
   /// A pipe or a terminal may stay silent for any time. A regular file does not, and epoll would refuse it.
   package let isStream: Bool
+  let origin = TextOrigin.file
+  let note: String? = nil
   /// Nil if the input is `heldBytes`.
   private let file: File?
   private var heldBytes: [UInt8] = []

@@ -1,14 +1,14 @@
 import JSON
 
 /// The two forms in which a batch is sent to the coordinator.
-enum InputForm: Equatable {
+package enum InputForm: Equatable {
   /// One JSON document, `{"tasks":[…],…}` or a bare array of tasks, which is sent whole.
   case document
   /// NDJSON with one task per line, which is streamed and has no size limit.
   case lines
 
   /// The longest task and its line break, which is enough to distinguish the forms.
-  static let headBytes = 1 << 20 + 1
+  package static let headBytes = 1 << 20 + 1
   /// The contract's limit on a JSON body.
   static let documentBytes = 64 << 20
 

@@ -14,11 +14,6 @@ protocol InputStage: AnyObject {
   func next(on loop: EventLoop) async throws(JobError) -> [UInt8]
 }
 
-extension InputFile {
-  var origin: TextOrigin { .file }
-  var note: String? { nil }
-}
-
 /// The text of one file in a zip archive, or of one sheet in a workbook.
 final class ArchiveStage: InputStage {
   private let input: InputFile
