@@ -114,7 +114,10 @@ let package = Package(
     machine("Crawl", ["JSON", "HTML", "XML", "Pattern", "HTTP", "Messages"]),
     machine(
       "Fetch",
-      ["Digests", "JSON", "HTML", "Pattern", "Substitution", "HTTP", "Messages", "Crawl", "Flow", "Pagination"]),
+      [
+        "Clockwork", "Checksum", "Digests", "JSON", "HTML", "Pattern", "Substitution", "HTTP", "Messages", "Crawl",
+        "Flow", "Pagination",
+      ]),
     target("Checksum"),
     machine("Batch", ["Clockwork", "JSON", "Substitution", "Fetch", "Flow", "Messages", "Checksum"]),
     machine(
@@ -162,7 +165,7 @@ let package = Package(
       name: "Main",
       dependencies: [
         "Clockwork", "JSON", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role", "Ignareo",
-        "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Fetch", "Flow", "Pagination", "Job",
+        "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Fetch", "Flow", "Pagination", "Job", "Digests",
       ],
       path: path(of: "Main"), swiftSettings: settings, plugins: ["Commit"]),
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),
@@ -194,7 +197,7 @@ let package = Package(
     tests(of: "Pagination", ["Pagination", "JSON", "HTTP", "Messages"]),
     tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages", "Optimized"]),
     tests(of: "Crawl", ["Crawl", "HTML", "HTTP", "JSON", "Messages", "Pattern"]),
-    tests(of: "Fetch", ["Fetch", "HTTP", "JSON", "Messages"]),
+    tests(of: "Fetch", ["Fetch", "Clockwork", "HTTP", "JSON", "Messages"]),
     tests(of: "Checksum", ["Checksum"]),
     tests(of: "Batch", ["Batch", "Fetch", "Messages", "Clockwork", "JSON"]),
     tests(of: "Tables", ["Tables", "JSON", "Messages"]),

@@ -31,7 +31,7 @@ package struct CookieSources: Sendable {
     sources.sort { $0.redirects < $1.redirects }
   }
 
-  /// The context members for start URLs that other pages do not wait for, as those of a sitemap.
+  /// The context members for start URLs that other pages do not wait for, as those of a sitemap do not.
   package static func announcing(_ starts: [CrawlURL]) -> JSONValue {
     var origins: Set<String> = []
     return .object { members in
@@ -57,9 +57,13 @@ package struct CookieSources: Sendable {
 
   /// The context members that a task sets; nil if there are none.
   ///
-  /// - Parameter hasCookies: whether its response has set a cookie.
-  package func changes(after step: CrawlStep, at url: CrawlURL, hasCookies: Bool) -> JSONValue? {
+  /// - Parameters:
+  ///   - hasCookies: whether its response has set a cookie.
+  ///   - isPending: its response was a 304 without the cookies of the full one, which a page may turn out to need.
+  package func changes(after step: CrawlStep, at url: CrawlURL, hasCookies: Bool, isPending: Bool = false) -> JSONValue?
+  {
     guard step.kind == .start else { return nil }
+    guard !isPending else { return Self.announcing([url]) }
     let known = sources.filter { $0.origin.elementsEqual(url.originBytes) }.map(\.redirects)
     let (isNew, wasPending) = (hasCookies && !known.contains(step.redirects), known.contains(Self.pending))
     guard isNew || wasPending else { return nil }

@@ -26,6 +26,7 @@ struct FeatureRules {
     if let crawl = given[.crawl] { try apply(crawl: crawl, to: &plan) }
     if let next = given[.next] { try apply(next: next, to: &plan, urls) }
     if let save = given[.save] { try apply(save: save, to: &plan) }
+    if plan.request.cache != nil, let cache = given[.cache] { try apply(cache: cache, to: &plan) }
     // Part of a list is of no use, and 100,000 items may exceed the other defaults.
     if plan.extraction?.hasItems == true { plan.request.maxBodyBytes = FetchLimits.bodyBytes }
     if let limit = try given[.maxBodyBytes]?.integer(in: 0...(plan.save == nil ? FetchLimits.bodyBytes : .max)) {
@@ -83,6 +84,17 @@ struct FeatureRules {
       for field in negotiation { request.headers.add(field.name, field.value) }
     }
     (plan.request, plan.follower) = (request, .pages(paginator))
+  }
+
+  private func apply(cache argument: Argument, to plan: inout FetchPlan) throws(ArgumentError) {
+    guard given[.next] == nil else { throw argument.refused("cannot be combined with next") }
+    try plan.extraction?.fields?.check(against: [PageChange.field])
+    let request = plan.request
+    guard request.method == "GET", request.fileBody == nil, !Validators.areUsed(in: request.headers) else {
+      guard request.cache?.isOffline == true else { return plan.request.cache = nil }
+      throw argument.refused("can be offline only for a GET without an upload, a Range or an If- header")
+    }
+    plan.request.acceptsRemoval = plan.follower == nil && given[.expectStatus] == nil
   }
 
   private func apply(save argument: Argument, to plan: inout FetchPlan) throws(ArgumentError) {

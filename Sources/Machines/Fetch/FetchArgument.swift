@@ -7,7 +7,7 @@ import Messages
 package enum FetchArgument: UInt8, CaseIterable, Sendable {
   case url, method, query, headers, auth, body, bodyBase64, json, form, files, timeout, followRedirects
   case maxRedirects, maxBodyBytes, proxy, verifyTLS, authorities, clientCertificate, httpVersion, expectStatus
-  case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf, each, follow, cookies, markdown
+  case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf, each, follow, cookies, markdown, cache
 
   /// Decides how a rerun treats a changed argument. Stored rows depend on it, so a role never changes.
   package enum Role: Sendable {
@@ -16,7 +16,7 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     case credential
     /// A setting with a member of its own in `TaskAmendment`.
     case proxy
-    /// A setting that error messages advise, so that a rerun also passes it on to added tasks.
+    /// A setting that a rerun also passes on to added tasks, such as one that error messages advise.
     case remedy
     case setting
   }
@@ -89,6 +89,7 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     Row(.cookies, "cookies", .credential, .notInFlows, needs: .since(MessageVersion.cookies)),
     Row(
       .markdown, "markdown", .request, [.notInFlows, .readsBody, .parsesBody], needs: .since(MessageVersion.markdown)),
+    Row(.cache, CacheArgument.name, .remedy, .notInFlows, needs: .since(MessageVersion.cache)),
   ]
 
   static let names = table.map(\.name)

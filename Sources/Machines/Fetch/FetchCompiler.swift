@@ -24,6 +24,7 @@ package final class FetchCompiler {
   private var links = CompileCache<LinkSelectors>()
   private var markdown = CompileCache<MarkdownArgument>()
   private var conditions = CompileCache<SuccessCondition>()
+  private var caches = CompileCache<CacheArgument>()
   private var flowSelectors: [[UInt8]: Selector] = [:]
 
   package init(urls: URLRules) { self.urls = urls }
@@ -90,6 +91,7 @@ package final class FetchCompiler {
     case .want: plan.wants = try wants.value(of: argument, compile: Self.wants)
     case .markdown: plan.markdown = try markdown.value(of: argument, compile: MarkdownArgument.init)
     case .save: plan.save = try SaveArgument(argument)
+    case .cache: plan.request.cache = try caches.value(of: argument, compile: CacheArgument.init)
     }
   }
 

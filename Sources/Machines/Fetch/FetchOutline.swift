@@ -69,6 +69,7 @@ package struct FetchOutline {
       case .save:
         forbidsHedging = true
         Self.add(storeOf: value, to: &stores)
+      case .cache: Self.add(storeOf: value, to: &stores)
       default: break
       }
     }

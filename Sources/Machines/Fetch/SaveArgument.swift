@@ -5,13 +5,17 @@ import Messages
 package struct SaveArgument: Sendable {
   /// The job that a download belongs to. Its files stay its own when its credentials are rotated.
   package final class Job: Sendable {
+    static let schema =
+      #"{"type":["object","null"],"properties":{"id":{"type":"string"},"#
+      + #""headers":{"type":"array","items":{"type":"string"}}},"required":["id"],"additionalProperties":false}"#
+
     package let id: String
     /// In lower case: the headers that have the same credential in all of the job's tasks.
     package let headers: [String]
     /// Such query parameters. They are listed among the headers as `?name`, which released nodes accept.
     package var parameters: [String] { headers.filter { $0.first == "?" }.map { String($0.dropFirst()) } }
 
-    fileprivate init(_ argument: Argument) throws(ArgumentError) {
+    init(_ argument: Argument) throws(ArgumentError) {
       var (id, headers) = (String?.none, [String]())
       for (name, member) in try argument.members() {
         switch name {

@@ -23,6 +23,9 @@ package struct JobDescription: Sendable {
     var digest: Digest { Digest("\(safeFailures) \(failed) \(unknown) \(ids.sorted().joined(separator: "\n"))") }
   }
 
+  /// How the `http` tasks use the response cache, if they have the argument `cache`.
+  package enum CacheMode: Sendable { case revalidating, offline }
+
   /// Stripe, whose scheme most providers follow, keeps keys for at least 24 hours.
   package static let idempotencyWindow = Duration.seconds(23 * 3_600)
   static let defaultAttempts = 3
@@ -49,6 +52,7 @@ package struct JobDescription: Sendable {
   package var start: (text: String, time: Timestamp)?
   /// Where an embedded node saves files.
   package var saveLocation: String?
+  package var cacheMode: CacheMode?
   /// The fields of a result that the output has; nil for all.
   package var columns: [String]?
   package var isTable = false

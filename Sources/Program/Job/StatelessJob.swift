@@ -24,8 +24,11 @@ package final class StatelessJob: ResultSink, @unchecked Sendable {
   /// - Returns: the batch to `follow`.
   package func submit() async throws -> String {
     let (id, count) = (input.job.batchKey ?? JobRounds.uniqueID(), count)
-    let lines = try RoundBuilder(input: input, now: WallClock.now)
-      .lines(startTime: nil, names: input.downloadNames, includes: { $0 < count }, keySeed: { "\(id) \($0)" })
+    let now = WallClock.now
+    let lines = try RoundBuilder(input: input, now: now)
+      .lines(
+        since: now.rfc3339, startTime: nil, names: input.downloadNames, includes: { $0 < count },
+        keySeed: { "\(id) \($0)" })
     try await backend.open(journal: nil)
     return try await backend.submit(BatchRequest(tasks: .lines(lines), key: input.job.batchKey))
   }

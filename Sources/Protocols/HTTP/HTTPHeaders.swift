@@ -113,6 +113,14 @@ package struct HTTPHeaders: Sendable {
     fields.append(Field(name: start..<middle, value: middle..<bytes.count))
   }
 
+  /// The same for a value that may not be UTF-8.
+  package mutating func add(_ name: String, bytes value: ArraySlice<UInt8>) {
+    add(name, "")
+    let last = fields.removeLast()
+    bytes += value.lazy.map { Octet.isFieldText($0) ? $0 : Octet.space }
+    fields.append(Field(name: last.name, value: last.value.lowerBound..<bytes.count))
+  }
+
   package mutating func remove(_ name: String) {
     let kept = fields.filter { !matches($0, name) }
     if kept.count < fields.count { fields = kept }

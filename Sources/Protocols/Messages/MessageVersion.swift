@@ -21,8 +21,11 @@
 /// - 13: a node knows `markdown` and `::markdown`.
 /// - 14: a node reads `ShardVariant`s. No task needs that.
 /// - 15: a node knows `::json()`.
+/// - 16: a node knows `cache`.
 package enum MessageVersion {
-  package static let current = 15
+  package static let current = 16
+  /// The first version with the response cache.
+  package static let cache = 16
   /// The first version with `::json()`.
   package static let embeddedJSON = 15
   /// The first version with templates in shards.
@@ -66,6 +69,7 @@ package enum MessageVersion {
     sharedNames: "distinct paths for downloads of the same name",
     markdown: "--markdown or ::markdown",
     embeddedJSON: "::json()",
+    cache: "--cache",
   ]
 
   /// Whether a node of this version lacks any of the `features`.

@@ -4,6 +4,7 @@ import gzip
 import itertools
 import json
 import pathlib
+import shutil
 import urllib.parse
 
 import pytest
@@ -19,12 +20,13 @@ FLAGS = {
     "header": ["-H", "X-Team: blue"],
     "secret": ["-H", "X-Api-Key: {{$secret.KEY}}", "--secret", "KEY"],
     "post": ["-X", "POST"],
+    "cache": ["--cache", "cache"],
 }
 FEATURES = [*FLAGS, "crawl", "flow", "proxy", "oauth", "login", "gzip", "redirect", "charset"]
 CRAWLS = {"crawl", "follow"}
 MEANINGLESS = [{crawl, other} for crawl in CRAWLS for other in ("next", "post", "flow")]
 MEANINGLESS += [{"flow", other} for other in ("extract", "each", "markdown", "next", "post")]
-MEANINGLESS += [{"each", "markdown"}]
+MEANINGLESS += [{"each", "markdown"}, {"cache", "next"}, {"cache", "flow"}]
 
 
 def path_of(request):
@@ -91,6 +93,12 @@ def test_pair(pair):
         assert request.headers.get("x-api-key") == ("planted-key" if "secret" in features else None)
         assert request.headers.get("authorization") == ("Bearer issued-token" if "oauth" in features else None)
         assert request.headers.get("cookie") == ("session=issued-cookie" if "login" in features else None)
+    if "cache" in features and "post" not in features:
+        # The rest checks what a replay makes of the same responses.
+        shutil.rmtree("out", ignore_errors=True)
+        count = len(used.requests)
+        done = ignareo(*command(features, site), *words, "--offline", env={"KEY": "planted-key"})
+        assert (done.returncode, len(used.requests)) == (0, count), done.stderr
     texts = {number: f"# café {number}\n\n[next]({site.url}/2.html)" for number in numbers}
     files = [path.read_bytes() for path in pathlib.Path().glob("out/*.md" if "markdown" in features else "out/*.html")]
     saved = [f"{texts[n]}\n".encode() if "markdown" in features else page(n, features) for n in numbers]
@@ -98,7 +106,8 @@ def test_pair(pair):
     if "each" in features:
         field = "title" if "extract" in features else "text"
         rows = [json.loads(line) for line in done.stdout.splitlines()]
-        assert rows == [{field: f"café {number}", "url": f"{site.url}/{number}.html"} for number in numbers]
+        change = {"change": "same"} if "cache" in features else {}
+        assert rows == [{field: f"café {n}", "url": f"{site.url}/{n}.html", **change} for n in numbers]
         return
     values = [result["value"] for result in results(done.stdout) if result["value"].get("status") != 307]
     for number, value in zip(numbers, values, strict=True):

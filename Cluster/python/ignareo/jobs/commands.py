@@ -117,6 +117,6 @@ def command(
         if not hasattr(cluster, "command_environment"):
             raise TypeError(f"cluster= takes a Cluster or a coordinator's address, not {type(cluster).__name__}")
         # Only a local cluster shows its token. It forgets its batches at its end, so a remembered job runs without it.
-        is_bypassed = cluster.token and (flags["resume"] or flags.get("output"))
+        is_bypassed = cluster.token and (flags["resume"] or flags.get("output") or flags.get("cache"))
         environment.update({"IGNAREO_COORDINATOR": ""} if is_bypassed else cluster.command_environment())
     return Command(name, operands, flags, environment, keeps=cluster)

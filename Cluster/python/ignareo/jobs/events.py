@@ -21,13 +21,16 @@ class Events:
     Guarded by: one loop reads them at a time.
     """
 
-    def __init__(self, inputs: list[Any] | None, previous: Events | None, *, is_ordered: bool = False) -> None:
+    def __init__(
+        self, inputs: list[Any] | None, previous: Events | None, *, is_ordered: bool = False, is_cached: bool = False
+    ) -> None:
         """A crawl has no inputs. `previous` is the run of the chunk before."""
         self._denied: int = previous._denied if previous else 0
         if previous and self._denied >= previous._stop_after:
             raise JobError(f"stopped: the last {self._denied} responses were 401, 402 or 403; check the credentials")
         self._stop_after: float = math.inf
         self._inputs = inputs
+        self._is_cached = is_cached
         self._ordering = Ordering() if is_ordered else None
         self._listings: dict[str, int] = {}
         self._known: set[str] = previous._known | previous._warned if previous else set()
@@ -78,7 +81,8 @@ class Events:
         else:
             source = None if (position := self._position(details)) is None else self._inputs[position]
         rows = event["rows"] if "rows" in event else [event["fields"]]
-        return [Result(source, details, row if isinstance(row, dict) else {"value": row}) for row in rows]
+        objects = (row if isinstance(row, dict) else {"value": row} for row in rows)
+        return [Result(source, details, fields, is_cached=self._is_cached) for fields in objects]
 
     def _position(self, details: dict[str, Any]) -> int | None:
         """That of the input which the result belongs to."""

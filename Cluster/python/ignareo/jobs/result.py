@@ -38,16 +38,19 @@ class Result(dict[str, Any]):
     and then its `fields`, or else its `text`.
     """
 
-    def __init__(self, input: Any, details: dict[str, Any], fields: dict[str, Any]) -> None:
+    def __init__(self, input: Any, details: dict[str, Any], fields: dict[str, Any], *, is_cached: bool = False) -> None:
         self.input = input
         """The object that was given to `fetch`; in a crawl, the URL."""
         self.details = details
         """The result as the command writes it, with `attempts`, `duration_ms`, `meta` and `warnings`."""
         self.fields = fields
-        """Those of `extract`, `each`, `markdown`, `rows` or `save`."""
+        """Those of `extract`, `each`, `markdown`, `rows`, `save` or `cache`."""
+        self.change: str | None = self._response.get("change") if is_cached else None
+        """With `cache`: "new", "changed", "same" or "removed". None for a failure."""
         error = self.error
         self.update(input=input, url=self.url, ok=self.ok, status_code=self.status_code, error=error and str(error))
-        for name, value in (fields or {"text": self._response.get("body")}).items():
+        has_fields = fields.keys() - {"change"} if is_cached else fields
+        for name, value in (fields if has_fields else {**fields, "text": self._response.get("body")}).items():
             self[f"fields.{name}" if name in self else name] = value
 
     @property

@@ -98,7 +98,8 @@ class Results(Iterator[Result], AsyncIterator[Result]):
         has_run = not self._is_closed and (chunk is not None if self._inputs else self._events is None)
         if has_run:
             notebooks.watch_cells()
-            self._events = Events(chunk.inputs if chunk else None, self._events, is_ordered=self._is_ordered)
+            inputs, is_cached = chunk.inputs if chunk else None, self._command.flags.get("cache") is not None
+            self._events = Events(inputs, self._events, is_ordered=self._is_ordered, is_cached=is_cached)
             self._process = Process(self._command, chunk.file if chunk else None)
             # For a later chunk, the same time of day would mean tomorrow.
             self._command.flags.pop("at", None)

@@ -30,8 +30,10 @@ struct ElementText {
 
   /// Incomplete if `work` becomes negative.
   ///
-  /// - Parameter isOwn: leaves out the text of child elements.
-  func text(of element: HTMLDocument.Node, isOwn: Bool = false, work: inout Int) -> String {
+  /// - Parameters:
+  ///   - isOwn: leaves out the text of child elements.
+  ///   - omitting: leaves out the text of the elements with this name.
+  func text(of element: HTMLDocument.Node, isOwn: Bool = false, omitting: NameID? = nil, work: inout Int) -> String {
     var text: [UInt8] = []
     document.walk(element) { node, visit in
       guard node != element else { return true }
@@ -42,7 +44,7 @@ struct ElementText {
         return false
       }
       if separatesWords(node) { Self.endLine(&text) }
-      return !isOwn && !isHidden(node)
+      return !isOwn && !isHidden(node) && document.name(of: node) != omitting
     }
     let isVerbatim = role(of: element).map { $0 != .block } ?? false
     if !isVerbatim { Self.collapseWhitespace(&text) }
@@ -72,5 +74,13 @@ struct ElementText {
       isAfterWord = !isWhitespace
     }
     text.removeLast(text.count - (isAfterWord ? count : max(0, count - 1)))
+  }
+}
+
+extension HTMLDocument {
+  /// The page's text without its footers, where sites put the time of each response. Takes linear time.
+  package var textOutsideFooters: [UInt8] {
+    var work = Int.max
+    return Array(ElementText(self).text(of: 0, omitting: nameID("footer"), work: &work).utf8)
   }
 }

@@ -46,10 +46,15 @@ package final class AtomicFile {
   ///
   /// - Throws: only if the old file is unchanged.
   package func publish() throws(FileError) -> Outcome {
+    try replace()
+    do { try Directory.syncParent(of: path) } catch { return .unsynced(error) }
+    return .onDisk
+  }
+
+  /// `publish` without the sync, for a file that may be lost.
+  package func replace() throws(FileError) {
     guard let temporaryPath else { preconditionFailure("a file is published once") }
     do { try Directory.move(temporaryPath, to: path) } catch { throw FileError("replace \(path)", code: error.code) }
     self.temporaryPath = nil
-    do { try Directory.syncParent(of: path) } catch { return .unsynced(error) }
-    return .onDisk
   }
 }

@@ -100,6 +100,9 @@ package final class File: Sendable {
     fchmod(descriptor, status.permissions)
   }
 
+  /// Removes the permissions of other users, as far as this process may.
+  package func restrictToOwner() throws(FileError) { fchmod(descriptor, try status().permissions & 0o700) }
+
   // MARK: Reading
 
   /// The first `limit` bytes of a file or a pipe.

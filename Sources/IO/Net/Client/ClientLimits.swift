@@ -28,7 +28,7 @@ package enum ClientLimits {
   /// So much of an unwanted body is read to keep its connection.
   static let drainedBytes = 64 << 10
   /// A body is charged to the memory budget in steps of this size.
-  static let chargedBytes = 64 << 10
+  package static let chargedBytes = 64 << 10
   static let budgetPoll: Duration = .milliseconds(20)
   static let resumedPerTurn = 32
   /// A body that has not grown by a step for this long no longer holds up the paused ones.
@@ -103,5 +103,5 @@ package enum ClientLimits {
   /// libcurl reuses no older connection, so that it follows a changed address.
   static let curlConnectionSeconds = 120
   /// What is kept of the body of an error response.
-  static let sampledBytes = 4 << 10
+  package static let sampledBytes = 4 << 10
 }

@@ -45,6 +45,11 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
   package struct Response: Hashable, Sendable {
     package let status: Int
     package let url: String
+
+    package init(status: Int, url: String) {
+      self.status = status
+      self.url = url
+    }
   }
 
   package enum Certificate: Hashable, Sendable { case servers, own }

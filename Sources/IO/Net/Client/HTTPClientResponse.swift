@@ -10,6 +10,13 @@ package struct HTTPClientResponse: Sendable {
     /// `1.0`, `1.1` or `2`.
     package var httpVersion: String
     package var headers: HTTPHeaders
+
+    package init(status: Int, url: String, httpVersion: String, headers: HTTPHeaders) {
+      self.status = status
+      self.url = url
+      self.httpVersion = httpVersion
+      self.headers = headers
+    }
   }
 
   package var head: Head
@@ -28,6 +35,11 @@ package struct HTTPClientResponse: Sendable {
   package var url: String { head.url }
   package var httpVersion: String { head.httpVersion }
   package var headers: HTTPHeaders { head.headers }
+}
+
+extension HTTPClientResponse {
+  /// One without a body, which no transfer has produced.
+  package init(_ head: Head) { self.init(head: head, body: [], bodyBytes: 0, timing: HTTPClientTiming()) }
 }
 
 /// When each stage was over, counted from `start`, waits and redirects included; a stage that did not happen (a

@@ -23,7 +23,7 @@ package struct ExpectedStatus: Sendable, Equatable {
     guard !ranges.isEmpty else { throw argument.refused("must not be empty: no response could match") }
   }
 
-  mutating func insert(_ status: Int) { if !contains(status) { ranges.append(status...status) } }
+  package mutating func insert(_ status: Int) { if !contains(status) { ranges.append(status...status) } }
 
   package func contains(_ status: Int) -> Bool { ranges.contains { $0.contains(status) } }
 

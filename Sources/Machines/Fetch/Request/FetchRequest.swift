@@ -41,6 +41,10 @@ package struct FetchRequest: Sendable {
   /// A page of a listing, which may advance a cursor at the server although it is a GET.
   package var isPage = false
   package var ignoredChecks = CheckSet()
+  /// Nil also for a request that the cache cannot serve.
+  package var cache: CacheArgument?
+  /// A 404 or 410 is a success if the cache shows that the resource has existed.
+  package var acceptsRemoval = false
 
   package var url: String { target.url }
   package var host: String { target.host }

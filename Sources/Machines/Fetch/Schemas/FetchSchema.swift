@@ -69,9 +69,8 @@ package enum FetchSchema {
       #"{"type":["object","null"],"properties":{"store":{"type":"string"},"path":{"type":["string","null"]},"#
         + #""keep_body":{"type":["boolean","null"]},"sha256":{"type":["string","null"]},"#
         + #""shared_names":{"type":["array","null"],"items":{"type":"string"}},"#
-        + #""job":{"type":["object","null"],"properties":{"id":{"type":"string"},"#
-        + #""headers":{"type":"array","items":{"type":"string"}}},"required":["id"],"additionalProperties":false}},"#
-        + #""required":["store"],"additionalProperties":false}"#
+        + #""job":\#(SaveArgument.Job.schema)},"required":["store"],"additionalProperties":false}"#
+    case .cache: CacheArgument.schema
     case .ignoreChecks: CheckSet.schema
     case .okIf: SuccessCondition.schema
     case .crawl: CrawlArgument.schema

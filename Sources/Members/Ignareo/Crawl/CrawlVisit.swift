@@ -43,12 +43,15 @@ final class CrawlVisit {
     }
     return try await batch.cookieJars.withJar(login: template.plan.request.login) { jar in
       let cookies = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosen)
-      let value: JSONValue
-      do { value = try await firstPipeline(cookies, jar, site: site, batch).value() } catch let test as CookieTest {
-        value = try await pipeline(after: test, cookies, jar).value()
+      var (pipeline, value) = (try firstPipeline(cookies, jar, site: site, batch), JSONValue.null)
+      do { value = try await pipeline.value() } catch let test as CookieTest {
+        pipeline = try self.pipeline(after: test, cookies, jar)
+        value = try await pipeline.value()
       }
-      let sources = position.crawl.cookieSources
-      if let members = sources.changes(after: position.step, at: position.url, hasCookies: cookies.hasReceived) {
+      if let members = position.crawl.cookieSources.changes(
+        after: position.step, at: position.url, hasCookies: cookies.hasReceived,
+        isPending: pipeline.fetcher.cache?.lacksCookies == true)
+      {
         try context.additions().addContextMembers(members)
       }
       return value

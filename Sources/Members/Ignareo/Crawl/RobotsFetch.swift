@@ -17,6 +17,8 @@ struct RobotsFetch: Sendable {
   private(set) var movedTo: CrawlURL?
   /// True unless all its addresses are known to be private.
   private(set) var isPublic = true
+  /// No request goes to the site, so its `Crawl-delay` does not apply.
+  private var isOffline = false
 
   /// For a site that was not asked, or has not responded.
   init() {}
@@ -36,7 +38,9 @@ struct RobotsFetch: Sendable {
     let addresses = AddressLog()
     // A login page in place of the file says nothing about the login.
     let visit = request.login.take().map { Visit(cookies: CookieJar($0), acceptsLoginPage: true) }
-    let fetcher = Fetcher(context: context, visit: visit, addressLog: addresses)
+    let cache = try await CachedFetch(request, context)
+    let fetcher = Fetcher(context: context, visit: visit, addressLog: addresses, cache: cache)
+    isOffline = cache?.isOffline == true
     let response: HTTPClientResponse
     do {
       response = try await fetcher.response(to: request, into: BufferSink(reading: .successes))
@@ -45,6 +49,7 @@ struct RobotsFetch: Sendable {
       isPublic = !addresses.isPrivate
       return
     }
+    try await cache?.saveResponse()
     isPublic = !addresses.isPrivate
     if let end = CrawlURL(response.url), end.origin != site.name, end.text == end.origin + "/robots.txt" {
       movedTo = end
@@ -63,7 +68,9 @@ struct RobotsFetch: Sendable {
     guard file.rules.byteCount <= bytesLeft else {
       return site.failure = "the rules of all origins together are too large; crawl this one separately"
     }
-    (site.rules, site.delay, bytesLeft) = (file.rules, file.delay, bytesLeft - file.rules.byteCount)
+    site.rules = file.rules
+    site.delay = isOffline ? nil : file.delay
+    bytesLeft -= file.rules.byteCount
   }
 
   func addSitemaps(of site: CrawlSite, to filter: inout LinkFilter) {

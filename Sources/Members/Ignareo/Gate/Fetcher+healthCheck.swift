@@ -15,6 +15,8 @@ extension Fetcher {
     request.target = URLTarget(url: url, host: failed.host)
     pass.isCheckingHealth = true
     defer { pass.isCheckingHealth = false }
-    _ = try? await response(to: request, into: BufferSink(reading: .headsOnly))
+    var uncached = self
+    uncached.cache = nil
+    _ = try? await uncached.response(to: request, into: BufferSink(reading: .headsOnly))
   }
 }

@@ -4,7 +4,7 @@ internal import HTTP
 internal import Net
 
 /// Keeps as much of a body in memory as the value and the steps need; otherwise counts or drops it.
-struct BufferSink: BodySink {
+struct BufferSink: ReplaySink {
   /// The responses that a step reads, whatever the value needs.
   enum Reading {
     case nothing, everything
@@ -44,6 +44,8 @@ struct BufferSink: BodySink {
     default: wantedUse
     }
   }
+
+  func replay(_ response: HTTPClientResponse, isWhole: Bool) -> Bool { true }
 
   var wantedUse: HTTPClientRequest.BodyUse { wants.hasContent ? .kept : wants.contains(.bytes) ? .counted : .dropped }
 }

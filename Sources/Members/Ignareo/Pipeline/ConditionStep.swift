@@ -15,6 +15,7 @@ struct ConditionStep: PageStep {
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let response = page.response
     if case .pages(let paginator) = follower, paginator.isPastEnd(status: response.status) { return }
+    if page.request.acceptsRemoval, CachedResponse.isMissing(status: response.status) { return }
     let json = try page.json()
     guard let cause = condition.failure(of: try? json.get()) else { return }
     let text = try page.jsonText() ?? []

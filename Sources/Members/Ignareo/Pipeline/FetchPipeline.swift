@@ -49,14 +49,20 @@ final class FetchPipeline {
 
   /// For a task: its value counts toward the node's memory budget until it is sent.
   func value() async throws -> JSONValue {
-    guard plan.save == nil else { return try await savedValue() }
+    guard plan.save == nil, plan.request.cache == nil else { return try await storedValue() }
     let response = try await fetcher.response(to: plan.request, into: buffer)
     if let value = valueWithoutSteps(response) { return value }
     return try await processedValue(response)
   }
 
+  /// With a file, the cache, or both.
   @inline(never)
-  private func savedValue() async throws -> JSONValue { try await retaining(run()) }
+  private func storedValue() async throws -> JSONValue {
+    fetcher.cache = try await CachedFetch(plan.request, isStatusOnly: reading == .headsOnly, context)
+    if fetcher.cache?.acceptsRemoval == true { for status in [404, 410] { plan.request.expected.insert(status) } }
+    guard plan.save == nil else { return try await retaining(run()) }
+    return try await processedValue(fetcher.response(to: plan.request, into: buffer))
+  }
 
   /// Nil unless the response is short, and needs no decoding.
   @inline(never)
@@ -73,7 +79,7 @@ final class FetchPipeline {
   @inline(never)
   private func processedValue(_ response: HTTPClientResponse) async throws -> JSONValue {
     // JSON writes a control character as six, and the body is still in memory.
-    if let share = response.share { try await reserve(7 * response.body.count, in: share) }
+    if let share = response.share { try await context.reserve(7 * response.body.count, in: share) }
     return try await retaining(finish(response, store: nil))
   }
 
@@ -110,9 +116,10 @@ final class FetchPipeline {
   private typealias Processed = (output: PageOutput, value: JSONValue)
 
   private func finish(_ response: HTTPClientResponse, store: StoreSink?) async throws -> Fetched {
-    let (output, value) = try await makePage(response).process(context, makeProcessor())
+    var (output, value) = try await makePage(response).process(context, makeProcessor(for: response))
     let file = try await store?.finish(
       response, publishes: output.hasBody, markdown: output.isConverted ? output.markdown : nil)
+    if let cache = fetcher.cache { try await cache.finish(response, file: file, &output) }
     return try Fetched(response: response, output: output, value: commit(output, response, value, file: file ?? .null))
   }
 
@@ -122,10 +129,13 @@ final class FetchPipeline {
   }
 
   @inline(never)
-  private func makeProcessor() -> @Sendable (Page) throws -> Processed {
-    let steps = isWrite ? steps + [ErrorInBody()] : steps
-    let (wants, hasMarkdown) = (plan.wants, plan.markdown != nil)
-    return { page in
+  private func makeProcessor(for response: HTTPClientResponse) -> @Sendable (Page) throws -> Processed {
+    var (steps, wants) = (isWrite ? steps + [ErrorInBody()] : steps, plan.wants)
+    if let cache = fetcher.cache {
+      if let step = cache.step(comparing: response, by: steps, buffer) { steps.append(step) }
+      if cache.acceptsRemoval, CachedResponse.isMissing(status: response.status) { wants.subtract(.content) }
+    }
+    return { [steps, wants, hasMarkdown = plan.markdown != nil] page in
       var output = PageOutput()
       for step in steps { try step.apply(to: page, &output) }
       if let value = output.value { return (output, value) }
@@ -158,13 +168,6 @@ final class FetchPipeline {
     let body = "\(response.head.mediaType ?? "no type"), \(response.bodyBytes) bytes"
     context.run.shared.warn(
       .notExtracted, "\(url) (\(body)) was saved, but not searched for fields; if it is a page, extract without --save")
-  }
-
-  private func reserve(_ bytes: Int, in share: BodyShare) async throws {
-    guard !share.holdIfRoom(bytes) else { return }
-    context.run.shared.noteHeld(true)
-    defer { context.run.shared.noteHeld(false) }
-    repeat { try await context.sleep(Limits.roomLook) } while !share.holdIfRoom(bytes)
   }
 
   private func retaining(_ fetched: Fetched) -> JSONValue {

@@ -14,6 +14,8 @@ struct Fetcher {
   /// The response becomes a file, which a login page must not replace.
   var isSaved = false
   var addressLog: AddressLog?
+  /// Its owner stores the response, once it has accepted that.
+  var cache: CachedFetch?
 
   /// A response with an expected status.
   ///
@@ -55,6 +57,7 @@ struct Fetcher {
 
   @inline(never)
   private func failure(of request: FetchRequest, unexpected response: HTTPClientResponse) async -> any Error {
+    await cache?.saveFailure()
     await checkHealth(after: request)
     return FetchFailure.unexpected(response, request)
   }
@@ -84,6 +87,7 @@ struct Fetcher {
       layer = CookieLayer(cookies: cookies, refill: visit?.refill, context: context, next: layer)
     }
     if let page = visit?.referrer { layer = ReferrerLayer(page: page, masks: context.run.shared.masks, next: layer) }
+    if let cache { layer = CacheLayer(fetch: cache, model: request, context: context, next: layer) }
     return layer
   }
 

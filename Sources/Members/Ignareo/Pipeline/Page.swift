@@ -32,6 +32,11 @@ final class Page: @unchecked Sendable {
     (self.response, self.request, self.masks, self.collectsLinks) = (response, request, masks, collectsLinks)
   }
 
+  /// Another response to the same request, for use off the event loop.
+  func other(_ response: HTTPClientResponse) -> Page {
+    Page(response, to: request, masks: masks, collectsLinks: collectsLinks)
+  }
+
   /// Whether linear work on the body is short enough for the event loop.
   static func isSmall(_ response: HTTPClientResponse) -> Bool { response.body.count <= Limits.answerReadAtOnce }
 

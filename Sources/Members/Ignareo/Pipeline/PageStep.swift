@@ -25,6 +25,9 @@ struct PageOutput: Sendable {
   /// False if the body belongs neither in the value nor in a file, like the repetition of a listing's last page.
   var hasBody = true
   var children: [ChildTask] = []
+  /// These two are set by `ChangeStep`. The probes become children unless the page is in doubt.
+  var hasSameContent: Bool?
+  var probes: [ChildTask] = []
   var skipped: [(key: OnceKey, reason: String)] = []
   var isBreadthFirst = false
   var warnings: [(code: TaskWarnings.Code, message: String)] = []

@@ -1,3 +1,4 @@
+internal import Digests
 internal import Fetch
 internal import Messages
 
@@ -8,24 +9,19 @@ struct MarkdownFile {
   let context: TaskContext
 
   /// Nil if a page without text would replace an earlier file.
-  func publish(_ markdown: String, of url: String) async throws -> SavedFile? {
+  ///
+  /// - Parameter reusesFile: leaves a file alone that has this text already.
+  func publish(_ markdown: String, of url: String, reusesFile: Bool) async throws -> SavedFile? {
     if markdown.isEmpty, try await store.start(ofFileAt: target, context)?.isEmpty == false {
       context.run.shared.warn(.nothingSaved, "\(URLTarget.forPeople(url)) has no text; the earlier file was kept")
       return nil
     }
     let bytes = markdown.isEmpty ? [] : Array(markdown.utf8) + [0x0A]
-    let destination = store.destination(for: target, context)
-    destination.begin(RemoteVersion(validator: nil, length: bytes.count, contentType: "text/markdown; charset=utf-8"))
-    do {
-      var rest = bytes[...]
-      while rest.count > StoreLimits.blockBytes {
-        try await destination.write(Array(rest.prefix(StoreLimits.blockBytes)))
-        rest = rest.dropFirst(StoreLimits.blockBytes)
-      }
-      return try await destination.publish(Array(rest))
-    } catch {
-      await destination.abandon(keepingPartial: false)
-      throw error
+    if reusesFile {
+      let content = FileContent(bytes: bytes.count, sha256: try await context.offLoop { Digest.sha256(bytes) })
+      if let file = try await store.file(at: target, with: content, context) { return file }
     }
+    return try await store.destination(for: target, context)
+      .publish(whole: bytes, contentType: "text/markdown; charset=utf-8")
   }
 }

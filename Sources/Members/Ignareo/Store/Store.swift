@@ -1,3 +1,4 @@
+internal import Clockwork
 internal import Fetch
 internal import Loop
 
@@ -6,6 +7,15 @@ protocol Store: Sendable {
   func destination(for target: SaveTarget, _ context: TaskContext) -> any Destination
   /// The first `StoreLimits.sniffedBytes` of the file that a download would replace; nil if there is none.
   func start(ofFileAt target: SaveTarget, _ context: TaskContext) async throws -> [UInt8]?
+  /// The file that a download would replace, if it has this content already.
+  func file(at target: SaveTarget, with content: FileContent, _ context: TaskContext) async throws -> SavedFile?
+}
+
+struct FileContent: Sendable {
+  let bytes: Int
+  let sha256: String
+  /// No file from before this time has the content. Nil if that is unknown.
+  var firstSeen: Timestamp?
 }
 
 /// Receives the bytes of one download. Call it on its loop, and one method at a time.

@@ -9,7 +9,7 @@ internal import Net
 /// with `Range`.
 ///
 /// Guarded by: the loop's thread.
-final class StoreSink: BodySink {
+final class StoreSink: ReplaySink {
   /// What a file's name and owner depend on, besides its request.
   struct Placement {
     var layout = SavePath.Layout.flat
@@ -26,6 +26,10 @@ final class StoreSink: BodySink {
     case saving
     /// The body is a page, which is kept in memory for its Markdown.
     case converting
+    /// The cache has the body, and the store lacks it.
+    case replaying([UInt8])
+    /// The store has the file that the cache describes.
+    case unchanged(SavedFile)
     /// The status is expected, but the body is not the file.
     case skipped
     /// The request must start over, as when a range does not continue the bytes received so far.
@@ -87,7 +91,9 @@ final class StoreSink: BodySink {
 
   /// Receives the whole body. Call `finish` or `abandon` next.
   func fetch() async throws -> HTTPClientResponse {
-    if mayUseRanges, let partial = try await destination.recover(isRetry: context.attempt > 1) {
+    if mayUseRanges, request.cache?.isOffline != true,
+      let partial = try await destination.recover(isRetry: context.attempt > 1)
+    {
       (version, offset) = partial
     }
     var (furthest, stalls) = (offset, 0)
@@ -120,20 +126,34 @@ final class StoreSink: BodySink {
   /// - Returns: an object with the file's members of the value.
   func finish(_ response: HTTPClientResponse, publishes: Bool, markdown: String?) async throws -> JSONValue {
     var file: SavedFile?
-    if publishes, markdown == nil, case .saving = verdict, try await check.admits(response.head, start: prefix?.start) {
-      file = try await pump.publish()
-    } else {
-      await abandon(keepingPartial: false)
-      let start = Array(response.body.prefix(StoreLimits.sniffedBytes))
-      if publishes, let markdown, try await check.admits(response.head, start: start) {
-        file = try await markdownFile?.publish(markdown, of: response.url)
-      }
+    if publishes, markdown == nil { file = try await publishBody(of: response.head) }
+    if file == nil { await abandon(keepingPartial: false) }
+    if publishes, let markdown,
+      try await check.admits(response.head, start: Array(response.body.prefix(StoreLimits.sniffedBytes)))
+    {
+      file = try await markdownFile?.publish(markdown, of: response.url, reusesFile: fetcher.cache != nil)
     }
     guard let file else { return .object { $0.member("path", JSONValue.null) } }
     return .object {
       $0.member("path", file.path)
       $0.member("bytes", file.bytes)
       $0.member("sha256", file.sha256)
+    }
+  }
+
+  private func publishBody(of head: HTTPClientResponse.Head) async throws -> SavedFile? {
+    switch verdict {
+    case .saving:
+      if let file = try await unchangedFile() {
+        await abandon(keepingPartial: false)
+        return file
+      }
+      return try await check.admits(head, start: prefix?.start) ? pump.publish() : nil
+    case .replaying(let body):
+      guard try await check.admits(head, start: Array(body.prefix(StoreLimits.sniffedBytes))) else { return nil }
+      return try await destination.publish(whole: body, contentType: head.headers["content-type"])
+    case .unchanged(let file): return file
+    case .pending, .converting, .skipped, .mismatched, .failed: return nil
     }
   }
 
@@ -180,6 +200,36 @@ final class StoreSink: BodySink {
 
   private static func rejectsRange(_ status: Int) -> Bool { status == 412 || status == 416 }
 
+  // MARK: Replaying
+
+  func use(of head: HTTPClientResponse.Head) -> HTTPClientRequest.BodyUse { buffer.use(of: head) }
+
+  func replay(_ response: HTTPClientResponse, isWhole: Bool) async throws -> Bool {
+    if response.status / 100 != 2 {
+      verdict = .skipped
+    } else if let failure = check.failure(response.head) {
+      verdict = .failed(failure)
+    } else if markdownFile != nil, response.head.isHTML {
+      verdict = .converting
+    } else if let failure = excess(response.bodyBytes) {
+      verdict = .failed(failure)
+    } else if let file = try await unchangedFile() {
+      verdict = .unchanged(file)
+    } else {
+      // The cache has a body only decompressed, and an archive is saved as it arrives.
+      let encoding = SavedEncoding(response.head, name: check.target.path.names[0])
+      guard isWhole, encoding == .plain || decompresses(encoding) else { return false }
+      verdict = .replaying(response.body)
+    }
+    return true
+  }
+
+  private func unchangedFile() async throws -> SavedFile? {
+    guard let content = fetcher.cache?.knownContent else { return nil }
+    try check.target.verify(sha256: content.sha256)
+    return try await check.store.file(at: check.target, with: content, context)
+  }
+
   // MARK: Receiving
 
   func route(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyRoute {
@@ -204,7 +254,7 @@ final class StoreSink: BodySink {
       // The transfer owns this closure, so a strong reference would be a cycle.
       route.tee = { [weak transfer] in self.receive($0, from: transfer) }
     case .mismatched, .failed: transfer.cancel()
-    case .pending, .converting, .skipped: break
+    case .pending, .converting, .replaying, .unchanged, .skipped: break
     }
     return route
   }

@@ -18,6 +18,8 @@ package struct OutputChoice: Equatable, Sendable {
   /// The members of the value, or of each item, that `--extract` fills.
   package var extracted: [String] = []
   package var hasMarkdown = false
+  /// The values have a `PageChange`.
+  package var hasChanges = false
 
   package init() {}
 

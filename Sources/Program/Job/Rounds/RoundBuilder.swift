@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Fetch
 import JSON
 
 /// Opens a job's next round: chooses its rows, and makes the request for its batch.
@@ -34,7 +35,7 @@ struct RoundBuilder {
       }
       due = Array(due.filter { ledger.rows[$0].origin == number }.prefix(Self.copiesPerRound))
       (round.isCopied, round.limit) = (true, origin.limit)
-      let body = retryBody(due.map { Int(ledger.rows[$0].index) }, from: origin, after: origins[origins.count - 1])
+      let body = retryBody(due.map { Int(ledger.rows[$0].index) }, from: origin, of: ledger.record)
       request = BatchRequest(tasks: .copies(from: origin.batch ?? "", body), key: key, inherits: origins.last?.batch)
     } else {
       due = ledger.inputOrder.filter { ledger.rows[$0].isDue(first: job.first) }
@@ -81,9 +82,12 @@ struct RoundBuilder {
     }
   }
 
-  private func retryBody(_ indexes: [Int], from origin: JobRecord.Round, after last: JobRecord.Round) -> JSONValue {
+  private func retryBody(_ indexes: [Int], from origin: JobRecord.Round, of record: JobRecord) -> JSONValue {
     var amendment = origin.settings.amendment(to: input.sharedParts)
-    amendment.context = last.settings.amendment(to: input.sharedParts).context
+    amendment.context = record.origins.last?.settings.amendment(to: input.sharedParts).context
+    if let cache = amendment.args?[CacheArgument.name], !cache.isNull {
+      amendment.setArgument(CacheArgument.name, to: CacheArgument.setting(since: record.startedAt, in: cache))
+    }
     return .object {
       $0.array("indexes") { for index in indexes.sorted() { $0.int(index) } }
       $0.member("amend", amendment.json)
@@ -136,7 +140,8 @@ struct RoundBuilder {
         if let result = try? JSONValue.parse(reader.line(at: row.resultOffset)) { names.add(earlier: result) }
       }
     }
-    return try lines(startTime: record.startTime, names: names, includes: { ledger.rows[order[$0]].flags[.inRound] }) {
+    let includes = { ledger.rows[order[$0]].flags[.inRound] }
+    return try lines(since: record.startedAt, startTime: record.startTime, names: names, includes: includes) {
       let generation = ledger.rows[order[$0]].keyGeneration
       // A provider rejects a known key with other parameters, so a corrected row needs a new one.
       let request = record.keyRequest(ofRow: order[$0], input.rows[$0].request)
@@ -144,13 +149,15 @@ struct RoundBuilder {
     }
   }
 
-  /// - Parameter keySeed: by position, what makes a row's idempotency key unique.
-  func lines(startTime: String?, names: DownloadNames, includes: (Int) -> Bool, keySeed: (Int) -> String)
+  /// - Parameters:
+  ///   - since: when the job began or started over, in RFC 3339.
+  ///   - keySeed: by position, what makes a row's idempotency key unique.
+  func lines(since: String, startTime: String?, names: DownloadNames, includes: (Int) -> Bool, keySeed: (Int) -> String)
     throws(JobError) -> LineFile
   {
     let startTime = startTime == job.start?.time.rfc3339 ? nil : startTime
     let marks = input.marksSharedNames && names.sharedPath != nil
-    let isUnchanged = startTime == nil && job.idempotencyHeader == nil && !marks
+    let isUnchanged = startTime == nil && job.idempotencyHeader == nil && !marks && job.cacheMode == nil
     if isUnchanged, (0..<input.count).allSatisfy(includes) { return input.lines }
     let (tasks, lines) = (LineFile.Reader(input.lines), LineFile())
     for position in 0..<input.count {
@@ -158,11 +165,21 @@ struct RoundBuilder {
       var task = JSONValue(trusted: line)
       if marks { task = names.marked(task) ?? task }
       if let startTime { task = task.setting("start_at", to: .string(startTime)) }
+      if job.cacheMode != nil { task = cached(task, since: since) }
       if let name = job.idempotencyHeader {
         task = IdempotencyKey(seed: keySeed(position)).added(to: task, header: name, expires: job.coordinator != nil)
       }
       try lines.append(task.bytes)
     }
     return lines
+  }
+
+  /// The time is no part of the input, whose fingerprint must be the same in each run of the job.
+  private func cached(_ task: JSONValue, since: String) -> JSONValue {
+    guard let args = task["args"], let cache = args[CacheArgument.name], FetchKind(task: task) == .http else {
+      return task
+    }
+    let dated = args.setting(CacheArgument.name, to: CacheArgument.setting(since: since, in: cache))
+    return (job.cacheMode == .offline ? task.setting("limit", to: nil) : task).setting("args", to: dated)
   }
 }

@@ -75,6 +75,14 @@ final class Preflight: @unchecked Sendable {
     try report(CheckFailure([.oldCoordinator], cause))
   }
 
+  /// An older coordinator would give the tasks to nodes that lack the cache or its store.
+  func checkCacheSupport() async throws(Failure) {
+    guard let coordinator, try await coordinator.messageVersion() ?? .max < MessageVersion.cache else { return }
+    throw Failure(
+      "nothing was sent: the coordinator \(coordinator.url) is too old for --cache; upgrade it, or omit --coordinator",
+      status: .usage)
+  }
+
   /// Warns of downloads that may get the same path on different nodes.
   ///
   /// - Returns: whether tasks may be marked. Released members refuse the mark, and their jobs must keep working.

@@ -36,8 +36,8 @@ final class CoordinatorFeatures: @unchecked Sendable {
   /// Whether it keeps logged-in crawls from old nodes, which came with the lookup of keys.
   func routesLoggedInCrawls() async throws(Failure) -> Bool { try await lookUp(key: "probe") != .unsupported }
 
-  /// The fix, if the coordinator or a node with one of these stores may refuse `save.shared_names`; otherwise nil.
-  func obstacleToSharedNames(in stores: Set<String>) async throws(Failure) -> String? {
+  /// Its `MessageVersion`, or 1 before 0.5.0. Nil if this client may not read it.
+  func messageVersion() async throws(Failure) -> Int? {
     do throws(Failure) {
       if members == nil { members = try await client.ask("/nodes?role=node&state=alive,suspect") }
     } catch {
@@ -45,8 +45,13 @@ final class CoordinatorFeatures: @unchecked Sendable {
       // A proxy may expose only the routes of batches.
       members = .some(.null)
     }
-    guard let members, !members.isNull else { return "let this client read /nodes" }
-    guard members[MessageVersion.name]?.int ?? 1 >= MessageVersion.sharedNames else { return "upgrade the coordinator" }
+    return members?.isNull == false ? members?[MessageVersion.name]?.int ?? 1 : nil
+  }
+
+  /// The fix, if the coordinator or a node with one of these stores may refuse `save.shared_names`; otherwise nil.
+  func obstacleToSharedNames(in stores: Set<String>) async throws(Failure) -> String? {
+    guard let version = try await messageVersion(), let members else { return "let this client read /nodes" }
+    guard version >= MessageVersion.sharedNames else { return "upgrade the coordinator" }
     let outdated = members["nodes"]?.elements?.first { node in
       node[MessageVersion.name]?.int ?? .max < MessageVersion.sharedNames
         && node["stores"]?.elements?.contains { $0.string.map(stores.contains) == true } == true

@@ -9,6 +9,7 @@ extension Command {
       "ignareo crawl https://docs.example/ --markdown --save docs/ -o pages.csv",
       "ignareo crawl https://docs.example/ --check-external -o links.csv",
       "ignareo crawl https://docs.example/guide/ --within /guide/ --save site/ -o saved.csv",
+      "ignareo crawl https://docs.example/ --cache cache/ -o changes.csv",
     ],
     details: """
       It is `ignareo run`, following links: the same defaults, output files and state, with or without a cluster.

@@ -22,6 +22,7 @@ extension Command {
       row, so repeating the command sends only rows without a result: after kill -9, with a new token, or with new \
       rows. A finished job of repeatable tasks such as GET requests starts over, unless you pass --only-new. \
       For POSTs that change nothing, such as a search, pass --repeatable.
+      --cache DIR makes a later run download only what has changed, and say so in value.change.
       --dry-run checks every row, and says what this run would send and skip.
       Coming from curl: for --json and -k, use --arg with json and verify_tls; for -O, --save ./
       A CSV file gets no response bodies of GET requests unless --columns names value.body or value.json.
@@ -49,10 +50,14 @@ extension RunPlan {
         let cluster = node == nil && !submit.source.isDryRun ? client : nil
         let preflight = Preflight(submit, idempotencyHeader: job.idempotencyHeader, cluster)
         if let login { plan.submit.secrets = try login.standIns() }
-        let reader = try await JobReader(input, job, plan.submit, preflight, on: client.loop)
+        let reader = try await JobReader(input, job, plan.submit, cache, preflight, on: client.loop)
         var warnings = preflight.warnings
         if let login, !submit.source.isDryRun {
-          let cookies = try await login.logIn(for: reader.tasks, on: client.loop, like: node, warnings: &warnings)
+          let needsWitness = reader.tasks.hasPages || cache != nil
+          let cookies =
+            cache?.isOffline == true
+            ? login.withoutSession
+            : try await login.logIn(needsWitness: needsWitness, on: client.loop, like: node, warnings: &warnings)
           plan.submit.secrets = try login.secrets(with: cookies, for: reader.tasks, used: reader.usedSecrets)
         }
         return try await JobRun(plan, reader.tasks, inputName: input.name, warnings, client, to: output).run()

@@ -170,7 +170,8 @@ enum CrawlFlags {
     // A saved page's text is in its file, and would make the table hard to open.
     let hasMarkdown = ExtractFlag.wantsMarkdown(flags) || MarkdownArgument.isRequested(in: arguments)
     let content = flags.has("save") ? ["path", "bytes", "sha256"] : hasMarkdown ? [MarkdownArgument.field] : []
-    return ["id", "status", "value.status", "meta.depth", "meta.referrer"]
+    let change = flags.has("cache") ? ["value.\(PageChange.field)"] : []
+    return ["id", "status", "value.status"] + change + ["meta.depth", "meta.referrer"]
       + (fields + content + ["content_type", "location"]).map { "value.\($0)" } + ["error.code", "error.message"]
   }
 }

@@ -29,7 +29,8 @@ struct RequestFlags: Sendable {
         "sha256", .value("'{{COLUMN}}'"), "with --save: the checksum that each file must have", isFromEnvironment: false
       ),
       Flag(
-        "store", .value("NAME"), "with --save on a cluster: a store that its nodes declare", isFromEnvironment: false),
+        "store", .value("NAME"), "with --save or --cache on a cluster: a store that its nodes declare",
+        isFromEnvironment: false),
       Flag(
         "extract", .repeated("'NAME=SELECTOR'"),
         "a field by CSS selector, instead of the body: 'title=h1::text', or a list: 'links[]=a::attr(href)'"),
@@ -53,7 +54,8 @@ struct RequestFlags: Sendable {
     ] + CurlFlags.flags + PagingFlags.flags
 
   private static let notForFlows =
-    ["extract", "each", "markdown", "markdown-from", "next", "ok-if", "method", "user", "oauth2"] + CurlFlags.bodyNames
+    ["extract", "each", "markdown", "markdown-from", "next", "ok-if", "method", "user", "oauth2", "cache"]
+    + CurlFlags.bodyNames
 
   /// A partial task; nil if no flag is given.
   let overrides: JSONValue?
@@ -90,7 +92,7 @@ struct RequestFlags: Sendable {
     if paginates, save?.isDirectory == false {
       throw flags.error("save", "needs a directory with --next, such as pages/")
     }
-    flowConflict = Self.notForFlows.first(where: flags.isOnCommandLine).map {
+    flowConflict = Self.notForFlows.filter(flags.isDeclared).first(where: flags.isOnCommandLine).map {
       "--\($0) has no meaning for a flow, whose steps choose their methods, extract fields and repeat requests"
     }
     let startAt = try flags.text("at").map { text throws(UsageError) in
@@ -124,8 +126,8 @@ struct RequestFlags: Sendable {
   }
 
   /// Creates the directory of `--save`.
-  func embeddedStores() throws -> Stores {
-    var locations: [(key: String, value: String)] = []
+  func embeddedStores(adding other: (key: String, value: String)?) throws -> Stores {
+    var locations = other.map { [$0] } ?? []
     if let save, let location = save.location { locations.append((save.store, location)) }
     return try Stores(locations, readable: files?.stores ?? [:])
   }

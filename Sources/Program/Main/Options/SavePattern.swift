@@ -15,10 +15,13 @@ struct SavePattern: Sendable {
   init?(_ flags: ScannedFlags, isEmbedded: Bool, keepsBody: Bool = false) throws(UsageError) {
     // `crawl` has no `--sha256`.
     var flags = flags
-    flags.declareAbsent(RequestFlags.flags)
+    flags.declareAbsent(RequestFlags.flags + CacheFlags.flags)
     guard var pattern = flags.text("save") else {
-      if flags.has("store"), !isEmbedded { throw flags.error("store", "needs --save, such as --save img/") }
-      if flags.has("store") { throw flags.error("store", "names a cluster's store; here, --save DIR/ is enough") }
+      if flags.has("store"), isEmbedded {
+        let flag = flags.has("cache") ? "--cache" : "--save"
+        throw flags.error("store", "names a cluster's store; here, \(flag) DIR/ is enough")
+      }
+      if flags.has("store"), !flags.has("cache") { throw flags.error("store", "needs --save, such as --save img/") }
       if flags.has("sha256") { throw flags.error("sha256", "verifies a download, so it needs --save") }
       return nil
     }

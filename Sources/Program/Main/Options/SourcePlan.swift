@@ -9,7 +9,8 @@ import Tables
 struct SourcePlan: Sendable {
   /// nil where the command line holds the one task.
   let file: String?
-  private let task: JSONValue?
+  /// The template, or the one task.
+  let task: JSONValue?
   /// URLs from the command line, in place of a file.
   private(set) var urls: [String] = []
   private(set) var order: TaskMaker.Order
@@ -69,13 +70,21 @@ struct SourcePlan: Sendable {
     if !areURLs { try flags.expectOperands(atMost: 1) }
     try self.init(flags, file: flags.operands.first.flatMap { $0.isEmpty ? nil : $0 }, curl: request.template)
     (order.overrides, order.keepsColumns) = (request.overrides, flags.has("keep-columns"))
-    if isEmbedded { order.overrides = SaveJob.marking(request.overrides, template: task, flags) }
+    if isEmbedded, request.save != nil {
+      order.overrides = JobCredentials(request.overrides, template: task, flags).marking(request.overrides)
+    }
     (order.skipsInvalid, order.defaults) = (flags.has("skip-invalid"), request.defaults)
     for (key, text) in order.format == .tasks ? try flags.pairs("arg") : [] {
       let arguments = (order.defaults?["args"] ?? .null).setting(key, to: Self.argument(text))
       order.defaults = (order.defaults ?? .null).setting("args", to: arguments)
     }
     if areURLs { (urls, order.format) = (flags.operands, .urls) }
+  }
+
+  /// Gives every `http` task this argument.
+  mutating func override(_ name: String, with value: JSONValue) {
+    let arguments = (order.overrides?["args"] ?? .null).setting(name, to: value)
+    order.overrides = (order.overrides ?? .null).setting("args", to: arguments)
   }
 
   func input() throws(UsageError) -> InputFile {

@@ -65,7 +65,9 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     if journal == nil, tasks.mayGrow || tasks.count > inMemory {
       do { scratch = try ScratchDirectory.create() } catch { throw Failure("cannot \(error)") }
     }
-    if !plan.submit.source.isDryRun { node.stores = try plan.submit.request.embeddedStores() }
+    if !plan.submit.source.isDryRun {
+      node.stores = try plan.submit.request.embeddedStores(adding: plan.cache?.openStore())
+    }
     if plan.job.stateDirectory != nil { node.attemptLog = attemptLog }
     cluster = try await EmbeddedCluster(node, journal: journal ?? scratch)
   }

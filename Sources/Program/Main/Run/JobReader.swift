@@ -15,17 +15,22 @@ struct JobReader {
   private(set) var usedSecrets: Set<String> = []
   private let input: InputFile
   private let submit: SubmitPlan
+  private let cache: CacheFlags?
   private let preflight: Preflight
   private var splitter = LineSplitter()
   /// Only a dry run checks the arguments of every task.
   private var faults: (count: Int, first: [String]) = (0, [])
 
-  init(_ input: InputFile, _ job: JobDescription, _ submit: SubmitPlan, _ preflight: Preflight, on loop: EventLoop)
+  init(
+    _ input: InputFile, _ job: JobDescription, _ submit: SubmitPlan, _ cache: CacheFlags?, _ preflight: Preflight,
+    on loop: EventLoop
+  )
     async throws
   {
     tasks = JobInput(job)
     self.input = input
     self.submit = submit
+    self.cache = cache
     self.preflight = preflight
     var submission = Submission(order: submit.source.order, preflight: preflight)
     submission.order.digestsRows = job.stateDirectory != nil
@@ -42,6 +47,7 @@ struct JobReader {
     try add(lines: [0x0a])
     try finish()
     try await preflight.checkCoordinator()
+    if cache != nil { try await preflight.checkCacheSupport() }
     tasks.marksSharedNames = try await preflight.check(tasks.downloadNames, hasEarlierRows: job.sendsOnlyNew)
     if let files = submit.request.files { try await digestUploads(in: files, on: loop) }
   }
@@ -106,6 +112,7 @@ struct JobReader {
       usedSecrets.formUnion(try SecretFlag.check(args.bytes, against: submit.secrets))
     }
     let before = tasks.count
+    try cache?.check(task, row: before + 1)
     do { try tasks.add(task, content: content, normalized: normalized) } catch { throw failure(error) }
     if tasks.hasWrites || tasks.hasPages, tasks.count > before { try preflight.check(task.bytes) }
     guard submit.source.isDryRun else { return }

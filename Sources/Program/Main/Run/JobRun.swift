@@ -17,6 +17,8 @@ struct JobRun: Sendable {
   private let output: OutputFile?
   private let events: EventWriter?
   private let view: any JobView
+  /// Nil without `--cache`.
+  private let changes: ChangeTally?
 
   /// - Parameter output: nil for a dry run, and if only events carry the results.
   init(
@@ -26,6 +28,7 @@ struct JobRun: Sendable {
     (inputWarnings, self.output) = (warnings, output)
     (self.plan, self.tasks, self.client, interruption) = (plan, tasks, client, Interruption(on: client.loop))
     events = plan.job.emitsResults ? try EventWriter(plan.submit, on: client.loop, onClose: interruption.trigger) : nil
+    changes = plan.cache.map { _ in ChangeTally() }
     let stream = plan.job.stateDirectory == nil ? output : nil
     view = events ?? TerminalView(stream.map { ResultWriter(plan.submit.output, $0, emit: Terminal.show) })
     backend = ClusterBackend(plan, tasks, inputName: inputName, client, interruption, view)
@@ -85,7 +88,10 @@ struct JobRun: Sendable {
     switch event {
     case .result(let result):
       // A remembered job has `FinalResults`, with those of its earlier runs.
-      if plan.job.stateDirectory == nil { plan.coverage?.add(result) }
+      if plan.job.stateDirectory == nil {
+        plan.coverage?.add(result)
+        changes?.add(result)
+      }
       view.add(plan.coverage?.shown(result) ?? result)
     case .caughtUp: view.flush()
     default: messages.notices(for: event).forEach(view.show)
@@ -116,13 +122,13 @@ struct JobRun: Sendable {
       }
     } catch {
       view.endResults()
-      _ = try? endCrawl(isComplete: false)
+      _ = try? review(isComplete: false)
       throw error
     }
     var warnings = view.endResults()
     warnings.add(inputWarnings)
     if let failure = view.failure { throw Failure(failure) }
-    warnings.add(try endCrawl(isComplete: true))
+    warnings.add(try review(isComplete: true))
     guard let status = try await conclude(totals: nil, omitted: view.omittedResults, warnings) else { return .well }
     if status.unknown > 0 {
       view.alert("tasks with the status unknown may have taken effect; check them at the server")
@@ -132,7 +138,7 @@ struct JobRun: Sendable {
 
   private func run(_ runner: JobRunner, planWarnings: () -> WarningCounts) async throws -> ExitCode {
     let figures = ResultFigures(for: plan.submit.conditions)
-    let observers: [(any ResultObserver)?] = [plan.coverage, figures]
+    let observers: [(any ResultObserver)?] = [plan.coverage, figures, changes]
     let results = FinalResults(
       plan.submit.output, to: output, observers: observers.compactMap(\.self), emit: Terminal.show)
     let ending = try await outcome(of: runner, to: results)
@@ -143,7 +149,7 @@ struct JobRun: Sendable {
       view.alert(messages.nothingToResend)
       return .well
     case .suspended(let totals, let cause):
-      _ = try? endCrawl(isComplete: false)
+      _ = try? review(isComplete: false)
       let fix = (cause as? Failure)?.status == .interrupted ? "Repeat" : "Fix the cause, then repeat"
       let resume = plan.job.isFresh ? "without --fresh to resume" : "to resume"
       let how = tasks.hasTimedFlows ? "with --fresh to start over, which sends every request again" : resume
@@ -157,7 +163,7 @@ struct JobRun: Sendable {
         events?.show(.warning(code: entry.code, entry.example))
       }
       warnings.add(planWarnings())
-      warnings.add(try endCrawl(isComplete: totals.pending == 0 && totals.cancelled == 0))
+      warnings.add(try review(isComplete: totals.pending == 0 && totals.cancelled == 0))
       let last = try await conclude(totals: all, omitted: omitted, warnings, outputIndexes: runner.outputIndexes)
       for entry in results.warnings.entries where last == nil {
         let text = "\(Quantity.counted(entry.count, "stored result")): \(entry.example)"
@@ -172,12 +178,16 @@ struct JobRun: Sendable {
     }
   }
 
+  /// Reports what only all results together show.
+  ///
   /// - Returns: the warnings for the summary.
-  private func endCrawl(isComplete: Bool) throws(Failure) -> WarningCounts {
+  private func review(isComplete: Bool) throws(Failure) -> WarningCounts {
     let last = backend.ended?.status
     let isComplete = isComplete && last.map { $0.state == "done" && $0.cancelled == 0 } != false
     var warnings = WarningCounts()
-    for notice in try plan.coverage?.end(isComplete: isComplete, skipped: last?.skipped ?? []) ?? [] {
+    var notices = try plan.coverage?.end(isComplete: isComplete, skipped: last?.skipped ?? []) ?? []
+    if let (code, text) = changes?.warning { notices.append(.warning(code: code, text)) }
+    for notice in notices {
       if case .warning(let code, let text) = notice { warnings.add(code: code, text) }
       view.show(notice)
     }
@@ -220,7 +230,8 @@ struct JobRun: Sendable {
     return try await BatchConclusion(
       printing: shown, batch, took: took, plan.submit, client,
       hasResultsOnStandardOutput: events != nil || output?.isStandardOutput == true,
-      resumption: backend.resumptions[status.id], omitted: omitted, outputIndexes: outputIndexes, view: view
+      resumption: backend.resumptions[status.id], omitted: omitted, outputIndexes: outputIndexes,
+      changes: changes?.json, view: view
     ).batch
   }
 

@@ -96,7 +96,14 @@ struct LoginFlag: Sendable {
   /// The job's secrets before the login, with which its tasks can be checked.
   func standIns() throws(Failure) -> Secrets { try Self.adding([Self.secretName: Secrets.standIn], to: secrets) }
 
-  func logIn(for tasks: JobInput, on loop: EventLoop, like node: NodeConfiguration?, warnings all: inout WarningCounts)
+  /// For a job that sends nothing. The account alone selects its entries in the cache.
+  var withoutSession: LoginCookies {
+    LoginCookies(
+      cookies: [], account: account, formURLs: [], landingURL: nil, landingOpensAgain: false, hasFormEverywhere: false)
+  }
+
+  /// - Parameter needsWitness: a 404 may count as a success, so the job needs a page that shows a lost login.
+  func logIn(needsWitness: Bool, on loop: EventLoop, like node: NodeConfiguration?, warnings all: inout WarningCounts)
     async throws(Failure)
     -> LoginCookies
   {
@@ -107,7 +114,7 @@ struct LoginFlag: Sendable {
     let outcome: LoginRun.Outcome
     do {
       outcome = try await LoginRun(on: loop).run(
-        task, as: account, secrets: secrets, checksLanding: tasks.hasPages && !ignoresLoss, like: node)
+        task, as: account, secrets: secrets, checksLanding: needsWitness && !ignoresLoss, like: node)
     } catch let error
       as TaskFailure
     {

@@ -1,3 +1,4 @@
+import Fetch
 import Flags
 import Ignareo
 import JSON
@@ -10,7 +11,8 @@ struct RunPlan: Sendable {
   private static let defaultStopAfter = 50
 
   static let flags =
-    ClusterClient.flags + SubmitPlan.flags + RerunFlags.flags + NodeConfiguration.tuningDeclarations + [
+    ClusterClient.flags + SubmitPlan.flags + RerunFlags.flags + CacheFlags.flags + NodeConfiguration.tuningDeclarations
+    + [
       Flag("events", .toggle, "write results, warnings and messages as JSON lines", isFromEnvironment: false),
       Flag(
         "resume", .value("DIR"), "the directory that remembers a job with --events; implies --only-new",
@@ -23,6 +25,7 @@ struct RunPlan: Sendable {
   let node: NodeConfiguration?
   let resumeDirectory: ResumeDirectory?
   let login: LoginFlag?
+  let cache: CacheFlags?
   var job = JobDescription()
   /// The warning before a crawl with credentials.
   var caution: String?
@@ -43,8 +46,10 @@ struct RunPlan: Sendable {
     submit = try SubmitPlan(flags, isEmbedded: isEmbedded, isJob: true, defaultLimit: "auto")
     node = isEmbedded ? try NodeConfiguration(tuning: flags) : nil
     login = try LoginFlag(flags, submit, isCrawl: isCrawl)
+    cache = try CacheFlags(flags, submit, isEmbedded: isEmbedded)
     submit.output.isCrawl = isCrawl
     resumeDirectory = flags.text("resume").map(ResumeDirectory.init)
+    if let cache { use(cache) }
     (job.limit, job.hasExplicitLimit) = (submit.limit ?? .null, flags.has("limit"))
     (job.batchKey, job.saveLocation) = (submit.idempotencyKey, submit.request.save?.location)
     (job.columns, job.isTable, job.summaryField) = (
@@ -66,6 +71,13 @@ struct RunPlan: Sendable {
     }
     try readEventFlags(flags)
     try RerunFlags.read(flags, into: &job)
+  }
+
+  private mutating func use(_ cache: CacheFlags) {
+    submit.source.override(CacheArgument.name, with: cache.argument)
+    submit.output.hasChanges = true
+    job.cacheMode = cache.isOffline ? .offline : .revalidating
+    if cache.isOffline { submit.limit = nil }
   }
 
   private mutating func readEventFlags(_ flags: ScannedFlags) throws(UsageError) {

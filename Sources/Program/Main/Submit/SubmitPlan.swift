@@ -8,7 +8,7 @@ import Tables
 
 /// The flags of `submit`, which `run` takes too.
 struct SubmitPlan: Sendable {
-  let source: SourcePlan
+  var source: SourcePlan
   let request: RequestFlags
   var secrets: Secrets
   let stopAfter: Int?
@@ -17,7 +17,7 @@ struct SubmitPlan: Sendable {
   let detach: Bool
   let isOpen: Bool
   let resultsTo: String?
-  let limit: JSONValue?
+  var limit: JSONValue?
   var output: OutputChoice
   let conditions: FailConditions
   let summaryBy: String?

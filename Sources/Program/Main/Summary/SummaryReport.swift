@@ -40,7 +40,7 @@ struct SummaryReport {
   /// - Parameter width: the columns that there are.
   func text(width: Int = .max) -> String {
     let width = min(width, Self.widest)
-    return head + facts + values(width) + Self.section("errors", SummaryCounts(summary).errors, width)
+    return head + facts + values(width) + changes + Self.section("errors", SummaryCounts(summary).errors, width)
       + Self.text(of: WarningCounts(in: summary).entries + batch.outputWarnings.entries, width: width)
   }
 
@@ -82,6 +82,13 @@ struct SummaryReport {
     return "\(Table.printable(field))\n"
       + (counts.isEmpty ? "  no result has it\n" : table.text(indent: 2, width: width))
       + (more > 0 ? "  and \(Quantity.counted(more, "more value"))\n" : "")
+  }
+
+  private var changes: String {
+    guard let counts = summary["changes"]?.members else { return "" }
+    var table = Table([.left(""), .right("")])
+    for (change, count) in counts { table.add([change.string, Quantity.count(count.int ?? 0)]) }
+    return "changes\n" + table.text(indent: 2)
   }
 
   /// Codes with their counts, and an example of each.

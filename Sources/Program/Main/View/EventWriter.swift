@@ -37,7 +37,8 @@ final class EventWriter: JobView, @unchecked Sendable {
       ? CrawlArgument.fieldNames + [LinkSelectors.field] : plan.request.paginates ? PageOutcome.fieldNames : []
     let saved = plan.request.save == nil ? [] : SaveArgument.fieldNames
     let converted = choice.hasMarkdown ? [MarkdownArgument.field] : []
-    fields = ResultFields(expected: choice.extracted + converted + saved, reserved: reserved)
+    let change = choice.hasChanges ? [PageChange.field] : []
+    fields = ResultFields(expected: choice.extracted + converted + saved + change, reserved: reserved)
     (pages, selectors) = (choice.split.map { PageReader($0, isCrawl: choice.isCrawl) }, SelectorWatch(choice))
     // A job may write nothing for hours. epoll refuses a regular file, which has no reader to lose.
     watch = try? loop.watch(STDOUT_FILENO, .failed) { [self] _ in

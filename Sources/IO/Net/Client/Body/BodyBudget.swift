@@ -57,7 +57,7 @@ package final class BodyShare: Sendable {
   /// - Returns: false if the caller has to wait.
   package func holdIfRoom(_ bytes: Int) -> Bool {
     let more = bytes - held.load(ordering: .relaxed)
-    if !budget.hasRoom(for: more) {
+    if !budget.hasRoom(for: more), !isExcess.load(ordering: .relaxed) {
       guard !budget.hasExcess.exchange(true, ordering: .relaxed) else { return false }
       isExcess.store(true, ordering: .relaxed)
     }

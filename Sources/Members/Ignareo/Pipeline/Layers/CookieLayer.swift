@@ -47,7 +47,9 @@ struct CookieLayer: FetchLayer {
       var outcome: SharedCookieJar.Claim?
       defer { jar.release(url, as: outcome) }
       let response = try await next.send(&request, into: sink)
-      if !Self.isTransient(response.status) { outcome = .filled }
+      // A 304 may omit the cookies of the full response.
+      let isFull = response.status != 304 || response.headers.contains("set-cookie")
+      if isFull, !Self.isTransient(response.status) { outcome = .filled }
       return response
     }
     let pending = refill.pendingURLs.filter { !jar.isFilled(from: $0) }

@@ -34,7 +34,7 @@ struct LoginLayer: FetchLayer {
     let redirected = LoginDenial(request, like: model, response)
     let hasForm = redirected == nil && !login.hasFormEverywhere && PasswordField.isIn(response)
     guard let denial = hasForm ? .passwordField : redirected ?? notFound(response, with: cookies) else {
-      if response.head.isPage, !response.wasRedirected { openedPages?.add(request.url) }
+      if response.head.isPage || response.status == 304, !response.wasRedirected { openedPages?.add(request.url) }
       return warnIfSentBack(response, request)
     }
     let witness = LoginWitness(
@@ -66,7 +66,9 @@ struct LoginLayer: FetchLayer {
   }
 
   private func notFound(_ response: HTTPClientResponse, with cookies: (any CookieSource)?) -> LoginDenial? {
-    guard response.status == 404, visit?.traversal != nil, model.expected.contains(404) else { return nil }
+    guard response.status == 404, visit?.traversal != nil || model.acceptsRemoval, model.expected.contains(404) else {
+      return nil
+    }
     // `LocaleLayer` is about to repeat it with cookies that the referrer may need too.
     return (cookies as? CrawlCookies)?.reserved?.need == .proven ? nil : .notFound
   }

@@ -9,6 +9,8 @@ final class DirectoryStore: Store {
   /// Separate from the commit thread, so that large files keep streaming during a sync.
   private let writer: SideThread
   private let committer: GroupCommit
+  /// Reads and writes the response caches in the store. It starts with the first. Guarded by: its lock.
+  private let cacheThread = Lock<SideThread?>(nil)
 
   init(_ location: String, named name: String) throws(StoreSetupError) {
     // A file over `ulimit -f` must fail its task with EFBIG, and not end the node.
@@ -26,6 +28,35 @@ final class DirectoryStore: Store {
 
   func start(ofFileAt target: SaveTarget, _ context: TaskContext) async -> [UInt8]? {
     await writer.run(on: context.runner.loop) { [root] in try? Publisher(root: root).start(ofFileAt: target) }
+  }
+
+  func file(at target: SaveTarget, with content: FileContent, _ context: TaskContext) async throws -> SavedFile? {
+    let loop = context.runner.loop
+    let found = await writer.run(on: loop) { [root] in try? Publisher(root: root).file(at: target, size: content.bytes)
+    }
+    guard let found else { return nil }
+    let hasher = FileHasher(found.file, size: content.bytes)
+    while true {
+      try Task.checkCancellation()
+      // A file that cannot be read is written again.
+      guard let sha256 = await writer.run(on: loop, { do { return try hasher.step() } catch { return "" } }) else {
+        continue
+      }
+      return sha256 == content.sha256 ? SavedFile(path: found.path, bytes: content.bytes, sha256: sha256) : nil
+    }
+  }
+
+  /// The wait does not count toward the attempt's timeout.
+  func onCacheThread<Value: Sendable>(_ context: TaskContext, _ work: @escaping @Sendable () throws -> Value)
+    async throws -> Value
+  {
+    let thread = cacheThread.withLock {
+      $0 = $0 ?? (try? SideThread("cache"))
+      return $0 ?? writer
+    }
+    context.run.shared.noteHeld(true)
+    defer { context.run.shared.noteHeld(false) }
+    return try await translatingErrors { try await thread.perform(on: context.runner.loop, work) }
   }
 
   /// - Returns: the directory's absolute path.

@@ -71,7 +71,7 @@ struct Publisher {
 
   /// As `Store.start(ofFileAt:_:)`.
   func start(ofFileAt target: SaveTarget) -> [UInt8]? {
-    let directory = try? target.path.directories.reduce(root) { try Directory($1, in: $0, followsLink: false) }
+    let directory = existingDirectory(of: target)
     for name in target.path.knownNames.reversed() {
       guard let directory, let (file, size) = Self.regularFile(name, in: directory) else { continue }
       let isOwn =
@@ -82,6 +82,22 @@ struct Publisher {
       return (try? file.read(StoreLimits.sniffedBytes, at: 0)) ?? []
     }
     return nil
+  }
+
+  /// The download's earlier file if it has this size, and its path in the store. It may have no owner, as after a copy.
+  func file(at target: SaveTarget, size: Int) -> (file: File, path: String)? {
+    guard let directory = existingDirectory(of: target) else { return nil }
+    for name in target.path.knownNames.reversed() {
+      guard let found = Self.regularFile(name, in: directory),
+        Self.owner(of: found.file).map(target.owner.owns) != false
+      else { continue }
+      return found.size == size ? (found.file, target.path.path(of: name)) : nil
+    }
+    return nil
+  }
+
+  private func existingDirectory(of target: SaveTarget) -> Directory? {
+    try? target.path.directories.reduce(root) { try Directory($1, in: $0, followsLink: false) }
   }
 
   /// Makes the new names durable.

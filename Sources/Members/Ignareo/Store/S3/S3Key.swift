@@ -1,3 +1,4 @@
+internal import Clockwork
 internal import Fetch
 internal import HTTP
 internal import Net
@@ -24,6 +25,15 @@ enum S3Key: Equatable {
     /// An ETag shows the content only if it equals the expected one: encrypted objects have others.
     func has(sha256: String, etag expected: String?) -> Bool {
       headers[S3Key.sha256Header] == sha256 || etag.filter { $0 != "\"" } == expected
+    }
+
+    /// A multipart upload has no hash. With the content's length, and written since that appeared, it is that content.
+    func has(_ content: FileContent) -> Bool {
+      if let sha256 = headers[S3Key.sha256Header] { return sha256 == content.sha256 }
+      guard length == content.bytes, let firstSeen = content.firstSeen,
+        let written = headers["last-modified"].flatMap(HTTPDate.unixSeconds)
+      else { return false }
+      return written >= firstSeen.milliseconds / 1_000
     }
 
     static func == (left: Occupant, right: Occupant) -> Bool { left.etag == right.etag }

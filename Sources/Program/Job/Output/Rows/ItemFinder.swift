@@ -36,9 +36,9 @@ struct ItemFinder: RowFinder {
 
   init(isCrawl: Bool) { self.isCrawl = isCrawl }
 
-  /// The column for the page's URL, next to fields with these names.
-  static func urlColumn(besides names: [String]) -> String {
-    sequence(first: "url") { "page_" + $0 }.first { !names.contains($0) } ?? "url"
+  /// The column for a member of the page, such as its URL, next to fields with these names.
+  static func pageColumn(_ member: String, avoiding names: [String]) -> String {
+    sequence(first: member) { "page_" + $0 }.first { !names.contains($0) } ?? member
   }
 
   mutating func rows(in value: JSONValue, members: [String: JSONValue], of name: String) -> JSONValue? {
@@ -65,7 +65,10 @@ struct ItemFinder: RowFinder {
 
   func shared(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue {
     let names = rows.at(JSONPointer(tokens: ["0"]))?.members?.map(\.key.string) ?? []
-    return .object { $0.member(Self.urlColumn(besides: names), members["url"] ?? .null) }
+    return .object {
+      $0.member(Self.pageColumn("url", avoiding: names), members["url"] ?? .null)
+      $0.member(Self.pageColumn(PageChange.field, avoiding: names), ifPresent: members[PageChange.field])
+    }
   }
 
   var hasResultWithoutRows: Bool { empty.count > 0 || unsearched.count > 0 }

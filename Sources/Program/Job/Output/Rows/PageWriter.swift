@@ -1,4 +1,5 @@
 import Clockwork
+import Fetch
 import JSON
 
 /// Writes the rows of `--rows` or `--each`.
@@ -23,7 +24,8 @@ final class PageWriter {
     (self.choice, reader) = (choice, PageReader(source, isCrawl: choice.isCrawl))
     var named = choice.columns
     if case .items = source, named == nil, choice.format != .lines, !choice.extracted.isEmpty {
-      named = choice.extracted + [ItemFinder.urlColumn(besides: choice.extracted)]
+      let shared = ["url"] + (choice.hasChanges ? [PageChange.field] : [])
+      named = choice.extracted + shared.map { ItemFinder.pageColumn($0, avoiding: choice.extracted) }
     }
     columns = RowColumns(named: named, keepsInput: choice.keepsColumns)
     let knowsColumns = choice.format == .lines || named != nil && !choice.keepsColumns

@@ -17,4 +17,13 @@ extension S3Store {
     }
     return nil
   }
+
+  func file(at target: SaveTarget, with content: FileContent, _ context: TaskContext) async throws -> SavedFile? {
+    let client = S3Client(store: self, runner: context.runner)
+    for key in try await S3Key.candidates(for: target, client) {
+      guard case .own(let occupant) = try await S3Key.look(at: key, for: target, client) else { continue }
+      return occupant.has(content) ? SavedFile(path: key, bytes: content.bytes, sha256: content.sha256) : nil
+    }
+    return nil
+  }
 }

@@ -4,26 +4,42 @@ import JSON
 import Loop
 import Messages
 
-/// Sets the argument `save.job`, with which a job keeps its files when its credentials are rotated.
+/// The credentials that a command writes out for all of its tasks. A job keeps its files and its cache when those are
+/// rotated.
 ///
 /// The output file or `--resume` identifies a job. Without either, another credential may be another account's.
-enum SaveJob {
-  /// - Parameter overrides: the partial task that the flags make. Released nodes refuse the result.
-  static func marking(_ overrides: JSONValue?, template: JSONValue?, _ flags: ScannedFlags) -> JSONValue? {
-    guard let arguments = overrides?["args"], let save = arguments["save"],
-      let id = flags.text("resume").map(id(resume:)) ?? flags.text("output").flatMap(id(output:))
-    else { return overrides }
-    let values = credentials(in: template?["args"]).merging(credentials(in: arguments)) { $1 }
+struct JobCredentials {
+  let jobID: String?
+  /// As `save.job.headers` lists them.
+  let names: [String]
+  /// Their names and values.
+  let text: String
+  private let hasSecrets: Bool
+
+  /// - Parameter overrides: the partial task that the flags make.
+  init(_ overrides: JSONValue?, template: JSONValue?, _ flags: ScannedFlags) {
+    jobID = flags.text("resume").map(Self.id(resume:)) ?? flags.text("output").flatMap(Self.id(output:))
+    hasSecrets = flags.has("secret")
     // A credential from a cell differs between rows, and a secret counts by its name.
-    var headers = values.filter { !$0.value.text.contains("{{") }.keys.sorted()
+    var values = Self.credentials(in: template?["args"]).merging(Self.credentials(in: overrides?["args"])) { $1 }
+      .mapValues(\.text).filter { !$0.value.contains("{{") }
     // Its keys change with `--fresh`.
-    if let name = flags.text("idempotency-header") { headers.append(name.lowercased()) }
+    let idempotencyHeader = flags.text("idempotency-header")?.lowercased()
     // A job with other credentials has stored owners that include its parameters.
-    if headers.isEmpty, !flags.has("secret") { headers = sharedParameters(template?["args"], urls: flags.operands) }
-    guard !headers.isEmpty || flags.has("secret") else { return overrides }
+    if values.isEmpty, idempotencyHeader == nil, !hasSecrets {
+      values = Self.sharedParameters(template?["args"], urls: flags.operands)
+    }
+    names = values.keys.sorted() + [idempotencyHeader].compactMap(\.self)
+    text = values.map { "\($0) \($1)" }.sorted().joined(separator: "\n")
+  }
+
+  /// Sets the argument `save.job`, which released nodes refuse.
+  func marking(_ overrides: JSONValue?) -> JSONValue? {
+    guard let arguments = overrides?["args"], let save = arguments["save"], let jobID, !names.isEmpty || hasSecrets
+    else { return overrides }
     let job = JSONValue.object {
-      $0.member("id", id)
-      $0.member("headers", headers)
+      $0.member("id", jobID)
+      $0.member("headers", names)
     }
     return overrides?.setting("args", to: arguments.setting("save", to: save.setting("job", to: job)))
   }
@@ -41,16 +57,18 @@ enum SaveJob {
     return values
   }
 
-  /// As `?name`, the credential parameters to which the command gives one value.
-  private static func sharedParameters(_ arguments: JSONValue?, urls: [String]) -> [String] {
+  /// By `?name`, the credential parameters to which the command gives one value.
+  private static func sharedParameters(_ arguments: JSONValue?, urls: [String]) -> [String: String] {
     var values = (arguments?["query"]?.fields ?? [:]).mapValues { Set([$0.text]) }
     for url in urls + [arguments?["url"]?.string ?? ""] {
       for pair in url.drop(while: { $0 != "?" }).dropFirst().split(separator: "&") {
         values[String(pair.prefix { $0 != "=" }), default: []].insert(String(pair))
       }
     }
-    return values.filter { Sensitivity.isCredential(parameter: $0) && $1.count == 1 && !$1.joined().contains("{{") }
-      .map { "?" + $0.key.lowercased() }.sorted()
+    let shared = values.filter {
+      Sensitivity.isCredential(parameter: $0) && $1.count == 1 && !$1.joined().contains("{{")
+    }
+    return Dictionary(shared.map { ("?" + $0.lowercased(), $1.joined()) }, uniquingKeysWith: min)
   }
 
   /// The directory may not exist yet.

@@ -1,0 +1,57 @@
+package import Clockwork
+package import JSON
+import Messages
+
+/// The argument `cache` of `http`.
+package final class CacheArgument: Sendable {
+  package static let name = "cache"
+  static let schema =
+    #"{"type":["object","null"],"properties":{"store":{"type":"string"},"path":{"type":["string","null"]},"#
+    + #""since":{"type":["string","null"],"format":"date-time"},"offline":{"type":["boolean","null"]},"#
+    + #""account":\#(SaveArgument.Job.schema)},"required":["store"],"additionalProperties":false}"#
+  private static let names = ["store", "path", "since", "offline", "account"]
+
+  package let store: String
+  /// The names of the directories that lead from the store to the cache.
+  package let directories: [String]
+  /// When the job began. Only a response that an earlier job has stored is a baseline.
+  package let since: Timestamp?
+  package let isOffline: Bool
+  /// If set, credentials count in a key as they do for a saved file's owner. Otherwise their values count.
+  package let account: SaveArgument.Job?
+
+  init(_ argument: Argument) throws(ArgumentError) {
+    var members: [String: Argument] = [:]
+    for (name, member) in try argument.members() {
+      guard Self.names.contains(name) else { throw member.unknown(among: Self.names) }
+      if !member.value.isNull { members[name] = member }
+    }
+    guard let store = members["store"] else {
+      throw argument.refused("needs store: a directory that the nodes share, and declare with --store")
+    }
+    self.store = try store.string()
+    directories = try members["path"].map(Self.directories) ?? []
+    since = try members["since"].map(Self.time)
+    isOffline = try members["offline"]?.bool() ?? false
+    account = try members["account"].map(SaveArgument.Job.init)
+  }
+
+  /// The argument for a job that began at this time, which is in RFC 3339.
+  package static func setting(since time: String, in argument: JSONValue) -> JSONValue {
+    argument.setting("since", to: .string(time))
+  }
+
+  private static func directories(_ argument: Argument) throws(ArgumentError) -> [String] {
+    let path = try argument.string()
+    do { return path.isEmpty ? [] : try SavePath(path + "/file", url: "", owner: "").directories } catch {
+      throw argument.refused(error.reason)
+    }
+  }
+
+  private static func time(_ argument: Argument) throws(ArgumentError) -> Timestamp {
+    guard let time = Timestamp(rfc3339: try argument.string()) else {
+      throw argument.refused("must be an RFC 3339 time, such as 2027-01-31T12:00:00Z")
+    }
+    return time
+  }
+}

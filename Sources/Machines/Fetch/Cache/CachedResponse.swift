@@ -1,0 +1,63 @@
+package import Clockwork
+package import HTTP
+
+/// One version of a URL's response, as the cache describes it. Its body is stored separately.
+package struct CachedResponse: Equatable, Sendable {
+  package enum Kind: Sendable {
+    case content, redirect, missing
+    /// It says nothing about the resource, so it is no baseline, and replaces no other kind.
+    case error
+  }
+
+  /// The start of the job that first received this version.
+  package var since: Timestamp
+  package let status: Int
+  package let httpVersion: String
+  /// Without cookies and secrets: see `CacheRedactor`.
+  package let headers: HTTPHeaders
+  /// Nil unless redirects were followed.
+  package var finalURL: String?
+  package var setsCookies = false
+  /// How much of the body was received.
+  package var bodyBytes = 0
+  /// How much of its start is stored.
+  package internal(set) var storedBytes = 0
+  /// Nil unless the whole body was received.
+  package var sha256: String?
+
+  package init(since: Timestamp, status: Int, httpVersion: String, headers: HTTPHeaders) {
+    self.since = since
+    self.status = status
+    self.httpVersion = httpVersion
+    self.headers = headers
+  }
+
+  package static func isMissing(status: Int) -> Bool { status == 404 || status == 410 }
+
+  package var kind: Kind {
+    switch status {
+    // A receipt and a range are not the resource.
+    case 202, 206: .error
+    case 200..<300: .content
+    case 301, 302, 303, 307, 308: headers.contains("location") ? .redirect : .error
+    default: Self.isMissing(status: status) ? .missing : .error
+    }
+  }
+
+  package var exists: Bool { kind == .content || kind == .redirect }
+  package var hasWholeBody: Bool { sha256 != nil && storedBytes == bodyBytes }
+  package var validators: Validators? { kind == .content ? Validators(headers) : nil }
+
+  /// Whether both are known to be the same version. Without both hashes, only validators show that.
+  package func isSameVersion(as other: CachedResponse) -> Bool {
+    guard kind == other.kind else { return false }
+    switch kind {
+    case .missing: return true
+    case .error: return status == other.status
+    case .redirect: return status == other.status && headers["location"] == other.headers["location"]
+    case .content:
+      if let sha256, let otherHash = other.sha256 { return sha256 == otherHash }
+      return self == other || validators?.agree(with: other.headers) == true
+    }
+  }
+}

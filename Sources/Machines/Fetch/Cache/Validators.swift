@@ -1,0 +1,47 @@
+package import HTTP
+
+/// The `ETag` and `Last-Modified` of a response (RFC 9110, section 8.8), as the server wrote them.
+package struct Validators: Equatable, Sendable {
+  /// Apache adds these to the ETag of a compressed response, but compares a request with the plain one.
+  private static let codingSuffixes = ["-gzip\"", "-br\"", "-zstd\""]
+  private static let conditions = [
+    "if-none-match", "if-modified-since", "if-match", "if-unmodified-since", "if-range", "range",
+  ]
+
+  private let tag: String?
+  private let date: String?
+
+  /// Nil if there are none.
+  package init?(_ headers: HTTPHeaders) {
+    tag = headers.values("etag").first
+    date = headers.values("last-modified").first
+    if tag == nil, date == nil { return nil }
+  }
+
+  /// Whether a request has conditions or a range of its own, so that its response is not the whole resource.
+  package static func areUsed(in request: HTTPHeaders) -> Bool { conditions.contains(where: request.contains) }
+
+  /// Makes a request conditional.
+  package func add(to request: inout HTTPHeaders) {
+    if let tag {
+      let plain = Self.withoutCoding(tag)
+      request.add("If-None-Match", plain == tag ? tag : "\(plain), \(tag)")
+    }
+    if let date { request.add("If-Modified-Since", date) }
+  }
+
+  /// Whether another response has the same version; nil if they have no validator in common.
+  package func agree(with response: HTTPHeaders) -> Bool? {
+    let other = Validators(response)
+    if let tag, let otherTag = other?.tag { return Self.opaque(tag) == Self.opaque(otherTag) }
+    if let date, let otherDate = other?.date { return date == otherDate }
+    return nil
+  }
+
+  /// For the weak comparison: nginx sends `W/"x"` with a compressed body, and `"x"` with its 304.
+  private static func opaque(_ tag: String) -> Substring { withoutCoding(tag).trimmingPrefix("W/") }
+
+  private static func withoutCoding(_ tag: String) -> String {
+    codingSuffixes.first(where: tag.hasSuffix).map { tag.dropLast($0.count) + "\"" } ?? tag
+  }
+}

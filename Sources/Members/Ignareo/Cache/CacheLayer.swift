@@ -1,0 +1,115 @@
+internal import Clockwork
+internal import Crawl
+internal import Digests
+internal import Fetch
+internal import HTTP
+internal import Messages
+internal import Net
+
+/// Revalidates a stored response, and replays it after a 304, or without a request when offline.
+///
+/// It is the outermost layer, so the requests of the others bypass the cache.
+struct CacheLayer: FetchLayer {
+  let fetch: CachedFetch
+  let model: FetchRequest
+  let context: TaskContext
+  let next: any FetchLayer
+
+  func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
+    fetch.forgetResponse()
+    guard let sink = sink as? any ReplaySink, !request.headers.contains("range") else {
+      precondition(!fetch.isOffline, "an offline request bypasses the cache")
+      return try await next.send(&request, into: sink)
+    }
+    if fetch.isOffline {
+      context.run.shared.begin()
+      guard let response = try await replay(after: nil, into: sink) else { throw miss }
+      return response
+    }
+    if let stored = fetch.stored, let validators = stored.validators, suffices(stored, for: sink) {
+      var conditional = request
+      validators.add(to: &conditional.headers)
+      let response = try await record(conditional, into: sink)
+      guard response.status == 304 else { return response }
+      if fetch.isConfirmed(by: response), let replayed = try await replay(after: response, into: sink) {
+        return replayed
+      }
+    }
+    return try await record(request, into: sink)
+  }
+
+  private var miss: TaskFailure {
+    let cause =
+      fetch.stored == nil ? "is not in the cache for these headers and credentials" : "has no body in the cache"
+    return TaskFailure(.rejected, "\(model.summary) \(cause); run once without --offline", isRetryable: false)
+  }
+
+  // MARK: From the network
+
+  /// The cache may keep more of the body than the task asks for, because a later job may need it.
+  private func record(_ original: HTTPClientRequest, into sink: any ReplaySink) async throws -> HTTPClientResponse {
+    var request = original
+    request.maxBodyBytes = max(model.maxBodyBytes, CrawlLimits.pageBytes)
+    let recorder = RecordingSink(sink, request, readsBody: !fetch.isStatusOnly)
+    let response = try await next.send(&request, into: recorder)
+    guard response.status != 304 else { return response }
+    var sha256 = recorder.finishDigest()
+    if sha256 == nil, recorder.hasWholeBody(response) {
+      let body = response.body
+      sha256 = Page.isSmall(response) ? Digest.sha256(body) : try await context.offLoop { Digest.sha256(body) }
+    }
+    fetch.didReceive(response, keeping: recorder.storedBody(of: response), sha256: sha256)
+    return try cut(response, to: model.expected.contains(response.status) ? recorder.wantedUse : .sampled)
+  }
+
+  // MARK: From the cache
+
+  /// Whether the cache has as much of the body as the sink needs.
+  private func suffices(_ stored: CachedResponse, for sink: any ReplaySink) -> Bool {
+    guard stored.kind == .content else { return true }
+    return switch use(of: HTTPClientResponse(stored, to: model, body: []), by: sink) {
+    case .kept, .truncated: stored.hasWholeBody || stored.storedBytes >= model.maxBodyBytes
+    case .counted: stored.sha256 != nil
+    case .dropped, .sampled: true
+    }
+  }
+
+  private func use(of response: HTTPClientResponse, by sink: any ReplaySink) -> HTTPClientRequest.BodyUse {
+    model.expected.contains(response.status) ? sink.use(of: response.head) : .sampled
+  }
+
+  /// Nil if the body has to be requested.
+  private func replay(after confirmation: HTTPClientResponse?, into sink: any ReplaySink) async throws
+    -> HTTPClientResponse?
+  {
+    guard let stored = fetch.stored, suffices(stored, for: sink) else { return nil }
+    let share = try await context.reserveBody(stored.storedBytes)
+    guard let body = try await fetch.loadStoredBody() else { return nil }
+    var response = HTTPClientResponse(stored, to: model, body: body)
+    response.share = share
+    if let confirmation { response.update(by: confirmation) }
+    fetch.didReplay(body, after: confirmation)
+    guard model.expected.contains(response.status) else { return try cut(response, to: .sampled) }
+    guard try await sink.replay(response, isWhole: stored.hasWholeBody) else { return nil }
+    return try cut(response, to: sink.use(of: response.head))
+  }
+
+  /// The response as the client would have returned it without the cache.
+  private func cut(_ whole: HTTPClientResponse, to use: HTTPClientRequest.BodyUse) throws(HTTPClientError)
+    -> HTTPClientResponse
+  {
+    var response = whole
+    if fetch.acceptsRemoval, CachedResponse.isMissing(status: response.status) {
+      // The error page has none of the fields.
+      response.body = []
+      response.bodyBytes = 0
+    }
+    guard use != .kept || response.bodyBytes <= model.maxBodyBytes else {
+      throw HTTPClientError(
+        .tooLarge, host: model.host, "\(model.host): its body is larger than \(model.maxBodyBytes) bytes",
+        surelyNoEffect: false, response: HTTPClientError.Response(status: response.status, url: response.url))
+    }
+    response.keepBody(for: use, limit: model.maxBodyBytes)
+    return response
+  }
+}

@@ -1,0 +1,180 @@
+internal import Clockwork
+internal import Fetch
+internal import HTTP
+internal import JSON
+internal import Loop
+internal import Messages
+internal import Net
+
+/// One request's use of the cache: what was stored before it, what it has received, and how the two differ.
+///
+/// A response is stored only once its task has accepted it, so an error page with status 200 replaces nothing. No body
+/// is in memory while the request waits.
+/// Guarded by: its task.
+final class CachedFetch {
+  let isOffline: Bool
+  /// The request only checks a link.
+  let isStatusOnly: Bool
+  /// The latest version, which the request may revalidate.
+  private(set) var stored: CachedResponse?
+  /// Whether a 404 or 410 is a success, because the resource has existed.
+  private(set) var acceptsRemoval = false
+  /// Whether a 304 has omitted the cookies that the full response sets.
+  private(set) var lacksCookies = false
+
+  private let request: FetchRequest
+  private let since: Timestamp
+  private let store: DirectoryStore
+  private let cache: ResponseCache
+  private let key: CacheKey
+  private let context: TaskContext
+  private var baseline: CachedResponse?
+  private var received: CacheEntry.Version?
+  private var isReplayed = false
+
+  /// Nil for a request without `cache`.
+  init?(_ request: FetchRequest, isStatusOnly: Bool = false, _ context: TaskContext) async throws {
+    guard let argument = request.cache else { return nil }
+    self.request = request
+    self.isStatusOnly = isStatusOnly
+    self.context = context
+    isOffline = argument.isOffline
+    since = argument.since ?? WallClock.now
+    store = try Self.store(named: argument.store, context)
+    cache = ResponseCache(root: ([store.root] + argument.directories).joined(separator: "/"))
+    key = CacheKey(request, isStatusOnly: isStatusOnly, masks: context.run.shared.masks)
+    let (latest, earlier, hasExisted) = try await onCacheThread { [since] cache, key in
+      let entry = try cache.entry(for: key)
+      return (entry?.current.response, entry?.baseline(forJobSince: since)?.response, entry?.hasExisted == true)
+    }
+    stored = latest.flatMap(ifComparable)
+    baseline = earlier.flatMap(ifComparable)
+    acceptsRemoval = request.acceptsRemoval && hasExisted
+  }
+
+  private static func store(named name: String, _ context: TaskContext) throws(TaskFailure) -> DirectoryStore {
+    if let store = context.runner.stores[name] as? DirectoryStore { return store }
+    let cause =
+      context.runner.stores[name] == nil
+      ? "this node has no store '\(name)'; start it with --store \(name)=DIR"
+      : "'\(name)' is in S3; a cache needs a directory that the nodes share"
+    throw TaskFailure(.badArguments, "/cache/store: \(cause)", pointer: "/cache/store")
+  }
+
+  /// A crawl stores a redirect itself, and any other request the response at its end.
+  private func ifComparable(_ version: CachedResponse) -> CachedResponse? {
+    (request.followsRedirects ? version.kind != .redirect : version.finalURL == nil) ? version : nil
+  }
+
+  private var redactor: CacheRedactor { CacheRedactor(request, masks: context.run.shared.masks) }
+
+  private func onCacheThread<Value: Sendable>(
+    _ work: @escaping @Sendable (ResponseCache, CacheKey) throws -> Value
+  ) async throws -> Value {
+    try await store.onCacheThread(context) { [cache, key] in try work(cache, key) }
+  }
+
+  // MARK: Receiving
+
+  /// Whether a 304 concerns the stored version. The validators also go to wherever a redirect leads now.
+  func isConfirmed(by response: HTTPClientResponse) -> Bool {
+    stored?.finalURL == finalURL(of: response) && stored?.validators?.agree(with: response.headers) != false
+  }
+
+  /// Nil if another job has replaced the stored version meanwhile.
+  func loadStoredBody() async throws -> [UInt8]? {
+    guard let stored, stored.storedBytes > 0 else { return [] }
+    return try await onCacheThread { cache, key in
+      try cache.entry(for: key)?.versions.first { $0.response == stored }.map { Array($0.body) }
+    }
+  }
+
+  /// - Parameter confirmation: the 304; nil when offline.
+  func didReplay(_ body: [UInt8], after confirmation: HTTPClientResponse?) {
+    received = stored.map { CacheEntry.Version($0, body: body[...]) }
+    isReplayed = true
+    lacksCookies = stored?.setsCookies == true && confirmation?.headers.contains("set-cookie") == false
+  }
+
+  /// - Parameter sha256: nil unless the whole body was received.
+  func didReceive(_ response: HTTPClientResponse, keeping body: [UInt8], sha256: String?) {
+    var headers = redactor.headers(response.headers)
+    // The last response of a resumed download describes only its own part.
+    if headers.contains("content-range") { ["content-range", "content-length"].forEach { headers.remove($0) } }
+    var version = CachedResponse(
+      since: since, status: response.status, httpVersion: response.httpVersion, headers: headers)
+    version.finalURL = finalURL(of: response)
+    version.setsCookies = response.headers.contains("set-cookie")
+    version.bodyBytes = response.bodyBytes
+    version.sha256 = sha256
+    received = CacheEntry.Version(version, body: body[...])
+    isReplayed = false
+  }
+
+  /// For a request that has bypassed the cache.
+  func forgetResponse() { received = nil }
+
+  private func finalURL(of response: HTTPClientResponse) -> String? {
+    response.wasRedirected ? redactor.url(response.url) : nil
+  }
+
+  /// The received body, if the cache has seen the same before, and a file may thus have it already.
+  var knownContent: FileContent? {
+    guard let stored, let sha256 = stored.sha256, received?.response.sha256 == sha256 else { return nil }
+    return FileContent(bytes: stored.bodyBytes, sha256: sha256, firstSeen: stored.since)
+  }
+
+  // MARK: Comparing
+
+  /// Nil unless the response differs from a baseline that has a body.
+  ///
+  /// - Parameter steps: those of the task.
+  func step(comparing response: HTTPClientResponse, by steps: [any PageStep], _ sink: BufferSink) -> ChangeStep? {
+    if received == nil { didReceive(response, keeping: response.body, sha256: nil) }
+    guard let received, let baseline, baseline.kind == .content, baseline.storedBytes > 0,
+      received.response.kind != .error, !received.response.isSameVersion(as: baseline)
+    else { return nil }
+    return ChangeStep(cache: cache, key: key, since: since, received: received, steps: steps, sink: sink)
+  }
+
+  /// Stores the response of a task that has succeeded, and adds the change and the probes to its output.
+  ///
+  /// - Parameter file: the members of the value for a saved file.
+  func finish(_ response: HTTPClientResponse, file: JSONValue?, _ output: inout PageOutput) async throws {
+    guard var version = received?.response, let body = received?.body else { return }
+    if version.sha256 == nil, !output.isConverted, let bytes = file?["bytes"]?.int, bytes >= body.count {
+      version.sha256 = file?["sha256"]?.string
+      version.bodyBytes = bytes
+    }
+    var change = PageChange(of: version, since: baseline, hasSameContent: isStatusOnly ? true : output.hasSameContent)
+    let isRemoval = acceptsRemoval && version.kind == .missing
+    if change == .changed || change == .removed, mayHaveLostLogin(output) {
+      if isRemoval { throw FetchFailure.unexpected(response, request) }
+      change = nil
+    } else {
+      output.children += output.probes
+      try await save(CacheEntry.Version(version, body: body))
+    }
+    let member = JSONValue.object { $0.member(PageChange.field, change.map { JSONValue.string($0.rawValue) } ?? .null) }
+    output.trailingFields = member.appending(membersOf: output.trailingFields ?? .null)
+  }
+
+  private func mayHaveLostLogin(_ output: PageOutput) -> Bool {
+    output.warnings.contains { $0.code == .check(.loginPage) }
+      || context.run.shared.remarks.warnings?.all.contains { $0.code == Check.loginPage.rawValue } == true
+  }
+
+  /// Stores a response that needs no comparison.
+  func saveResponse() async throws { if let received { try await save(received) } }
+
+  /// A 404 or 410 that has failed its task is stored for `offline`, unless that would hide a removal.
+  func saveFailure() async {
+    if received?.response.kind == .missing, stored?.exists != true { try? await saveResponse() }
+  }
+
+  private func save(_ version: CacheEntry.Version) async throws {
+    // An outage is no response to replay.
+    guard !isReplayed, !CookieLayer.isTransient(version.response.status) else { return }
+    try await onCacheThread { cache, key in try cache.add(version, for: key) }
+  }
+}

@@ -1,0 +1,105 @@
+import Fetch
+import Flags
+import JSON
+import Job
+import Loop
+
+/// `--cache DIR` and `--offline`.
+struct CacheFlags: Sendable {
+  static let flags = [
+    Flag(
+      "cache", .value("DIR"), "keep responses here, revalidate them in later runs, and report value.change",
+      isFromEnvironment: false),
+    Flag(
+      "offline", .toggle, "with --cache: send nothing, and read the stored responses, as when trying selectors",
+      isFromEnvironment: false),
+  ]
+
+  private static let embeddedStore = "ignareo-cache"
+
+  let isOffline: Bool
+  /// The argument `cache` of the tasks.
+  let argument: JSONValue
+  /// Nil on a cluster.
+  private let local: (directory: String, account: CacheAccount)?
+
+  /// Nil without `--cache`.
+  init?(_ flags: ScannedFlags, _ submit: SubmitPlan, isEmbedded: Bool) throws(UsageError) {
+    let isOffline = flags.has("offline")
+    guard let path = flags.text("cache") else {
+      if isOffline { throw flags.error("offline", "needs --cache DIR, with the responses of an earlier run") }
+      return nil
+    }
+    try Self.check(path, flags, submit)
+    if isEmbedded { try Self.checkDirectory(path, flags) }
+    let store = isEmbedded ? Self.embeddedStore : try Self.clusterStore(for: path, flags)
+    let local = isEmbedded ? (directory: path, account: CacheAccount(in: path, submit, flags)) : nil
+    self.isOffline = isOffline
+    self.local = local
+    argument = .object {
+      $0.member("store", store)
+      if let local { $0.member("account", local.account.argument) } else { $0.member("path", path) }
+      if isOffline { $0.member("offline", true) }
+    }
+  }
+
+  private static func check(_ path: String, _ flags: ScannedFlags, _ submit: SubmitPlan) throws(UsageError) {
+    if path.isEmpty || path.contains("://") || path.contains("{{") {
+      throw flags.error("cache", "needs the name of one directory, such as cache/; it cannot be in S3")
+    }
+    if submit.request.paginates { throw flags.error("cache", "cannot be used with --next; listings are not cached") }
+    if submit.output.extracted.contains(PageChange.field), !flags.has("each") {
+      throw flags.error("extract", "--cache sets \(PageChange.field) in the value; give the field another name")
+    }
+  }
+
+  private static func checkDirectory(_ path: String, _ flags: ScannedFlags) throws(UsageError) {
+    let isDirectory = try? FileStatus(at: path).isDirectory
+    if isDirectory == false { throw flags.error("cache", "'\(Table.printable(path))' is not a directory") }
+    if isDirectory == nil, flags.has("offline") {
+      throw flags.error("cache", "'\(Table.printable(path))' does not exist; run once without --offline")
+    }
+  }
+
+  private static func clusterStore(for path: String, _ flags: ScannedFlags) throws(UsageError) -> String {
+    guard let store = flags.text("store") else {
+      throw flags.error(
+        "cache", "on a cluster needs --store NAME: a directory that all nodes share, and declare with --store NAME=DIR")
+    }
+    guard !flags.has("login") else {
+      throw flags.error(
+        "cache", "cannot be used with --login on a cluster, where each login has its own entries; omit --coordinator")
+    }
+    do { _ = try SavePath(path + "/file", url: "", owner: "") } catch { throw flags.error("cache", error.reason) }
+    return store
+  }
+
+  /// Creates the directory of an embedded run.
+  ///
+  /// - Returns: the store that its node needs.
+  func openStore() throws(Failure) -> (key: String, value: String)? {
+    guard let (directory, account) = local else { return nil }
+    do throws(FileError) {
+      if !isOffline {
+        try Directory.createWithParents(directory)
+        // Other files may be there for others to read. The cache's own subdirectories are private in any case.
+        if try Directory.names(in: directory).isEmpty { try Directory(directory).file.restrictToOwner() }
+        try account.record()
+      }
+    } catch { throw Failure(error, "--cache cannot use the directory \(Table.printable(directory))") }
+    return (Self.embeddedStore, directory)
+  }
+
+  /// Refuses a task that the flags cannot apply to.
+  func check(_ task: JSONValue, row: Int) throws(Failure) {
+    let isRequest = FetchKind(task: task) == .http
+    if isRequest, task["args"]?["next"]?.isNull == false {
+      throw Failure("--cache: row \(row) has next, and listings are not cached; nothing was sent", status: .usage)
+    }
+    // An invalid row becomes a task of the type `fail`.
+    guard isOffline, task["task"]?.isString("fail") != true else { return }
+    guard !isRequest || task["args"]?["method"]?.string?.uppercased() ?? "GET" != "GET" else { return }
+    throw Failure(
+      "--offline reads only stored responses, and row \(row) is not a GET; nothing was sent", status: .usage)
+  }
+}

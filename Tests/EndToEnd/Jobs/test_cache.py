@@ -1,0 +1,240 @@
+"""`--cache` transfers only what has changed, and `--offline` nothing."""
+
+import gzip
+import hashlib
+import json
+import os
+import pathlib
+import stat
+
+import pytest
+from harness import Site, ignareo, post, results, table, write
+from watched_site import HTML, WatchedSite, page
+
+BINARY = {"Content-Type": "application/octet-stream"}
+
+
+def small_site(**options):
+    pages = {"/": page("home", "/a", "/old", "/dead"), "/a": page("a", "/b"), "/b": page("b")}
+    return WatchedSite({**pages, "/old": (301, "", {"Location": "/a"})}, **options)
+
+
+def entries():
+    return [path for path in pathlib.Path("cache/responses").rglob("*") if path.is_file()]
+
+
+def versions(directory):
+    files = (path for path in pathlib.Path(directory).rglob("*") if path.is_file())
+    return {path.name: (path.stat().st_ino, path.stat().st_mtime_ns) for path in files}
+
+
+def test_an_unchanged_site_transfers_no_bodies_and_a_change_below_it_is_found():
+    site = small_site()
+    assert site.changes("crawl", "/") == dict.fromkeys(["/", "/a", "/b", "/old", "/dead"], "new")
+    stored = versions("cache")
+    rows = site.job("crawl", "/", "--extract", "title=h1")
+    assert (site.bodies(), versions("cache")) == ([], stored)
+    assert {row["value"]["change"] for row in rows.values()} == {"same"}
+    assert (rows["/b"]["value"]["status"], rows["/b"]["value"]["title"]) == (200, "b")
+    site.pages |= {"/b": page("edited", "/c"), "/c": page("c")}
+    assert site.changes("crawl", "/") == {"/b": "changed", "/c": "new"}
+    assert site.bodies() == ["/b", "/c"]
+
+
+def test_the_table_and_the_summary_have_the_changes():
+    site = small_site()
+    crawl = ["crawl", site.url, "--cache", "cache", "-o", "pages.csv"]
+    assert ignareo(*crawl).stdout.split()[-9:] == "changes new 5 changed 0 same 0 removed 0".split()
+    site.pages["/b"] = page("edited")
+    summary = json.loads(ignareo(*crawl, "--json").stdout)["summary"]
+    assert summary["changes"] == {"new": 0, "changed": 1, "same": 4, "removed": 0}
+    assert [row["id"] for row in table("pages.csv") if row["value.change"] != "same"] == [site.url + "/b"]
+    ignareo("run", site.url + "/b", "--cache", "cache", "-o", "run.csv")
+    ignareo("run", site.url + "/b", "--cache", "cache", "--each", "h1", "--extract", "change=::text", "-o", "each.csv")
+    assert table("run.csv")[0]["value.change"] == "same"
+    assert table("each.csv") == [{"change": "edited", "url": site.url + "/b", "page_change": "same"}]
+
+
+def test_offline_tries_selectors_without_a_request_or_a_rate_limit():
+    site = small_site(validators=False)
+    site.pages["/robots.txt"] = (200, "User-agent: *\nCrawl-delay: 0.01\nDisallow: /secret", {})
+    site.pages["/b"] = page("b", "/secret")
+    online = site.job("crawl", "/")
+    entry = next(path for path in entries() if b"Crawl-delay" in path.read_bytes())
+    site.pages["/robots.txt"] = (200, "User-agent: *\nCrawl-delay: 200\nDisallow: /secret", {})
+    site.job("run", "/robots.txt")
+    assert b"Crawl-delay: 200" in entry.read_bytes()
+    offline = site.job("crawl", "/", "--offline", "--extract", "title=h1", "--limit", "1/min")
+    assert (offline.keys(), offline["/b"]["value"]["title"], site.requests) == (online.keys(), "b", [])
+    rows = site.job("run", "/a", "/dead", "/never", "--offline", "--limit", "1/min", status=1)
+    assert (rows["/a"]["value"]["body"], rows["/dead"]["error"]["http"]["status"]) == (site.pages["/a"], 404)
+    assert "is not in the cache" in rows["/never"]["error"]["message"]
+    assert (rows["/never"]["attempts"], site.requests) == (1, [])
+
+
+def test_a_job_that_counts_its_bodies_still_stores_them():
+    site = WatchedSite({"/": page("large", extra="word " * 400_000), "/moved": (302, "", {"Location": "/"})})
+    assert ignareo("run", site.url + "/moved", "--cache", "cache", "-o", "sizes.csv").returncode == 0
+    assert table("sizes.csv")[0]["value.bytes"] == str(len(site.pages["/"]))
+    value = site.job("run", "/moved", "--offline", "--extract", "title=h1")["/moved"]["value"]
+    assert (value["title"], value["url"]) == ("large", site.url + "/")
+    assert site.changes("run", "/moved", status=1) == {"/moved": "too_large"}
+    assert site.bodies() == []
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        (["--offline"], "needs --cache"),
+        (["--cache", "missing", "--offline"], "does not exist"),
+        (["--cache", ".", "--offline", "-X", "POST"], "is not a GET"),
+        (["--cache", "s3://bucket/cache"], "cannot be in S3"),
+        (["--cache", "cache", "--extract", "change=h1"], "another name"),
+        (["--cache", "cache", "--coordinator", "127.0.0.1:1"], "needs --store"),
+    ],
+)
+def test_refusals(words, message):
+    site = Site()
+    done = ignareo("run", site.url, *words)
+    assert (done.returncode, message in done.stderr, site.requests) == (2, True, []), done.stderr
+
+
+def test_without_the_cache_a_field_may_be_named_change():
+    site = small_site()
+    assert results(ignareo("run", site.url, "--extract", "change=h1").stdout)[0]["value"]["change"] == "home"
+
+
+def test_writes_ranges_and_the_users_own_validators_bypass_the_cache():
+    site = small_site()
+    own = [{"url": site.url, "headers": {name: value}} for name, value in [("Range", "bytes=0-1"), ("If-Match", "*")]]
+    tasks = write("tasks.ndjson", [post(site.url), *(json.dumps({"task": "http", "args": args}) for args in own)])
+    assert ignareo("run", tasks, "--cache", "cache").returncode == 0
+    assert (len(site.requests), entries()) == (3, [])
+
+
+def test_a_corrupt_entry_is_a_miss():
+    site = WatchedSite({f"/{name}": page(name) for name in "abc"})
+    site.job("run", *site.pages)
+    for path, corrupt in zip(entries(), [lambda data: data[:-1] + b"?", lambda data: data[:30], lambda _: b""]):
+        path.write_bytes(corrupt(path.read_bytes()))
+    assert site.changes("run", *site.pages) == dict.fromkeys(site.pages, "new")
+    assert [request for request in site.requests if "if-none-match" in request.headers] == []
+    assert (site.changes("run", *site.pages), site.bodies()) == ({}, [])
+
+
+def test_a_304_counts_only_from_the_stored_final_url():
+    def dated(title):
+        headers = {**HTML, "Last-Modified": "Mon, 01 Jan 2024 00:00:00 GMT"}
+        return lambda request: (304, "", {}) if "if-modified-since" in request.headers else (200, page(title), headers)
+
+    site = WatchedSite({"/v1": dated("one"), "/v2": dated("two")}, validators=False)
+    for target, change, bodies in [("/v1", "new", ["/v1"]), ("/v1", "same", []), ("/v2", "changed", ["/v2"])]:
+        site.pages["/latest"] = (302, "", {"Location": target})
+        value = site.job("run", "/latest")["/latest"]["value"]
+        assert (value["change"], value["url"], site.bodies()) == (change, site.url + target, bodies)
+    assert value["body"] == page("two")
+
+
+def test_the_etag_of_a_body_that_apache_has_compressed_matches():
+    def respond(request):
+        if '"v1"' in request.headers.get("if-none-match", "").split(", "):
+            return 304, "", {"ETag": '"v1"'}
+        return 200, gzip.compress(page("a").encode()), {**HTML, "Content-Encoding": "gzip", "ETag": '"v1-gzip"'}
+
+    site = WatchedSite({"/": respond}, validators=False)
+    site.job("run", "/")
+    assert (site.job("run", "/")["/"]["value"]["body"], site.bodies()) == (page("a"), [])
+
+
+def test_saved_files_of_any_size_are_written_again_only_if_they_are_missing():
+    large = os.urandom(20 << 20)
+    pages = {"/large.bin": (200, large, BINARY), "/small.bin": (200, b"\0small", BINARY), "/page.html": page("page")}
+    site = WatchedSite({**pages, "/": page("home", *pages)})
+    first = site.job("crawl", "/", "--save", "copy/")
+    saved = versions("copy")
+    assert sum(path.stat().st_size for path in entries()) < 1 << 20
+    second = site.job("crawl", "/", "--save", "copy/")
+    assert (site.bodies(), versions("copy")) == ([], saved)
+    assert [row["value"] for row in second.values()] == [first[path]["value"] | {"change": "same"} for path in second]
+    for path in pages:
+        os.remove("copy" + path)
+    assert site.changes("crawl", "/", "--save", "copy/", "--offline", status=1) == {"/large.bin": "rejected"}
+    assert pathlib.Path("copy/small.bin").read_bytes() == b"\0small"
+    assert (site.changes("crawl", "/", "--save", "copy/"), site.bodies()) == ({}, ["/large.bin"])
+    assert pathlib.Path("copy/large.bin").read_bytes() == large
+    site.pages["/large.bin"] = (200, large[::-1], BINARY)
+    assert site.changes("run", "/large.bin", "--save", "other/") == {"/large.bin": "changed"}
+    value = site.job("crawl", "/", "--save", "copy/")["/large.bin"]["value"]
+    assert value["sha256"] == hashlib.sha256(pathlib.Path("copy/large.bin").read_bytes()).hexdigest()
+    assert pathlib.Path("copy/large.bin").read_bytes() == large[::-1]
+
+
+@pytest.mark.parametrize("words", [[], ["--markdown"]])
+def test_an_equal_body_leaves_its_file_alone(words):
+    site = small_site(validators=False)
+    site.job("crawl", "/", "--save", "copy/", *words)
+    saved = versions("copy")
+    rows = site.job("crawl", "/", "--save", "copy/", *words)
+    assert (versions("copy"), len(saved), rows["/b"]["value"]["path"] in saved) == (saved, 3, True)
+
+
+def test_a_page_gets_the_cookie_that_the_304_of_the_start_url_lacks():
+    site = WatchedSite({"/": (200, page("home", "/a"), {**HTML, "Set-Cookie": "visit=1"})})
+    site.pages["/a"] = lambda request: page("a") if "cookie" in request.headers else 403
+    site.job("crawl", "/")
+    assert site.changes("crawl", "/") == {}
+
+
+def account_site():
+    def respond(request):
+        name = request.headers["authorization"].split()[1].split("-")[0]
+        secret = request.headers["authorization"].split()[1]
+        return 200, page(name), {**HTML, "Set-Cookie": "session=planted-cookie", "X-Echo": secret}
+
+    return WatchedSite({"/": respond})
+
+
+def test_accounts_have_their_own_entries_and_a_rotated_token_keeps_them():
+    site = account_site()
+
+    def run(token, *words, status=0):
+        row = site.job("run", "/", "-H", f"Authorization: Bearer {token}", *words, status=status)["/"]
+        return row["error"]["code"] if status else (row["value"]["change"], row["value"]["body"])
+
+    assert run("ann-planted-1", "-o", "ann.ndjson") == ("new", page("ann"))
+    assert run("bob-planted-1", "--offline", status=1) == "rejected"
+    assert run("bob-planted-1", "-o", "bob.ndjson") == ("new", page("bob"))
+    assert (run("ann-planted-2", "-o", "ann.ndjson"), site.bodies()) == (("same", page("ann")), [])
+    assert run("ann-planted-2", "--offline") == ("same", page("ann"))
+    for name, token, change in [
+        ("A", "cy-planted-1", "new"),
+        ("A", "cy-planted-2", "same"),
+        ("B", "di-planted", "new"),
+    ]:
+        header = f"Authorization: Bearer {{{{$secret.{name}}}}}"
+        assert site.job("run", "/", "-H", header, "--secret", name, env={name: token})["/"]["value"]["change"] == change
+    for path in [pathlib.Path("cache"), *pathlib.Path("cache").rglob("*")]:
+        assert stat.S_IMODE(path.stat().st_mode) == (0o700 if path.is_dir() else 0o600)
+        assert path.is_dir() or b"planted" not in path.read_bytes()
+
+
+def test_on_a_cluster_the_nodes_share_a_store_and_the_values_of_credentials_count(cluster):
+    site, members = account_site(), cluster(2, ["--store", "shared=store"])
+    site.pages["/"] = lambda request: page(request.headers["authorization"].split()[1][:3])
+    words = ["/", "--coordinator", members.url, "--store", "shared", "--secret", "TOKEN"]
+    words += ["-H", "Authorization: Bearer {{$secret.TOKEN}}"]
+    assert site.changes("crawl", *words, env={"TOKEN": "ann-token"}) == {"/": "new"}
+    assert (site.changes("crawl", *words, env={"TOKEN": "ann-token"}), site.bodies()) == ({}, [])
+    assert site.changes("run", *words, "--offline", env={"TOKEN": "ann-token"}) == {}
+    assert site.changes("run", *words, "--offline", env={"TOKEN": "bob-token"}, status=1) == {"/": "rejected"}
+    assert stat.S_IMODE(os.stat("store/cache").st_mode) == 0o700
+    login = write("login.json", [json.dumps({"task": "flow", "args": {"steps": [{"post": site.url}]}})])
+    site.job("run", *words, "--login", login, env={"TOKEN": "ann-token"}, status=2)
+    assert ("--login on a cluster" in site.done.stderr, site.requests) == (True, [])
+
+
+def test_an_old_coordinator_is_refused():
+    coordinator = Site(lambda _: (200, {"nodes": [], "messages": 13}))
+    done = ignareo("run", "http://127.0.0.1:1/", "--cache", "c", "--store", "s", "--coordinator", coordinator.url)
+    assert (done.returncode, "too old for --cache" in done.stderr) == (2, True), done.stderr
+    assert {request.method for request in coordinator.requests} == {"GET"}
