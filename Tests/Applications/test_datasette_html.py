@@ -6,6 +6,7 @@ import sqlite3
 import ignareo
 import items
 import pytest
+import watching
 
 NEXT = 'a:contains("Next page")'
 EACH = "table.rows-and-columns tbody tr"
@@ -58,3 +59,22 @@ def test_the_pages_have_the_rows_of_parsel_and_of_the_database(books, expected, 
 def test_python_yields_one_result_for_each_row(books, expected):
     results = ignareo.crawl(books[0], follow=NEXT, each=EACH, extract=FIELDS)
     assert [{**result.fields, "url": result.url} for result in results] == expected
+
+
+@pytest.mark.parametrize("is_killed", [False, True])
+def test_an_edit_and_a_deletion_are_the_only_changes(application, tmp_path, is_killed):
+    """Datasette sends no validators, and the footer of each page has the duration of its queries."""
+    with contextlib.closing(sqlite3.connect(tmp_path / "shop.db", isolation_level=None)) as database:
+        database.execute("create table teas (id integer primary key, name text)")
+        database.executemany("insert into teas values (?, ?)", [(n, f"tea {n}") for n in range(30)])
+        url = application("datasette_server.py", tmp_path / "shop.db") + "/shop/teas"
+        flags = ["--within", "/shop/teas", "--exclude", r"\?|\.json|\.csv"]
+        assert len(watching.changes(url, *flags)) == 31
+        assert watching.changes(url, *flags) == {}
+        database.execute("update teas set name = 'sencha' where id = 3")
+        database.execute("delete from teas where id = 20")
+    if is_killed:
+        watching.kill_after_storing("sencha", url, *flags)
+    expected = {"/shop/teas": "changed", "/shop/teas/3": "changed", "/shop/teas/20": "removed"}
+    assert watching.changes(url, *flags) == expected
+    assert watching.changes(url, *flags) == {}

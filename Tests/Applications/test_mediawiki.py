@@ -1,6 +1,7 @@
 """One command crawls a Chinese wiki on Debian's MediaWiki, without its special pages, and lists what it skipped."""
 
 import contextlib
+import functools
 import html
 import json
 import os
@@ -12,6 +13,7 @@ import urllib.parse
 import urllib.request
 
 import pytest
+import watching
 from harness import TIMEOUT_S, Cluster, ignareo, table, until
 
 MEDIAWIKI = pathlib.Path("/usr/share/mediawiki")
@@ -55,16 +57,20 @@ def articles():
     return pages
 
 
+def environment_of(home):
+    return {**os.environ, "MW_CONFIG_FILE": str(home / "LocalSettings.php"), "TMPDIR": str(home)}
+
+
+def run_script(home, script, *words, text=""):
+    command = ["php", MEDIAWIKI / "maintenance" / script, *words]
+    subprocess.run(command, cwd=home, env=environment_of(home), input=text.encode(), check=True, timeout=TIMEOUT_S)
+
+
 @pytest.fixture(scope="module")
 def wiki(tmp_path_factory):
     """Returns the wiki's URL, and the file that lists the requests to it."""
     home = tmp_path_factory.mktemp("wiki")
-    environment = {**os.environ, "MW_CONFIG_FILE": str(home / "LocalSettings.php"), "TMPDIR": str(home)}
-
-    def maintain(script, *words):
-        command = ["php", MEDIAWIKI / "maintenance" / script, *words]
-        subprocess.run(command, cwd=home, env=environment, check=True, timeout=TIMEOUT_S)
-
+    environment, maintain = environment_of(home), functools.partial(run_script, home)
     # With `zh`, special pages keep their English prefix.
     site = ["--lang=zh-hans", "--server=http://127.0.0.1", "--scriptpath=", "--skins=Vector", f"--confpath={home}"]
     maintain("install.php", *site, "--dbtype=sqlite", f"--dbpath={home}", "--pass=only-for-this-test", "百科", "Admin")
@@ -127,3 +133,22 @@ def test_crawl_finds_every_article_and_no_special_page(wiki, nodes):
     assert special == {"excluded"}
     assert reasons[EXTERNAL] == "scope"
     assert {row["referrer"] for row in skipped} <= pages.keys()
+
+
+@pytest.mark.parametrize("is_killed", [False, True])
+def test_an_edit_and_a_deletion_are_the_only_changes(wiki, is_killed):
+    url, home = wiki[0], wiki[1].parent
+    flags = ["--exclude", "特殊:", "--exclude", "action=|oldid=|printable=|redirect="]
+    try:
+        assert set(watching.changes(url, *flags).values()) == {"new"}
+        assert watching.changes(url, *flags) == {}
+        run_script(home, "edit.php", VOLUMES[0], text="修订后的正文")
+        # The main page keeps its text, but its link turns red, and so leads elsewhere.
+        run_script(home, "deleteBatch.php", text=VOLUMES[1])
+        if is_killed:
+            watching.kill_after_storing("修订后的正文", url, *flags)
+        assert watching.changes(url, *flags) == {f"/wiki/{VOLUMES[0]}": "changed", f"/wiki/{VOLUMES[1]}": "removed"}
+        assert watching.changes(url, *flags) == {}
+    finally:
+        for title in VOLUMES[:2]:
+            run_script(home, "edit.php", title, text=articles()[title])

@@ -130,3 +130,30 @@ print(json.dumps([dict(page) for page in ignareo.crawl({url!r}, extract=dict(tit
         rows = json.loads(subprocess.check_output(["venv/bin/python", "-I", "-c", script], timeout=300))
         found = [(row["url"].rpartition("/")[2], row["title"].split()) for row in rows if row["status_code"] == 200]
         assert sorted(found) == expected
+
+
+@pytest.mark.parametrize("nodes", [0, 3])
+def test_the_second_crawl_transfers_no_bodies(nginx, nodes):
+    log = pathlib.Path("bodies.log")
+    format = "log_format bodies '$status $body_bytes_sent $uri';"
+    url = nginx(f"root {MANUAL}; gzip on; access_log {log} bodies;", format) + "/index.html"
+    expected = {name: title(page) for name, page in pages(MANUAL).items()}
+    with cluster_flags(nodes) as flags:
+
+        def crawl(*words):
+            log.write_text("")
+            done = ignareo("crawl", url, "--cache", "cache", *words, *flags)
+            assert done.returncode == 0, done.stderr
+            found = {row["id"].rpartition("/")[2]: row["value"] for row in results(done.stdout)}
+            return {name: value for name, value in found.items() if value["status"] == 200}
+
+        assert {value["change"] for value in crawl().values()} == {"new"}
+        # The first crawl got weak ETags with its compressed bodies.
+        for words in [["--save", "copy/"], [], ["--offline"]]:
+            values = crawl("--extract", "title=title::text", *words)
+            assert {name: value["title"].split() for name, value in values.items()} == expected
+            assert {value["change"] for value in values.values()} == {"same"}
+            lines = [line.split() for line in log.read_text().splitlines()]
+            responses = collections.Counter((status, size) for status, size, _ in lines if status != "404")
+            assert responses == ({} if "--offline" in words else {("304", "0"): len(expected)})
+    assert pages(pathlib.Path("copy")) == pages(MANUAL)

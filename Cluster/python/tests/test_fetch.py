@@ -63,6 +63,17 @@ def test_pages_as_markdown(shop, place):
     assert page["markdown"] == pages[0].markdown and (gone.markdown, gone.fields) == (None, {"markdown": None})
 
 
+def test_a_cache_reports_changes_and_works_offline(shop, tmp_path):
+    urls, cache = [*shop.pages(1), f"{shop.url}/gone"], tmp_path / "cache"
+    page, gone = fetch(urls, cache=cache, ordered=True)
+    assert (page.change, gone.change, page.text[:9]) == ("new", None, "<h1>Tée 0")
+    assert list(page) == list(gone) == ["input", "url", "ok", "status_code", "error", "change", "text"]
+    assert sorted(page.change for page in crawl(urls[0], cache=cache)) == ["new"] * (PAGES - 1) + ["same"]
+    first, *_ = crawl(urls[0], cache=cache, offline=True, extract={"title": "h1"})
+    assert first.fields == {"title": "Tée 0", "change": "same"}
+    assert next(fetch(urls[0], extract={"change": "h1"})).change is None
+
+
 def test_each_item_is_a_result(shop, place):
     first, second, third = shop.pages(3)
     links = list(fetch(first, each="a", extract={"to": "::url(href)"}, cluster=place))

@@ -15,6 +15,8 @@ package struct CookieSources: Sendable {
   private static let prefix = "cookies "
   /// In place of the redirects, for a start URL that has not responded yet.
   private static let pending = -1
+  /// The same for one that sets cookies, but whose 304 has not.
+  private static let revalidated = -2
 
   /// By their redirects.
   private var sources: [Source] = []
@@ -31,7 +33,7 @@ package struct CookieSources: Sendable {
     sources.sort { $0.redirects < $1.redirects }
   }
 
-  /// The context members for start URLs that other pages do not wait for, as those of a sitemap do not.
+  /// The context members for start URLs that other pages do not wait for, as those of a sitemap.
   package static func announcing(_ starts: [CrawlURL]) -> JSONValue {
     var origins: Set<String> = []
     return .object { members in
@@ -49,6 +51,11 @@ package struct CookieSources: Sendable {
     step.kind == .start ? [] : urls(for: site, redirects: Self.pending..<0)
   }
 
+  /// The same for the start URLs whose 304 has omitted their cookies.
+  package func revalidatedURLs(for site: CrawlSite, before step: CrawlStep) -> [JSONValue] {
+    step.kind == .start ? [] : urls(for: site, redirects: Self.revalidated..<Self.pending)
+  }
+
   private func urls(for site: CrawlSite, redirects: Range<Int>) -> [JSONValue] {
     sources.compactMap {
       redirects.contains($0.redirects) && ($0.origin == site.origin || $0.origin == site.aliasOf) ? $0.url : nil
@@ -59,16 +66,17 @@ package struct CookieSources: Sendable {
   ///
   /// - Parameters:
   ///   - hasCookies: whether its response has set a cookie.
-  ///   - isPending: its response was a 304 without the cookies of the full one, which a page may turn out to need.
-  package func changes(after step: CrawlStep, at url: CrawlURL, hasCookies: Bool, isPending: Bool = false) -> JSONValue?
+  ///   - lacksCookies: its response was a 304 without the cookies of the full one.
+  package func changes(after step: CrawlStep, at url: CrawlURL, hasCookies: Bool, lacksCookies: Bool = false)
+    -> JSONValue?
   {
     guard step.kind == .start else { return nil }
-    guard !isPending else { return Self.announcing([url]) }
     let known = sources.filter { $0.origin.elementsEqual(url.originBytes) }.map(\.redirects)
     let (isNew, wasPending) = (hasCookies && !known.contains(step.redirects), known.contains(Self.pending))
-    guard isNew || wasPending else { return nil }
+    guard isNew || wasPending || lacksCookies else { return nil }
     return .object { members in
       if isNew { members.member(Self.name(step.redirects, url), url.text) }
+      if lacksCookies { members.member(Self.name(Self.revalidated, url), url.text) }
       if wasPending { members.member(Self.name(Self.pending, url), JSONValue.null) }
     }
   }

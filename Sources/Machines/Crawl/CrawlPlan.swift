@@ -130,9 +130,10 @@ package final class CrawlPlan: Sendable {
 
   /// What a queued task is under the current filters; nil if they forbid its URL.
   package func kind(of step: CrawlStep, at url: CrawlURL) -> CrawlStep.Kind? {
-    guard options.isAmended, step.kind == .page || step.kind == .external else { return step.kind }
+    guard options.isAmended, [.page, .external, .probe].contains(step.kind) else { return step.kind }
     var steps = CrawlLimits.stepsPerURL
     guard step.depth <= options.depth ?? .max, !excludes(url, decoder: nil, steps: &steps) else { return nil }
+    if step.kind == .probe { return isInScope(url) ? .probe : nil }
     return isInScope(url) ? .page : options.checksExternal ? .external : nil
   }
 

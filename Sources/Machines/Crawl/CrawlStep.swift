@@ -15,6 +15,8 @@ package struct CrawlStep: Equatable, Sendable {
     /// The target of a redirect to a possible alias. It is not requested, but judged again once the start URLs have
     /// shown whether that origin joins the scope.
     case moved
+    /// See `Probe`. Only a crawl with `cache` has these, so every node that gets one knows the kind.
+    case probe
   }
 
   private static let numberCount = 12
@@ -73,9 +75,11 @@ package struct CrawlStep: Equatable, Sendable {
     json.kind == .array && json.bytes.dropFirst().first { !$0.isSpace }?.isDigit == true
   }
 
-  /// Tells a node that the batch has a task for exactly this URL, and would drop a link to it. Nil for sitemaps and
-  /// redirect targets, whose tasks may have been added under another key than a link's.
-  package func onceKey(at url: CrawlURL) -> OnceKey? { kind == .sitemap || redirects > 0 ? nil : url.exactKey }
+  /// Tells a node that the batch has a task for exactly this URL, and would drop a link to it. Nil for sitemaps,
+  /// probes and redirect targets, whose tasks may have been added under another key than a link's.
+  package func onceKey(at url: CrawlURL) -> OnceKey? {
+    kind == .sitemap || kind == .probe || redirects > 0 ? nil : url.exactKey
+  }
 
   /// The step for following the redirect of `url` within its own task.
   package func redirected(from url: CrawlURL) -> CrawlStep {

@@ -128,7 +128,7 @@ package struct LinkFilter: Sendable {
     return verdict ?? (plan.isInScope(target) ? nil : .scope)
   }
 
-  /// For a task of the kind `moved`.
+  /// For a task of the kind `moved` or `probe`.
   package mutating func judgeAgain() {
     var next = step
     next.kind = .page

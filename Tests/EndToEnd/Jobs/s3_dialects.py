@@ -1,5 +1,6 @@
 """An S3 in memory, with the kinds of conditional writes that compatible servers have."""
 
+import email.utils
 import hashlib
 import urllib.parse
 import uuid
@@ -15,6 +16,7 @@ class DialectS3(Server):
         self.dialect = dialect
         # By path: the body and the headers.
         self.objects = {}
+        self.written = {}
         self.uploads = {}
         # The headers of each request that tried to make an object visible.
         self.commits = []
@@ -43,7 +45,9 @@ class DialectHandler(Handler):
             self.respond(*response)
         elif self.command == "HEAD" and path in self.server.objects:
             content, headers = self.server.objects[path]
-            self.head(200, headers | {"Content-Length": len(content)})
+            self.head(
+                200, {"Last-Modified": self.server.written.get(path, ""), **headers, "Content-Length": len(content)}
+            )
         else:
             self.respond(*((404,) if self.command == "HEAD" else self.write(path, query, body)))
 
@@ -65,6 +69,7 @@ class DialectHandler(Handler):
                 return refusal
             body, headers = self.server.uploads.get(upload, (body, headers))
             self.server.objects[path] = bytes(body), headers | {"etag": f'"{hashlib.md5(body).hexdigest()}"'}
+            self.server.written[path] = email.utils.formatdate(usegmt=True)
         self.server.uploads.pop(upload, None)
         return 200, b"<ETag>1</ETag>"
 

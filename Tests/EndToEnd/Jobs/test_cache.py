@@ -1,5 +1,6 @@
 """`--cache` transfers only what has changed, and `--offline` nothing."""
 
+import contextlib
 import gzip
 import hashlib
 import json
@@ -8,7 +9,8 @@ import pathlib
 import stat
 
 import pytest
-from harness import Site, ignareo, post, results, table, write
+from harness import ENVIRONMENT, Site, ignareo, post, results, table, write
+from s3_dialects import DialectS3
 from watched_site import HTML, WatchedSite, page
 
 BINARY = {"Content-Type": "application/octet-stream"}
@@ -44,7 +46,7 @@ def test_an_unchanged_site_transfers_no_bodies_and_a_change_below_it_is_found():
 def test_the_table_and_the_summary_have_the_changes():
     site = small_site()
     crawl = ["crawl", site.url, "--cache", "cache", "-o", "pages.csv"]
-    assert ignareo(*crawl).stdout.split()[-9:] == "changes new 5 changed 0 same 0 removed 0".split()
+    assert " ".join(ignareo(*crawl).stdout.split()).endswith("changes new 5 changed 0 same 0 removed 0")
     site.pages["/b"] = page("edited")
     summary = json.loads(ignareo(*crawl, "--json").stdout)["summary"]
     assert summary["changes"] == {"new": 0, "changed": 1, "same": 4, "removed": 0}
@@ -115,7 +117,8 @@ def test_writes_ranges_and_the_users_own_validators_bypass_the_cache():
 def test_a_corrupt_entry_is_a_miss():
     site = WatchedSite({f"/{name}": page(name) for name in "abc"})
     site.job("run", *site.pages)
-    for path, corrupt in zip(entries(), [lambda data: data[:-1] + b"?", lambda data: data[:30], lambda _: b""]):
+    corruptions = [lambda data: data[:-1] + b"?", lambda data: data[:30], lambda _: b""]
+    for path, corrupt in zip(entries(), corruptions, strict=True):
         path.write_bytes(corrupt(path.read_bytes()))
     assert site.changes("run", *site.pages) == dict.fromkeys(site.pages, "new")
     assert [request for request in site.requests if "if-none-match" in request.headers] == []
@@ -169,6 +172,17 @@ def test_saved_files_of_any_size_are_written_again_only_if_they_are_missing():
     assert pathlib.Path("copy/large.bin").read_bytes() == large[::-1]
 
 
+def test_objects_in_s3_are_revalidated_too():
+    site = WatchedSite({"/small.bin": (200, b"\0small", BINARY), "/large.bin": (200, bytes(9 << 20), BINARY)})
+    with contextlib.closing(DialectS3()) as s3:
+        env = {"AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret", "AWS_ENDPOINT_URL": s3.url}
+        run = ["run", *site.pages, "--save", "s3://bucket/"]
+        site.job(*run, env=env)
+        assert (site.changes(*run, env=env), site.bodies(), len(s3.commits)) == ({}, [], 2)
+        s3.objects.clear()
+        assert (site.changes(*run, env=env), site.bodies(), len(s3.objects)) == ({}, ["/large.bin"], 2)
+
+
 @pytest.mark.parametrize("words", [[], ["--markdown"]])
 def test_an_equal_body_leaves_its_file_alone(words):
     site = small_site(validators=False)
@@ -178,11 +192,37 @@ def test_an_equal_body_leaves_its_file_alone(words):
     assert (versions("copy"), len(saved), rows["/b"]["value"]["path"] in saved) == (saved, 3, True)
 
 
-def test_a_page_gets_the_cookie_that_the_304_of_the_start_url_lacks():
-    site = WatchedSite({"/": (200, page("home", "/a"), {**HTML, "Set-Cookie": "visit=1"})})
-    site.pages["/a"] = lambda request: page("a") if "cookie" in request.headers else 403
-    site.job("crawl", "/")
-    assert site.changes("crawl", "/") == {}
+def test_offline_keeps_a_file_that_may_be_newer():
+    site = small_site()
+    site.job("run", "/b", "--save", "b.html")
+    site.pages["/b"] = page("newer")
+    assert ignareo("run", site.url + "/b", "--save", "b.html").returncode == 0
+    row = site.job("run", "/b", "--save", "b.html", "--offline")["/b"]
+    assert (row["warnings"][0]["code"], pathlib.Path("b.html").read_text()) == ("nothing_saved", page("newer"))
+
+
+@pytest.mark.parametrize("words", [[], ["--save", "copy/"]])
+@pytest.mark.parametrize("refusal", [403, 404, page("no session")])
+def test_a_page_gets_the_cookie_that_the_304_of_the_start_url_lacks(refusal, words):
+    site = WatchedSite({"/": (200, page("home", "/a", "/dead"), {**HTML, "Set-Cookie": "visit=1"}), "/a": page("a")})
+    site.job("crawl", "/", *words)
+    assert (site.changes("crawl", "/", *words), site.bodies()) == ({}, [])
+    site.pages["/a"] = lambda request: page("a") if "cookie" in request.headers else refusal
+    assert site.changes("crawl", "/", *words) == {}
+    assert not words or [path.read_text() for path in pathlib.Path("copy").glob("a-*")] == [page("a")]
+
+
+def test_a_crawl_and_a_run_keep_their_own_views_of_a_redirect():
+    site = small_site()
+    for expected in ["new", "same"]:
+        assert site.job("crawl", "/")["/old"]["value"]["change"] == expected
+        assert site.job("run", "/old")["/old"]["value"]["change"] == expected
+
+
+def test_a_crawl_does_not_wait_for_the_end_of_a_stream():
+    endless = (200, b"4\r\nline\r\n" * 20_000, {"Content-Type": "text/plain", "Transfer-Encoding": "chunked"})
+    site = WatchedSite({"/": page("home", "/log"), "/log": endless}, validators=False)
+    assert site.changes("crawl", "/", "--timeout", "20", "--attempts", "1") == {"/": "new", "/log": "new"}
 
 
 def account_site():
@@ -205,7 +245,9 @@ def test_accounts_have_their_own_entries_and_a_rotated_token_keeps_them():
     assert run("bob-planted-1", "--offline", status=1) == "rejected"
     assert run("bob-planted-1", "-o", "bob.ndjson") == ("new", page("bob"))
     assert (run("ann-planted-2", "-o", "ann.ndjson"), site.bodies()) == (("same", page("ann")), [])
+    assert "the credentials have changed" in site.done.stderr
     assert run("ann-planted-2", "--offline") == ("same", page("ann"))
+    assert run("ann-planted-1", "--offline", status=1) == "rejected"
     for name, token, change in [
         ("A", "cy-planted-1", "new"),
         ("A", "cy-planted-2", "same"),
@@ -231,6 +273,16 @@ def test_on_a_cluster_the_nodes_share_a_store_and_the_values_of_credentials_coun
     login = write("login.json", [json.dumps({"task": "flow", "args": {"steps": [{"post": site.url}]}})])
     site.job("run", *words, "--login", login, env={"TOKEN": "ann-token"}, status=2)
     assert ("--login on a cluster" in site.done.stderr, site.requests) == (True, [])
+
+
+def test_a_cache_in_s3_is_refused(cluster, monkeypatch):
+    for name in ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"]:
+        monkeypatch.setitem(ENVIRONMENT, name, "unused")
+    site = small_site()
+    monkeypatch.setitem(ENVIRONMENT, "AWS_ENDPOINT_URL", site.url)
+    members = cluster(1, ["--store", "shared=s3://bucket"])
+    row = site.job("run", "/", "--coordinator", members.url, "--store", "shared", status=1)["/"]
+    assert ("needs a directory" in row["error"]["message"], site.requests) == (True, [])
 
 
 def test_an_old_coordinator_is_refused():

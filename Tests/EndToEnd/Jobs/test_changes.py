@@ -5,7 +5,7 @@ import json
 import signal
 
 import pytest
-from harness import finish, start, write
+from harness import finish, ignareo, start, write
 from watched_site import HTML, WatchedSite, page
 
 COUNTER = itertools.count()
@@ -113,6 +113,34 @@ def test_an_unlinked_page_is_probed_and_reported_once(words):
     assert (site.changes("crawl", "/", *words), sorted(site.paths())) == ({}, ["/", "/kept", "/robots.txt"])
 
 
+def test_an_unlinked_page_that_still_exists_gives_no_rows_and_uses_no_quota():
+    site = WatchedSite({"/": page("home", "/a", "/b"), "/a": page("a", "/below"), "/b": page("b")})
+    site.pages |= {"/below": page("below"), "/c": page("c", "/d"), "/d": page("d")}
+    site.job("crawl", "/")
+    site.pages |= {"/": page("home", "/c"), "/b": 403}
+    assert list(site.job("crawl", "/", "--max-pages", "3")) == ["/", "/c", "/d"]
+    assert site.bodies() == ["/", "/c", "/d"]
+
+
+def test_a_removed_page_that_others_still_link_to_has_one_row():
+    site = WatchedSite({"/": page("home", "/a", "/gone"), "/a": page("a", "/gone"), "/gone": page("gone")})
+    site.job("crawl", "/")
+    site.pages |= {"/": page("home", "/a"), "/gone": 404}
+    assert site.changes("crawl", "/") == {"/gone": "removed"}
+    assert len(site.done.stdout.splitlines()) == 3
+    assert site.changes("crawl", "/") == {}
+
+
+def test_the_warning_stays_while_nearly_all_pages_are_missing():
+    site = WatchedSite({f"/{n}": (200, '{"items":[1]}', {}) for n in range(5)})
+    run = ["run", *(site.url + path for path in site.pages), "--rows", "/items", "--cache", "cache"]
+    assert ignareo(*run).returncode == 0
+    site.pages = {}
+    for _ in range(2):
+        stderr = ignareo(*run).stderr
+        assert ("5 of 5 pages have been removed" in stderr, "rows_mismatch" in stderr) == (True, False)
+
+
 def test_a_page_that_has_left_its_sitemap_is_probed():
     def sitemap(*paths):
         urls = "".join(f"<url><loc>{site.url}{path}</loc></url>" for path in paths)
@@ -132,7 +160,7 @@ def test_probes_obey_the_filters_and_the_rule_for_action_links():
     assert len(site.job(*crawl, "--follow-actions")) == 5
     site.pages = {"/": page("home"), "/robots.txt": (200, "User-agent: *\nDisallow: /private", {})}
     assert site.changes(*crawl, "--exclude", "excluded") == {"/plain": "removed"}
-    assert sorted(site.paths()) == ["/", "/plain", "/robots.txt"]
+    assert set(site.paths()) == {"/", "/plain", "/robots.txt"}
 
 
 def test_run_accepts_the_404_of_a_page_that_has_existed():

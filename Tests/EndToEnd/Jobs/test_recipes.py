@@ -14,6 +14,7 @@ import subprocess
 
 import pytest
 from harness import ENVIRONMENT, PROGRAM, Site, finish, results, table, write
+from watched_site import WatchedSite, page
 
 GUIDES = pathlib.Path(__file__).parents[3] / "Cluster/docs/guides"
 RECIPES = "".join(guide.read_text() for guide in GUIDES.glob("*.md")).replace("\\\n", "")
@@ -237,3 +238,17 @@ def test_an_export_from_behind_a_login(is_killed):
     _, done = run("Export from behind a login", shop, is_killed)
     assert done.returncode == 0, done.stderr
     assert ([int(row["number"]) for row in table("export.csv")], len(sessions)) == (list(range(ROWS)), 1 + is_killed)
+
+
+def test_watching_a_site_prints_only_its_changes():
+    site = WatchedSite({"/": page("home", "/a", "/b"), "/a": page("a"), "/b": page("b")})
+    script = re.search(r"## Watch a site from cron\n.*?```sh\n(.*?)```", RECIPES, re.DOTALL)[1]
+    script = script.replace("http://shop.example", site.url).replace("ignareo ", f'"{shutil.which(PROGRAM)}" ')
+
+    def mail():
+        output = subprocess.check_output(["sh", "-c", script], env=ENVIRONMENT, text=True, stderr=subprocess.STDOUT)
+        return sorted(output.replace(site.url, "").split())
+
+    assert (mail(), mail()) == (["new,/", "new,/a", "new,/b"], [])
+    site.pages = {"/": page("home", "/a"), "/a": page("edited")}
+    assert (mail(), mail()) == (["changed,/a", "removed,/b"], [])

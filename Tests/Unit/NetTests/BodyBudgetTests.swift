@@ -61,6 +61,8 @@ import Testing
       #expect(shares.count == 3 && shares[0].holdIfRoom(2 * size))
       // One of them goes on though there is no room: else none might ever end.
       #expect(shares[1].holdIfRoom(7 * size) && !shares[2].holdIfRoom(7 * size))
+      // A replayed body reserves twice, and must not wait for its own excess.
+      #expect(shares[1].holdIfRoom(8 * size))
       shares[1].hold(0)
       #expect(bodies.heldBytes <= 3 * size)
       answers = []

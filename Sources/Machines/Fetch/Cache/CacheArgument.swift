@@ -9,6 +9,10 @@ package final class CacheArgument: Sendable {
     #"{"type":["object","null"],"properties":{"store":{"type":"string"},"path":{"type":["string","null"]},"#
     + #""since":{"type":["string","null"],"format":"date-time"},"offline":{"type":["boolean","null"]},"#
     + #""account":\#(SaveArgument.Job.schema)},"required":["store"],"additionalProperties":false}"#
+  static let prose = (
+    description: "keeps responses to GET in a directory store, revalidates them, and sets change in the value",
+    example: #"{"store":"shared","path":"cache/","since":"2027-01-31T12:00:00Z"}"#
+  )
   private static let names = ["store", "path", "since", "offline", "account"]
 
   package let store: String

@@ -1,10 +1,15 @@
+import Crawl
 package import HTTP
 package import Messages
 
-/// Keeps cookies and a request's credentials out of the headers and URLs that the cache stores.
+/// Keeps cookies and credentials out of the headers and URLs that the cache stores.
+///
+/// A replay follows a stored `Location`, so a value that may be plain data, such as a workspace's name, stays.
 package struct CacheRedactor: Sendable {
-  /// A shorter value, such as that of a language cookie, would match ordinary paths.
+  /// A shorter value would match ordinary paths.
   private static let shortestCredential = 8
+  /// As in `X-Next-Page-Token`, which is data.
+  private static let pagingWords = ["page", "next", "continuation", "cursor"].map { Array($0.utf8) }
 
   private let masks: [SecretMask]
 
@@ -17,8 +22,10 @@ package struct CacheRedactor: Sendable {
   package func headers(_ received: HTTPHeaders) -> HTTPHeaders {
     var kept = HTTPHeaders()
     received.forEach { name, value in
-      guard CredentialName(name) == .unrelated else { return }
-      let text = masks.isEmpty ? "" : String(decoding: value, as: UTF8.self)
+      guard
+        CredentialName(name) == .unrelated || CredentialName.words(of: name).contains(where: Self.pagingWords.contains)
+      else { return }
+      let text = String(decoding: value, as: UTF8.self)
       let masked = masked(text)
       kept.add(String(decoding: name, as: UTF8.self), bytes: masked == text ? value : ArraySlice(masked.utf8))
     }
@@ -27,22 +34,40 @@ package struct CacheRedactor: Sendable {
 
   package func url(_ text: String) -> String { masked(ParsedURL(text)?.withoutCredentials.text ?? text) }
 
-  private func masked(_ text: String) -> String { masks.reduce(text) { $1.text($0) } }
+  /// Also masks a token that the server has put into a URL.
+  private func masked(_ text: String) -> String {
+    let tokens = text.utf8.contains(UInt8(ascii: "?")) ? Self.tokens(inURLsOf: text) : []
+    return (tokens.isEmpty ? masks : masks + [SecretMask(tokens)]).reduce(text) { $1.text($0) }
+  }
+
+  private static func tokens(inURLsOf text: String) -> [String] {
+    text.split(whereSeparator: "?&#>\"; ".contains).compactMap { parameter in
+      let parts = parameter.split(separator: "=", maxSplits: 1)
+      return parts.count == 2 && Sensitivity.isCredential(parameter: parts[0]) ? String(parts[1]) : nil
+    }
+  }
 
   /// Those that are written out in the request, and so have no mask.
   private static func credentials(of request: FetchRequest) -> [String] {
-    var values: [Substring] = []
-    for (name, value) in request.headers.all where Sensitivity(header: name) == .credential {
-      // The token after a scheme, and the value of each cookie.
-      values += value.split(separator: ";").compactMap { part in
-        part.split(separator: " ").last?.split(separator: "=", maxSplits: name.lowercased() == "cookie" ? 1 : 0).last
-      }
-    }
-    guard request.url.utf8.contains(where: "?@".utf8.contains), let url = ParsedURL(request.url) else {
-      return values.map(String.init)
-    }
-    let parameters = Query((url.query ?? "").utf8).items.filter { Sensitivity.isCredential(parameter: $0.name) }
+    let values = request.headers.all.flatMap { credentials(inHeader: $0.name, $0.value) }
+    guard request.url.utf8.contains(where: "?@".utf8.contains), let url = ParsedURL(request.url) else { return values }
     let password = url.userInfo?.drop { $0 != UInt8(ascii: ":") }.dropFirst() ?? []
-    return values.map(String.init) + parameters.map(\.value) + [String(decoding: password, as: UTF8.self)]
+    return values + tokens(inURLsOf: request.url) + [String(decoding: password, as: UTF8.self)]
+  }
+
+  private static func credentials(inHeader name: String, _ value: String) -> [String] {
+    switch Sensitivity(header: name) {
+    case .public: return []
+    case .unknown: return ParameterRole.isRandom(ArraySlice(value.utf8)) ? [value] : []
+    case .credential where name.lowercased() == "cookie":
+      return value.split(whereSeparator: "; ".contains).compactMap { pair in
+        let parts = pair.split(separator: "=", maxSplits: 1)
+        guard parts.count == 2 else { return nil }
+        return LoginCookies.isToken(name: ArraySlice(parts[0].utf8), value: ArraySlice(parts[1].utf8))
+          ? String(parts[1]) : nil
+      }
+    // The token after a scheme.
+    case .credential: return value.split(separator: " ").suffix(1).map(String.init)
+    }
   }
 }

@@ -8,8 +8,8 @@ package struct ExpectedStatus: Sendable, Equatable {
   package static let belowErrors = ExpectedStatus(ranges: [0...399])
   /// A dead link is something that a crawl finds, and no failure.
   package static let crawled = ExpectedStatus(ranges: [0...399, 404...404, 410...410])
-  /// Any other status leaves open what robots.txt says.
-  package static let robots = ExpectedStatus(ranges: [0...428, 430...499])
+  /// Any other status leaves open whether a resource exists, such as robots.txt.
+  package static let definite = ExpectedStatus(ranges: [0...428, 430...499])
 
   private init(ranges: [ClosedRange<Int>]) { self.ranges = ranges }
 

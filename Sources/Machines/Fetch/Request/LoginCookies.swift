@@ -103,7 +103,7 @@ package final class LoginCookies: Sendable {
     return isKnown ? Self.isToken(name: name, value: value) : Self.isCredential(name: name, value: value)
   }
 
-  private static func isToken(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
+  static func isToken(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
     isCredential(name: name, value: value) || value.first != UInt8(ascii: "/") && ParameterRole.isRandom(value)
   }
 

@@ -47,11 +47,7 @@ extension FetchArgument {
         "streams the body to a file in a node's store; a path that ends in / takes the name from the URL",
         #"{"store":"images","path":"cats/"}"#
       )
-    case .cache:
-      (
-        "keeps responses to GET in a directory store, revalidates them, and sets change in the value",
-        #"{"store":"shared","path":"cache/","since":"2027-01-31T12:00:00Z"}"#
-      )
+    case .cache: CacheArgument.prose
     case .crawl:
       (
         "follows links, each as a task of the same batch; the tasks that it adds have a list here",

@@ -8,6 +8,9 @@ internal import Messages
 struct CacheKey: Sendable {
   /// In hexadecimal.
   let hash: String
+  /// For a request that follows redirects, the entry with the response at their end. Until it has met one, it shares
+  /// `hash` with a crawl, which stores the redirect itself.
+  let followed: String?
 
   /// - Parameter isStatusOnly: the request only checks a link, and must not replace an entry that has a body.
   init(_ request: FetchRequest, isStatusOnly: Bool, masks: [SecretMask]) {
@@ -23,6 +26,7 @@ struct CacheKey: Sendable {
         "values " + FileOwner(request, job: nil, masks: []).stableHash + Self.otherCredentials(of: request)
       }
     hash = Digest.identifier(owner, agent, isStatusOnly ? "status" : "")
+    followed = request.followsRedirects ? Digest.identifier(hash, "followed") : nil
   }
 
   /// The values that `FileOwner` never includes.

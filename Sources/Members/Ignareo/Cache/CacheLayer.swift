@@ -10,15 +10,19 @@ internal import Net
 ///
 /// It is the outermost layer, so the requests of the others bypass the cache.
 struct CacheLayer: FetchLayer {
+  /// A response may differ only because the request lacked the cookies of `Refill.revalidatedURLs`.
+  struct MissingCookies: Error {}
+
   let fetch: CachedFetch
   let model: FetchRequest
+  let refill: CookieLayer.Refill?
   let context: TaskContext
   let next: any FetchLayer
 
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     fetch.forgetResponse()
     guard let sink = sink as? any ReplaySink, !request.headers.contains("range") else {
-      precondition(!fetch.isOffline, "an offline request bypasses the cache")
+      if fetch.isOffline { throw miss }
       return try await next.send(&request, into: sink)
     }
     if fetch.isOffline {
@@ -50,7 +54,8 @@ struct CacheLayer: FetchLayer {
   private func record(_ original: HTTPClientRequest, into sink: any ReplaySink) async throws -> HTTPClientResponse {
     var request = original
     request.maxBodyBytes = max(model.maxBodyBytes, CrawlLimits.pageBytes)
-    let recorder = RecordingSink(sink, request, readsBody: !fetch.isStatusOnly)
+    let recorder = RecordingSink(sink, request, readsBody: fetch.purpose == .content)
+    let mayLackCookies = refill.map { !$0.revalidatedURLs.allSatisfy($0.jar.isFilled) } == true
     let response = try await next.send(&request, into: recorder)
     guard response.status != 304 else { return response }
     var sha256 = recorder.finishDigest()
@@ -59,6 +64,7 @@ struct CacheLayer: FetchLayer {
       sha256 = Page.isSmall(response) ? Digest.sha256(body) : try await context.offLoop { Digest.sha256(body) }
     }
     fetch.didReceive(response, keeping: recorder.storedBody(of: response), sha256: sha256)
+    if mayLackCookies, fetch.isUnfamiliar { throw MissingCookies() }
     return try cut(response, to: model.expected.contains(response.status) ? recorder.wantedUse : .sampled)
   }
 

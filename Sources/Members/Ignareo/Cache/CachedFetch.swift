@@ -12,9 +12,16 @@ internal import Net
 /// is in memory while the request waits.
 /// Guarded by: its task.
 final class CachedFetch {
+  enum Purpose {
+    case content
+    /// Checks a link to another site, whose content is not watched.
+    case link
+    /// Checks whether a page still exists, and stores nothing.
+    case probe
+  }
+
   let isOffline: Bool
-  /// The request only checks a link.
-  let isStatusOnly: Bool
+  let purpose: Purpose
   /// The latest version, which the request may revalidate.
   private(set) var stored: CachedResponse?
   /// Whether a 404 or 410 is a success, because the resource has existed.
@@ -33,16 +40,16 @@ final class CachedFetch {
   private var isReplayed = false
 
   /// Nil for a request without `cache`.
-  init?(_ request: FetchRequest, isStatusOnly: Bool = false, _ context: TaskContext) async throws {
+  init?(_ request: FetchRequest, for purpose: Purpose = .content, _ context: TaskContext) async throws {
     guard let argument = request.cache else { return nil }
     self.request = request
-    self.isStatusOnly = isStatusOnly
+    self.purpose = purpose
     self.context = context
     isOffline = argument.isOffline
     since = argument.since ?? WallClock.now
     store = try Self.store(named: argument.store, context)
     cache = ResponseCache(root: ([store.root] + argument.directories).joined(separator: "/"))
-    key = CacheKey(request, isStatusOnly: isStatusOnly, masks: context.run.shared.masks)
+    key = CacheKey(request, isStatusOnly: purpose == .link, masks: context.run.shared.masks)
     let (latest, earlier, hasExisted) = try await onCacheThread { [since] cache, key in
       let entry = try cache.entry(for: key)
       return (entry?.current.response, entry?.baseline(forJobSince: since)?.response, entry?.hasExisted == true)
@@ -61,9 +68,9 @@ final class CachedFetch {
     throw TaskFailure(.badArguments, "/cache/store: \(cause)", pointer: "/cache/store")
   }
 
-  /// A crawl stores a redirect itself, and any other request the response at its end.
+  /// A redirect that a crawl has stored says nothing about the response at its end.
   private func ifComparable(_ version: CachedResponse) -> CachedResponse? {
-    (request.followsRedirects ? version.kind != .redirect : version.finalURL == nil) ? version : nil
+    request.followsRedirects && version.kind == .redirect ? nil : version
   }
 
   private var redactor: CacheRedactor { CacheRedactor(request, masks: context.run.shared.masks) }
@@ -111,6 +118,12 @@ final class CachedFetch {
     isReplayed = false
   }
 
+  /// Whether the response is one that no earlier request has got.
+  var isUnfamiliar: Bool {
+    guard let version = received?.response, !CookieLayer.isTransient(version.status) else { return false }
+    return stored.map(version.isSameVersion) != true
+  }
+
   /// For a request that has bypassed the cache.
   func forgetResponse() { received = nil }
 
@@ -126,12 +139,13 @@ final class CachedFetch {
 
   // MARK: Comparing
 
-  /// Nil unless the response differs from a baseline that has a body.
+  /// Nil unless the response differs from a baseline that has a body or a redirect to compare.
   ///
   /// - Parameter steps: those of the task.
   func step(comparing response: HTTPClientResponse, by steps: [any PageStep], _ sink: BufferSink) -> ChangeStep? {
     if received == nil { didReceive(response, keeping: response.body, sha256: nil) }
-    guard let received, let baseline, baseline.kind == .content, baseline.storedBytes > 0,
+    guard purpose == .content, let received, let baseline, baseline.exists,
+      baseline.kind == .redirect || baseline.storedBytes > 0,
       received.response.kind != .error, !received.response.isSameVersion(as: baseline)
     else { return nil }
     return ChangeStep(cache: cache, key: key, since: since, received: received, steps: steps, sink: sink)
@@ -141,12 +155,13 @@ final class CachedFetch {
   ///
   /// - Parameter file: the members of the value for a saved file.
   func finish(_ response: HTTPClientResponse, file: JSONValue?, _ output: inout PageOutput) async throws {
-    guard var version = received?.response, let body = received?.body else { return }
+    guard purpose != .probe, var version = received?.response, let body = received?.body else { return }
     if version.sha256 == nil, !output.isConverted, let bytes = file?["bytes"]?.int, bytes >= body.count {
       version.sha256 = file?["sha256"]?.string
       version.bodyBytes = bytes
     }
-    var change = PageChange(of: version, since: baseline, hasSameContent: isStatusOnly ? true : output.hasSameContent)
+    var change = PageChange(
+      of: version, since: baseline, hasSameContent: purpose == .link ? true : output.hasSameContent)
     let isRemoval = acceptsRemoval && version.kind == .missing
     if change == .changed || change == .removed, mayHaveLostLogin(output) {
       if isRemoval { throw FetchFailure.unexpected(response, request) }

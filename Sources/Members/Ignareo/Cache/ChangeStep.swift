@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Crawl
 internal import Fetch
 internal import HTML
 internal import JSON
@@ -27,7 +28,7 @@ struct ChangeStep: PageStep {
     let before = page.other(read)
     let earlier = self.output(of: before)
     if let earlier { try addProbes(from: earlier, like: page, to: &output) }
-    guard received.response.kind == .content, !received.body.isEmpty else { return }
+    guard received.response.kind == .content, baseline.response.kind == .content, !received.body.isEmpty else { return }
     if Self.hasValues(output, of: page), !read.body.isEmpty {
       output.hasSameContent = earlier.map { $0.fields?.bytes == output.fields?.bytes && $0.markdown == output.markdown }
       return
@@ -60,16 +61,16 @@ struct ChangeStep: PageStep {
   }
 
   /// The baseline's links have passed the crawl's filters like any others. Of those that the page no longer has, only
-  /// the ones that an earlier job found to exist are requested.
+  /// the ones that an earlier job found to exist are probed.
   private func addProbes(from earlier: PageOutput, like page: Page, to output: inout PageOutput) throws {
     guard !earlier.children.isEmpty else { return }
     let linked = Set(output.children.compactMap(\.once) + output.skipped.map(\.key))
     var bytesLeft = TaskAdditions.byteLimit - output.children.reduce(0) { $0 + $1.json.bytes.count }
-    // A child without a quota has no row: it is a sitemap.
-    for child in earlier.children where child.quota != nil && child.once.map(linked.contains) == false {
-      guard child.json.bytes.count <= bytesLeft, try hasExisted(child, like: page) else { continue }
-      bytesLeft -= child.json.bytes.count
-      output.probes.append(child)
+    for child in earlier.children where child.once.map(linked.contains) == false {
+      guard let probe = Probe.task(for: child), probe.json.bytes.count <= bytesLeft, try hasExisted(child, like: page)
+      else { continue }
+      bytesLeft -= probe.json.bytes.count
+      output.probes.append(probe)
       output.isBreadthFirst = output.isBreadthFirst || earlier.isBreadthFirst
     }
   }

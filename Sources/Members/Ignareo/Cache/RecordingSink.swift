@@ -19,7 +19,7 @@ protocol ReplaySink: BodySink {
 final class RecordingSink: BodySink {
   /// A larger binary file is downloaded only if the task wants it, and only its hash is stored.
   private static let binaryBytes = 1 << 20
-  private static let textSubtypes = ["json", "xml", "javascript"]
+  private static let textSubtypes = ["json", "javascript"]
 
   /// What the other sink has asked for.
   private(set) var wantedUse = HTTPClientRequest.BodyUse.sampled
@@ -46,7 +46,7 @@ final class RecordingSink: BodySink {
     digest = nil
     if head.status / 100 == 2, readsBody {
       if route.use == .counted || route.tee != nil { hash(&route) }
-      if route.use != .kept, !isCompressed, Self.isWorthKeeping(head) { route.use = .truncated }
+      if route.use != .kept, !isCompressed, Self.isWorthKeeping(head, isRead: digest != nil) { route.use = .truncated }
     }
     use = route.use
     return route
@@ -61,11 +61,16 @@ final class RecordingSink: BodySink {
     }
   }
 
-  private static func isWorthKeeping(_ head: HTTPClientResponse.Head) -> Bool {
-    let length = head.headers["content-length"].flatMap { Int($0) }
+  /// - Parameter isRead: the task downloads the body anyway.
+  private static func isWorthKeeping(_ head: HTTPClientResponse.Head, isRead: Bool) -> Bool {
     let type = head.mediaType ?? ""
-    let isText = type.hasPrefix("text/") && type != "text/event-stream" || textSubtypes.contains(where: type.hasSuffix)
-    return isText || head.isPage ? length ?? 0 <= CrawlLimits.pageBytes : length ?? .max <= binaryBytes
+    let isDocument = head.isPage || type == "application/json" || type.hasSuffix("xml")
+    let isText = isDocument || type.hasPrefix("text/") || textSubtypes.contains(where: type.hasSuffix)
+    // Other text without a length may be a stream, such as a log, which never ends.
+    guard let length = RemoteVersion(head.headers, isPartial: false).length else {
+      return isDocument || isText && isRead
+    }
+    return length <= (isText ? CrawlLimits.pageBytes : binaryBytes)
   }
 
   /// Call it once, after the response.

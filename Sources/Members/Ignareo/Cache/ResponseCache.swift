@@ -10,29 +10,38 @@ struct ResponseCache: Sendable {
   let root: String
 
   /// Nil if there is none, or if it is corrupt. Any other error must not pass for a miss, which replaces the baseline.
-  func entry(for key: CacheKey) throws(FileError) -> CacheEntry? {
-    guard let file = try File.openIfExists(path(of: key), [.nonBlocking, .noFollow]) else { return nil }
-    let size = try file.status().size
-    return size <= CacheFormat.byteLimit ? CacheFormat.decode(try file.read(size, at: 0)) : nil
-  }
+  func entry(for key: CacheKey) throws(FileError) -> CacheEntry? { try find(key)?.entry }
 
   func add(_ version: CacheEntry.Version, for key: CacheKey) throws(FileError) {
-    guard let stored = try entry(for: key) else { return try write(CacheEntry(current: version), for: key) }
-    if let entry = stored.adding(version) { try write(entry, for: key) }
+    let found = try find(key)
+    let hash = (version.response.finalURL == nil ? found?.hash : key.followed) ?? key.hash
+    guard let found else { return try write(CacheEntry(current: version), as: hash) }
+    if let entry = found.entry.adding(version) { try write(entry, as: hash) }
   }
 
-  private func write(_ entry: CacheEntry, for key: CacheKey) throws(FileError) {
+  private func find(_ key: CacheKey) throws(FileError) -> (hash: String, entry: CacheEntry)? {
+    for case let hash? in [key.followed, key.hash] {
+      guard let file = try File.openIfExists(path(of: hash), [.nonBlocking, .noFollow]) else { continue }
+      let size = try file.status().size
+      if size <= CacheFormat.byteLimit, let entry = CacheFormat.decode(try file.read(size, at: 0)) {
+        return (hash, entry)
+      }
+    }
+    return nil
+  }
+
+  private func write(_ entry: CacheEntry, as hash: String) throws(FileError) {
     let replacement: AtomicFile
-    do { replacement = try AtomicFile(replacing: path(of: key)) } catch {
+    do { replacement = try AtomicFile(replacing: path(of: hash)) } catch {
       guard error.code == ENOENT else { throw error }
-      try Directory.createWithParents(directory(of: key))
-      replacement = try AtomicFile(replacing: path(of: key))
+      try Directory.createWithParents(directory(of: hash))
+      replacement = try AtomicFile(replacing: path(of: hash))
     }
     for piece in CacheFormat.encode(entry) { try replacement.file.write(piece) }
     try replacement.file.checkDeferredWrites()
     try replacement.replace()
   }
 
-  private func directory(of key: CacheKey) -> String { "\(root)/responses/\(key.hash.prefix(2))" }
-  private func path(of key: CacheKey) -> String { "\(directory(of: key))/\(key.hash)" }
+  private func directory(of hash: String) -> String { "\(root)/responses/\(hash.prefix(2))" }
+  private func path(of hash: String) -> String { "\(directory(of: hash))/\(hash)" }
 }

@@ -89,15 +89,22 @@ struct CrawlPosition: Sendable {
       plan.request.headers.remove("accept-encoding")
       plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
     case .external: (plan.save, plan.markdown) = (nil, nil)
+    case .probe:
+      plan.request.expected = .definite
+      (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
     case .page, .moved: break
     }
     let pipeline = FetchPipeline(plan, context)
     pipeline.placement.layout = crawl.sites.count - crawl.aliasCount > 1 ? .hostTree : .tree
-    if step.kind == .sitemap {
-      pipeline.add(SitemapStep(position: self), reading: .everything)
-    } else {
-      pipeline.add(
-        LinkStep(position: self, selectors: selectors), reading: step.kind == .external ? .headsOnly : .pages)
+    switch step.kind {
+    case .sitemap: pipeline.add(SitemapStep(position: self), reading: .everything)
+    case .probe:
+      pipeline.add(ProbeStep(position: self), reading: .headsOnly)
+      pipeline.cachePurpose = .probe
+    case .external:
+      pipeline.add(LinkStep(position: self, selectors: selectors), reading: .headsOnly)
+      pipeline.cachePurpose = .link
+    case .start, .page, .moved: pipeline.add(LinkStep(position: self, selectors: selectors), reading: .pages)
     }
     return pipeline
   }

@@ -43,19 +43,27 @@ final class CrawlVisit {
     }
     return try await batch.cookieJars.withJar(login: template.plan.request.login) { jar in
       let cookies = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosen)
-      var (pipeline, value) = (try firstPipeline(cookies, jar, site: site, batch), JSONValue.null)
-      do { value = try await pipeline.value() } catch let test as CookieTest {
-        pipeline = try self.pipeline(after: test, cookies, jar)
-        value = try await pipeline.value()
+      var pipeline = try firstPipeline(cookies, jar, site: site, batch)
+      // No pipeline throws the error that it was made for, and the one after a cookie test throws neither.
+      while true {
+        do {
+          let value = try await pipeline.value()
+          try updateCookieSources(after: pipeline, cookies)
+          return value
+        } catch let test as CookieTest {
+          pipeline = try self.pipeline(after: test, cookies, jar)
+        } catch is CacheLayer.MissingCookies {
+          pipeline = try firstPipeline(cookies, jar, site: site, batch, needsAllCookies: true)
+        }
       }
-      if let members = position.crawl.cookieSources.changes(
-        after: position.step, at: position.url, hasCookies: cookies.hasReceived,
-        isPending: pipeline.fetcher.cache?.lacksCookies == true)
-      {
-        try context.additions().addContextMembers(members)
-      }
-      return value
     }
+  }
+
+  private func updateCookieSources(after pipeline: FetchPipeline, _ cookies: CrawlCookies) throws {
+    let members = position.crawl.cookieSources.changes(
+      after: position.step, at: position.url, hasCookies: cookies.hasReceived,
+      lacksCookies: pipeline.fetcher.cache?.lacksCookies == true)
+    if let members { try context.additions().addContextMembers(members) }
   }
 
   // These are not inlined, so that a suspended task keeps no copy of the plan in its frames.
@@ -64,15 +72,18 @@ final class CrawlVisit {
   private func arrive() async throws { try await position.arrive(with: template.plan.request, context) }
 
   @inline(never)
-  private func firstPipeline(_ cookies: CrawlCookies, _ jar: SharedCookieJar, site: CrawlSite, _ batch: ShardBatch)
-    throws
-    -> FetchPipeline
-  {
+  private func firstPipeline(
+    _ cookies: CrawlCookies, _ jar: SharedCookieJar, site: CrawlSite, _ batch: ShardBatch, needsAllCookies: Bool = false
+  ) throws -> FetchPipeline {
     let (sources, step) = (position.crawl.cookieSources, position.step)
-    let refill = CookieLayer.Refill(
+    var refill = CookieLayer.Refill(
       jar: jar, urls: filled(sources.urls(for: site, before: step), in: batch),
       pendingURLs: filled(sources.pendingURLs(for: site, before: step), in: batch),
       ownURL: step.kind == .start ? position.url.text : nil)
+    if template.plan.request.cache != nil {
+      let urls = filled(sources.revalidatedURLs(for: site, before: step), in: batch)
+      if needsAllCookies { refill.urls += urls } else { refill.revalidatedURLs = urls }
+    }
     var first = position
     first.cookies = cookies
     return try pipeline(

@@ -32,7 +32,7 @@ struct RobotsFetch: Sendable {
     }
     if !site.isStart { request.removeCredentials() }
     request.headers.remove("accept-encoding")
-    (request.expected, request.hasStrictScope, request.maxBodyBytes) = (.robots, true, CrawlLimits.robotsBytes)
+    (request.expected, request.hasStrictScope, request.maxBodyBytes) = (.definite, true, CrawlLimits.robotsBytes)
     (request.followsRedirects, request.maxRedirects) = (true, CrawlLimits.robotsRedirects)
     request.timeout = request.timeout ?? Self.timeout
     let addresses = AddressLog()
@@ -82,6 +82,8 @@ struct RobotsFetch: Sendable {
 
   /// The failure of a task that cannot go without the file.
   static func explained(_ failure: TaskFailure) -> TaskFailure {
+    // The fault is in this node's store.
+    guard failure.failedStore == nil else { return failure }
     var failure = failure
     let cause = failure.answer.map { "\($0.url) responded with \($0.status)" } ?? failure.message
     failure.message = "robots.txt is unreachable, which forbids the site: \(cause)"

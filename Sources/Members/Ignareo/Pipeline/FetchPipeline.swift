@@ -12,6 +12,7 @@ final class FetchPipeline {
   @exclusivity(unchecked) var plan: FetchPlan
   @exclusivity(unchecked) var fetcher: Fetcher
   var placement = StoreSink.Placement()
+  var cachePurpose = CachedFetch.Purpose.content
   private var reading = BufferSink.Reading.nothing
   @exclusivity(unchecked) private var steps: [any PageStep] = []
 
@@ -58,7 +59,7 @@ final class FetchPipeline {
   /// With a file, the cache, or both.
   @inline(never)
   private func storedValue() async throws -> JSONValue {
-    fetcher.cache = try await CachedFetch(plan.request, isStatusOnly: reading == .headsOnly, context)
+    fetcher.cache = try await CachedFetch(plan.request, for: cachePurpose, context)
     if fetcher.cache?.acceptsRemoval == true { for status in [404, 410] { plan.request.expected.insert(status) } }
     guard plan.save == nil else { return try await retaining(run()) }
     return try await processedValue(fetcher.response(to: plan.request, into: buffer))

@@ -87,7 +87,9 @@ struct Fetcher {
       layer = CookieLayer(cookies: cookies, refill: visit?.refill, context: context, next: layer)
     }
     if let page = visit?.referrer { layer = ReferrerLayer(page: page, masks: context.run.shared.masks, next: layer) }
-    if let cache { layer = CacheLayer(fetch: cache, model: request, context: context, next: layer) }
+    if let cache {
+      layer = CacheLayer(fetch: cache, model: request, refill: visit?.refill, context: context, next: layer)
+    }
     return layer
   }
 

@@ -215,6 +215,11 @@ final class StoreSink: ReplaySink {
       verdict = .failed(failure)
     } else if let file = try await unchangedFile() {
       verdict = .unchanged(file)
+    } else if request.cache?.isOffline == true, try await check.store.start(ofFileAt: check.target, context) != nil {
+      // The file may be newer than the cache.
+      let cause = "'\(check.target.path.candidates[0])' differs from the cached response, and was kept"
+      context.run.shared.warn(.nothingSaved, "\(cause); run without --offline to update both")
+      verdict = .skipped
     } else {
       // The cache has a body only decompressed, and an archive is saved as it arrives.
       let encoding = SavedEncoding(response.head, name: check.target.path.names[0])

@@ -1,8 +1,8 @@
 import Clockwork
 package import JSON
 
-/// The successful result of a task that read robots.txt or a sitemap, or requested nothing. It is no page, so `crawl`
-/// leaves it out of its output and its counts.
+/// The successful result of a task that read robots.txt or a sitemap, probed a link, or requested nothing. It is no
+/// page, so `crawl` leaves it out of its output and its counts.
 package struct CrawlSetup {
   private let value: JSONValue
 

@@ -43,6 +43,13 @@ struct CacheFlags: Sendable {
     }
   }
 
+  /// For the user, who alone knows whether the credentials are those of the same account.
+  var rotationNotice: String? {
+    guard let (directory, account) = local, account.isRotated else { return nil }
+    return "the credentials have changed, and keep this job's responses in \(Table.printable(directory)); "
+      + "if they belong to another account, use another --cache directory"
+  }
+
   private static func check(_ path: String, _ flags: ScannedFlags, _ submit: SubmitPlan) throws(UsageError) {
     if path.isEmpty || path.contains("://") || path.contains("{{") {
       throw flags.error("cache", "needs the name of one directory, such as cache/; it cannot be in S3")

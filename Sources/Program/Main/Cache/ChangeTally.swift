@@ -10,12 +10,14 @@ final class ChangeTally: ResultObserver, @unchecked Sendable {
   private static let fewPages = 4
 
   private var counts: [PageChange: Int] = [:]
-  /// Redirects and dead links stay the same on any site, so the warnings ignore them.
+  /// The results that are the same, without redirects, which rarely change on any site.
   private var samePages = 0
+  private var stillMissing = 0
 
   func begin() {
     counts = [:]
     samePages = 0
+    stillMissing = 0
   }
 
   func add(_ line: ArraySlice<UInt8>) {
@@ -23,7 +25,9 @@ final class ChangeTally: ResultObserver, @unchecked Sendable {
       let change = value[PageChange.field]?.string.flatMap(PageChange.init)
     else { return }
     counts[change, default: 0] += 1
-    if change == .same, value["status"]?.int ?? 200 < 300 { samePages += 1 }
+    guard change == .same, case let status = value["status"]?.int ?? 200 else { return }
+    if status < 300 { samePages += 1 }
+    if CachedResponse.isMissing(status: status) { stillMissing += 1 }
   }
 
   func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8> { result }
@@ -34,16 +38,18 @@ final class ChangeTally: ResultObserver, @unchecked Sendable {
   }
 
   var warning: (code: String, text: String)? {
-    let (changed, removed) = (counts[.changed] ?? 0, counts[.removed] ?? 0)
-    let compared = changed + removed + samePages
-    func isNearlyAll(_ count: Int) -> Bool { count > Self.fewPages && count * 10 >= compared * 9 }
-    let pages = Quantity.counted(compared, "page")
-    if isNearlyAll(removed) {
+    let (changed, missing) = (counts[.changed] ?? 0, (counts[.removed] ?? 0) + stillMissing)
+    if let share = Self.nearlyAll(missing, against: changed + samePages) {
       let advice = "if the site hides its pages from visitors, check the credentials"
-      return ("all_removed", "\(Quantity.count(removed)) of \(pages) were removed; \(advice)")
+      return ("all_removed", "\(share) have been removed; \(advice)")
     }
-    guard isNearlyAll(changed) else { return nil }
     let advice = "if each shows the time or a token, name the parts that matter with --extract, and only those count"
-    return ("all_changed", "\(Quantity.count(changed)) of \(pages) have changed; \(advice)")
+    return Self.nearlyAll(changed, against: samePages).map { ("all_changed", "\($0) have changed; \(advice)") }
+  }
+
+  /// The share in words; nil unless it is 90% or more.
+  private static func nearlyAll(_ count: Int, against others: Int) -> String? {
+    guard count > fewPages, count >= 9 * others else { return nil }
+    return "\(Quantity.count(count)) of \(Quantity.counted(count + others, "page"))"
   }
 }

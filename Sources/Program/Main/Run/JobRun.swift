@@ -81,6 +81,7 @@ struct JobRun: Sendable {
     // A terminal has shown these while the input was read.
     for entry in inputWarnings.entries { events?.show(.warning(code: entry.code, entry.example)) }
     if let caution = plan.caution { view.show(.warning(code: "logged_in_crawl", caution)) }
+    if let notice = plan.cache?.rotationNotice { view.alert(notice) }
     for doubt in plan.submit.conditions.doubts { view.show(.doubt(code: "inverted_condition", doubt)) }
   }
 

@@ -16,6 +16,8 @@ struct CookieLayer: FetchLayer {
     /// Start URLs that had not responded when this task was sent. Only a request that seems to lack a cookie waits
     /// for them, and is then repeated.
     var pendingURLs: [String] = []
+    /// Start URLs whose 304 has omitted their cookies. Only a response that is new to the cache is worth their bodies.
+    var revalidatedURLs: [String] = []
     /// Set if the request is for a start URL itself.
     var ownURL: String?
 

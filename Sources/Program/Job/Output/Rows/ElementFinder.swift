@@ -1,4 +1,5 @@
 import Clockwork
+import Fetch
 import JSON
 import Pagination
 
@@ -16,6 +17,10 @@ struct ElementFinder: RowFinder {
 
   mutating func rows(in value: JSONValue, members fields: [String: JSONValue], of name: String) -> JSONValue? {
     let isResponse = fields["http_version"] != nil
+    // The cache accepts the 404 of a removed page, which the summary counts.
+    if fields[PageChange.field] != nil, isResponse, fields["status"]?.int.map(CachedResponse.isMissing) == true {
+      return nil
+    }
     let hasBody = fields["json"] != nil || fields["body"] != nil
     // The value itself has the rows of other task types, and the fields of `extract`.
     let document: JSONValue? =

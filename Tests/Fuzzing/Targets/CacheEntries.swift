@@ -1,0 +1,31 @@
+import Clockwork
+import Fetch
+import HTTP
+
+/// A cache file after its first line, whose checksum anyone can compute. A valid one is read back as it was written,
+/// has no more bytes than it describes, and keeps the baseline of a job that stores a response.
+func fuzzCacheEntries(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+  let bytes = input(start, count)
+  _ = CacheFormat.decode(bytes)
+  guard let entry = CacheFormat.decode(CacheFormat.firstLine(before: [bytes[...]]) + bytes) else { return 0 }
+  func checkRoundTrip(_ entry: CacheEntry) {
+    require(
+      CacheFormat.decode(Array(CacheFormat.encode(entry).joined())) == entry, "an entry changes when it is stored")
+  }
+  checkRoundTrip(entry)
+  for version in entry.versions {
+    require(version.body.count <= version.response.bodyBytes, "a body is longer than its response")
+    var request = HTTPHeaders()
+    version.response.validators?.add(to: &request)
+    require(request.all.allSatisfy { HTTPHeaders.isValue($0.value) }, "a validator forges a header")
+    let change = PageChange(of: version.response, since: entry.current.response, hasSameContent: nil)
+    require(change != .removed || version.response.kind == .missing, "a removal without a 404 or 410")
+    guard let updated = entry.adding(version) else { continue }
+    checkRoundTrip(updated)
+    let since = version.response.since
+    require(
+      updated.baseline(forJobSince: since)?.response.since == entry.baseline(forJobSince: since)?.response.since,
+      "a job has replaced its own baseline")
+  }
+  return 0
+}
