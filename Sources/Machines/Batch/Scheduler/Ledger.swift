@@ -2,6 +2,9 @@ import Clockwork
 import Messages
 
 /// The scheduler's tables, and the moves of a task that have to update several of them together. It makes no decisions.
+///
+/// Swift copies all 1.7 KB of an `inout` ledger to call a non-mutating method, so those that run for each task are
+/// inlined.
 struct Ledger: Sendable {
   var batches = BatchTable()
   var nodes: NodeTable
@@ -22,7 +25,7 @@ struct Ledger: Sendable {
   // MARK: Reading
 
   /// Whether the task is outstanding in this shard, as its only attempt or as one of two copies.
-  func isOutstanding(_ index: Int, in shard: ShardID) -> Bool {
+  @inline(__always) func isOutstanding(_ index: Int, in shard: ShardID) -> Bool {
     let batch = shards[shard].batch
     guard shards[shard].remaining > 0, index >= 0, index < batches[batch].tasks.count else { return false }
     let task = batches[batch].tasks[index]
@@ -40,7 +43,7 @@ struct Ledger: Sendable {
 
   func profile(of ref: LaneRef) -> LaneProfile { batches[ref.batch].profile(of: ref.lane) }
 
-  func target(of index: Int, in batch: BatchID) -> TaskTarget {
+  @inline(__always) func target(of index: Int, in batch: BatchID) -> TaskTarget {
     batches[batch].lanes[batches[batch].tasks[index].lane.offset].target
   }
 
@@ -286,7 +289,7 @@ struct Ledger: Sendable {
   }
 
   /// - Parameter uncounted: attempts that the task has made, but that its slot does not count.
-  func result(
+  @inline(__always) func result(
     _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptEnd?,
     uncounted: Int = 0
   ) -> TaskEnd {
@@ -379,7 +382,7 @@ struct Ledger: Sendable {
     keys.markChanged(id)
   }
 
-  func isPaused(_ target: TaskTarget) -> Bool {
+  @inline(__always) func isPaused(_ target: TaskTarget) -> Bool {
     target.key.flatMap(keys.id(of:)).map { keys[$0].pausedUntil > now } ?? false
   }
 }

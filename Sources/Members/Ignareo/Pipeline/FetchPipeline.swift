@@ -18,7 +18,7 @@ final class FetchPipeline {
 
   init(_ compiled: consuming FetchPlan, _ context: TaskContext) {
     fetcher = Fetcher(context: context, isSaved: compiled.save != nil)
-    plan = compiled
+    plan = consume compiled
     if let condition = plan.condition {
       steps.append(ConditionStep(condition: condition, follower: plan.follower))
     }

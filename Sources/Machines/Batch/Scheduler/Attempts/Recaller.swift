@@ -65,7 +65,7 @@ struct Recaller: Sendable {
   }
 
   /// A DNS lookup stays unless its node is ejected, or a silent name would time out on one node after another.
-  private func mustLeave(_ index: Int, _ shard: ShardID, _ ledger: borrowing Ledger) -> Bool {
+  @inline(__always) private func mustLeave(_ index: Int, _ shard: ShardID, _ ledger: borrowing Ledger) -> Bool {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     let task = ledger.batches[batch].tasks[index]
     guard let reason = task.stage.holdReason, !ledger.shards[shard].isProbe else { return false }
