@@ -26,6 +26,7 @@ struct CacheLayer: FetchLayer {
       return try await next.send(&request, into: sink)
     }
     if fetch.isOffline {
+      try await fetch.acquireSlot()
       context.run.shared.begin()
       guard let response = try await replay(after: nil, into: sink) else { throw miss }
       return response
@@ -52,6 +53,7 @@ struct CacheLayer: FetchLayer {
 
   /// The cache may keep more of the body than the task asks for, because a later job may need it.
   private func record(_ original: HTTPClientRequest, into sink: any ReplaySink) async throws -> HTTPClientResponse {
+    fetch.releaseSlot()
     var request = original
     request.maxBodyBytes = max(model.maxBodyBytes, CrawlLimits.pageBytes)
     let recorder = RecordingSink(sink, request, readsBody: fetch.purpose == .content)
@@ -65,6 +67,7 @@ struct CacheLayer: FetchLayer {
     }
     fetch.didReceive(response, keeping: recorder.storedBody(of: response), sha256: sha256)
     if mayLackCookies, fetch.isUnfamiliar { throw MissingCookies() }
+    if fetch.needsComparison { try await fetch.acquireSlot() }
     return try cut(response, to: model.expected.contains(response.status) ? recorder.wantedUse : .sampled)
   }
 
@@ -89,6 +92,7 @@ struct CacheLayer: FetchLayer {
     -> HTTPClientResponse?
   {
     guard let stored = fetch.stored, suffices(stored, for: sink) else { return nil }
+    try await fetch.acquireSlot()
     let share = try await context.reserveBody(stored.storedBytes)
     guard let body = try await fetch.loadStoredBody() else { return nil }
     var response = HTTPClientResponse(stored, to: model, body: body)

@@ -20,6 +20,10 @@ final class CachedFetch {
     case probe
   }
 
+  /// No connection limit paces a replay, and a comparison is slower than a download. Without a bound, thousands of
+  /// attempts would begin together, and time out while they wait for the CPU.
+  private static let slots = FairSemaphore(64)
+
   let isOffline: Bool
   let purpose: Purpose
   /// The latest version, which the request may revalidate.
@@ -38,6 +42,7 @@ final class CachedFetch {
   private var baseline: CachedResponse?
   private var received: CacheEntry.Version?
   private var isReplayed = false
+  private var slot: FairSemaphore.Share?
 
   /// Nil for a request without `cache`.
   init?(_ request: FetchRequest, for purpose: Purpose = .content, _ context: TaskContext) async throws {
@@ -80,6 +85,17 @@ final class CachedFetch {
   ) async throws -> Value {
     try await store.onCacheThread(context) { [cache, key] in try work(cache, key) }
   }
+
+  /// Held until the task ends. Call it before reserving memory, which a slot's holder may wait for.
+  func acquireSlot() async throws {
+    guard slot == nil else { return }
+    context.run.shared.noteHeld(true)
+    defer { context.run.shared.noteHeld(false) }
+    slot = try await Self.slots.acquire(1)
+  }
+
+  /// Call it before a request, which may be slow.
+  func releaseSlot() { slot = nil }
 
   // MARK: Receiving
 
@@ -139,15 +155,17 @@ final class CachedFetch {
 
   // MARK: Comparing
 
-  /// Nil unless the response differs from a baseline that has a body or a redirect to compare.
-  ///
+  /// Whether the response differs from a baseline that has a body or a redirect to compare.
+  var needsComparison: Bool {
+    guard purpose == .content, let version = received?.response, let baseline, baseline.exists else { return false }
+    return (baseline.kind == .redirect || baseline.storedBytes > 0) && version.kind != .error
+      && !version.isSameVersion(as: baseline)
+  }
+
   /// - Parameter steps: those of the task.
   func step(comparing response: HTTPClientResponse, by steps: [any PageStep], _ sink: BufferSink) -> ChangeStep? {
     if received == nil { didReceive(response, keeping: response.body, sha256: nil) }
-    guard purpose == .content, let received, let baseline, baseline.exists,
-      baseline.kind == .redirect || baseline.storedBytes > 0,
-      received.response.kind != .error, !received.response.isSameVersion(as: baseline)
-    else { return nil }
+    guard needsComparison, let received else { return nil }
     return ChangeStep(cache: cache, key: key, since: since, received: received, steps: steps, sink: sink)
   }
 

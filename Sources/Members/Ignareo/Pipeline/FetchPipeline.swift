@@ -117,7 +117,10 @@ final class FetchPipeline {
   private typealias Processed = (output: PageOutput, value: JSONValue)
 
   private func finish(_ response: HTTPClientResponse, store: StoreSink?) async throws -> Fetched {
-    var (output, value) = try await makePage(response).process(context, makeProcessor(for: response))
+    // The cache delivers pages faster than they are parsed.
+    let isInOrder = fetcher.cache != nil && !steps.isEmpty
+    var (output, value) = try await makePage(response)
+      .process(context, isInOrder: isInOrder, makeProcessor(for: response))
     let file = try await store?.finish(
       response, publishes: output.hasBody, markdown: output.isConverted ? output.markdown : nil)
     if let cache = fetcher.cache { try await cache.finish(response, file: file, &output) }

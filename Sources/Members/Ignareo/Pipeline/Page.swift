@@ -41,10 +41,12 @@ final class Page: @unchecked Sendable {
   static func isSmall(_ response: HTTPClientResponse) -> Bool { response.body.count <= Limits.answerReadAtOnce }
 
   /// Runs `work` on the event loop if that turns out to be quick, and otherwise again on a thread.
+  ///
+  /// - Parameter isInOrder: always uses the thread, which serves pages in order. On a busy loop, later ones overtake.
   func process<Output: Sendable>(
-    _ context: TaskContext, _ work: @escaping @Sendable (Page) throws -> Output
+    _ context: TaskContext, isInOrder: Bool, _ work: @escaping @Sendable (Page) throws -> Output
   ) async throws -> Output {
-    if Self.isSmall(response) {
+    if Self.isSmall(response), !isInOrder {
       try await context.yieldIfTurnIsSpent()
       isOnLoop = true
       defer { isOnLoop = false }
