@@ -2,10 +2,11 @@
 
 import itertools
 import json
+import pathlib
 import signal
 
 import pytest
-from harness import finish, ignareo, start, write
+from harness import finish, ignareo, start, table, write
 from watched_site import HTML, WatchedSite, page
 
 COUNTER = itertools.count()
@@ -138,7 +139,17 @@ def test_the_warning_stays_while_nearly_all_pages_are_missing():
     site.pages = {}
     for _ in range(2):
         stderr = ignareo(*run).stderr
-        assert ("5 of 5 pages have been removed" in stderr, "rows_mismatch" in stderr) == (True, False)
+        assert "5 of 5 pages have been removed" in stderr
+
+
+def test_rows_that_a_removal_has_taken_are_a_warning_and_keep_the_previous_output():
+    site = WatchedSite({"/": (200, '{"items":[1]}', {})})
+    run = ["run", site.url, "--rows", "/items", "--cache", "cache", "-o", "rows.csv"]
+    assert ignareo(*run).returncode == 0
+    site.pages = {}
+    for _ in range(2):
+        assert "has been removed (status 404)" in ignareo(*run).stderr
+        assert [table(path) for path in pathlib.Path().glob("rows*previous*")] == [[{"value": "1"}]]
 
 
 def test_a_page_that_has_left_its_sitemap_is_probed():

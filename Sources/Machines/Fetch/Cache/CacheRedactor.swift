@@ -47,7 +47,7 @@ package struct CacheRedactor: Sendable {
     }
   }
 
-  /// Those that are written out in the request, and so have no mask.
+  /// The request's literal credentials. Only the values of `--secret` have a mask already.
   private static func credentials(of request: FetchRequest) -> [String] {
     let values = request.headers.all.flatMap { credentials(inHeader: $0.name, $0.value) }
     guard request.url.utf8.contains(where: "?@".utf8.contains), let url = ParsedURL(request.url) else { return values }

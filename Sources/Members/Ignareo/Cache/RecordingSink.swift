@@ -21,7 +21,7 @@ final class RecordingSink: BodySink {
   private static let binaryBytes = 1 << 20
   private static let textSubtypes = ["json", "javascript"]
 
-  /// What the other sink has asked for.
+  /// The use that the wrapped sink has chosen.
   private(set) var wantedUse = HTTPClientRequest.BodyUse.sampled
   private let sink: any BodySink
   private let readsBody: Bool

@@ -17,10 +17,6 @@ struct ElementFinder: RowFinder {
 
   mutating func rows(in value: JSONValue, members fields: [String: JSONValue], of name: String) -> JSONValue? {
     let isResponse = fields["http_version"] != nil
-    // The cache accepts the 404 of a removed page, which the summary counts.
-    if fields[PageChange.field] != nil, isResponse, fields["status"]?.int.map(CachedResponse.isMissing) == true {
-      return nil
-    }
     let hasBody = fields["json"] != nil || fields["body"] != nil
     // The value itself has the rows of other task types, and the fields of `extract`.
     let document: JSONValue? =
@@ -32,7 +28,7 @@ struct ElementFinder: RowFinder {
     guard let found = document.flatMap(pointer.value) else {
       if hasBody || fields["page_end"] == nil || fields["page"]?.int == 1 {
         lacking += 1
-        hint = hint ?? "\(name) \(Self.hint(document, wasKept: hasBody || !isResponse))"
+        hint = hint ?? "\(name) \(Self.removal(fields) ?? Self.hint(document, wasKept: hasBody || !isResponse))"
       }
       return nil
     }
@@ -54,6 +50,13 @@ struct ElementFinder: RowFinder {
       ["\(lacking.counted("response")) had nothing at \(pointer); \($0)".printable]
     }
     return ((mismatch ?? []) + doubts.warnings).map { ("rows_mismatch", $0) }
+  }
+
+  /// The cache accepts the 404 or 410 of a page that has existed, and drops its body.
+  private static func removal(_ fields: [String: JSONValue]) -> String? {
+    guard fields[PageChange.field] != nil, let status = fields["status"]?.int, CachedResponse.isMissing(status: status)
+    else { return nil }
+    return "has been removed (status \(status))"
   }
 
   private static func hint(_ document: JSONValue?, wasKept: Bool) -> String {
