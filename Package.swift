@@ -111,7 +111,7 @@ let package = Package(
     machine("Messages", ["Clockwork", "JSON", "HTTP", "Digests"]),
     machine("Pagination", ["Digests", "JSON", "HTTP", "Messages"]),
     machine("Gate", ["Clockwork", "HTTP", "Messages"]),
-    machine("Crawl", ["JSON", "HTML", "XML", "Pattern", "HTTP", "Messages"]),
+    machine("Crawl", ["Clockwork", "JSON", "HTML", "XML", "Pattern", "HTTP", "Messages"]),
     machine(
       "Fetch",
       [
@@ -166,6 +166,7 @@ let package = Package(
       dependencies: [
         "Clockwork", "JSON", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role", "Ignareo",
         "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Fetch", "Flow", "Pagination", "Job", "Digests",
+        "Pattern",
       ],
       path: path(of: "Main"), swiftSettings: settings, plugins: ["Commit"]),
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),

@@ -1,5 +1,5 @@
 /// Collects `PageLinks` from start tags, whether or not a tree is built from the same tokens.
-struct LinkCollector {
+struct LinkCollector: TagCollector {
   private var base: String?
   private var links: [PageLinks.Link] = []
   private var isPageNofollow = false
@@ -10,34 +10,32 @@ struct LinkCollector {
     return PageLinks(base: base, links: links, hasScript: hasScript, isNofollow: isPageNofollow)
   }
 
-  /// Whether `startTag` has a use for the tag.
   @inline(__always)
   static func reads(_ name: Bytes) -> Bool {
     name.equals("a") || name.equals("area") || name.equals("link") || name.equals("base") || name.equals("meta")
       || name.equals("frame") || name.equals("iframe") || name.equals("script")
   }
 
-  /// - Parameter tokenizer: has the tag's attributes.
   mutating func startTag(_ name: Bytes, _ tokenizer: Tokenizer) {
     if name.equals("a") || name.equals("area") {
       add(tokenizer.attribute("href"), tokenizer)
     } else if name.equals("frame") || name.equals("iframe") {
       add(tokenizer.attribute("src"), tokenizer)
     } else if name.equals("link") {
-      if lists("next", in: "rel", tokenizer) || lists("prev", in: "rel", tokenizer) {
+      if tokenizer.lists("next", in: "rel") || tokenizer.lists("prev", in: "rel") {
         add(tokenizer.attribute("href"), tokenizer)
       }
     } else if name.equals("script") {
       hasScript = true
     } else if name.equals("base") {
-      base = base ?? tokenizer.attribute("href").map(url)
+      base = base ?? tokenizer.attribute("href").map(\.urlText)
     } else if name.equals("meta") {
-      if lists("refresh", in: "http-equiv", tokenizer) {
+      if tokenizer.lists("refresh", in: "http-equiv") {
         add(tokenizer.attribute("content").flatMap(refreshTarget), tokenizer)
       }
-      guard lists("robots", in: "name", tokenizer) else { return }
+      guard tokenizer.lists("robots", in: "name") else { return }
       isPageNofollow =
-        isPageNofollow || lists("nofollow", in: "content", tokenizer) || lists("none", in: "content", tokenizer)
+        isPageNofollow || tokenizer.lists("nofollow", in: "content") || tokenizer.lists("none", in: "content")
     }
   }
 
@@ -62,27 +60,6 @@ struct LinkCollector {
   private mutating func add(_ value: Bytes?, _ tokenizer: Tokenizer) {
     guard let value else { return }
     if links.isEmpty { links.reserveCapacity(32) }
-    links.append(.init(href: url(value), isNofollow: lists("nofollow", in: "rel", tokenizer)))
-  }
-
-  private func url(_ value: Bytes) -> String {
-    let start = value.skipSpaces(from: 0)
-    var end = value.count
-    while end > start, value[end - 1].isSpace { end -= 1 }
-    return TextDecoder.attribute.string(value.part(start..<end))
-  }
-
-  /// Whether an attribute has the word among others, between spaces or commas.
-  private func lists(_ word: StaticString, in attribute: StaticString, _ tokenizer: Tokenizer) -> Bool {
-    guard let value = tokenizer.attribute(attribute) else { return false }
-    var start = 0
-    var isValue = false
-    for end in 0...value.count where end == value.count || value[end].isSpace || value.has(",", at: end) {
-      if !isValue, value.part(start..<end).equals(word) { return true }
-      // `max-image-preview: none` is not the directive `none`.
-      if end > start { isValue = value.has(":", at: end - 1) }
-      start = end + 1
-    }
-    return false
+    links.append(.init(href: value.urlText, isNofollow: tokenizer.lists("nofollow", in: "rel")))
   }
 }

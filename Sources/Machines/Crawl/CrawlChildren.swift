@@ -1,3 +1,4 @@
+import Clockwork
 import JSON
 package import Messages
 
@@ -7,6 +8,8 @@ package struct CrawlChildren: Sendable {
   package private(set) var skipped: [(key: OnceKey, reason: SkipReason)] = []
   /// Nil unless the crawl lists its links.
   package private(set) var report: LinkReport?
+  /// Only the skipped URLs; nil unless the crawl checks links.
+  package private(set) var skipReport: LinkReport?
   /// The children must wait until the batch's earlier tasks have ended.
   package private(set) var mustWait = false
   /// The first link that would be crawled, but `isDoubtfulDuplicate`.
@@ -20,12 +23,16 @@ package struct CrawlChildren: Sendable {
   private let inheritedRate: Double?
   /// False if the parent may have been added before the `Crawl-delay` of its site was known.
   private let isInheritedRateKnown: Bool
+  /// The parent has the key and the limit of another site, which no child may inherit.
+  private let isAtOtherSite: Bool
   private var byteCount = 0
 
   /// - Parameter parent: nil for the crawl's first task.
   init(_ plan: CrawlPlan, parent: (url: CrawlURL, kind: CrawlStep.Kind)?) {
     let index = parent.flatMap { plan.siteIndex(of: $0.url) }
     (self.plan, inheritedRate, report) = (plan, plan.rate(atSite: index), plan.options.listsLinks ? LinkReport() : nil)
+    skipReport = plan.options.checksLinks ? LinkReport() : nil
+    isAtOtherSite = parent.map { plan.isAtOtherSite($0.url) } == true
     isInheritedRateKnown =
       parent?.kind == .page || index.map { plan.sites[$0].aliasOf == nil || plan.sites[$0].delay == nil } != false
   }
@@ -35,6 +42,7 @@ package struct CrawlChildren: Sendable {
   mutating func skip(_ link: FoundLink, _ reason: SkipReason) {
     if skipped.count < TaskAdditions.countLimit - CrawlLimits.links { skipped.append((link.key, reason)) }
     report?.add(link.url, to: reason.rawValue)
+    skipReport?.add(link.url, to: reason.rawValue)
   }
 
   /// For a link with the key of the page that has it.
@@ -82,14 +90,35 @@ package struct CrawlChildren: Sendable {
         args.key("crawl")
         step.write(plan.revision, into: &args)
       }
+      let leavesSite = step.kind == .external && plan.isAtOtherSite(url)
+      if leavesSite || isAtOtherSite, !plan.pace.hasCustomKey {
+        return replaceLimit(in: &task, rate: rate, otherOrigin: leavesSite ? url.origin : nil)
+      }
       guard rate != inheritedRate || !isInheritedRateKnown else { return }
       if !plan.pace.hasCustomKey { task.member("key", "@host") }
-      // An inherited member can be replaced, but not removed.
+      // An older coordinator cannot remove an inherited member.
       task.object("limit") { $0.member("rate_per_s", rate ?? TaskLimit.rates.upperBound) }
     }
     byteCount += writer.bytes.count
     let quota = hasRow ? plan.options.maxPages : nil
     tasks.append(ChildTask(.again(JSONValue(trusted: writer.bytes[...])), once: link.key, quota: quota))
+  }
+
+  /// Another site gets a fixed concurrency, because an adaptive limit would wait for it after a 429 or an outage. Its
+  /// key is its origin, which may share a host with the crawl's own.
+  private func replaceLimit(in task: inout JSONWriter, rate: Double?, otherOrigin: String?) {
+    var limit = plan.pace.limit
+    limit.ratePerSecond = rate
+    if otherOrigin != nil {
+      limit = TaskLimit(ratePerSecond: rate, concurrency: min(limit.concurrency ?? .max, CrawlLimits.otherSiteRequests))
+    }
+    task.member("key", otherOrigin ?? "@host")
+    task.object("limit") { members in
+      members.member("rate_per_s", limit.ratePerSecond.map(JSONValue.double) ?? .null)
+      members.member("concurrency", limit.concurrency.map(JSONValue.int) ?? .null)
+      members.member("auto", limit.isAuto ? JSONValue.bool(true) : .null)
+      members.member("outage_timeout_s", limit.outageTimeout.map { JSONValue.double($0.inSeconds) } ?? .null)
+    }
   }
 
   static func meta(depth: Int, referrer: CrawlURL?) -> JSONValue {

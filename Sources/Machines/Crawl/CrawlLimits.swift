@@ -29,6 +29,14 @@ package enum CrawlLimits {
   /// The total size of the URLs in one task's `LinkReport`.
   package static let reportBytes = 16 << 20
 
+  /// For a request to another site in a crawl that checks links.
+  package static let otherSiteTimeout = Duration.seconds(10)
+  /// The requests in flight to such a site, and the timeouts after which it gets no more.
+  static let otherSiteRequests = 3
+  static let abandonedOrigins = 256
+  /// Of each: the links and the ids in one task's `LinkEvidence`.
+  static let evidenceBytes = 8 << 20
+
   static let urlBytes = 2_048
   static let includedURLBytes = 32 << 10
   static let pathSegments = 20

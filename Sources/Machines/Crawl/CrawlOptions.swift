@@ -11,6 +11,9 @@ package struct CrawlOptions: Sendable {
   package var maxPages = CrawlLimits.defaultPages
   package var readsSitemaps = false
   package var checksExternal = false
+  /// Whether assets are requested too, and each value has its `LinkEvidence`. Links to other origins are checked only
+  /// with `checksExternal`.
+  package var checksLinks = false
   package var ignoresRobots = false
   /// Whether each value has a `LinkReport`.
   package var listsLinks = false

@@ -1,22 +1,28 @@
 import HTTP
 package import JSON
-import Messages
+package import Messages
 import Pattern
 
 /// What all tasks of a crawl share. Its first task makes it, and the batch carries it as its context.
 package final class CrawlPlan: Sendable {
   /// The limit of the first task, which `Crawl-delay` may only tighten.
   package struct Pace: Sendable {
-    let ratePerSecond: Double?
+    let limit: TaskLimit
     let hasCustomKey: Bool
 
-    package init(ratePerSecond: Double?, hasCustomKey: Bool) {
-      (self.ratePerSecond, self.hasCustomKey) = (ratePerSecond, hasCustomKey)
+    package init(_ limit: TaskLimit = TaskLimit(), hasCustomKey: Bool = false) {
+      self.limit = limit
+      self.hasCustomKey = hasCustomKey
     }
   }
 
   /// Begins the names of the context's members for the aliases that later tasks have found.
   private static let aliasPrefix = "alias "
+
+  /// The same for the other sites whose links are no longer requested.
+  private static let abandonedPrefix = "abandoned "
+  /// Cloudflare serves these paths itself, and its scripts replace the links to them.
+  private static let cloudflarePath = "/cdn-cgi/"
 
   /// A batch has one context, so a task must notice if that is another crawl's.
   package let id: Int
@@ -29,14 +35,17 @@ package final class CrawlPlan: Sendable {
   let revision: CrawlRevision
   /// How many of `sites` are aliases.
   package let aliasCount: Int
+  /// By origin, why a `CircuitBreaker` on some node has opened.
+  package let abandonedOrigins: [String: String]
   /// The user's prefixes, and the same paths at the aliases of their origins.
   private let scope: [CrawlURL]
 
   package init(
     id: Int, options: CrawlOptions, sites: [CrawlSite], pace: Pace, year: Int, revision: CrawlRevision,
-    cookieSources: CookieSources = CookieSources()
+    cookieSources: CookieSources = CookieSources(), abandonedOrigins: [String: String] = [:]
   ) {
     self.cookieSources = cookieSources
+    self.abandonedOrigins = abandonedOrigins
     (self.id, self.options, self.sites, self.pace, self.year) = (id, options, sites, pace, year)
     (self.revision, aliasCount) = (revision, sites.count { $0.aliasOf != nil })
     scope = sites.reduce(into: options.within) { scope, site in
@@ -52,7 +61,14 @@ package final class CrawlPlan: Sendable {
     guard let id = fields["crawl"]?.int, let year = fields["year"]?.int, (0...9_999).contains(year),
       var sites = fields["sites"]?.elements, let revision = CrawlRevision(rawValue: fields["revision"]?.int ?? 1)
     else { return nil }
-    json.forEachMember { if $0.string.hasPrefix(Self.aliasPrefix) { sites.append($1) } }
+    var abandoned: [String: String] = [:]
+    json.forEachMember { key, value in
+      let name = key.string
+      if name.hasPrefix(Self.aliasPrefix) { sites.append(value) }
+      if name.hasPrefix(Self.abandonedPrefix) {
+        abandoned[String(name.trimmingPrefix(Self.abandonedPrefix))] = value.string
+      }
+    }
     func patterns(_ name: String) -> [Pattern] {
       (fields[name]?.elements ?? []).compactMap { $0.string.flatMap { try? Pattern($0) } }
     }
@@ -62,13 +78,16 @@ package final class CrawlPlan: Sendable {
     (options.readsSitemaps, options.listsLinks) = (fields["sitemap"]?.bool == true, fields["list_links"]?.bool == true)
     (options.depth, options.maxPages) = (fields["depth"]?.int, fields["max_pages"]?.int ?? options.maxPages)
     options.checksExternal = fields["check_external"]?.bool == true
+    options.checksLinks = revision == .checkingLinks
     options.ignoresRobots = fields["ignore_robots"]?.bool == true
     options.followsActions = fields["follow_actions"]?.bool
     (options.isAmended, options.hasLogin) = (fields["amended"]?.bool == true, fields["login"]?.bool == true)
-    let pace = Pace(ratePerSecond: fields["rate_per_s"]?.double, hasCustomKey: fields["custom_key"]?.bool == true)
+    let limit = fields["limit"].flatMap { try? TaskLimit(json: $0) }
+    let pace = Pace(
+      limit ?? TaskLimit(ratePerSecond: fields["rate_per_s"]?.double), hasCustomKey: fields["custom_key"]?.bool == true)
     self.init(
       id: id, options: options, sites: sites.map(CrawlSite.init), pace: pace, year: year, revision: revision,
-      cookieSources: CookieSources(context: json))
+      cookieSources: CookieSources(context: json), abandonedOrigins: abandoned)
   }
 
   package var json: JSONValue {
@@ -88,7 +107,8 @@ package final class CrawlPlan: Sendable {
       if let follows = options.followsActions { plan.member("follow_actions", follows) }
       if options.hasLogin { plan.member("login", true) }
       if options.isAmended { plan.member("amended", true) }
-      plan.member("rate_per_s", ifPresent: pace.ratePerSecond)
+      plan.member("rate_per_s", ifPresent: pace.limit.ratePerSecond)
+      if options.checksLinks, pace.limit != TaskLimit() { plan.object("limit") { pace.limit.write(into: &$0) } }
       plan.member("custom_key", pace.hasCustomKey)
       plan.array("sites") { list in for site in sites { site.write(into: &list) } }
     }
@@ -108,6 +128,14 @@ package final class CrawlPlan: Sendable {
 
   func isInScope(_ url: CrawlURL) -> Bool { scope.contains(where: url.hasPrefix) }
 
+  /// Whether the crawl checks links, and this one leaves its origins.
+  package func isAtOtherSite(_ url: CrawlURL) -> Bool { options.checksLinks && siteIndex(of: url) == nil }
+
+  /// Whether a link outside the scope is requested.
+  func checks(external url: CrawlURL) -> Bool {
+    options.checksExternal || options.checksLinks && siteIndex(of: url) != nil
+  }
+
   /// The site that the plan must gain if a start URL redirects there.
   package func unknownAlias(at url: CrawlURL) -> CrawlSite? {
     guard revision != .first, siteIndex(of: url) == nil else { return nil }
@@ -117,7 +145,7 @@ package final class CrawlPlan: Sendable {
   package func adding(_ alias: CrawlSite) -> CrawlPlan {
     CrawlPlan(
       id: id, options: options, sites: sites + [alias], pace: pace, year: year, revision: revision,
-      cookieSources: cookieSources)
+      cookieSources: cookieSources, abandonedOrigins: abandonedOrigins)
   }
 
   /// The context member for an alias. Each has its own, because tasks may find several at once.
@@ -128,19 +156,27 @@ package final class CrawlPlan: Sendable {
     }
   }
 
+  /// The context member that keeps all nodes, and a resumed crawl, from an origin. Nil if the context has enough of
+  /// these, since each shard repeats it.
+  package func contextMembers(abandoning origin: String, because cause: String) -> JSONValue? {
+    guard abandonedOrigins.count < CrawlLimits.abandonedOrigins else { return nil }
+    return .object { $0.member(Self.abandonedPrefix + origin, cause) }
+  }
+
   /// What a queued task is under the current filters; nil if they forbid its URL.
   package func kind(of step: CrawlStep, at url: CrawlURL) -> CrawlStep.Kind? {
-    guard options.isAmended, [.page, .external, .probe].contains(step.kind) else { return step.kind }
+    guard options.isAmended, [.page, .external, .check, .probe].contains(step.kind) else { return step.kind }
     var steps = CrawlLimits.stepsPerURL
     guard step.depth <= options.depth ?? .max, !excludes(url, decoder: nil, steps: &steps) else { return nil }
     if step.kind == .probe { return isInScope(url) ? .probe : nil }
-    return isInScope(url) ? .page : options.checksExternal ? .external : nil
+    guard isInScope(url) else { return checks(external: url) ? .external : nil }
+    return step.kind == .check ? .check : .page
   }
 
   /// Requests per second to one of `sites`, or to any other host; nil is no limit.
   func rate(atSite index: Int?) -> Double? {
-    guard let delay = index.flatMap({ sites[$0].delay }) else { return pace.ratePerSecond }
-    return min(1 / delay, pace.ratePerSecond ?? TaskLimit.rates.upperBound)
+    guard let delay = index.flatMap({ sites[$0].delay }) else { return pace.limit.ratePerSecond }
+    return min(1 / delay, pace.limit.ratePerSecond ?? TaskLimit.rates.upperBound)
   }
 
   /// Why robots.txt forbids a start URL, if it does.
@@ -157,6 +193,7 @@ package final class CrawlPlan: Sendable {
 
   /// A URL that exhausts the steps counts as excluded.
   func excludes(_ url: CrawlURL, decoder: CharsetDecoder?, steps: inout Int) -> Bool {
-    url.matches(options.exclude, decoder: decoder, steps: &steps) ?? true
+    if options.checksLinks, url.path.starts(with: Self.cloudflarePath.utf8) { return true }
+    return url.matches(options.exclude, decoder: decoder, steps: &steps) ?? true
   }
 }

@@ -6,6 +6,17 @@ package enum CrawlRevision: Int, Sendable {
   /// Guesses session ids by name and calendars by date, and never leaves the origins that it began with.
   case first = 1
   case second = 2
+  /// The rules of the second, in a crawl that checks links. Only newer nodes get its tasks.
+  case checkingLinks = 3
+
+  /// That of the oldest node that can run its steps.
+  package var messageVersion: Int {
+    switch self {
+    case .first: MessageVersion.scraping
+    case .second: MessageVersion.crawlRevision
+    case .checkingLinks: MessageVersion.linkChecks
+    }
+  }
 
   /// An older coordinator would give the tasks of the second revision to any node.
   package init(coordinatorVersion: Int) { self = coordinatorVersion >= MessageVersion.crawlRevision ? .second : .first }

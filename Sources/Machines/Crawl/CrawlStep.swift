@@ -11,6 +11,8 @@ package struct CrawlStep: Equatable, Sendable {
     case page
     /// Outside the scope: requested, but not read.
     case external
+    /// In the scope, but only checked, because `follow` or `nofollow` keeps the crawl from reading it.
+    case check
     case sitemap
     /// The target of a redirect to a possible alias. It is not requested, but judged again once the start URLs have
     /// shown whether that origin joins the scope.
@@ -39,7 +41,7 @@ package struct CrawlStep: Equatable, Sendable {
   /// The same of the URL that redirected here.
   var previousURL = 0
   var calendar = CalendarChain()
-  /// For a sitemap: a site with a public address has led to it.
+  /// For a sitemap, or a link that is checked at another site: a site with a public address has led to it.
   package internal(set) var isOfPublicSite = false
   /// For a day of what looks like a calendar: the link at which the chain of its months was ended.
   var withheldLink: CrawlURL?
@@ -52,7 +54,7 @@ package struct CrawlStep: Equatable, Sendable {
     json.forEachElement { element in
       defer { isFirst = false }
       if kind == nil {
-        if isFirst, element.int == CrawlRevision.second.rawValue { return }
+        if isFirst, element.int.flatMap(CrawlRevision.init(rawValue:)) ?? .first != .first { return }
         kind = element.isString("page") ? .page : element.string.flatMap(Kind.init)
         isValid = isValid && kind != nil
       } else if count < Self.numberCount, let number = element.int.flatMap(UInt32.init(exactly:)) {
@@ -70,15 +72,18 @@ package struct CrawlStep: Equatable, Sendable {
     (isOfPublicSite, withheldLink) = (numbers[11] != 0, withheld)
   }
 
-  /// Whether a `crawl` argument is a step of a later revision than the first.
-  package static func namesRevision(_ json: JSONValue) -> Bool {
-    json.kind == .array && json.bytes.dropFirst().first { !$0.isSpace }?.isDigit == true
+  /// Of a `crawl` argument that is a step. Any other argument counts as the first.
+  package static func revision(of json: JSONValue) -> CrawlRevision {
+    guard json.kind == .array, let digit = json.bytes.dropFirst().first(where: { !$0.isSpace }), digit.isDigit else {
+      return .first
+    }
+    return CrawlRevision(rawValue: Int(digit - UInt8(ascii: "0"))) ?? .second
   }
 
   /// Tells a node that the batch has a task for exactly this URL, and would drop a link to it. Nil for sitemaps,
-  /// probes and redirect targets, whose tasks may have been added under another key than a link's.
+  /// probes, checks and redirect targets, whose tasks may have been added under another key than a link's.
   package func onceKey(at url: CrawlURL) -> OnceKey? {
-    kind == .sitemap || kind == .probe || redirects > 0 ? nil : url.exactKey
+    kind == .sitemap || kind == .probe || kind == .check || redirects > 0 ? nil : url.exactKey
   }
 
   /// The step for following the redirect of `url` within its own task.

@@ -6,6 +6,8 @@ package import Messages
 /// Decides, for one task of a crawl, which of the URLs that it has found become tasks.
 package struct LinkFilter: Sendable {
   package private(set) var children: CrawlChildren
+  /// Whether the response came from a public address. If so, its links to other sites may not lead to private ones.
+  package var isAtPublicAddress = true
   private var plan: CrawlPlan
   private var resolver: LinkResolver
   private let url: CrawlURL
@@ -53,13 +55,11 @@ package struct LinkFilter: Sendable {
     _ page: PageLinks, only selection: LinkSelection? = nil, isNofollow: Bool, decoder: CharsetDecoder? = nil,
     isTaken: (OnceKey) -> Bool
   ) {
-    let declared = page.base.flatMap { ParsedURL($0, base: ParsedURL(url.bytes)) }
-    let plain = (declared.map { CrawlURL($0) } ?? url).map(PlainLinks.init)
-    let unknown = (selection?.links ?? page.links).filter { plain?.key(of: $0.href).map(isTaken) != true }
+    let declared = declaredBase(of: page)
+    let unknown = unknownLinks(among: selection?.links ?? page.links, base: declared, isTaken)
     guard !unknown.isEmpty || step.withheldLink != nil else { return }
     resolver.decoder = decoder
     let (base, own) = (declared ?? ParsedURL(url.bytes), resolver.link(to: url))
-    let isPageNofollow = isNofollow && !plan.options.ignoresRobots
     let links = resolver.resolve(unknown, against: base)
     func linksInScope() -> [FoundLink] {
       let all =
@@ -79,7 +79,7 @@ package struct LinkFilter: Sendable {
         next.withheldLink = step.withheldLink
       }
       let objection: SkipReason? =
-        if isPageNofollow || link.isNofollow && !plan.options.ignoresRobots {
+        if obeysNofollow(of: link, onPage: isNofollow) {
           .nofollow
         } else if next.depth > plan.options.depth ?? .max {
           .depth
@@ -92,6 +92,53 @@ package struct LinkFilter: Sendable {
     // It keeps this page's depth and referrer, since the page that has withheld it links to both.
     guard let (released, next) = chains.releasedLink(links: linksInScope) else { return }
     add(page: resolver.link(to: released), next, meta: nil, objection: nil)
+  }
+
+  /// In a crawl that checks links, call it after `follow` for the URLs that this has left out.
+  ///
+  /// - Parameters:
+  ///   - isSelective: `follow` had a selection. The other links are checked too, but nothing is read except that.
+  ///   - isTaken: as for `follow`.
+  package mutating func check(
+    _ page: PageReferences, isSelective: Bool, isNofollow: Bool, decoder: CharsetDecoder? = nil,
+    isTaken: (OnceKey) -> Bool
+  ) {
+    let declared = declaredBase(of: page.links)
+    let others =
+      isSelective ? page.links.links.map { PageLinks.Link(href: $0.href, isNofollow: isNofollow || $0.isNofollow) } : []
+    let references = others + page.assets.map { PageLinks.Link(href: $0, isNofollow: false) }
+    let unknown = unknownLinks(among: references, base: declared, isTaken)
+    guard !unknown.isEmpty else { return }
+    resolver.decoder = decoder
+    // A URL that is also linked elsewhere needs only one task if that reads it.
+    let mayRead = !isSelective && (!isNofollow || plan.options.ignoresRobots)
+    let known = Set(children.tasks.compactMap(\.once) + [resolver.link(to: url).key])
+    let next = CrawlStep(mayRead ? .page : .check, crawl: plan.id, depth: step.depth + 1)
+    let meta = CrawlChildren.meta(depth: next.depth, referrer: url)
+    for link in resolver.resolve(unknown, against: declared ?? ParsedURL(url.bytes))
+    where !known.contains(link.key) && !isTaken(link.exactKey) {
+      let objection: SkipReason? =
+        obeysNofollow(of: link, onPage: false) ? .nofollow : next.depth > plan.options.depth ?? .max ? .depth : nil
+      add(page: link, next, meta: meta, objection: objection)
+    }
+  }
+
+  private func declaredBase(of page: PageLinks) -> ParsedURL? {
+    page.base.flatMap { ParsedURL($0, base: ParsedURL(url.bytes)) }
+  }
+
+  /// Leaves out the plain links that the batch has taken, without resolving them.
+  @inline(__always)
+  private func unknownLinks(among links: [PageLinks.Link], base: ParsedURL?, _ isTaken: (OnceKey) -> Bool)
+    -> [PageLinks.Link]
+  {
+    let plain = (base.map { CrawlURL($0) } ?? url).map(PlainLinks.init)
+    return links.filter { plain?.key(of: $0.href).map(isTaken) != true }
+  }
+
+  /// Toward another site, `nofollow` only withholds an endorsement, so a link check ignores it.
+  private func obeysNofollow(of link: FoundLink, onPage: Bool) -> Bool {
+    (onPage || link.isNofollow) && !plan.options.ignoresRobots && !plan.isAtOtherSite(link.url)
   }
 
   /// The target stands in for this task's URL, so it keeps the depth and the referrer.
@@ -162,12 +209,17 @@ package struct LinkFilter: Sendable {
     if !plan.isInScope(link.url) {
       step.kind = .external
       // Its origin may yet join the scope, and then the page needs a task that reads it.
-      if plan.options.checksExternal, plan.unknownAlias(at: link.url) != nil {
-        link.key = OnceKey(hash: TaskKey.mix(link.key.hash))
-      }
+      if plan.options.checksExternal, plan.unknownAlias(at: link.url) != nil { link.key = link.key.forCheck }
+    } else if step.kind == .check {
+      link.key = link.key.forCheck
     }
-    let isUnwanted = step.kind == .external && !plan.options.checksExternal
-    let reason = isUnwanted ? .scope : objection ?? verdict(on: link, isPage: true, obeysRobots: true)
+    if plan.options.checksLinks { step.isOfPublicSite = isAtPublicAddress && plan.isAtOtherSite(link.url) }
+    let isUnwanted = step.kind == .external && !plan.checks(external: link.url)
+    var reason = isUnwanted ? .scope : objection ?? verdict(on: link, isPage: true, obeysRobots: true)
+    // An excluded link is not reported, whatever else keeps it from being checked.
+    if plan.options.checksLinks, reason != nil, !isUnwanted, reason != .excluded, isExcluded(link) {
+      reason = .excluded
+    }
     if let reason { children.skip(link, reason) } else { children.add(link, step, meta: meta) }
     return reason
   }
@@ -187,6 +239,13 @@ package struct LinkFilter: Sendable {
     return reason
   }
 
+  private mutating func isExcluded(_ link: FoundLink) -> Bool {
+    guard !isOutOfSteps else { return false }
+    var steps = CrawlLimits.stepsPerURL
+    defer { resolver.stepsLeft -= CrawlLimits.stepsPerURL - steps }
+    return plan.excludes(link.url, decoder: resolver.decoder, steps: &steps)
+  }
+
   private mutating func verdict(on link: FoundLink, isPage: Bool, obeysRobots: Bool) -> SkipReason? {
     let url = link.url
     if let excess = url.excess, !link.isIncluded || url.bytes.count > CrawlLimits.includedURLBytes { return excess }
@@ -204,4 +263,9 @@ package struct LinkFilter: Sendable {
     children.recordAction(url)
     return .action
   }
+}
+
+extension OnceKey {
+  /// For a task that requests a URL without reading it, so that the batch still takes one that reads it.
+  fileprivate var forCheck: OnceKey { OnceKey(hash: TaskKey.mix(hash)) }
 }

@@ -13,6 +13,8 @@ package struct LinkReport: Sendable {
   private var groups: [String: [String]] = [:]
   private var byteCount = 0
 
+  package var isEmpty: Bool { groups.isEmpty }
+
   /// - Parameter group: `offered`, `included`, or the name of a `SkipReason`.
   mutating func add(_ url: CrawlURL, to group: String) {
     byteCount += url.bytes.count + 3

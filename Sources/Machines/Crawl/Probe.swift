@@ -7,11 +7,12 @@ package import Messages
 package enum Probe {
   /// Nil unless the child is a page in the scope.
   package static func task(for child: ChildTask) -> ChildTask? {
-    guard let args = child.json["args"], let url = args["url"], var step = args["crawl"].flatMap(CrawlStep.init),
-      step.kind == .page
+    guard let args = child.json["args"], let url = args["url"], let crawl = args["crawl"],
+      var step = CrawlStep(json: crawl), step.kind == .page
     else { return nil }
     step.kind = .probe
-    let probe = child.json.setting("args", to: args.setting("crawl", to: .writing { step.write(.second, into: &$0) }))
+    let revision: CrawlRevision = CrawlStep.revision(of: crawl) == .checkingLinks ? .checkingLinks : .second
+    let probe = child.json.setting("args", to: args.setting("crawl", to: .writing { step.write(revision, into: &$0) }))
     return ChildTask(.again(probe), once: OnceKey(Array("probe ".utf8) + url.bytes))
   }
 }

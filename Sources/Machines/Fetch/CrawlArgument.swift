@@ -34,13 +34,13 @@ package enum CrawlArgument: Sendable {
     + #""depth":{"type":["integer","null"],"minimum":0},"#
     + #""max_pages":{"type":["integer","null"],"minimum":1,"default":\#(CrawlLimits.defaultPages)},"#
     + #""sitemap":\#(toggle),"check_external":\#(toggle),"ignore_robots":\#(toggle),"#
-    + #""follow_actions":\#(toggle),"list_links":\#(toggle)},"#
+    + #""follow_actions":\#(toggle),"list_links":\#(toggle),"check_links":\#(toggle)},"#
     + #""minItems":2,"maxItems":\#(CrawlStep.elementLimit),"items":{"type":["string","integer"]}}"#
   private static let texts = #"{"type":["array","null"],"items":{"type":"string"}}"#
   private static let toggle = #"{"type":["boolean","null"]}"#
   private static let names = [
     "more_urls", "within", "exclude", "depth", "max_pages", "sitemap", "check_external", "ignore_robots",
-    "follow_actions", "include", "list_links",
+    "follow_actions", "include", "list_links", "check_links",
   ]
   private static let form = "must be an object of options, such as {} or {\"depth\":2}"
 
@@ -64,6 +64,7 @@ package enum CrawlArgument: Sendable {
       case "max_pages": seed.options.maxPages = try member.integer(in: 1...1_000_000_000)
       case "sitemap": seed.options.readsSitemaps = try member.bool()
       case "check_external": seed.options.checksExternal = try member.bool()
+      case "check_links": seed.options.checksLinks = try member.bool()
       case "ignore_robots": seed.options.ignoresRobots = try member.bool()
       case "follow_actions": seed.options.followsActions = try member.bool()
       default: throw member.unknown(among: Self.names)

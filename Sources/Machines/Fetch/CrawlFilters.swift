@@ -16,7 +16,7 @@ package struct CrawlFilters {
     guard let crawl = args["crawl"], let url = args["url"],
       case .seed(let seed) = try? CrawlArgument(Argument(crawl, at: "/crawl"), url: Argument(url, at: "/url"))
     else { return nil }
-    let pace = CrawlPlan.Pace(ratePerSecond: nil, hasCustomKey: false)
+    let pace = CrawlPlan.Pace()
     let plan = CrawlPlan(id: seed.id, options: seed.options, sites: [], pace: pace, year: 0, revision: .second).json
     context = .object { context in
       for name in Self.names { context.member(name, plan[name] ?? .null) }

@@ -40,7 +40,7 @@ package struct FetchOutline {
   }
 
   /// Whether the task is a page of a crawl, whose node needs `meta.referrer`. No node that refuses `meta` gets one.
-  package static func readsMeta(_ args: JSONValue) -> Bool { args["crawl"].map(CrawlStep.namesRevision) == true }
+  package static func readsMeta(_ args: JSONValue) -> Bool { args["crawl"].map(CrawlStep.revision) ?? .first != .first }
 
   private mutating func require(_ needed: Int) { version = max(version, needed) }
 

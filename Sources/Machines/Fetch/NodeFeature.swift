@@ -48,9 +48,9 @@ enum NodeFeature: Sendable {
   }
 
   private static func version(forCrawl crawl: JSONValue, in request: JSONValue) -> Int {
-    guard !CrawlStep.namesRevision(crawl), (crawl["include"] ?? crawl["list_links"]) == nil else {
-      return MessageVersion.crawlRevision
-    }
+    if case let revision = CrawlStep.revision(of: crawl), revision != .first { return revision.messageVersion }
+    if crawl["check_links"] != nil { return MessageVersion.linkChecks }
+    if (crawl["include"] ?? crawl["list_links"]) != nil { return MessageVersion.crawlRevision }
     // An older node would follow action links.
     let isGuarded =
       crawl["follow_actions"] != nil || CrawlCredentials.are(in: request) || Secrets.areUsed(in: request.bytes)

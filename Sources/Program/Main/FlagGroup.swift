@@ -8,6 +8,7 @@ struct FlagGroup {
   private static let scope = FlagGroup(
     "Scope", "follow within exclude include skipped depth max-pages sitemap check-external ignore-robots follow-actions"
   )
+  private static let links = FlagGroup("Checking links", "check-links report internal-only")
   private static let topics = [
     FlagGroup("Input", "template curl task arg format sheet no-headings encoding skip-invalid"),
     FlagGroup("Requests", "method data data-binary form upload-file read-store sha256 proxy at"),
@@ -35,7 +36,7 @@ struct FlagGroup {
     let groups: [FlagGroup] =
       switch command.name {
       case "run", "submit": [common] + topics
-      case "crawl": [common, scope] + topics
+      case "crawl": [common, scope, links] + topics
       default: []
       }
     var rest = command.flags

@@ -22,8 +22,11 @@
 /// - 14: a node reads `ShardVariant`s. No task needs that.
 /// - 15: a node knows `::json()`.
 /// - 16: a node knows `cache`.
+/// - 17: a node knows `crawl.check_links`. A coordinator drops the null members of an added task's limit.
 package enum MessageVersion {
-  package static let current = 16
+  package static let current = 17
+  /// The first version that checks links.
+  package static let linkChecks = 17
   /// The first version with the response cache.
   package static let cache = 16
   /// The first version with `::json()`.
@@ -70,6 +73,7 @@ package enum MessageVersion {
     markdown: "--markdown or ::markdown",
     embeddedJSON: "::json()",
     cache: "--cache",
+    linkChecks: "--check-links",
   ]
 
   /// Whether a node of this version lacks any of the `features`.

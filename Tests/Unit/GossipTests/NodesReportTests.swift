@@ -90,7 +90,9 @@ import Testing
     var load = MemberLoad(capacity: 1, running: 0)
     load.version = MessageVersion.templates - 1
     let report = NodesReport(members: [Self.member("old", .alive)], loads: ["old": load])
-    #expect(try JSONValue.parse(report.json(of: "old") ?? [])["missing_features"]?.text == #"["::json()","--cache"]"#)
+    #expect(
+      try JSONValue.parse(report.json(of: "old") ?? [])["missing_features"]?.text
+        == #"["::json()","--cache","--check-links"]"#)
   }
 
   @Test("a node is shown with all the fields of the contract")

@@ -64,6 +64,9 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
 
   package var description: String { message }
 
+  /// A name server said that the host has no address, as opposed to not responding.
+  package var isUnknownHost: Bool { code == .dns && Resolver.statesNoAddress(message) }
+
   /// The host itself said that nobody listens at the port.
   package var isRefused: Bool {
     code == .connect && message.hasSuffix(": \(LoopError.text(of: ECONNREFUSED))")

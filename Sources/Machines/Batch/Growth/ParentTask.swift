@@ -33,9 +33,18 @@ struct ParentTask {
     case .task(let task): return try spec(ofNew: task)
     case .again(let changes):
       guard let fields else { throw TaskSpecError(at: JSONPointer(), "its parent's journal record is corrupt") }
-      return try TaskSpec(
-        JSONValue.object(capacity: byteCount + changes.bytes.count) { Self.merge(changes, over: fields, into: &$0) })
+      let task = JSONValue.object(capacity: byteCount + changes.bytes.count) {
+        Self.merge(changes, over: fields, into: &$0)
+      }
+      return try TaskSpec(changes["limit"] == nil ? task : Self.droppingNullsOfLimit(task))
     }
+  }
+
+  /// A limit has no null members, and a child has no other way to remove one of its parent's.
+  private static func droppingNullsOfLimit(_ task: JSONValue) -> JSONValue {
+    guard let members = task["limit"]?.members, members.contains(where: \.value.isNull) else { return task }
+    let limit = JSONValue.object { for (name, value) in members where !value.isNull { $0.member(name, value) } }
+    return task.setting("limit", to: members.allSatisfy(\.value.isNull) ? nil : limit)
   }
 
   /// A child keeps to its parent's limit, so that a polite job stays polite as it grows.

@@ -10,6 +10,8 @@ package struct ExpectedStatus: Sendable, Equatable {
   package static let crawled = ExpectedStatus(ranges: [0...399, 404...404, 410...410])
   /// Any other status leaves open whether a resource exists, such as robots.txt.
   package static let definite = ExpectedStatus(ranges: [0...428, 430...499])
+  /// With these, another site refuses a program or a load, and leaves open whether a link is dead. 999 is LinkedIn's.
+  package static let refusals = ExpectedStatus(ranges: [400...403, 405...409, 411...499, 503...504, 600...999])
 
   private init(ranges: [ClosedRange<Int>]) { self.ranges = ranges }
 
@@ -24,6 +26,8 @@ package struct ExpectedStatus: Sendable, Equatable {
   }
 
   package mutating func insert(_ status: Int) { if !contains(status) { ranges.append(status...status) } }
+
+  package mutating func formUnion(_ other: ExpectedStatus) { ranges += other.ranges }
 
   package func contains(_ status: Int) -> Bool { ranges.contains { $0.contains(status) } }
 

@@ -14,6 +14,8 @@ struct CrawlPosition: Sendable {
   /// Set while a redirect loop may still be a `CrawlVisit.CookieTest`.
   var cookies: CrawlCookies?
   private let hasCredentials: Bool
+  /// Nil unless the crawl checks links.
+  private let addresses: AddressLog?
 
   /// Nil if the rules have changed since the task was added, and now forbid its URL.
   init?(_ step: CrawlStep, at url: CrawlURL, hasCredentials: Bool, _ context: TaskContext) throws(TaskFailure) {
@@ -33,6 +35,7 @@ struct CrawlPosition: Sendable {
     }
     var step = step
     step.kind = kind
+    addresses = crawl.options.checksLinks ? AddressLog() : nil
     takenKeys = context.run.shared.batch?.takenKeys
     (self.step, self.url, self.crawl, self.hasCredentials) = (step, url, crawl, hasCredentials)
   }
@@ -40,6 +43,12 @@ struct CrawlPosition: Sendable {
   /// Whether the request gets the crawl's cookies even as an action link. A logged-in crawl has such a task only with
   /// `follow_actions`.
   var mayAct: Bool { step.kind == .start || hasCredentials && crawl.sendsCredentials(to: url) }
+
+  /// Whether the task checks a link to another site.
+  var isAtOtherSite: Bool { step.kind == .external && crawl.isAtOtherSite(url) }
+
+  /// Whether the task reads its page for a link check.
+  var checksAnchors: Bool { crawl.options.checksLinks && (step.kind == .start || step.kind == .page) }
 
   /// The position after a redirect that this task follows itself.
   func returning(to target: CrawlURL) -> CrawlPosition {
@@ -73,7 +82,7 @@ struct CrawlPosition: Sendable {
     var output = PageOutput()
     output.add(filter.children)
     try output.commit(to: context)
-    return JSONValue.object { $0.member("crawl", "moved") }.appending(membersOf: output.linkReport ?? .null)
+    return JSONValue.object { $0.member("crawl", "moved") }.appending(membersOf: output.reports ?? .null)
   }
 
   func pipeline(for plan: FetchPlan, following selectors: LinkSelectors?, _ context: TaskContext) -> FetchPipeline {
@@ -88,20 +97,27 @@ struct CrawlPosition: Sendable {
       (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
       plan.request.headers.remove("accept-encoding")
       plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
-    case .external: (plan.save, plan.markdown) = (nil, nil)
+    case .external, .check: (plan.save, plan.markdown) = (nil, nil)
     case .probe:
       plan.request.expected = .definite
       (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
     case .page, .moved: break
     }
+    let accepted = plan.request.expected
+    if isAtOtherSite {
+      plan.request.expected.formUnion(.refusals)
+      plan.request.forbidsPrivateAddresses = step.isOfPublicSite
+    }
     let pipeline = FetchPipeline(plan, context)
+    pipeline.fetcher.addressLog = addresses
     pipeline.placement.layout = crawl.sites.count - crawl.aliasCount > 1 ? .hostTree : .tree
     switch step.kind {
     case .sitemap: pipeline.add(SitemapStep(position: self), reading: .everything)
     case .probe:
       pipeline.add(ProbeStep(position: self), reading: .headsOnly)
       pipeline.cachePurpose = .probe
-    case .external:
+    case .external, .check:
+      if isAtOtherSite { pipeline.add(RefusalStep(accepted: accepted), reading: .headsOnly) }
       pipeline.add(LinkStep(position: self, selectors: selectors), reading: .headsOnly)
       pipeline.cachePurpose = .link
     case .start, .page, .moved: pipeline.add(LinkStep(position: self, selectors: selectors), reading: .pages)
@@ -110,7 +126,9 @@ struct CrawlPosition: Sendable {
   }
 
   func filter(for page: Page, steps: Int) -> LinkFilter {
-    LinkFilter(crawl, at: url, step: step, masks: page.masks, steps: steps)
+    var filter = LinkFilter(crawl, at: url, step: step, masks: page.masks, steps: steps)
+    filter.isAtPublicAddress = addresses?.isPrivate != true
+    return filter
   }
 
   /// Adds the target of a redirect as a task.
@@ -126,6 +144,13 @@ struct CrawlPosition: Sendable {
     var filter = filter(for: page, steps: .max)
     let reason = target.map { filter.redirect(to: $0) } ?? .scope
     let text = target?.text ?? head.headers.texts("location")[0]
+    output.add(filter.children)
+    output.evidence?.replacesFragment = parsed?.fragment != nil
+    // `LinkJudge` sees the whole chain, of which any response may have set the cookie that ends a loop.
+    guard !isAtOtherSite else {
+      output.evidence?.setsCookie = head.headers.contains("set-cookie")
+      return text
+    }
     if hasCredentials || step.kind == .start, step.kind != .external,
       let login = LoginRedirect(page.request, endedAt: text, status: head.status), login.isRefusal
     {
@@ -149,7 +174,6 @@ struct CrawlPosition: Sendable {
       failure.answer = TaskFailure.Answer(url: url.text, status: head.status)
       throw failure
     }
-    output.add(filter.children)
     return text
   }
 

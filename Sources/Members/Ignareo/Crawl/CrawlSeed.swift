@@ -45,10 +45,14 @@ struct CrawlSeed: Sendable {
     var output = PageOutput()
     output.add(children)
     try output.commit(to: context)
-    return value(plan.sites).appending(membersOf: output.linkReport ?? .null)
+    return value(plan.sites).appending(membersOf: output.reports ?? .null)
   }
 
-  private var revision: CrawlRevision { CrawlRevision(coordinatorVersion: context.run.shared.batch?.version ?? 1) }
+  private var coordinatorVersion: Int { context.run.shared.batch?.version ?? 1 }
+
+  private var revision: CrawlRevision {
+    seed.options.checksLinks ? .checkingLinks : CrawlRevision(coordinatorVersion: coordinatorVersion)
+  }
 
   /// Each origin with its rules, and then the aliases that their robots.txt has moved to.
   ///
@@ -84,10 +88,14 @@ struct CrawlSeed: Sendable {
   }
 
   private func refuseOldCoordinator() throws(TaskFailure) {
-    guard revision == .first, seed.options.listsLinks || !seed.options.include.isEmpty else { return }
+    let needsSecondRevision = seed.options.listsLinks || !seed.options.include.isEmpty
+    let isTooOld =
+      seed.options.checksLinks
+      ? coordinatorVersion < revision.messageVersion : revision == .first && needsSecondRevision
+    guard isTooOld else { return }
+    let flags = seed.options.checksLinks ? "--check-links needs" : "--include and --skipped need"
     throw TaskFailure(
-      .badArguments, "/crawl: --include and --skipped need a coordinator that is as new as this node; upgrade it",
-      pointer: "/crawl")
+      .badArguments, "/crawl: \(flags) a coordinator that is as new as this node; upgrade it", pointer: "/crawl")
   }
 
   /// The context is stored with its secrets masked, so a scope that has one would match nothing.
@@ -112,7 +120,7 @@ struct CrawlSeed: Sendable {
 
   private func plan(_ sites: [CrawlSite]) -> CrawlPlan {
     let task = context.run.shared.pass?.task
-    let pace = CrawlPlan.Pace(ratePerSecond: task?.limit.ratePerSecond, hasCustomKey: task?.hasCustomKey == true)
+    let pace = CrawlPlan.Pace(task?.limit ?? TaskLimit(), hasCustomKey: task?.hasCustomKey == true)
     let year = Int(WallClock.now.rfc3339.prefix(4)) ?? 0
     return CrawlPlan(id: seed.id, options: seed.options, sites: sites, pace: pace, year: year, revision: revision)
   }

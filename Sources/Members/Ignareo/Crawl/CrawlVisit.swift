@@ -35,6 +35,7 @@ final class CrawlVisit {
   func value() async throws -> JSONValue {
     guard position.step.kind != .moved else { return try position.judgeAgain(context) }
     if position.step.kind == .start { try await arrive() }
+    if position.isAtOtherSite { return try await checkOtherSite() }
     guard template.plan.request.keepsCookies, let site = position.crawl.site(of: position.url),
       let batch = context.run.shared.batch
     else {
@@ -70,6 +71,22 @@ final class CrawlVisit {
 
   @inline(never)
   private func arrive() async throws { try await position.arrive(with: template.plan.request, context) }
+
+  @inline(never)
+  private func checkOtherSite() async throws -> JSONValue {
+    let otherSite = (position.url.origin, position.crawl)
+    let visit = Visit(cookies: CookieJar(), referrer: referrer, traversal: .crawl(nil), otherSite: otherSite)
+    do { return try await pipeline(at: position, visit).value() } catch let obstacle as OtherSiteLayer.Obstacle {
+      var evidence = LinkEvidence()
+      evidence.obstacle = obstacle.cause
+      return .object { value in
+        value.member("status", JSONValue.null)
+        value.member("url", position.url.text)
+        for name in ["content_type", "location"] { value.member(name, JSONValue.null) }
+        value.member(LinkEvidence.field, evidence.json)
+      }
+    }
+  }
 
   @inline(never)
   private func firstPipeline(

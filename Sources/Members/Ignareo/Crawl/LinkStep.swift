@@ -20,6 +20,10 @@ struct LinkStep: PageStep {
     let hasLinks = !response.body.isEmpty && response.head.isPage
     let selected = hasLinks ? try selectedLinks(of: page) : nil
     if hasLinks { try followLinks(of: page, only: selected?.flatMap(\.self), &output) }
+    if position.checksAnchors, response.status == 200, response.head.isHTML, response.bodyBytes == 0 {
+      output.evidence = LinkEvidence()
+      output.evidence?.setIDs([])
+    }
     let isTruncated = !response.body.isEmpty && response.bodyBytes > response.body.count
     if isTruncated {
       let part = "the first \(response.body.count) bytes of \(URLTarget.forPeople(response.url))"
@@ -55,35 +59,67 @@ struct LinkStep: PageStep {
   }
 
   private func followLinks(of page: Page, only selected: [PageLinks.Link]?, _ output: inout PageOutput) throws {
-    let isNofollow = page.response.headers.values("x-robots-tag").contains {
-      RobotsTag.isNofollow($0, agents: page.request.robotsAgents)
-    }
     var filter = position.filter(for: page, steps: page.budget(of: CrawlLimits.stepsPerPage))
-    var links = try page.links()
-    let charset = try queryCharset(of: page, selected ?? links.links)
-    if let charset { links.links = charset.encodingQueries(of: links.links) }
+    var references = position.crawl.options.checksLinks ? try page.references() : nil
+    var links = try references?.links ?? page.links()
+    let isNofollow =
+      links.isNofollow
+      || page.response.headers.values("x-robots-tag").contains {
+        RobotsTag.isNofollow($0, agents: page.request.robotsAgents)
+      }
+    let charset = try queryCharset(of: page, (selected ?? links.links).lazy.map(\.href), references)
+    if let charset {
+      links.links = charset.encodingQueries(of: links.links)
+      references?.links = links
+      if let assets = references?.assets { references?.assets = assets.map(charset.encoder) }
+    }
     let selection = selected.map {
       LinkSelection(links: charset?.encodingQueries(of: $0) ?? $0, itemsHash: output.itemsHash)
     }
-    filter.follow(links, only: selection, isNofollow: isNofollow || links.isNofollow, decoder: charset?.decoder) {
-      position.takenKeys?.contains($0) == true
+    let isTaken = { position.takenKeys?.contains($0) == true }
+    filter.follow(links, only: selection, isNofollow: isNofollow, decoder: charset?.decoder, isTaken: isTaken)
+    if let references {
+      filter.check(
+        references, isSelective: selection != nil, isNofollow: isNofollow, decoder: charset?.decoder, isTaken: isTaken)
     }
     if filter.isOutOfSteps { try page.leaveLoop() }
     output.add(filter.children)
     output.isBreadthFirst = position.crawl.options.depth != nil
-    guard links.hasScript, ScriptShell.matches(try page.text() ?? [], links: links) else { return }
+    let isShell = try links.hasScript && ScriptShell.matches(page.text() ?? [], links: links)
+    if let references { record(references, of: page, isShell: isShell, &output) }
+    guard isShell else { return }
     let url = URLTarget.forPeople(page.response.url)
     let advice = "which do not run, so its text and links may be missing; try --sitemap, or the API that it calls"
     output.warnings.append((.scriptPage, "\(url) seems to be built by scripts, \(advice)"))
   }
 
+  private func record(_ found: PageReferences, of page: Page, isShell: Bool, _ output: inout PageOutput) {
+    let response = page.response
+    let base = BaseURL(page: position.url.text, declared: found.links.base)
+    if output.evidence?.setLinks(found.links.links.map(\.href) + found.assets, base: base.text) == false {
+      let url = URLTarget.forPeople(response.url)
+      output.warnings.append((.truncated, "\(url) has too many links, so the report lacks the last of them"))
+    }
+    // A body without a type may be any file, whose fragments need not name ids.
+    guard response.head.isHTML || FileKind(Array(response.body.prefix(StoreLimits.sniffedBytes))) == .html else {
+      return
+    }
+    let isTruncated = response.bodyBytes > response.body.count
+    output.evidence?.doubt = isTruncated ? .truncated : isShell ? .scripts : found.isForwarding ? .forwarding : nil
+    output.evidence?.setIDs(found.ids)
+  }
+
   /// Nil if it makes no difference.
-  private func queryCharset(of page: Page, _ links: [PageLinks.Link]) throws -> QueryCharset? {
+  private func queryCharset(of page: Page, _ followed: some Sequence<String>, _ checked: PageReferences?) throws
+    -> QueryCharset?
+  {
     let options = position.crawl.options
     let hasPatterns = !options.exclude.isEmpty || !options.include.isEmpty
-    let matters = links.contains {
-      QueryCharset.matters(to: $0.href) || hasPatterns && $0.href.utf8.contains(UInt8(ascii: "%"))
+    func matters(to href: String) -> Bool {
+      QueryCharset.matters(to: href) || hasPatterns && href.utf8.contains(UInt8(ascii: "%"))
     }
-    return matters ? try QueryCharset(of: page) : nil
+    let isNeeded =
+      checked.map { $0.assets.contains(where: matters) || $0.links.links.contains { matters(to: $0.href) } } == true
+    return isNeeded || followed.contains(where: matters) ? try QueryCharset(of: page) : nil
   }
 }

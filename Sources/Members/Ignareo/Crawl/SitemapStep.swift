@@ -24,6 +24,8 @@ struct SitemapStep: PageStep {
     var filter = position.filter(for: page, steps: CrawlLimits.stepsPerPage)
     filter.list(sitemap)
     output.add(filter.children)
+    // It has at most as many different URLs as its task can add.
+    if !sitemap.isIndex { _ = output.evidence?.setLinks(sitemap.locations, base: position.url.text) }
     return sitemap.locations.count
   }
 }

@@ -160,7 +160,7 @@ final class FetchPipeline {
     }
     try output.commit(to: context)
     let value = value.appending(membersOf: file.appending(membersOf: output.trailingFields ?? .null))
-    return output.linkReport.map { value.appending(membersOf: $0) } ?? value
+    return output.reports.map { value.appending(membersOf: $0) } ?? value
   }
 
   private func warnOfUnreadBody(_ response: HTTPClientResponse) {

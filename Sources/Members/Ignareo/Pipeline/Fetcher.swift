@@ -73,6 +73,9 @@ struct Fetcher {
   @inline(never)
   private func layers(for request: FetchRequest) -> any FetchLayer {
     var layer: any FetchLayer = Transport(context: context)
+    if let (origin, crawl) = visit?.otherSite {
+      layer = OtherSiteLayer(origin: origin, crawl: crawl, context: context, next: layer)
+    }
     if case .oauth2(let credentials) = request.authorization {
       let source = context.runner.tokens.source(for: OAuthClient(credentials: credentials))
       layer = OAuthLayer(source: source, context: context, next: layer)

@@ -138,6 +138,8 @@ final class Page: @unchecked Sendable {
 
   func links() throws -> PageLinks { try cachedDocument?.links ?? PageLinks(text() ?? [], isXML: isXHTML) }
 
+  func references() throws -> PageReferences { try PageReferences(text() ?? [], isXML: isXHTML) }
+
   private var isXHTML: Bool { response.head.mediaType == "application/xhtml+xml" }
 
   private func decode(isJSON: Bool) throws -> [UInt8]? {

@@ -18,8 +18,9 @@ struct PageOutput: Sendable {
   var isConverted = false
   /// Nil unless `each` has found items.
   var itemsHash: UInt64?
-  /// An object with a crawl's `LinkReport`, which ends the value.
-  var linkReport: JSONValue?
+  /// A crawl's `LinkReport`.
+  private var linkReport: JSONValue?
+  var evidence: LinkEvidence?
   /// Set by a step whose value does not describe the response.
   var value: JSONValue?
   /// False if the body belongs neither in the value nor in a file, like the repetition of a listing's last page.
@@ -46,14 +47,27 @@ struct PageOutput: Sendable {
     }
   }
 
+  /// An object with the members that end a crawl's value, and that only the command reads.
+  var reports: JSONValue? {
+    guard linkReport != nil || evidence != nil else { return nil }
+    return .object {
+      $0.member(LinkReport.field, ifPresent: linkReport)
+      $0.member(LinkEvidence.field, ifPresent: evidence?.json)
+    }
+  }
+
   mutating func add(_ found: CrawlChildren) {
     children = children.isEmpty ? found.tasks : children + found.tasks
     isBreadthFirst = isBreadthFirst || found.mustWait
     skipped += found.skipped.map { ($0.key, $0.reason.rawValue) }
     if let warning = found.actionWarning { warnings.append((.actionLinks, warning)) }
     if let warning = found.mergeWarning { warnings.append((.mergedURLs, warning)) }
+    if let skips = found.skipReport {
+      evidence = evidence ?? LinkEvidence()
+      evidence?.skipped = skips.isEmpty ? nil : skips.json
+    }
     guard let report = found.report else { return }
-    linkReport = .object { $0.member(LinkReport.field, report.json) }
+    linkReport = report.json
     guard report.isTruncated else { return }
     let limit = "\(CrawlLimits.reportBytes >> 20) MiB"
     warnings.append((.truncated, "a page has more than \(limit) of URLs, and --skipped lacks the rest of them"))

@@ -1,3 +1,4 @@
+internal import Crawl
 internal import Net
 
 /// The state that a request shares with the others of its flow, crawl or listing, as a browser tab would.
@@ -19,11 +20,15 @@ final class Visit: Sendable {
   /// A flow may need the value of a `Set-Cookie` header, and chooses itself what its result shows.
   let readsCookies: Bool
   let traversal: Traversal?
+  /// Set if the request checks a link to another site.
+  let otherSite: (origin: String, crawl: CrawlPlan)?
 
   init(
     cookies: any CookieSource, refill: CookieLayer.Refill? = nil, referrer: String? = nil,
-    acceptsLoginPage: Bool = false, readsCookies: Bool = false, traversal: Traversal? = nil
+    acceptsLoginPage: Bool = false, readsCookies: Bool = false, traversal: Traversal? = nil,
+    otherSite: (origin: String, crawl: CrawlPlan)? = nil
   ) {
+    self.otherSite = otherSite
     self.traversal = traversal
     (self.cookies, self.refill, self.referrer) = (cookies, refill, referrer)
     (self.acceptsLoginPage, self.readsCookies) = (acceptsLoginPage, readsCookies)

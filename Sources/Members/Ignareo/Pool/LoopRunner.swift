@@ -17,6 +17,7 @@ package final class LoopRunner: @unchecked Sendable {
   let workers: WorkerPools
   let stores: Stores
   let tokens: TokenCache
+  let breakers: CircuitBreakers
   private let attemptLog: AttemptLog?
   /// How long a cancelled task may clean up before its result is given.
   private let patience: Duration
@@ -39,12 +40,13 @@ package final class LoopRunner: @unchecked Sendable {
   init(
     loop: EventLoop, types: TaskTypes, log: Log, http: HTTPClientConfiguration = HTTPClientConfiguration(),
     workers: WorkerPools = .none, stores: Stores = Stores(), tokens: TokenCache = TokenCache(),
-    attemptLog: AttemptLog? = nil, patience: Duration = Limits.cleanUp
+    breakers: CircuitBreakers = CircuitBreakers(), attemptLog: AttemptLog? = nil, patience: Duration = Limits.cleanUp
   ) {
     self.http = http
     self.loop = loop
     self.types = types
     self.log = log
+    self.breakers = breakers
     (self.workers, self.stores, self.tokens) = (workers, stores, tokens)
     (self.attemptLog, self.patience) = (attemptLog, patience)
   }

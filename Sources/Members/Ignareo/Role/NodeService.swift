@@ -64,10 +64,11 @@ package final class NodeService: @unchecked Sendable {
     shards.window = window
     let workers = WorkerPools(types.workers, python: types.python, on: loops, log: log)
     let tokens = TokenCache()
+    let breakers = CircuitBreakers()
     let runners = loops.map {
       LoopRunner(
         loop: $0, types: types, log: log, http: http, workers: workers, stores: stores, tokens: tokens,
-        attemptLog: attemptLog)
+        breakers: breakers, attemptLog: attemptLog)
     }
     let watch = LoopWatch(runners)
     let pool = TaskPool(runners: runners, capacity: capacity, types: types, memory: memory, log: log)

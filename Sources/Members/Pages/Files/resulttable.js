@@ -16,7 +16,7 @@ const bodies = ["json", "body", "body_base64"];
  */
 const metadata = [
   ["status", "url", "http_version", "headers", "bytes", "timing_ms", ...bodies],
-  ["content_type", "location", "truncated", "crawl_links", "follow_matches"],
+  ["content_type", "location", "truncated", "crawl_links", "crawl.links", "follow_matches"],
   ["page", "listing", "page_end", "page_note"],
   ["bytes", "sha256"],
 ];

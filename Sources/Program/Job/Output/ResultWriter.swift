@@ -34,8 +34,6 @@ package final class ResultWriter: @unchecked Sendable {
   @exclusivity(unchecked) private var row: [UInt8] = []
   private var hasEnded = false
   package private(set) var count = 0
-  /// The number of results that are a `CrawlSetup`, and are neither written nor counted.
-  package private(set) var omittedCount = 0
   /// The number of elements in a JSON array so far; nil for any other format.
   private var elements: Int?
 
@@ -72,10 +70,7 @@ package final class ResultWriter: @unchecked Sendable {
   }
 
   package func add(_ line: ArraySlice<UInt8>) {
-    if isCrawl, let setup = CrawlSetup(line) {
-      omittedCount += 1
-      return report(setup.remarks)
-    }
+    if isCrawl, let setup = CrawlSetup(line) { return report(setup.remarks) }
     count += 1
     if selectors.isWatching, let result = try? JSONValue.parse(line) { report(selectors.observe(result)) }
     guard parsesLines || elements != nil else { return output.add(line) }

@@ -75,11 +75,11 @@ final class Preflight: @unchecked Sendable {
     try report(CheckFailure([.oldCoordinator], cause))
   }
 
-  /// An older coordinator would give the tasks to nodes that lack the cache or its store.
-  func checkCacheSupport() async throws(Failure) {
-    guard let coordinator, try await coordinator.messageVersion() ?? .max < MessageVersion.cache else { return }
+  /// An older coordinator would give the tasks to nodes that lack the feature.
+  func checkSupport(of flag: String, since version: Int) async throws(Failure) {
+    guard let coordinator, try await coordinator.messageVersion() ?? .max < version else { return }
     throw Failure(
-      "nothing was sent: the coordinator \(coordinator.url) is too old for --cache; upgrade it, or omit --coordinator",
+      "nothing was sent: the coordinator \(coordinator.url) is too old for \(flag); upgrade it, or omit --coordinator",
       status: .usage)
   }
 

@@ -7,7 +7,7 @@ extension Command {
       "ignareo crawl https://docs.example/ --extract 'title=h1::text' -o pages.csv",
       "ignareo crawl https://shop.example/ --follow a.next --each li --extract name=h3 -o items.csv",
       "ignareo crawl https://docs.example/ --markdown --save docs/ -o pages.csv",
-      "ignareo crawl https://docs.example/ --check-external -o links.csv",
+      "ignareo crawl https://docs.example/ --check-links --report dead.csv",
       "ignareo crawl https://docs.example/guide/ --within /guide/ --save site/ -o saved.csv",
       "ignareo crawl https://docs.example/ --cache cache/ -o changes.csv",
     ],
@@ -19,14 +19,19 @@ extension Command {
       Headers and credentials go only to the origins of the start URLs, and from http to https on their hosts.
       Exit status: 0 every result is ok, 1 one failed or the crawl was stopped, 130 interrupted. A link that gets 404 \
       or 410 is ok, unless you pass --arg 'expect_status=<400'.
+      With --check-links, a dead link gives 1, and one that could not be checked only warns. The findings replace the \
+      results unless you ask for those, and --report FILE then remembers the crawl as --output would.
       \(FailConditions.details)
       """,
     flags: CrawlFlags.flags
   ) { given in
     let flags = try CrawlFlags.forRun(given)
-    var plan = try RunPlan(flags, isCrawl: true)
+    var plan = try RunPlan(flags, isCrawl: true, writesResults: !LinkCheckFlags.replaceResults(given))
     plan.caution = CrawlFlags.caution(for: plan, flags)
-    if !plan.submit.source.isDryRun { plan.coverage = try CrawlCoverage(given) }
+    if !plan.submit.source.isDryRun {
+      plan.coverage = try CrawlCoverage(given)
+      plan.audit = try LinkAudit(given)
+    }
     return try plan.perform(flags)
   }
 }

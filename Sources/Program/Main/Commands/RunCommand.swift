@@ -3,6 +3,7 @@ import Glibc
 import Ignareo
 import Job
 import Loop
+import Messages
 
 extension Command {
   static let runJob = Command(
@@ -36,7 +37,7 @@ extension Command {
 extension RunPlan {
   func perform(_ flags: ScannedFlags) throws -> ExitCode {
     let input = try submit.source.input()
-    let hasOutput = !submit.source.isDryRun && !job.showsResponses
+    let hasOutput = writesResults && !submit.source.isDryRun && !job.showsResponses
     let output = hasOutput ? try OutputFile(submit.output.path ?? "-", besides: input) : nil
     // Under nohup, SIGHUP stays ignored.
     var hangup = sigaction()
@@ -49,6 +50,7 @@ extension RunPlan {
         if node == nil { job.coordinator = client.group.text }
         let cluster = node == nil && !submit.source.isDryRun ? client : nil
         let preflight = Preflight(submit, idempotencyHeader: job.idempotencyHeader, cluster)
+        if audit != nil { try await preflight.checkSupport(of: "--check-links", since: MessageVersion.linkChecks) }
         if let login { plan.submit.secrets = try login.standIns() }
         let reader = try await JobReader(input, job, plan.submit, cache, preflight, on: client.loop)
         var warnings = preflight.warnings

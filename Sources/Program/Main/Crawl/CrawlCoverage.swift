@@ -2,13 +2,12 @@ import Crawl
 import Flags
 import JSON
 import Job
-import Loop
 
 /// Reads all results of a crawl, to tell the user what it has not covered.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class CrawlCoverage: ResultObserver, @unchecked Sendable {
-  private static let reportSign = Array("\"\(LinkReport.field)\":".utf8)
+  private static let reports = [LinkReport.field, LinkEvidence.field].map { (name: $0, sign: Array("\"\($0)\":".utf8)) }
 
   private var skipped: SkippedList?
   /// The user has asked for no more than the start URLs.
@@ -18,25 +17,24 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
   private var pageCount = 0
   private var hasFailure = false
   private var hasBegun = false
+  /// How many results are a `CrawlSetup`, which the user's counts omit.
+  private(set) var setupCount = 0
 
   init(_ flags: ScannedFlags) throws(UsageError) {
-    skipped = try flags.text("skipped").map { path throws(UsageError) in try SkippedList(path: path) }
-    if let path = flags.text("skipped"), let output = flags.text("output"),
-      (try? FileStatus(at: path).isSameFile(as: FileStatus(at: output))) == true
-    {
-      throw flags.error("skipped", "needs a file of its own")
-    }
+    skipped = try SkippedList(flags)
     isBounded = flags.text("depth") == "0" || flags.text("max-pages") == "1"
     follow = FollowWatch(flags)
   }
 
   func begin() {
     (pageCount, hasFailure, hasBegun) = (0, false, true)
+    setupCount = 0
     follow.reset()
     skipped?.removeAll()
   }
 
   func add(_ line: ArraySlice<UInt8>) {
+    if CrawlSetup(line) != nil { setupCount += 1 }
     guard skipped != nil || pageCount < 2 || follow.isWatching, let result = try? JSONValue.parse(line) else { return }
     follow.observe(result)
     skipped?.add(result)
@@ -45,12 +43,14 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     hasFailure = hasFailure || result["status"]?.isString("ok") != true
   }
 
-  /// A result without its `LinkReport`, which it has if the crawl began with `--skipped`.
+  /// A result without the members that it has if the crawl began with `--skipped` or `--check-links`.
   func shown(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    guard line.firstMatch(of: Self.reportSign) != nil, let result = try? JSONValue.parse(line),
-      let value = result["value"], value[LinkReport.field]?.kind == .object
-    else { return line }
-    return result.setting("value", to: value.setting(LinkReport.field, to: nil)).bytes
+    Self.reports.reduce(line) { line, report in
+      guard line.firstMatch(of: report.sign) != nil, let result = try? JSONValue.parse(line),
+        let value = result["value"], value[report.name]?.kind == .object
+      else { return line }
+      return result.setting("value", to: value.setting(report.name, to: nil)).bytes
+    }
   }
 
   /// Writes the file of `--skipped`.

@@ -41,13 +41,14 @@ enum CrawlFlags {
       "next-total", "curl", "read-store", "sha256", "ok-if", "repeatable",
     ])
 
-  static let flags = own + RunPlan.flags.filter { !withheld.contains($0.name) }
+  static let flags = own + LinkCheckFlags.flags + RunPlan.flags.filter { !withheld.contains($0.name) }
 
   static func forRun(_ flags: ScannedFlags) throws(UsageError) -> ScannedFlags {
     let (urls, credentials) = try startURLs(flags.operands)
     let arguments = try self.arguments(flags, urls, credentials)
     try check(arguments, url: urls[0], flags)
-    try checkSkipped(flags)
+    try ReportFile.check("skipped", in: flags)
+    try LinkCheckFlags.check(flags)
     var run = flags
     run.declareAbsent(RunPlan.flags)
     run.operands = [urls[0]]
@@ -111,7 +112,9 @@ enum CrawlFlags {
         if flags.has("skipped") { crawl.member("list_links", true) }
         crawl.member("depth", ifPresent: depth)
         crawl.member("max_pages", ifPresent: maxPages)
-        for name in ["sitemap", "check-external", "ignore-robots", "follow-actions"] where flags.has(name) {
+        let checksExternal = flags.has("check-links") ? !flags.has("internal-only") : flags.has("check-external")
+        for name in ["sitemap", "check-external", "check-links", "ignore-robots", "follow-actions"]
+        where name == "check-external" ? checksExternal : flags.has(name) {
           crawl.member(name.replacing("-", with: "_"), true)
         }
       }
@@ -152,15 +155,6 @@ enum CrawlFlags {
     throw fault.hasPrefix("/args/extract/")
       ? flags.error("extract", String(fault.trimmingPrefix("/args/extract/")))
       : flags.error("arg", String(fault.trimmingPrefix("/args/")))
-  }
-
-  private static func checkSkipped(_ flags: ScannedFlags) throws(UsageError) {
-    guard let path = flags.text("skipped") else { return }
-    if let refusal = ResultFormat.refusal(ofFileName: path) {
-      throw flags.error("skipped", "'\(Table.printable(path))': \(refusal.prefix { $0 != ";" }); use .csv or .ndjson")
-    }
-    guard path != "-" else { throw flags.error("skipped", "needs a file of its own") }
-    guard !flags.has("detach") else { throw flags.error("skipped", "is written when the crawl ends; omit --detach") }
   }
 
   /// Of a table. They are named, because the first results may all lack some.

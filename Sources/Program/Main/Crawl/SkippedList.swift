@@ -14,8 +14,9 @@ struct SkippedList {
 
   /// The crawl began without `--skipped`, and its tasks keep the options of the first.
   private(set) var lacksReports = false
-  private let output: OutputFile
-  private var choice = OutputChoice()
+  private let file: ReportFile
+  /// The spool is incomplete.
+  private var failure: JobError?
   /// A line `[URL,GROUP,REFERRER]` for each URL in `reported`.
   private var spool = LineFile()
   private var reported: Set<OnceKey> = []
@@ -23,12 +24,10 @@ struct SkippedList {
   private var requested: Set<OnceKey> = []
   private var requestedKeys: Set<OnceKey> = []
 
-  init(path: String) throws(UsageError) {
-    output = try OutputFile(path, flag: "skipped")
-    choice.path = path
-    choice.format = ResultFormat(fileName: path) ?? .lines
-    choice.columns = ["url", "reason", "referrer"]
-    choice.isArray = path.lowercased().hasSuffix(".json")
+  /// Nil without the flag.
+  init?(_ flags: ScannedFlags) throws(UsageError) {
+    guard let file = try ReportFile("skipped", in: flags, columns: ["url", "reason", "referrer"]) else { return nil }
+    self.file = file
   }
 
   mutating func removeAll() { (spool, reported, requested, requestedKeys) = (LineFile(), [], [], []) }
@@ -52,23 +51,16 @@ struct SkippedList {
   /// - Parameter isComplete: if not, a URL that was offered may still get its result.
   /// - Returns: how many URLs it has listed.
   func write(isComplete: Bool) throws(Failure) -> Int {
-    let writer = ResultWriter(choice, output, emit: Terminal.show)
-    output.begin()
-    let reader = LineFile.Reader(spool)
-    while let line = try Failure.wrapping(reader.nextLine) {
-      guard let entry = JSONValue(trusted: line).elements, let url = entry[0].string,
-        let reason = reason(of: url, in: entry[1].string ?? "", isComplete: isComplete)
-      else { continue }
-      let row = JSONValue.object {
-        $0.member("url", url)
-        $0.member("reason", reason)
-        $0.member("referrer", entry[2])
+    if let failure { throw Failure(failure) }
+    return try file.write { add throws(Failure) in
+      let reader = LineFile.Reader(spool)
+      while let line = try Failure.wrapping(reader.nextLine) {
+        guard let entry = JSONValue(trusted: line).elements, let url = entry[0].string,
+          let reason = reason(of: url, in: entry[1].string ?? "", isComplete: isComplete)
+        else { continue }
+        add([entry[0], .string(reason), entry[2]])
       }
-      writer.add(row.bytes)
     }
-    writer.end()
-    try Failure.wrapping(output.sync)
-    return writer.count
   }
 
   /// Nil if the URL is not listed.
@@ -86,10 +78,10 @@ struct SkippedList {
     return reported.count < Self.rememberedLimit ? reported.insert(key).inserted : !reported.contains(key)
   }
 
-  private func append(_ url: JSONValue, _ group: String, _ referrer: JSONValue?) {
+  private mutating func append(_ url: JSONValue, _ group: String, _ referrer: JSONValue?) {
     let entry = JSONValue.writing { writer in
       writer.array { list in for cell in [url, .string(group), referrer ?? .null] { list.value(cell) } }
     }
-    do { try spool.append(entry.bytes) } catch { output.fail(error) }
+    do { try spool.append(entry.bytes) } catch { failure = failure ?? error }
   }
 }

@@ -47,7 +47,7 @@ struct JobReader {
     try add(lines: [0x0a])
     try finish()
     try await preflight.checkCoordinator()
-    if cache != nil { try await preflight.checkCacheSupport() }
+    if cache != nil { try await preflight.checkSupport(of: "--cache", since: MessageVersion.cache) }
     tasks.marksSharedNames = try await preflight.check(tasks.downloadNames, hasEarlierRows: job.sendsOnlyNew)
     if let files = submit.request.files { try await digestUploads(in: files, on: loop) }
   }

@@ -1,3 +1,4 @@
+import Crawl
 import Flags
 import JSON
 import Job
@@ -32,7 +33,7 @@ struct JobRun: Sendable {
     let stream = plan.job.stateDirectory == nil ? output : nil
     view = events ?? TerminalView(stream.map { ResultWriter(plan.submit.output, $0, emit: Terminal.show) })
     backend = ClusterBackend(plan, tasks, inputName: inputName, client, interruption, view)
-    let name = plan.submit.output.path ?? plan.resumeDirectory?.path ?? "-"
+    let name = plan.submit.output.path ?? plan.resumeDirectory?.path ?? (plan.writesResults ? "-" : "the crawl")
     messages = JobMessages(
       job: plan.job, output: Table.printable(name), mayGrow: tasks.mayGrow,
       rereadsPages: tasks.hasPages && !tasks.hasSideEffects, hasUploads: tasks.hasUploads,
@@ -91,6 +92,7 @@ struct JobRun: Sendable {
       // A remembered job has `FinalResults`, with those of its earlier runs.
       if plan.job.stateDirectory == nil {
         plan.coverage?.add(result)
+        plan.audit?.add(result)
         changes?.add(result)
       }
       view.add(plan.coverage?.shown(result) ?? result)
@@ -115,6 +117,7 @@ struct JobRun: Sendable {
     guard plan.job.first != 0 else { return .well }
     let batch = try await job.submit()
     plan.coverage?.begin()
+    plan.audit?.begin()
     do {
       switch try await job.follow(batch) {
       case .detached: return Self.detach(from: batch)
@@ -129,21 +132,24 @@ struct JobRun: Sendable {
     var warnings = view.endResults()
     warnings.add(inputWarnings)
     if let failure = view.failure { throw Failure(failure) }
-    warnings.add(try review(isComplete: true))
-    guard let status = try await conclude(totals: nil, omitted: view.omittedResults, warnings) else { return .well }
+    let findings = try review(isComplete: true)
+    warnings.add(findings.warnings)
+    let omitted = plan.coverage?.setupCount ?? 0
+    guard let status = try await conclude(totals: nil, omitted: omitted, warnings, findings.links) else { return .well }
     if status.unknown > 0 {
       view.alert("tasks with the status unknown may have taken effect; check them at the server")
     }
-    return try judge(status)
+    return try judge(status, findings.links)
   }
 
   private func run(_ runner: JobRunner, planWarnings: () -> WarningCounts) async throws -> ExitCode {
     let figures = ResultFigures(for: plan.submit.conditions)
-    let observers: [(any ResultObserver)?] = [plan.coverage, figures, changes]
+    let observers: [(any ResultObserver)?] = [plan.coverage, plan.audit, figures, changes]
     let results = FinalResults(
       plan.submit.output, to: output, observers: observers.compactMap(\.self), emit: Terminal.show)
     let ending = try await outcome(of: runner, to: results)
-    let (shownWarnings, omitted) = (view.endResults(), results.writer?.omittedCount ?? view.omittedResults)
+    let shownWarnings = view.endResults()
+    let omitted = plan.coverage?.setupCount ?? 0
     switch ending {
     case .detached(let batch): return Self.detach(from: batch)
     case .nothingToResend:
@@ -164,8 +170,10 @@ struct JobRun: Sendable {
         events?.show(.warning(code: entry.code, entry.example))
       }
       warnings.add(planWarnings())
-      warnings.add(try review(isComplete: totals.pending == 0 && totals.cancelled == 0))
-      let last = try await conclude(totals: all, omitted: omitted, warnings, outputIndexes: runner.outputIndexes)
+      let findings = try review(isComplete: totals.pending == 0 && totals.cancelled == 0)
+      warnings.add(findings.warnings)
+      let last = try await conclude(
+        totals: all, omitted: omitted, warnings, findings.links, outputIndexes: runner.outputIndexes)
       for entry in results.warnings.entries where last == nil {
         let text = "\(Quantity.counted(entry.count, "stored result")): \(entry.example)"
         view.show(.warning(code: entry.code, Table.printable(text)))
@@ -175,24 +183,25 @@ struct JobRun: Sendable {
       if tasks.hasPages, tasks.hasSideEffects, totals.failed > 0 || last?.skipped.isEmpty == false {
         view.inform("to change --next, --next-while or --max-pages, add --fresh, which sends every request again")
       }
-      return try judge(status(of: totals, last, figures, results.warnings, jobWarnings: warnings))
+      return try judge(status(of: totals, last, figures, results.warnings, jobWarnings: warnings), findings.links)
     }
   }
 
   /// Reports what only all results together show.
-  ///
-  /// - Returns: the warnings for the summary.
-  private func review(isComplete: Bool) throws(Failure) -> WarningCounts {
+  private func review(isComplete: Bool) throws(Failure) -> (warnings: WarningCounts, links: LinkSummary?) {
     let last = backend.ended?.status
     let isComplete = isComplete && last.map { $0.state == "done" && $0.cancelled == 0 } != false
     var warnings = WarningCounts()
     var notices = try plan.coverage?.end(isComplete: isComplete, skipped: last?.skipped ?? []) ?? []
     if let (code, text) = changes?.warning { notices.append(.warning(code: code, text)) }
+    let links = try plan.audit?.end(isComplete: isComplete)
+    // A program learns of dead links from the warning, and a person from the list and the exit status.
+    notices += (events == nil ? [.unchecked] : [.dead, .unchecked]).compactMap { links?.warning(about: $0) }
     for notice in notices {
       if case .warning(let code, let text) = notice { warnings.add(code: code, text) }
       view.show(notice)
     }
-    return warnings
+    return (warnings, links)
   }
 
   private static func detach(from batch: String) -> ExitCode {
@@ -210,11 +219,23 @@ struct JobRun: Sendable {
 
   /// Prints the summary of the last batch; nil if this run has sent nothing.
   private func conclude(
-    totals: JobTotals?, omitted omittedResults: Int, _ warnings: WarningCounts, outputIndexes: [Int32] = []
+    totals: JobTotals?, omitted omittedResults: Int, _ warnings: WarningCounts, _ links: LinkSummary?,
+    outputIndexes: [Int32] = []
   ) async throws
     -> BatchStatus?
   {
     let counted = totals?.omitting(omittedResults)
+    let hasResultsOnStandardOutput = events != nil || output?.isStandardOutput == true
+    // Last, where a reader of a terminal or a CI log looks first.
+    defer {
+      if let text = links?.text {
+        if hasResultsOnStandardOutput || plan.submit.wantsJSON {
+          view.inform(text)
+        } else {
+          Terminal.write(text + "\n")
+        }
+      }
+    }
     guard let (document, status, took) = backend.ended else {
       if plan.submit.wantsJSON, let counted { Terminal.write(Self.document(.null, with: counted).line) }
       return nil
@@ -230,9 +251,9 @@ struct JobRun: Sendable {
     batch.outputWarnings = warnings
     return try await BatchConclusion(
       printing: shown, batch, took: took, plan.submit, client,
-      hasResultsOnStandardOutput: events != nil || output?.isStandardOutput == true,
+      hasResultsOnStandardOutput: hasResultsOnStandardOutput,
       resumption: backend.resumptions[status.id], omitted: omitted, outputIndexes: outputIndexes,
-      changes: changes?.json, view: view
+      findings: ["changes": changes?.json, "links": links?.json], view: view
     ).batch
   }
 
@@ -257,10 +278,11 @@ struct JobRun: Sendable {
   }
 
   /// A program sees failed tasks among its results. Any other failure must not look like a complete job to it.
-  private func judge(_ status: BatchStatus) throws(Failure) -> ExitCode {
+  private func judge(_ status: BatchStatus, _ links: LinkSummary?) throws(Failure) -> ExitCode {
     let conditions = plan.submit.conditions
     let code = conditions.judge(status, view.inform)
-    guard events != nil, code != .well else { return code }
+    guard code != .well else { return links?.dead ?? 0 > 0 ? .failed : .well }
+    guard events != nil else { return code }
     if let condition = conditions.all.first(where: { $0.verdict(on: status).hasFailed }) {
       throw Failure("the condition '\(condition.text)' holds: \(condition.verdict(on: status).measured)")
     }

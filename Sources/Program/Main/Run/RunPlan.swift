@@ -31,8 +31,12 @@ struct RunPlan: Sendable {
   var caution: String?
   /// Nil for anything but a crawl that runs.
   var coverage: CrawlCoverage?
+  /// Nil without `--check-links`.
+  var audit: LinkAudit?
+  /// False if a link check has only its findings to show.
+  let writesResults: Bool
 
-  init(_ flags: ScannedFlags, isCrawl: Bool = false) throws(UsageError) {
+  init(_ flags: ScannedFlags, isCrawl: Bool = false, writesResults: Bool = true) throws(UsageError) {
     let isEmbedded = !flags.has("coordinator")
     if isEmbedded, let flag = ["detach", "open", "results-to", "secure", "ca"].first(where: flags.isOnCommandLine) {
       throw flags.error(flag, "needs a cluster; name its coordinator with --coordinator")
@@ -43,7 +47,8 @@ struct RunPlan: Sendable {
     if flags.has("events"), let flag = ["json", "detach"].first(where: flags.has) {
       throw flags.error(flag, "does not apply to a job whose results a program reads")
     }
-    submit = try SubmitPlan(flags, isEmbedded: isEmbedded, isJob: true, defaultLimit: "auto")
+    self.writesResults = writesResults
+    submit = try SubmitPlan(flags, isEmbedded: isEmbedded, isJob: writesResults, defaultLimit: "auto")
     node = isEmbedded ? try NodeConfiguration(tuning: flags) : nil
     login = try LoginFlag(flags, submit, isCrawl: isCrawl)
     cache = try CacheFlags(flags, submit, isEmbedded: isEmbedded)
@@ -66,7 +71,9 @@ struct RunPlan: Sendable {
       }
     }
     job.start = submit.request.startAt.map { (flags.text("at") ?? "", $0) }
-    if let path = submit.output.path, path != "-", (try? FileStatus(at: path).isRegular) != false {
+    if let path = writesResults ? submit.output.path : flags.text("report"), path != "-",
+      (try? FileStatus(at: path).isRegular) != false
+    {
       job.stateDirectory = path + ".ignareo"
     }
     try readEventFlags(flags)

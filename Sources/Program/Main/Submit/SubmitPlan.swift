@@ -53,7 +53,7 @@ struct SubmitPlan: Sendable {
 
   /// - Parameters:
   ///   - isEmbedded: the tasks run in this process.
-  ///   - isJob: for `run`, which always writes results.
+  ///   - isJob: for `run`, which writes results even without `--output`.
   init(_ flags: ScannedFlags, isEmbedded: Bool = false, isJob: Bool = false, defaultLimit: String? = nil)
     throws(UsageError)
   {

@@ -17,11 +17,11 @@ struct BatchConclusion {
   ///   - resumption: the time before it does not count as lateness.
   ///   - omitted: how many results of the batch are a `CrawlSetup`.
   ///   - outputIndexes: by index in the batch, that in the output of a job that has taken several batches.
-  ///   - changes: the counts of a `ChangeTally`.
+  ///   - findings: further members of the summary, which only the command can count.
   init(
     printing answer: JSONValue, _ batch: BatchStatus, took: Duration?, _ plan: SubmitPlan, _ client: ClusterClient,
     hasResultsOnStandardOutput: Bool, resumption: Resumption? = nil, omitted: Int = 0, outputIndexes: [Int32] = [],
-    changes: JSONValue? = nil, view: any NoticeView = NoticePrinter()
+    findings: KeyValuePairs<String, JSONValue?> = [:], view: any NoticeView = NoticePrinter()
   ) async throws(Failure) {
     let by = plan.summaryBy.map { "?by=\(PercentEncoding.encoded($0))" } ?? ""
     // It may read every result, which may be more than a minute's work.
@@ -31,7 +31,7 @@ struct BatchConclusion {
     if let errors = summary["errors"], !outputIndexes.isEmpty {
       summary = summary.setting("errors", to: Self.renumbered(errors, outputIndexes))
     }
-    if let changes { summary = summary.setting("changes", to: changes) }
+    for case (let name, let value?) in findings { summary = summary.setting(name, to: value) }
     var starts = StartSpan(batch, summary: summary)
     if let resumption, plan.limit?["rate_per_s"] != nil {
       starts = try await StartSpan(batch, since: resumption, client)

@@ -14,7 +14,6 @@ import Pagination
 final class EventWriter: JobView, @unchecked Sendable {
   let drawsProgress = false
   let needsValidation = false
-  private(set) var omittedResults = 0
 
   private let output: OutputFile
   private let isCrawl: Bool
@@ -80,7 +79,6 @@ final class EventWriter: JobView, @unchecked Sendable {
     resultWarnings.add(ofResult: line)
     for entry in resultWarnings.entries[known...] { show(.warning(code: entry.code, entry.example)) }
     if isCrawl, let setup = CrawlSetup(line) {
-      omittedResults += 1
       for text in setup.remarks { warn("robots_unreachable", text) }
       return
     }

@@ -18,8 +18,6 @@ protocol JobView: NoticeView, ResultSink {
   var failure: JobError? { get }
   /// Whether each result must be validated as JSON first.
   var needsValidation: Bool { get }
-  /// How many results it has left out: see `CrawlSetup`.
-  var omittedResults: Int { get }
 
   /// Call it after the last result.
   ///

@@ -12,7 +12,6 @@ final class TerminalView: JobView {
   var drawsProgress: Bool { printer.drawsProgress }
   var failure: JobError? { writer?.output.failure }
   var needsValidation: Bool { writer?.parsesLines ?? false }
-  var omittedResults: Int { writer?.omittedCount ?? 0 }
 
   func show(_ notice: Notice) { printer.show(notice) }
   func add(_ result: ArraySlice<UInt8>) { writer?.add(result) }

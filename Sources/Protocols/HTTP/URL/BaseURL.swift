@@ -10,6 +10,12 @@ package struct BaseURL: Sendable {
     url = declared.flatMap { ParsedURL($0, base: own) } ?? own
   }
 
+  /// Nil if the page's own URL is not valid.
+  package var text: String? { url?.text }
+
+  /// Nil for an invalid reference.
+  package func url(of reference: String) -> ParsedURL? { ParsedURL(reference, base: url) }
+
   /// As in a browser, an invalid reference stays as it is.
-  package func resolve(_ reference: String) -> String { ParsedURL(reference, base: url)?.text ?? reference }
+  package func resolve(_ reference: String) -> String { self.url(of: reference)?.text ?? reference }
 }

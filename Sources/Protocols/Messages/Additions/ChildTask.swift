@@ -6,8 +6,8 @@ package struct ChildTask: Sendable {
     /// A task object. Where it is silent, it has its parent's type, attempts, priority, `where` and limit.
     case task(JSONValue)
     /// Changes to the parent task, which only the coordinator has as it was submitted. Objects are merged three levels
-    /// deep, as in `{"args":{"vars":{"page":2}}}`; any other value, null included, replaces the parent's. The parent's
-    /// `once`, `delay_s` and `start_at` are not inherited.
+    /// deep, as in `{"args":{"vars":{"page":2}}}`; any other value, null included, replaces the parent's. In `limit`,
+    /// null removes a member. The parent's `once`, `delay_s` and `start_at` are not inherited.
     case again(JSONValue)
   }
 

@@ -1,0 +1,87 @@
+/// All that a page refers to, and the ids that links to it may name.
+///
+/// The content of a `template` does not count, because its URLs often have placeholders.
+package struct PageReferences: Sendable {
+  package var links: PageLinks
+  /// The URLs of images, scripts, style sheets, media and other `link` elements, in the form of `Link.href`.
+  package var assets: [String]
+  /// Each `id`, and the `name` of each `a`, with character references decoded.
+  package let ids: [String]
+  /// Whether `<meta http-equiv=refresh>` leads to another page.
+  package let isForwarding: Bool
+}
+
+extension PageReferences {
+  /// - Parameter isXML: for XHTML, where `<script/>` has no content.
+  package init(_ utf8: [UInt8], isXML: Bool = false) {
+    self = TagScanner.scan(utf8, isXML: isXML, into: ReferenceCollector()).result
+  }
+}
+
+private struct ReferenceCollector: TagCollector {
+  /// These name a host, an endpoint for POST or a vocabulary, none of which has to respond to GET.
+  private static let skippedRelations: [StaticString] = [
+    "preconnect", "dns-prefetch", "pingback", "webmention", "hub", "edituri", "profile",
+  ]
+
+  private var links = LinkCollector()
+  private var assets: [String] = []
+  private var ids: [String] = []
+  private var isForwarding = false
+  private var openTemplates = 0
+
+  var result: PageReferences {
+    PageReferences(links: links.result, assets: assets, ids: ids, isForwarding: isForwarding)
+  }
+
+  var awaitsEndTag: Bool { openTemplates > 0 }
+
+  static func reads(_ name: Bytes) -> Bool { true }
+
+  mutating func startTag(_ name: Bytes, _ tokenizer: Tokenizer) {
+    if let id = tokenizer.attribute("id") ?? tokenizer.attribute("xml:id") { add(id: id) }
+    if name.equals("a"), let id = tokenizer.attribute("name") { add(id: id) }
+    if name.equals("template") { openTemplates += 1 }
+    guard openTemplates == 0, !tokenizer.attributes.isEmpty || name.equals("script") else { return }
+    links.startTag(name, tokenizer)
+    addAssets(of: name, tokenizer)
+    if name.equals("meta"), tokenizer.lists("refresh", in: "http-equiv") {
+      isForwarding = isForwarding || tokenizer.attribute("content")?.contains(where: \.isLetter) == true
+    }
+  }
+
+  mutating func endTag(_ name: Bytes) { if openTemplates > 0, name.equals("template") { openTemplates -= 1 } }
+
+  private mutating func addAssets(of name: Bytes, _ tokenizer: Tokenizer) {
+    if name.equals("img") || name.equals("source") {
+      add(tokenizer.attribute("src")?.urlText)
+      for url in tokenizer.attribute("srcset")?.sourceSetURLs ?? [] { add(url) }
+    } else if name.equals("script") || name.equals("audio") || name.equals("track") || name.equals("embed") {
+      add(tokenizer.attribute("src")?.urlText)
+    } else if name.equals("video") {
+      add(tokenizer.attribute("src")?.urlText)
+      add(tokenizer.attribute("poster")?.urlText)
+    } else if name.equals("input"), tokenizer.lists("image", in: "type") {
+      add(tokenizer.attribute("src")?.urlText)
+    } else if name.equals("object") {
+      add(tokenizer.attribute("data")?.urlText)
+    } else if name.equals("use") || name.equals("image") {
+      add((tokenizer.attribute("href") ?? tokenizer.attribute("xlink:href"))?.urlText)
+    } else if name.equals("link"), Self.isAsset(link: tokenizer) {
+      add(tokenizer.attribute("href")?.urlText)
+      for url in tokenizer.attribute("imagesrcset")?.sourceSetURLs ?? [] { add(url) }
+    }
+  }
+
+  /// `LinkCollector` has `next` and `prev`.
+  private static func isAsset(link tokenizer: Tokenizer) -> Bool {
+    !(skippedRelations + ["next", "prev"]).contains { tokenizer.lists($0, in: "rel") }
+  }
+
+  /// Scripts often insert the sprites that `<use href="#icon">` names.
+  private mutating func add(_ url: String?) {
+    if let url, let first = url.utf8.first, first != UInt8(ascii: "#") { assets.append(url) }
+  }
+
+  private mutating func add(id: Bytes) { if !id.isEmpty { ids.append(TextDecoder.attribute.string(id)) } }
+}

@@ -1,0 +1,88 @@
+/// Gathers what it needs of a page from the tags alone.
+protocol TagCollector: SendableMetatype {
+  /// Whether `startTag` has a use for the tag.
+  static func reads(_ name: Bytes) -> Bool
+  /// While this is false, the scanner may skip end tags.
+  var awaitsEndTag: Bool { get }
+
+  /// - Parameter tokenizer: has the tag's attributes.
+  mutating func startTag(_ name: Bytes, _ tokenizer: Tokenizer)
+  mutating func endTag(_ name: Bytes)
+}
+
+extension TagCollector {
+  var awaitsEndTag: Bool { false }
+
+  func endTag(_ name: Bytes) {}
+}
+
+/// Passes a page's tags to a collector without building a tree.
+struct TagScanner<Collector: TagCollector> {
+  private var tokenizer: Tokenizer
+  private var collector: Collector
+  /// How many `svg` and `math` elements are open. In them, `<title/>` and `<script/>` have no content.
+  private var foreignDepth = 0
+  private let isXML: Bool
+
+  /// - Parameter isXML: for XHTML, where `<script/>` has no content.
+  static func scan(_ utf8: [UInt8], isXML: Bool, into collector: Collector) -> Collector {
+    utf8.withUnsafeBufferPointer { source in
+      var scanner = TagScanner(tokenizer: Tokenizer(source), collector: collector, isXML: isXML)
+      scanner.scan()
+      return scanner.collector
+    }
+  }
+
+  private mutating func scan() {
+    while true {
+      if foreignDepth == 0, !collector.awaitsEndTag { tokenizer.skipTags(unless: Self.isRelevant) }
+      switch tokenizer.next() {
+      case .startTag(let name, let isSelfClosing): startTag(tokenizer.source.part(name), isSelfClosing: isSelfClosing)
+      case .endTag(let name): endTag(tokenizer.source.part(name))
+      case .end: return
+      default: break
+      }
+    }
+  }
+
+  private mutating func startTag(_ name: Bytes, isSelfClosing: Bool) {
+    collector.startTag(name, tokenizer)
+    if Self.isForeignRoot(name), !isSelfClosing {
+      foreignDepth += 1
+      tokenizer.allowsCDATA = true
+    }
+    if foreignDepth == 0 && !isXML || !isSelfClosing {
+      tokenizer.state = .inside(name)
+    } else {
+      collector.endTag(name)
+    }
+  }
+
+  private mutating func endTag(_ name: Bytes) {
+    collector.endTag(name)
+    guard foreignDepth > 0, Self.isForeignRoot(name) else { return }
+    foreignDepth -= 1
+    tokenizer.allowsCDATA = foreignDepth > 0
+  }
+
+  @inline(__always)
+  private static func isRelevant(_ name: Bytes) -> Bool {
+    Collector.reads(name) || isForeignRoot(name) || Tokenizer.State.inside(name) != .data
+  }
+
+  @inline(__always)
+  private static func isForeignRoot(_ name: Bytes) -> Bool { name.equals("svg") || name.equals("math") }
+}
+
+extension Tokenizer.State {
+  /// For the content of an HTML element.
+  @inline(__always)
+  static func inside(_ name: Bytes) -> Tokenizer.State {
+    guard name.count >= 3 else { return .data }
+    if name.equals("script") { return .script }
+    if name.equals("title") || name.equals("textarea") { return .rcdata }
+    if name.equals("style") || name.equals("iframe") || name.equals("xmp") { return .rawText }
+    if name.equals("noembed") || name.equals("noframes") { return .rawText }
+    return name.equals("plaintext") ? .plainText : .data
+  }
+}

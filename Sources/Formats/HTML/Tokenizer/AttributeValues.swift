@@ -1,0 +1,41 @@
+extension UnsafeBufferPointer<UInt8> {
+  /// An attribute's value as a URL: decoded, and without surrounding whitespace.
+  var urlText: String {
+    let start = skipSpaces(from: 0)
+    var end = count
+    while end > start, self[end - 1].isSpace { end -= 1 }
+    return TextDecoder.attribute.string(part(start..<end))
+  }
+
+  /// The URLs in the value of `srcset`. A comma ends one only before whitespace, so a URL may contain commas (HTML
+  /// Standard, "parse a srcset attribute").
+  var sourceSetURLs: [String] {
+    var urls: [String] = []
+    var index = 0
+    while let start = self[index...].firstIndex(where: { !$0.isSpace && !("," ~= $0) }) {
+      index = self[start...].firstIndex(where: \.isSpace) ?? count
+      var end = index
+      while has(",", at: end - 1) { end -= 1 }
+      urls.append(part(start..<end).urlText)
+      // Descriptors such as `2x` last until the next comma.
+      if end == index { index = find(",", from: index) }
+    }
+    return urls
+  }
+}
+
+extension Tokenizer {
+  /// Whether an attribute of the last start tag has the word among others, between spaces or commas.
+  func lists(_ word: StaticString, in name: StaticString) -> Bool {
+    guard let value = attribute(name) else { return false }
+    var start = 0
+    var isValue = false
+    for end in 0...value.count where end == value.count || value[end].isSpace || value.has(",", at: end) {
+      if !isValue, value.part(start..<end).equals(word) { return true }
+      // `max-image-preview: none` is not the directive `none`.
+      if end > start { isValue = value.has(":", at: end - 1) }
+      start = end + 1
+    }
+    return false
+  }
+}

@@ -1,0 +1,62 @@
+import HTTP
+import JSON
+import Messages
+
+/// The ids of all pages of a link check, at four bytes each.
+struct AnchorIndex {
+  /// The ids of one page.
+  struct Page {
+    fileprivate let hashes: Range<Int32>
+    fileprivate let doubt: LinkEvidence.Doubt?
+  }
+
+  /// 128 MiB. The anchors of further pages are unchecked.
+  private static let capacity = 32 << 20
+  /// Code forges put this before the ids in a rendered file, and a script adds it to the fragment.
+  private static let forgePrefix = Array("user-content-".utf8)
+  private static let textDirective = Array(":~:".utf8)
+
+  /// Sorted within each page.
+  private var hashes: [UInt32] = []
+
+  mutating func add(_ ids: [String], doubt: LinkEvidence.Doubt?) -> Page {
+    let start = Int32(hashes.count)
+    guard hashes.count + ids.count <= Self.capacity else { return Page(hashes: start..<start, doubt: .truncated) }
+    hashes += ids.map { Self.hash($0.utf8) }.sorted()
+    return Page(hashes: start..<Int32(hashes.count), doubt: doubt)
+  }
+
+  /// Nil if a browser finds the fragment (HTML Standard, "the indicated part of the document"), or needs no element.
+  ///
+  /// - Parameter fragment: percent-encoded, without its `#`.
+  func problem(of fragment: String, in page: Page) -> LinkProblem? {
+    let whole = Array(fragment.utf8)[...]
+    let written = whole[..<(whole.firstMatch(of: Self.textDirective) ?? whole.endIndex)]
+    let decoded = PercentEncoding.decoded(written, plusIsSpace: false)
+    // `#/` and `#!` begin the routes of a single-page application.
+    guard let first = decoded.first, first != .slash, first != UInt8(ascii: "!"), decoded[...].lowercased != "top",
+      ![Array(written), decoded, Self.forgePrefix + decoded].contains(where: { contains($0, in: page) })
+    else { return nil }
+    let missing = "the page has no anchor #\(String(decoding: decoded.prefix(200), as: UTF8.self))"
+    return switch page.doubt {
+    case .truncated: .unchecked("\(missing) in the part that was read")
+    case .scripts: .unchecked("\(missing), but it seems to be built by scripts")
+    case .forwarding: .unchecked("\(missing), but it forwards to another page")
+    case nil where written.contains(.equals): .unchecked("\(missing), but that may be a parameter for a script")
+    case nil: .dead(missing)
+    }
+  }
+
+  private func contains(_ id: [UInt8], in page: Page) -> Bool {
+    let hash = Self.hash(id)
+    var range = Int(page.hashes.lowerBound)..<Int(page.hashes.upperBound)
+    while !range.isEmpty {
+      let middle = range.lowerBound + range.count / 2
+      if hashes[middle] == hash { return true }
+      range = hashes[middle] < hash ? middle + 1..<range.upperBound : range.lowerBound..<middle
+    }
+    return false
+  }
+
+  private static func hash(_ id: some Sequence<UInt8>) -> UInt32 { UInt32(OnceKey(id).hash >> 32) }
+}

@@ -1,0 +1,29 @@
+/// Why a link is not fine.
+package struct LinkProblem: Hashable, Sendable {
+  package enum Verdict: String, Sendable { case dead, unchecked }
+
+  package let verdict: Verdict
+  package let reason: String
+
+  static func dead(_ reason: String) -> LinkProblem { LinkProblem(verdict: .dead, reason: reason) }
+  static func unchecked(_ reason: String) -> LinkProblem { LinkProblem(verdict: .unchecked, reason: reason) }
+}
+
+extension LinkProblem {
+  /// Nil for a link that the user has left out.
+  init?(skippedFor reason: SkipReason) {
+    switch reason {
+    case .scope, .excluded: return nil
+    case .redirects: self = .dead("more than \(CrawlLimits.redirects) redirects")
+    case .robots: self = .unchecked("robots.txt disallows it; for your own site, use --ignore-robots")
+    case .robotsUnreachable: self = .unchecked("its robots.txt is unreachable")
+    case .nofollow: self = .unchecked("it is nofollow; for your own site, use --ignore-robots")
+    case .depth: self = .unchecked("it is beyond the limit for the depth")
+    case .tooManyLinks: self = .unchecked("its page has too many links")
+    case .action: self = .unchecked("it looks like an action link, which may log out or change data")
+    case .secret: self = .unchecked("it would send a secret to another origin")
+    case .longURL, .deepPath, .repeatingPath, .calendar, .emptyPages:
+      self = .unchecked("it looks like a crawler trap (\(reason.rawValue)); --include REGEX checks it")
+    }
+  }
+}

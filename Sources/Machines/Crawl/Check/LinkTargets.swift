@@ -1,0 +1,133 @@
+import HTTP
+import JSON
+import Messages
+
+/// The outcome of each URL that a link check has requested, in some 40 bytes.
+struct LinkTargets {
+  enum Outcome {
+    case fine
+    case page(AnchorIndex.Page)
+    /// An index of `problems`.
+    case problem(Int32)
+    /// An index of `redirects`.
+    case redirect(Int32)
+    /// The task has requested nothing.
+    case skipped(SkipReason)
+
+    /// A URL may have been judged again, checked and read. The task that did most counts.
+    fileprivate var rank: Int {
+      switch self {
+      case .skipped: 0
+      case .fine, .problem, .redirect: 1
+      case .page: 2
+      }
+    }
+  }
+
+  /// The keys under which a URL's outcome may be.
+  struct Address {
+    let exact: OnceKey
+    fileprivate let canonical: OnceKey
+
+    init(_ url: CrawlURL) {
+      exact = url.exactKey
+      canonical = url.key(.checkingLinks)
+    }
+  }
+
+  struct Redirect {
+    let target: Address
+    /// Nil beyond `textBytes`.
+    let location: String?
+    let skipReason: SkipReason?
+    let setsCookie: Bool
+    let replacesFragment: Bool
+  }
+
+  /// For messages and the targets of redirects. Beyond that, reasons are less specific.
+  private static let textBytes = 16 << 20
+
+  private(set) var anchors = AnchorIndex()
+  private(set) var problems: [LinkProblem] = []
+  private(set) var redirects: [Redirect] = []
+  private var outcomes: [OnceKey: Outcome] = [:]
+  /// From a canonical key to the exact key of a URL that was requested, if those differ.
+  private var spellings: [OnceKey: OnceKey] = [:]
+  private var problemIndexes: [LinkProblem: Int32] = [:]
+  private var textBytesLeft = textBytes
+
+  /// The outcome of the URL, or else of one that the duplicate rules take for the same page, with that one's key.
+  subscript(address: Address) -> (key: OnceKey, outcome: Outcome)? {
+    for case let key? in [address.exact, address.canonical, spellings[address.canonical]] {
+      if let outcome = outcomes[key] { return (key, outcome) }
+    }
+    return nil
+  }
+
+  mutating func add(_ result: JSONValue, _ evidence: LinkEvidence) {
+    guard let url = result["id"]?.string.flatMap({ CrawlURL($0) }), let outcome = outcome(of: result, evidence) else {
+      return
+    }
+    let address = Address(url)
+    if outcome.rank >= outcomes[address.exact]?.rank ?? 0 { outcomes[address.exact] = outcome }
+    if address.canonical != address.exact, outcome.rank > 0 { spellings[address.canonical] = address.exact }
+  }
+
+  /// Nil if the result says nothing about its URL.
+  private mutating func outcome(of result: JSONValue, _ evidence: LinkEvidence) -> Outcome? {
+    guard result["status"]?.isString("ok") == true, let value = result["value"] else {
+      return result["error"].map { outcome(ofError: $0) }
+    }
+    if let role = value["crawl"] {
+      if role.isString("skipped") { return .skipped(.excluded) }
+      return role.isString("moved") ? evidence.skipReasons.values.first.map(Outcome.skipped) : nil
+    }
+    if let obstacle = evidence.obstacle { return intern(.unchecked(obstacle), orElse: "the site did not respond") }
+    if let location = value["location"]?.string { return outcome(ofRedirectTo: location, evidence) }
+    switch value["status"]?.int ?? 0 {
+    case let status where [404, 410].contains(status): return intern(.dead("status \(status)"))
+    case let status where [301, 302, 303, 307, 308].contains(status):
+      return intern(.dead("status \(status) without a Location"))
+    default: return evidence.ids.map { .page(anchors.add($0, doubt: evidence.doubt)) } ?? .fine
+    }
+  }
+
+  private mutating func outcome(ofError error: JSONValue) -> Outcome {
+    let code = error["code"]?.string ?? "error"
+    if code == "http_status", let status = error["http"]?["status"]?.int, status >= 400 {
+      return intern(status == 429 ? .unchecked("status 429") : .dead("status \(status)"))
+    }
+    let message = error["message"]?.string.map { Array($0.utf8.prefix(400))[...] } ?? []
+    // Without the request, all links to a host that is down share one text.
+    let cause = String(
+      decoding: message[..<(message.firstMatch(of: Array(" (GET ".utf8)) ?? message.endIndex)], as: UTF8.self)
+    let isDead = ["http_status", "dns", "connect", "tls", "timeout"].contains(code)
+    return intern(LinkProblem(verdict: isDead ? .dead : .unchecked, reason: cause.isEmpty ? code : cause), orElse: code)
+  }
+
+  private mutating func outcome(ofRedirectTo location: String, _ evidence: LinkEvidence) -> Outcome {
+    guard let parsed = ParsedURL(location) else { return intern(.dead("it redirects to an invalid URL")) }
+    guard let url = CrawlURL(parsed) else { return .fine }
+    redirects.append(
+      Redirect(
+        target: Address(url), location: reserve(location) ? location : nil,
+        skipReason: evidence.skipReasons[url.exactKey], setsCookie: evidence.setsCookie,
+        replacesFragment: evidence.replacesFragment))
+    return .redirect(Int32(redirects.count - 1))
+  }
+
+  /// - Parameter general: replaces a reason of which there may be any number, once those have used up their space.
+  private mutating func intern(_ problem: LinkProblem, orElse general: String? = nil) -> Outcome {
+    if let index = problemIndexes[problem] { return .problem(index) }
+    if let general, !reserve(problem.reason) { return intern(LinkProblem(verdict: problem.verdict, reason: general)) }
+    problemIndexes[problem] = Int32(problems.count)
+    problems.append(problem)
+    return .problem(Int32(problems.count - 1))
+  }
+
+  private mutating func reserve(_ text: String) -> Bool {
+    // A string's header and its entry in a table take this much too.
+    textBytesLeft = max(-1, textBytesLeft - text.utf8.count - 64)
+    return textBytesLeft >= 0
+  }
+}

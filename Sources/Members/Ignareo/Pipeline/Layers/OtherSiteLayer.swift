@@ -1,0 +1,63 @@
+internal import Clockwork
+internal import Crawl
+internal import HTTP
+internal import JSON
+internal import Messages
+internal import Net
+
+/// Checks a link to another site. It bounds the time that the site takes, and separates the errors that show a dead
+/// link from those that show nothing.
+struct OtherSiteLayer: FetchLayer {
+  /// The link is unchecked, which fails no task.
+  struct Obstacle: Error { let cause: String }
+
+  let origin: String
+  let crawl: CrawlPlan
+  let context: TaskContext
+  let next: any FetchLayer
+
+  private var key: CircuitBreakers.Key { .init(batch: context.run.shared.pass?.group ?? 0, origin: origin) }
+
+  func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
+    try await waitForAdmission()
+    // The attempt's own timeout would fail the task.
+    let timeouts = [request.timeout, context.run.timeout.map { $0 * 0.9 }, CrawlLimits.otherSiteTimeout]
+    request.timeout = timeouts.compactMap(\.self).min()
+    var outcome = CircuitBreaker.Outcome.other
+    defer { finish(outcome) }
+    do {
+      let response = try await next.send(&request, into: sink)
+      if response.status == 429 { outcome = .rateLimited }
+      return response
+    } catch let error as HTTPClientError where error.code != .cancelled && !Self.showsDeadLink(error) {
+      if [.timeout, .connect, .dns].contains(error.code) { outcome = .timedOut }
+      throw Obstacle(cause: error.message)
+    }
+  }
+
+  private func waitForAdmission() async throws {
+    var cause = crawl.abandonedOrigins[origin]
+    if cause == nil {
+      let admission = try await context.poll {
+        let admission = context.runner.breakers.admit(key)
+        return admission == .busy ? nil : admission
+      }
+      if case .refused(let own) = admission { cause = own }
+    }
+    guard let cause else { return }
+    context.run.shared.begin()
+    throw Obstacle(cause: "not requested, because \(cause)")
+  }
+
+  private func finish(_ outcome: CircuitBreaker.Outcome) {
+    guard let cause = context.runner.breakers.finish(key, outcome), outcome != .other,
+      let members = crawl.contextMembers(abandoning: origin, because: cause)
+    else { return }
+    try? context.additions().addContextMembers(members)
+  }
+
+  /// Whether a browser would fail too. Unlike this client, it downloads a missing intermediate certificate.
+  private static func showsDeadLink(_ error: HTTPClientError) -> Bool {
+    error.isRefused || error.isUnknownHost || error.certificate == .servers && !error.message.contains("intermediate")
+  }
+}

@@ -1,0 +1,36 @@
+import Flags
+import Job
+
+/// `--check-links` and the flags that depend on it.
+enum LinkCheckFlags {
+  static let flags = [
+    Flag(
+      "check-links", .toggle, "check all links, images, scripts, style sheets and anchors; exit with 1 if one is dead",
+      isFromEnvironment: false),
+    Flag("internal-only", .toggle, "with --check-links: check no link to another origin", isFromEnvironment: false),
+    Flag(
+      "report", .value("FILE"), "with --check-links: list each page's dead and unchecked links, as .csv or .ndjson",
+      isFromEnvironment: false),
+  ]
+
+  /// With any of these, the user wants the results too.
+  private static let resultFlags = ["output", "columns", "csv", "semicolons", "extract", "each", "events"]
+
+  static func check(_ flags: ScannedFlags) throws(UsageError) {
+    if !flags.has("check-links"), let flag = ["internal-only", "report"].first(where: flags.has) {
+      throw flags.error(flag, "needs --check-links")
+    }
+    if flags.has("internal-only"), flags.isOnCommandLine("check-external") {
+      throw flags.error("internal-only", "contradicts --check-external; omit one of them")
+    }
+    if flags.has("check-links"), flags.has("detach") {
+      throw flags.error("check-links", "judges the links when the crawl ends; omit --detach")
+    }
+    try ReportFile.check("report", in: flags)
+  }
+
+  /// Whether the findings are the only output. A line for each URL would bury them.
+  static func replaceResults(_ flags: ScannedFlags) -> Bool {
+    flags.has("check-links") && !resultFlags.contains(where: flags.has) && !ExtractFlag.wantsMarkdown(flags)
+  }
+}

@@ -1,0 +1,73 @@
+import Crawl
+import JSON
+
+/// Counts the findings of `--check-links`, and keeps as many as a terminal or a CI log can take, grouped by page.
+struct LinkSummary {
+  private static let shownDead = 500
+  private static let shownUnchecked = 20
+  /// A dead link in a footer must not crowd out the others.
+  private static let pagesPerLink = 10
+  private static let linkCharacters = 500
+
+  /// A link counts once for each page that has it.
+  private(set) var dead = 0
+  private var unchecked = 0
+  private var pages = 0
+  private let hasReport: Bool
+  private var lines: [String] = []
+  private var shownByVerdict: [LinkProblem.Verdict: Int] = [:]
+  /// By `cause`.
+  private var shownByLink: [Substring: Int] = [:]
+  private var examples: [LinkProblem.Verdict: String] = [:]
+
+  init(hasReport: Bool) { self.hasReport = hasReport }
+
+  mutating func add(_ findings: [LinkJudge.Finding], on page: String) {
+    pages += 1
+    var group: [String] = []
+    for finding in findings {
+      let verdict = finding.problem.verdict
+      if verdict == .dead { dead += 1 } else { unchecked += 1 }
+      guard shownByVerdict[verdict] ?? 0 < (verdict == .dead ? Self.shownDead : Self.shownUnchecked),
+        case let link = finding.link.prefix(Self.linkCharacters), case let cause = Self.cause(of: finding, link),
+        shownByLink[cause] ?? 0 < Self.pagesPerLink
+      else { continue }
+      shownByVerdict[verdict, default: 0] += 1
+      shownByLink[cause, default: 0] += 1
+      examples[verdict] = examples[verdict] ?? Table.printable("\(link) on \(page) (\(finding.problem.reason))")
+      group.append("  \(Table.pad(verdict.rawValue, 9, .left))  \(link)  \(finding.problem.reason)")
+    }
+    if !group.isEmpty { lines += ([page] + group).map(Table.printable) }
+  }
+
+  /// The same for all links into one missing page, whatever their fragments are.
+  private static func cause(of finding: LinkJudge.Finding, _ link: Substring) -> Substring {
+    link.prefix { $0 != "#" } + " " + finding.problem.reason.prefix(linkCharacters)
+  }
+
+  /// Without a final line break.
+  var text: String {
+    let hidden = dead + unchecked - shownByVerdict.values.reduce(0, +)
+    let listing = hasReport ? "the file of --report lists all" : "--report FILE lists all"
+    let rest = hidden > 0 ? ["and \(Quantity.count(hidden)) more; \(listing)"] : []
+    let total =
+      "links on \(Quantity.counted(pages, "page")): \(Quantity.count(dead)) dead, \(Quantity.count(unchecked)) unchecked"
+    return (lines + rest + [total]).joined(separator: "\n")
+  }
+
+  /// The member `links` of the summary.
+  var json: JSONValue {
+    .object {
+      $0.member("pages", pages)
+      $0.member("dead", dead)
+      $0.member("unchecked", unchecked)
+    }
+  }
+
+  /// Nil if no link has this verdict.
+  func warning(about verdict: LinkProblem.Verdict) -> Notice? {
+    guard let example = examples[verdict] else { return nil }
+    let count = Quantity.counted(verdict == .dead ? dead : unchecked, "\(verdict.rawValue) link")
+    return .warning(code: "\(verdict.rawValue)_links", "\(count), such as \(example)")
+  }
+}

@@ -1,0 +1,50 @@
+import Flags
+import JSON
+import Job
+import Loop
+
+/// A table that a crawl writes at its end, next to its results.
+struct ReportFile {
+  private let output: OutputFile
+  private var choice = OutputChoice()
+
+  /// Reports a mistake in the flag before any file is opened.
+  static func check(_ flag: String, in flags: ScannedFlags) throws(UsageError) {
+    guard let path = flags.text(flag) else { return }
+    if let refusal = ResultFormat.refusal(ofFileName: path) {
+      throw flags.error(flag, "'\(Table.printable(path))': \(refusal.prefix { $0 != ";" }); use .csv or .ndjson")
+    }
+    guard path != "-" else { throw flags.error(flag, "needs a file of its own") }
+    guard !flags.has("detach") else { throw flags.error(flag, "is written when the crawl ends; omit --detach") }
+  }
+
+  /// Nil without the flag.
+  init?(_ flag: String, in flags: ScannedFlags, columns: [String]) throws(UsageError) {
+    guard let path = flags.text(flag) else { return nil }
+    output = try OutputFile(path, flag: flag)
+    for case let other? in ["output", "skipped", "report"].filter({ $0 != flag }).map(flags.text)
+    where (try? FileStatus(at: path).isSameFile(as: FileStatus(at: other))) == true {
+      throw flags.error(flag, "needs a file of its own")
+    }
+    choice.path = path
+    choice.format = ResultFormat(fileName: path) ?? .lines
+    choice.columns = columns
+    choice.isArray = path.lowercased().hasSuffix(".json")
+  }
+
+  /// Replaces the file's content with the rows that `body` adds.
+  ///
+  /// - Returns: their number.
+  @discardableResult
+  func write(_ body: (_ add: ([JSONValue]) -> Void) throws(Failure) -> Void) throws(Failure) -> Int {
+    let writer = ResultWriter(choice, output, emit: Terminal.show)
+    output.begin()
+    try body { cells in
+      writer.add(
+        JSONValue.object { for (name, cell) in zip(choice.columns ?? [], cells) { $0.member(name, cell) } }.bytes)
+    }
+    writer.end()
+    try Failure.wrapping(output.sync)
+    return writer.count
+  }
+}
