@@ -96,6 +96,17 @@ def test_a_crawl_downloads_only_pages(shop):
     assert [(page.ok, page.text[:2]) for page in crawl(f"{shop.url}/link?/binary/70000")] == [(True, "<a"), (True, "")]
 
 
+def test_a_link_check_writes_its_report_and_warns(shop, place, tmp_path):
+    url, report = f"{shop.url}/link?/gone", tmp_path / "dead.csv"
+    with pytest.warns(JobWarning, match="1 dead link") as warned:
+        pages = list(crawl(url, check_links=True, report=report, cluster=place))
+    assert [warning.message.code for warning in warned] == ["dead_links"]
+    assert [(page.status_code, page.fields) for page in pages] == [(200, {}), (404, {})]
+    assert report.read_text().splitlines()[1:] == [f"{url},{shop.url}/gone,dead,status 404"]
+    with pytest.warns(JobWarning), pytest.raises(JobError):
+        list(crawl(url, check_links=True, fail_if="warnings>0", cluster=place))
+
+
 def test_each_submitted_crawl_has_its_own_visited_set(shop, local, monkeypatch):
     monkeypatch.setattr(batches, "CRAWLS", 2)
     added = []

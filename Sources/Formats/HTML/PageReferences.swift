@@ -23,6 +23,8 @@ private struct ReferenceCollector: TagCollector {
   private static let skippedRelations: [StaticString] = [
     "preconnect", "dns-prefetch", "pingback", "webmention", "hub", "edituri", "profile",
   ]
+  /// `LinkCollector` has these.
+  private static let followedRelations: [StaticString] = ["next", "prev"]
 
   private var links = LinkCollector()
   private var assets: [String] = []
@@ -67,15 +69,17 @@ private struct ReferenceCollector: TagCollector {
       add(tokenizer.attribute("data")?.urlText)
     } else if name.equals("use") || name.equals("image") {
       add((tokenizer.attribute("href") ?? tokenizer.attribute("xlink:href"))?.urlText)
+    } else if name.equals("a") {
+      add(tokenizer.attribute("xlink:href")?.urlText)
     } else if name.equals("link"), Self.isAsset(link: tokenizer) {
       add(tokenizer.attribute("href")?.urlText)
       for url in tokenizer.attribute("imagesrcset")?.sourceSetURLs ?? [] { add(url) }
     }
   }
 
-  /// `LinkCollector` has `next` and `prev`.
   private static func isAsset(link tokenizer: Tokenizer) -> Bool {
-    !(skippedRelations + ["next", "prev"]).contains { tokenizer.lists($0, in: "rel") }
+    func has(_ relation: StaticString) -> Bool { tokenizer.lists(relation, in: "rel") }
+    return has("stylesheet") || !skippedRelations.contains(where: has) && !followedRelations.contains(where: has)
   }
 
   /// Scripts often insert the sprites that `<use href="#icon">` names.

@@ -21,8 +21,6 @@ package final class CrawlPlan: Sendable {
 
   /// The same for the other sites whose links are no longer requested.
   private static let abandonedPrefix = "abandoned "
-  /// Cloudflare serves these paths itself, and its scripts replace the links to them.
-  private static let cloudflarePath = "/cdn-cgi/"
 
   /// A batch has one context, so a task must notice if that is another crawl's.
   package let id: Int
@@ -126,7 +124,7 @@ package final class CrawlPlan: Sendable {
     return sites.indices.first { sites[$0].origin.elementsEqual(origin) }
   }
 
-  func isInScope(_ url: CrawlURL) -> Bool { scope.contains(where: url.hasPrefix) }
+  package func isInScope(_ url: CrawlURL) -> Bool { scope.contains(where: url.hasPrefix) }
 
   /// Whether the crawl checks links, and this one leaves its origins.
   package func isAtOtherSite(_ url: CrawlURL) -> Bool { options.checksLinks && siteIndex(of: url) == nil }
@@ -193,7 +191,7 @@ package final class CrawlPlan: Sendable {
 
   /// A URL that exhausts the steps counts as excluded.
   func excludes(_ url: CrawlURL, decoder: CharsetDecoder?, steps: inout Int) -> Bool {
-    if options.checksLinks, url.path.starts(with: Self.cloudflarePath.utf8) { return true }
+    if options.checksLinks, url.isCloudflarePath { return true }
     return url.matches(options.exclude, decoder: decoder, steps: &steps) ?? true
   }
 }

@@ -208,6 +208,11 @@ package struct LinkFilter: Sendable {
     var (step, link) = (step, link)
     if !plan.isInScope(link.url) {
       step.kind = .external
+      // The duplicate rules keep a crawl from endless variants of its pages. Elsewhere, they would only hide dead links.
+      if plan.isAtOtherSite(link.url) {
+        link.key = link.exactKey
+        link.isDoubtfulDuplicate = false
+      }
       // Its origin may yet join the scope, and then the page needs a task that reads it.
       if plan.options.checksExternal, plan.unknownAlias(at: link.url) != nil { link.key = link.key.forCheck }
     } else if step.kind == .check {

@@ -59,6 +59,7 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var removed = 0
   /// `--repeatable` is new, and the job does not start over.
   package internal(set) var becomesRepeatable = false
+  package internal(set) var wasFinished = false
   /// The age of a finished job's oldest results; nil if the command asks only for what is missing.
   package internal(set) var age: Duration?
   package internal(set) var changedSettings: [String] = []

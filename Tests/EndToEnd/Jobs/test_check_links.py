@@ -152,18 +152,21 @@ def test_links_beyond_the_page_budget_are_unchecked():
 
 
 def test_the_own_origin_is_checked_beyond_the_scope_and_its_errors_are_dead():
-    pages = {"/": page("/docs/a"), "/docs/a": page("/blog#unread", "/lost", "/denied"), "/blog": page("/unread")}
+    pages = {"/": page("/docs/a"), "/docs/a": page("/blog#gone", "/lost", "/denied"), "/blog": page("/unread")}
     site = site_of({**pages, "/denied": 403})
     done, found = check(site, "--within", "/docs/", "--internal-only")
-    assert (done.returncode, found) == (1, {("/docs/a", "/lost"): "dead", ("/docs/a", "/denied"): "dead"})
+    assert (done.returncode, found) == (1, {("/docs/a", link): "dead" for link in ("/blog#gone", "/lost", "/denied")})
     assert "/unread" not in site.paths()
 
 
-def test_with_follow_the_other_links_are_checked_but_not_read():
-    pages = {"/": page("/item", text="<a href=/2 class=next></a>"), "/2": page("/gone", "/"), "/item": page("/unread")}
-    site = site_of(pages)
-    _, found = check(site, "--follow", "a.next")
-    assert (found, "/unread" in site.paths()) == ({("/2", "/gone"): "dead"}, False)
+def test_with_follow_the_other_links_are_checked_but_lead_no_further():
+    other = Site(lambda _: 403)
+    first = page("/item#gone", other.url, text="<h1>1</h1><a href=/2 class=next></a>")
+    site = site_of({"/": first, "/2": page("/gone", text="<h1>2</h1>"), "/item": page("/unread", text="<h1>3</h1>")})
+    done, found = check(site, "--follow", "a.next", "--each", "h1")
+    assert found == {("/", "/item#gone"): "dead", ("/2", "/gone"): "dead", ("/", other.url + "/"): "unchecked"}
+    assert [json.loads(line)["text"] for line in done.stdout.splitlines()] == ["1", "2"]
+    assert "/unread" not in site.paths()
 
 
 def test_a_base_a_charset_and_a_sitemap_decide_what_a_link_means():
@@ -222,6 +225,20 @@ def test_a_cached_check_finds_an_anchor_that_was_removed_from_another_page():
     pages["/a"] = html("<p id=renamed>")
     for flags in [], ["--offline"]:
         assert check(site, "--cache", "cache", *flags)[1] == {("/", "/a#part"): "dead"}
+
+
+def test_links_that_an_earlier_run_has_omitted_are_unchecked_under_wider_filters():
+    other = Site()
+    site = site_of({"/": page(other.url, "/x.zip", "/y.tar")})
+    assert check(site, "--only-new", "--internal-only", "--exclude", "zip|tar")[1] == {}
+    done, found = check(site, "--only-new", "--exclude", "tar")
+    assert found == {("/", other.url + "/"): "unchecked", ("/", "/x.zip"): "unchecked"}
+    assert "stored results of an earlier run" in done.stderr
+
+
+def test_a_check_that_has_read_no_page_fails():
+    done, _ = check(site_of({"/": 400}), "--fail-if", "error>5")
+    assert (done.returncode, "no page could be read" in done.stdout) == (1, True)
 
 
 def test_results_of_a_crawl_without_the_flag_do_not_pass_for_a_check():

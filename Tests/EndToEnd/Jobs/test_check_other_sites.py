@@ -4,11 +4,12 @@ import asyncio
 import json
 import pathlib
 import socket
+import ssl
 import subprocess
 import sys
 
 import pytest
-from harness import PROGRAM, Site, table, write
+from harness import PROGRAM, Site, finish, start, table, write
 from test_check_links import check, html
 from test_crawl import moved, page, site_of
 from test_crawl_coverage import SERVER
@@ -42,6 +43,61 @@ def test_what_fails_in_a_browser_is_dead():
         site = site_of({"/": page(refused, *(other.url + path for path in (*dead, "/gate", "/app")), text=text)})
         assert check(site, "--attempts", 1)[0].returncode == 1
     assert verdicts(other) == {**dict.fromkeys([refused, *dead, "/gone.png", "/ad"], "dead"), "/gate": "unchecked"}
+
+
+def test_a_temporary_error_and_a_stalled_body_delay_nothing():
+    stalled = {"Content-Length": 100}
+    responses = {"/down": (502, "", {"Retry-After": "3600"}), "/ok": (200, "x", stalled), "/gone": (404, "x", stalled)}
+    other = site_of(responses)
+    check(site_of({"/": page(*(other.url + path for path in responses))}), "--timeout", 2)
+    assert verdicts(other) == {"/down": "unchecked", "/gone": "dead"}
+
+
+def test_each_spelling_is_requested_unless_it_has_a_secret():
+    first, second = (f"/share?sid={digit * 16}0123456789abcdef" for digit in "12")
+    other = site_of({first: (200, "")})
+    site = site_of({"/": page(*(other.url + path for path in (first, second, "/?key=planted-key")))})
+    check(site, "-H", "X-Key: {{$secret.KEY}}", "--secret", "KEY", env={"KEY": "planted-key"})
+    assert [(row["verdict"], "secret" in row["reason"]) for row in table("dead.csv")] == [
+        ("dead", False),
+        ("unchecked", True),
+    ]
+    assert sorted(other.paths()) == [first, second]
+    assert "planted-key" not in pathlib.Path("dead.csv").read_text()
+
+
+def test_an_adaptive_limit_of_a_resumed_check_does_not_wait_for_other_sites():
+    async def script(request):
+        if request.path != "/":
+            return 404
+        await site.gate.wait()
+        return page(*(f"{other.url}/{number}" for number in range(20)))
+
+    site, other = Site(script), Site(lambda _: (429, "", {"Retry-After": "3600"}))
+    process = start("crawl", site.url + "/", "--check-links", "--report", "dead.csv", "--limit", 2)
+    site.wait_for(2)
+    process.kill()
+    finish(process)
+    site.open_gate()
+    done, found = check(site, "--limit", "auto")
+    assert (done.returncode, list(found.values())) == (0, ["unchecked"] * 20)
+
+
+def test_a_missing_intermediate_certificate_is_no_evidence_but_another_name_is():
+    def openssl(*words):
+        subprocess.run(
+            ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", *words], check=True, capture_output=True
+        )
+
+    openssl("-keyout", "ca.key", "-out", "ca.pem", "-subj", "/CN=CA")
+    openssl("-keyout", "key.pem", "-out", "cert.pem", "-subj", "/CN=other.test", "-CA", "ca.pem", "-CAkey", "ca.key")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("cert.pem", "key.pem")
+    other = Site(tls=context)
+    site = site_of({"/": page(other.url)})
+    assert list(check(site)[1].values()) == ["unchecked"]
+    trust = "ca=" + json.dumps(pathlib.Path("ca.pem").read_text())
+    assert list(check(site, "--arg", trust, "--attempts", 1)[1].values()) == ["dead"]
 
 
 def test_other_sites_get_no_credentials_and_with_internal_only_no_request():
@@ -87,8 +143,8 @@ def test_a_page_that_another_site_leads_back_to_has_the_limit_of_the_crawl(clust
     ]
 
 
-@pytest.mark.parametrize("start", ["shop.test", "inner.test"])
-def test_only_a_private_site_may_link_to_a_private_address(processes, start):
+@pytest.mark.parametrize("name", ["shop.test", "inner.test"])
+def test_only_a_private_site_may_link_to_a_private_address(processes, name):
     host = processes.machine("--net")
     write("hosts", ["203.0.113.1 shop.test", "203.0.113.2 cdn.test", "10.1.2.3 inner.test"])
     addresses = "".join(f"; ip addr add {address} dev lo" for address in ("203.0.113.1", "203.0.113.2", "10.1.2.3"))
@@ -96,8 +152,8 @@ def test_only_a_private_site_may_link_to_a_private_address(processes, start):
     links = ["http://127.0.0.1/a.txt", "http://10.1.2.3/a.txt", "http://cdn.test/moved.xml", "http://cdn.test/a.txt"]
     write("index.html", [f"<a href={link}></a>" for link in links])
     processes.start([*host.enter, sys.executable, "-c", SERVER], stderr=subprocess.DEVNULL)
-    host.shell(f"{PROGRAM} crawl http://{start}/ --check-links --ignore-robots --report dead.csv > log 2>&1 || true")
-    direct = "unchecked" if start == "shop.test" else "dead"
+    host.shell(f"{PROGRAM} crawl http://{name}/ --check-links --ignore-robots --report dead.csv > log 2>&1 || true")
+    direct = "unchecked" if name == "shop.test" else "dead"
     assert [(row["link"], row["verdict"]) for row in table("dead.csv")] == list(
         zip(links, [direct, direct, "unchecked", "dead"], strict=True)
     )

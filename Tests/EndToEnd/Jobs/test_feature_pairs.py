@@ -21,9 +21,10 @@ FLAGS = {
     "secret": ["-H", "X-Api-Key: {{$secret.KEY}}", "--secret", "KEY"],
     "post": ["-X", "POST"],
     "cache": ["--cache", "cache"],
+    "check": ["--check-links", "-o", "-"],
 }
 FEATURES = [*FLAGS, "crawl", "flow", "proxy", "oauth", "login", "gzip", "redirect", "charset"]
-CRAWLS = {"crawl", "follow"}
+CRAWLS = {"crawl", "follow", "check"}
 MEANINGLESS = [{crawl, other} for crawl in CRAWLS for other in ("next", "post", "flow")]
 MEANINGLESS += [{"flow", other} for other in ("extract", "each", "markdown", "next", "post")]
 MEANINGLESS += [{"each", "markdown"}, {"cache", "next"}, {"cache", "flow"}]

@@ -23,6 +23,7 @@ func fuzzCrawl(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     require(steps[0] >= -1, "matching exceeds its budget")
     require(url.key(.second) == escaped.key(.second), "an escape changes the key")
     follow(bytes, at: url)
+    checkLinks(of: bytes, at: url)
   }
   _ = RobotsTag.isNofollow(line, agents: ["ignareo"])
   let locations = (try? Sitemap(bytes))?.locations ?? []
@@ -38,4 +39,23 @@ private func follow(_ page: [UInt8], at url: CrawlURL) {
   for task in filter.children.tasks {
     require(task.json["args"]?["crawl"].flatMap(CrawlStep.init) != nil, "a node cannot read a step")
   }
+}
+
+/// The evidence of a page survives its JSON, and any input may be a result.
+private func checkLinks(of page: [UInt8], at url: CrawlURL) {
+  let found = PageReferences(page)
+  var evidence = LinkEvidence()
+  evidence.setLinks(found.links.links.map(\.href) + found.assets, base: url.text)
+  require(LinkEvidence(json: evidence.json, reading: .links).links == evidence.links, "links change in their JSON")
+  evidence.setIDs(found.ids)
+  var judge = LinkJudge(exclude: [], checksOtherSites: true)
+  judge.isComplete = true
+  let result = JSONValue.object {
+    $0.member("id", url.text)
+    $0.member("status", "ok")
+    $0.object("value") { $0.member("status", 200) }
+  }
+  judge.add(result, evidence)
+  if let json = try? JSONValue.parse(page) { judge.add(json, LinkEvidence(json: json, reading: .target)) }
+  require(judge.findings(in: evidence).count <= evidence.links.count, "a link has several findings")
 }

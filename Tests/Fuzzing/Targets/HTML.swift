@@ -15,11 +15,21 @@ func fuzzHTML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   require(found.hasScript || !ScriptShell.matches(bytes, links: found), "a page without scripts is built by them")
   let size = found.links.reduce(0) { $0 + $1.href.unicodeScalars.count + 1 }
   require(size <= count, "\(count) bytes have links of \(size)")
+  checkReferences(of: bytes, links: found)
   let line = String(decoding: bytes.prefix { $0 != 0x0a }, as: UTF8.self)
   checkSelector(line, on: bytes)
   checkField(line, on: bytes)
   checkXML(line, on: bytes)
   return 0
+}
+
+/// A link check sees the links of a crawl, except in templates, and lists no more text than the page has.
+private func checkReferences(of page: [UInt8], links: PageLinks) {
+  let found = PageReferences(page)
+  let hasTemplate = String(decoding: page, as: UTF8.self).lowercased().utf8.contains("<template".utf8)
+  require(hasTemplate || found.links.links == links.links, "a link check finds other links than a crawl")
+  let size = (found.assets + found.ids).reduce(0) { $0 + $1.unicodeScalars.count + 1 }
+  require(size <= page.count, "\(page.count) bytes have assets and ids of \(size)")
 }
 
 /// The tree of XML is well-formed too, and a selector with a value in the tree of the HTML parser still has one.

@@ -67,6 +67,9 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
   /// A name server said that the host has no address, as opposed to not responding.
   package var isUnknownHost: Bool { code == .dns && Resolver.statesNoAddress(message) }
 
+  /// The server's certificate leads to no trusted CA, which may only be for lack of an intermediate one.
+  package var lacksIssuer: Bool { certificate == .servers && message.contains(TLSCause.unknownIssuer) }
+
   /// The host itself said that nobody listens at the port.
   package var isRefused: Bool {
     code == .connect && message.hasSuffix(": \(LoopError.text(of: ECONNREFUSED))")

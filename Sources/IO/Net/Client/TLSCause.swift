@@ -1,6 +1,9 @@
 /// What is wrong with a server's certificate, in words that follow its name, and the way out where there is one: for
 /// both engines.
 enum TLSCause {
+  static let unknownIssuer =
+    "its certificate is signed by an unknown CA, or the server omits an intermediate certificate"
+
   /// - Parameters:
   ///   - code: of OpenSSL's `X509_V_ERR_` numbers.
   ///   - names: those that the certificate is for, where that is known.
@@ -10,9 +13,7 @@ enum TLSCause {
     case 9: "its certificate is not valid yet: check this machine's clock and the server's"
     case 10: "its certificate has expired: the server needs a new one, unless this machine's clock is wrong"
     case 18: "its certificate is self-signed; pass it as a CA certificate to trust it"
-    case 2, 19, 20, 21:
-      "its certificate is signed by an unknown CA, or the server omits an intermediate certificate; "
-        + "pass the missing one as a CA certificate to trust it"
+    case 2, 19, 20, 21: "\(unknownIssuer); pass the missing one as a CA certificate to trust it"
     case 23: "its certificate was revoked"
     case 26: "its certificate is not valid for server authentication"
     case 62, 64: names.isEmpty ? "its certificate is for another name" : "its certificate is for \(list(names)) only"

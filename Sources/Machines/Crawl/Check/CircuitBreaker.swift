@@ -8,7 +8,7 @@ package struct CircuitBreaker: Equatable, Sendable {
     case refused(cause: String)
   }
 
-  package enum Outcome: Sendable { case rateLimited, timedOut, other }
+  package enum Outcome: Sendable { case rateLimited, noResponse, other }
 
   package private(set) var inFlight = 0
   private var timeouts = 0
@@ -19,7 +19,7 @@ package struct CircuitBreaker: Equatable, Sendable {
   /// Nil while the site gets requests.
   package var cause: String? {
     if isRateLimited { return "the site responded 429 to another link" }
-    return timeouts < CrawlLimits.otherSiteRequests ? nil : "\(timeouts) other links to the site timed out"
+    return timeouts < CrawlLimits.otherSiteRequests ? nil : "\(timeouts) other links to the site got no response"
   }
 
   /// Each request in flight may be a timeout too. Counting it as one keeps a request from starting just before the
@@ -35,7 +35,7 @@ package struct CircuitBreaker: Equatable, Sendable {
     inFlight -= 1
     switch outcome {
     case .rateLimited: isRateLimited = true
-    case .timedOut: timeouts += 1
+    case .noResponse: timeouts += 1
     case .other: break
     }
   }

@@ -16,6 +16,8 @@ package struct LinkEvidence: Equatable, Sendable {
   package private(set) var base: String?
   /// As written, each spelling once.
   package private(set) var links: [String] = []
+  /// Set if `links` lacks this one and the later ones.
+  private(set) var firstOmittedLink: String?
   /// Nil unless the response is HTML, and was read.
   package private(set) var ids: [String]?
   package var doubt: Doubt?
@@ -37,6 +39,7 @@ package struct LinkEvidence: Equatable, Sendable {
       case "base": base = value.string
       case "links" where reading == .links: links = texts(value)
       case "ids" where reading == .target: ids = texts(value)
+      case "omitted": firstOmittedLink = value.string
       case "doubt": doubt = value.string.flatMap(Doubt.init)
       case "skipped": skipped = value
       case "obstacle": obstacle = value.string
@@ -50,7 +53,8 @@ package struct LinkEvidence: Equatable, Sendable {
   package var json: JSONValue {
     .object { object in
       object.member("base", ifPresent: base)
-      if !links.isEmpty { object.member("links", links) }
+      if !links.isEmpty || firstOmittedLink != nil { object.member("links", links) }
+      object.member("omitted", ifPresent: firstOmittedLink)
       if let ids { object.member("ids", ids) }
       object.member("doubt", ifPresent: doubt?.rawValue)
       object.member("skipped", ifPresent: skipped)
@@ -60,14 +64,13 @@ package struct LinkEvidence: Equatable, Sendable {
     }
   }
 
-  /// - Returns: false if some do not fit.
-  package mutating func setLinks(_ all: [String], base: String?) -> Bool {
+  package mutating func setLinks(_ all: [String], base: String?) {
     // By bytes, because equal strings may differ in their Unicode form, which a server does not ignore.
     var seen = Set<OnceKey>(minimumCapacity: min(all.count, 1_024))
     let distinct = all.filter { seen.insert(OnceKey($0.utf8)).inserted }
     links = Self.fitting(distinct)
     self.base = base
-    return links.count == distinct.count
+    firstOmittedLink = distinct.dropFirst(links.count).first.map { String($0.prefix(CrawlLimits.urlBytes)) }
   }
 
   package mutating func setIDs(_ all: [String]) {
@@ -80,7 +83,8 @@ package struct LinkEvidence: Equatable, Sendable {
     var reasons: [OnceKey: SkipReason] = [:]
     skipped?.forEachMember { group, urls in
       guard let reason = SkipReason(rawValue: group.string) else { return }
-      urls.forEachElement { if let url = $0.string { reasons[OnceKey(url.utf8)] = reason } }
+      // Parsing spells the mask of a secret as it does in a link.
+      urls.forEachElement { if let url = $0.string.flatMap({ CrawlURL($0) }) { reasons[url.exactKey] = reason } }
     }
     return reasons
   }

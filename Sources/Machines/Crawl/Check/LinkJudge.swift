@@ -20,10 +20,14 @@ package struct LinkJudge {
   /// Whether the crawl has ended. Until then, a link without a result has no finding.
   package var isComplete = false
   private let exclude: [Pattern]
+  private let checksOtherSites: Bool
   private var targets = LinkTargets()
 
-  /// - Parameter exclude: for the links that are not valid URLs. The nodes match the others.
-  package init(exclude: [Pattern]) { self.exclude = exclude }
+  /// The filters are the command's, which may have changed since a resumed crawl read its first pages.
+  package init(exclude: [Pattern], checksOtherSites: Bool) {
+    self.exclude = exclude
+    self.checksOtherSites = checksOtherSites
+  }
 
   package mutating func add(_ result: JSONValue, _ evidence: LinkEvidence) { targets.add(result, evidence) }
 
@@ -35,10 +39,11 @@ package struct LinkJudge {
     var findings: [Finding] = []
     // Every link is at least as long as its base, so a long one would multiply the page's size.
     var bytesLeft = 2 * CrawlLimits.childBytes
+    func omitting(from link: String) -> [Finding] {
+      findings + [Finding(link: link, problem: .unchecked("its page has too many links from this one on"))]
+    }
     for text in page.links {
-      guard bytesLeft > 0 else {
-        return findings + [Finding(link: text, problem: .unchecked("its page has too many links from this one on"))]
-      }
+      guard bytesLeft > 0 else { return omitting(from: text) }
       let link = base.url(of: text)?.withoutCredentials
       bytesLeft -= link?.bytes.count ?? CrawlLimits.urlBytes
       guard let problem = link.map({ problem(of: $0, skipReasons) }) ?? problem(ofInvalid: text),
@@ -46,7 +51,7 @@ package struct LinkJudge {
       else { continue }
       findings.append(Finding(link: absolute, problem: problem))
     }
-    return findings
+    return page.firstOmittedLink.map(omitting) ?? findings
   }
 
   private func problem(ofInvalid text: String) -> LinkProblem? {
@@ -65,9 +70,8 @@ package struct LinkJudge {
 
   private func problem(of link: ParsedURL, _ skipReasons: [OnceKey: SkipReason]) -> LinkProblem? {
     guard let url = CrawlURL(link) else { return nil }
-    let address = LinkTargets.Address(url)
     var chain: [LinkTargets.Redirect] = []
-    guard let problem = follow(address, skippedFor: skipReasons[address.exact], fragment: link.fragment, &chain) else {
+    guard let problem = follow(url, skippedFor: skipReasons[url.exactKey], fragment: link.fragment, &chain) else {
       return nil
     }
     guard let last = chain.last else { return problem }
@@ -77,19 +81,20 @@ package struct LinkJudge {
 
   /// - Parameter chain: gets the redirects that lead to the problem.
   private func follow(
-    _ start: LinkTargets.Address, skippedFor firstReason: SkipReason?, fragment: String?,
+    _ url: CrawlURL, skippedFor firstReason: SkipReason?, fragment: String?,
     _ chain: inout [LinkTargets.Redirect]
   ) -> LinkProblem? {
     var visited: [OnceKey] = []
     while chain.count <= Self.longestChain {
-      let address = chain.last?.target ?? start
+      let address = chain.last?.target ?? LinkTargets.Address(url)
       let skipReason = chain.isEmpty ? firstReason : chain.last?.skipReason
-      guard skipReason != .excluded else { return nil }
+      if skipReason == .excluded, isExcluded(chain.isEmpty ? url : chain.last?.location.flatMap { CrawlURL($0) }) {
+        return nil
+      }
       // `/a?utm_source=x` may redirect to `/a`, which is no loop although both are one page to the duplicate rules.
       guard let (key, outcome) = targets[address], key == address.exact || !visited.contains(key) else {
         if skipReason == .redirects { break }
-        guard let skipReason else { return isComplete ? .unchecked("the crawl reached --max-pages before it") : nil }
-        return LinkProblem(skippedFor: skipReason)
+        return problem(ofLinkSkippedFor: skipReason)
       }
       guard !visited.contains(key) else { return endless(chain, "a redirect loop") }
       visited.append(key)
@@ -104,6 +109,25 @@ package struct LinkJudge {
       }
     }
     return endless(chain, "too many redirects")
+  }
+
+  private func problem(ofLinkSkippedFor reason: SkipReason?) -> LinkProblem? {
+    switch reason {
+    case nil: isComplete ? .unchecked("a limit such as --max-pages kept the crawl from it") : nil
+    case .scope where !checksOtherSites: nil
+    case .excluded, .scope: .unchecked("an earlier run's filters omitted it; --fresh checks it")
+    case let reason?: LinkProblem(skippedFor: reason)
+    }
+  }
+
+  /// Whether a URL that a node has excluded is still excluded. True if that cannot be decided, as for escapes that only
+  /// the charset of the linking page decodes.
+  private func isExcluded(_ url: CrawlURL?) -> Bool {
+    guard let url, !url.isCloudflarePath else { return true }
+    var steps = CrawlLimits.stepsPerURL
+    return url.matches(exclude, decoder: nil, steps: &steps) != false
+      || !exclude.isEmpty
+        && String(validating: PercentEncoding.decoded(url.bytes, plusIsSpace: false), as: UTF8.self) == nil
   }
 
   private func endless(_ chain: [LinkTargets.Redirect], _ cause: String) -> LinkProblem {

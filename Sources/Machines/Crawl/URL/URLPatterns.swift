@@ -22,6 +22,9 @@ extension CrawlURL {
     return false
   }
 
+  /// Cloudflare serves these paths itself, and its scripts replace the links to them.
+  var isCloudflarePath: Bool { path.starts(with: "/cdn-cgi/".utf8) }
+
   /// Sites differ in which characters they escape, so the decoded forms count too.
   func hasPrefix(_ prefix: CrawlURL) -> Bool {
     if bytes[...].hasPrefix(prefix.bytes) { return true }

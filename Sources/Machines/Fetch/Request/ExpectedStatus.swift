@@ -5,6 +5,7 @@ import Messages
 package struct ExpectedStatus: Sendable, Equatable {
   private var ranges: [ClosedRange<Int>]
 
+  package static let all = ExpectedStatus(ranges: [0...999])
   package static let belowErrors = ExpectedStatus(ranges: [0...399])
   /// A dead link is something that a crawl finds, and no failure.
   package static let crawled = ExpectedStatus(ranges: [0...399, 404...404, 410...410])
@@ -26,8 +27,6 @@ package struct ExpectedStatus: Sendable, Equatable {
   }
 
   package mutating func insert(_ status: Int) { if !contains(status) { ranges.append(status...status) } }
-
-  package mutating func formUnion(_ other: ExpectedStatus) { ranges += other.ranges }
 
   package func contains(_ status: Int) -> Bool { ranges.contains { $0.contains(status) } }
 

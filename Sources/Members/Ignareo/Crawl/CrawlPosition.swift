@@ -47,8 +47,10 @@ struct CrawlPosition: Sendable {
   /// Whether the task checks a link to another site.
   var isAtOtherSite: Bool { step.kind == .external && crawl.isAtOtherSite(url) }
 
-  /// Whether the task reads its page for a link check.
-  var checksAnchors: Bool { crawl.options.checksLinks && (step.kind == .start || step.kind == .page) }
+  /// A link check reads each page of the crawl's origins for its ids, even outside the scope.
+  var checksAnchors: Bool { crawl.options.checksLinks && !isAtOtherSite }
+
+  var followsLinks: Bool { step.kind != .external && step.kind != .check }
 
   /// The position after a redirect that this task follows itself.
   func returning(to target: CrawlURL) -> CrawlPosition {
@@ -97,7 +99,9 @@ struct CrawlPosition: Sendable {
       (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
       plan.request.headers.remove("accept-encoding")
       plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
-    case .external, .check: (plan.save, plan.markdown) = (nil, nil)
+    case .external, .check:
+      (plan.save, plan.markdown) = (nil, nil)
+      if checksAnchors { plan.extraction = nil }
     case .probe:
       plan.request.expected = .definite
       (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
@@ -105,7 +109,7 @@ struct CrawlPosition: Sendable {
     }
     let accepted = plan.request.expected
     if isAtOtherSite {
-      plan.request.expected.formUnion(.refusals)
+      plan.request.expected = .all
       plan.request.forbidsPrivateAddresses = step.isOfPublicSite
     }
     let pipeline = FetchPipeline(plan, context)
@@ -116,11 +120,12 @@ struct CrawlPosition: Sendable {
     case .probe:
       pipeline.add(ProbeStep(position: self), reading: .headsOnly)
       pipeline.cachePurpose = .probe
-    case .external, .check:
-      if isAtOtherSite { pipeline.add(RefusalStep(accepted: accepted), reading: .headsOnly) }
+    case .external where !checksAnchors:
+      if isAtOtherSite { pipeline.add(OtherSiteStep(accepted: accepted), reading: .headsOnly) }
       pipeline.add(LinkStep(position: self, selectors: selectors), reading: .headsOnly)
       pipeline.cachePurpose = .link
-    case .start, .page, .moved: pipeline.add(LinkStep(position: self, selectors: selectors), reading: .pages)
+    case .start, .page, .moved, .external, .check:
+      pipeline.add(LinkStep(position: self, selectors: selectors), reading: .pages)
     }
     return pipeline
   }

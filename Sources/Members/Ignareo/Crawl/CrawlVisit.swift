@@ -78,9 +78,9 @@ final class CrawlVisit {
     let visit = Visit(cookies: CookieJar(), referrer: referrer, traversal: .crawl(nil), otherSite: otherSite)
     do { return try await pipeline(at: position, visit).value() } catch let obstacle as OtherSiteLayer.Obstacle {
       var evidence = LinkEvidence()
-      evidence.obstacle = obstacle.cause
+      if obstacle.status == nil { evidence.obstacle = obstacle.cause }
       return .object { value in
-        value.member("status", JSONValue.null)
+        value.member("status", obstacle.status.map(JSONValue.int) ?? .null)
         value.member("url", position.url.text)
         for name in ["content_type", "location"] { value.member(name, JSONValue.null) }
         value.member(LinkEvidence.field, evidence.json)

@@ -17,15 +17,13 @@ struct LinkStep: PageStep {
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let response = page.response
     let location = try position.followRedirect(page, &output)
-    let hasLinks = !response.body.isEmpty && response.head.isPage
+    let hasLinks = !response.body.isEmpty && response.head.isPage && position.followsLinks
     let selected = hasLinks ? try selectedLinks(of: page) : nil
-    if hasLinks { try followLinks(of: page, only: selected?.flatMap(\.self), &output) }
-    if position.checksAnchors, response.status == 200, response.head.isHTML, response.bodyBytes == 0 {
-      output.evidence = LinkEvidence()
-      output.evidence?.setIDs([])
-    }
+    let references = position.checksAnchors && response.head.isPage ? try page.references() : nil
+    if hasLinks { try followLinks(of: page, only: selected?.flatMap(\.self), checking: references, &output) }
     let isTruncated = !response.body.isEmpty && response.bodyBytes > response.body.count
-    if isTruncated {
+    if let references { try recordIDs(references, of: page, &output) }
+    if isTruncated, position.followsLinks {
       let part = "the first \(response.body.count) bytes of \(URLTarget.forPeople(response.url))"
       output.warnings.append((.truncated, "only \(part) were searched for links and fields; raise max_body_bytes"))
     }
@@ -58,9 +56,11 @@ struct LinkStep: PageStep {
     }
   }
 
-  private func followLinks(of page: Page, only selected: [PageLinks.Link]?, _ output: inout PageOutput) throws {
+  private func followLinks(
+    of page: Page, only selected: [PageLinks.Link]?, checking references: PageReferences?, _ output: inout PageOutput
+  ) throws {
     var filter = position.filter(for: page, steps: page.budget(of: CrawlLimits.stepsPerPage))
-    var references = position.crawl.options.checksLinks ? try page.references() : nil
+    var references = references
     var links = try references?.links ?? page.links()
     let isNofollow =
       links.isNofollow
@@ -85,28 +85,31 @@ struct LinkStep: PageStep {
     if filter.isOutOfSteps { try page.leaveLoop() }
     output.add(filter.children)
     output.isBreadthFirst = position.crawl.options.depth != nil
-    let isShell = try links.hasScript && ScriptShell.matches(page.text() ?? [], links: links)
-    if let references { record(references, of: page, isShell: isShell, &output) }
-    guard isShell else { return }
+    if let references {
+      let base = BaseURL(page: position.url.text, declared: links.base)
+      output.evidence?.setLinks(links.links.map(\.href) + references.assets, base: base.text)
+    }
+    guard links.hasScript, ScriptShell.matches(try page.text() ?? [], links: links) else { return }
     let url = URLTarget.forPeople(page.response.url)
     let advice = "which do not run, so its text and links may be missing; try --sitemap, or the API that it calls"
     output.warnings.append((.scriptPage, "\(url) seems to be built by scripts, \(advice)"))
   }
 
-  private func record(_ found: PageReferences, of page: Page, isShell: Bool, _ output: inout PageOutput) {
+  private func recordIDs(_ found: PageReferences, of page: Page, _ output: inout PageOutput) throws {
     let response = page.response
-    let base = BaseURL(page: position.url.text, declared: found.links.base)
-    if output.evidence?.setLinks(found.links.links.map(\.href) + found.assets, base: base.text) == false {
-      let url = URLTarget.forPeople(response.url)
-      output.warnings.append((.truncated, "\(url) has too many links, so the report lacks the last of them"))
-    }
     // A body without a type may be any file, whose fragments need not name ids.
-    guard response.head.isHTML || FileKind(Array(response.body.prefix(StoreLimits.sniffedBytes))) == .html else {
-      return
+    let isHTML = response.head.isHTML || FileKind(Array(response.body.prefix(StoreLimits.sniffedBytes))) == .html
+    guard isHTML, response.status == 200 else { return }
+    var evidence = output.evidence ?? LinkEvidence()
+    if response.bodyBytes > response.body.count {
+      evidence.doubt = .truncated
+    } else if ScriptShell.matches(try page.text() ?? [], links: found.links) {
+      evidence.doubt = .scripts
+    } else if found.isForwarding || response.headers.contains("refresh") {
+      evidence.doubt = .forwarding
     }
-    let isTruncated = response.bodyBytes > response.body.count
-    output.evidence?.doubt = isTruncated ? .truncated : isShell ? .scripts : found.isForwarding ? .forwarding : nil
-    output.evidence?.setIDs(found.ids)
+    evidence.setIDs(found.ids)
+    output.evidence = evidence
   }
 
   /// Nil if it makes no difference.

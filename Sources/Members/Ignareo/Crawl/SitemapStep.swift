@@ -1,4 +1,5 @@
 internal import Crawl
+internal import HTTP
 internal import JSON
 internal import Net
 
@@ -24,8 +25,13 @@ struct SitemapStep: PageStep {
     var filter = position.filter(for: page, steps: CrawlLimits.stepsPerPage)
     filter.list(sitemap)
     output.add(filter.children)
-    // It has at most as many different URLs as its task can add.
-    if !sitemap.isIndex { _ = output.evidence?.setLinks(sitemap.locations, base: position.url.text) }
+    if position.crawl.options.checksLinks, !sitemap.isIndex {
+      let base = BaseURL(page: position.url.text, declared: nil)
+      let pages = sitemap.locations.filter {
+        base.url(of: $0).flatMap { CrawlURL($0) }.map(position.crawl.isInScope) == true
+      }
+      output.evidence?.setLinks(pages, base: base.text)
+    }
     return sitemap.locations.count
   }
 }

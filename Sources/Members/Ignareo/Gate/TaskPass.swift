@@ -41,6 +41,8 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   /// False while the task expects 429 or 503, and for library sessions, whose own code handles statuses.
   var obeysRetryAfter = false
+  /// False keeps an adaptive limit on the task's custom key from pausing it after a 429 or an outage.
+  var feedsAdaptiveLimit = true
   /// The current request is being cancelled to wait for a pause without a connection slot.
   var isWithdrawn = false
   var hasTimedOut = false
@@ -146,7 +148,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     if policy.ignores(task) { return nil }
     let key = (task.hasCustomKey ? task.key : nil) ?? TaskKey(host: host)
     let terms = terms(at: key)
-    guard terms.limit != TaskLimit() else { return HopPermit(self, nil) }
+    guard terms.limit != TaskLimit(), feedsAdaptiveLimit || !task.hasCustomKey else { return HopPermit(self, nil) }
     let hop = GateTicket(key, terms, at: policy.gate, on: loop)
     hops.insert(hop)
     return HopPermit(self, hop)

@@ -213,6 +213,7 @@ struct RerunPlan {
     }
     update(&ledger.record)
     count(ledger, in: &summary)
+    summary.wasFinished = old.isFinished
     if old.isFinished, !input.job.sendsWhatIsMissing {
       summary.age = Timestamp(rfc3339: old.startedAt)?.duration(to: now)
     }

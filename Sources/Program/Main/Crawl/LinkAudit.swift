@@ -9,12 +9,14 @@ import Pattern
 /// Guarded by: the loop's thread, on which the command runs.
 final class LinkAudit: ResultObserver, @unchecked Sendable {
   private let report: ReportFile?
-  private let exclude: [Pattern]
+  private let emptyJudge: LinkJudge
   private var judge: LinkJudge
   /// A line `[PAGE,EVIDENCE]` for each page with links.
   private var spool = LineFile()
   /// The spool is incomplete.
   private var failure: JobError?
+  /// The pages and sitemaps that were searched for links.
+  private var pageCount = 0
   private var hasBegun = false
   /// The results are those of an earlier crawl without `--check-links`.
   private var lacksEvidence = false
@@ -23,12 +25,14 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
   init?(_ flags: ScannedFlags) throws(UsageError) {
     guard flags.has("check-links") else { return nil }
     report = try ReportFile("report", in: flags, columns: ["page", "link", "verdict", "reason"])
-    exclude = flags.texts("exclude").compactMap { try? Pattern($0) }
-    judge = LinkJudge(exclude: exclude)
+    let exclude = flags.texts("exclude").compactMap { try? Pattern($0) }
+    emptyJudge = LinkJudge(exclude: exclude, checksOtherSites: !flags.has("internal-only"))
+    judge = emptyJudge
   }
 
   func begin() {
-    judge = LinkJudge(exclude: exclude)
+    judge = emptyJudge
+    pageCount = 0
     spool = LineFile()
     failure = nil
     hasBegun = true
@@ -42,7 +46,9 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
     if value?["crawl"]?.isString("robots") == true, evidence == nil { lacksEvidence = true }
     judge.add(result, LinkEvidence(json: evidence ?? .null, reading: .target))
     // After a cookie test, the page is not the one that the task began with.
-    guard let evidence, evidence["links"] != nil, let page = value?["url"] ?? result["id"] else { return }
+    guard let evidence, evidence["base"] != nil, let page = value?["url"] ?? result["id"] else { return }
+    pageCount += 1
+    guard evidence["links"] != nil else { return }
     let entry = JSONValue.writing { writer in
       writer.array { list in for cell in [page, evidence] { list.value(cell) } }
     }
@@ -62,7 +68,7 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
       throw Failure("no link was checked, because this crawl began without --check-links; --fresh crawls all again")
     }
     judge.isComplete = isComplete
-    var summary = LinkSummary(hasReport: report != nil)
+    var summary = LinkSummary(pages: pageCount, hasReport: report != nil)
     guard let report else {
       try join(into: &summary) { _ in }
       return summary

@@ -10,9 +10,9 @@ struct LinkSummary {
   private static let linkCharacters = 500
 
   /// A link counts once for each page that has it.
-  private(set) var dead = 0
+  private var dead = 0
   private var unchecked = 0
-  private var pages = 0
+  private let pages: Int
   private let hasReport: Bool
   private var lines: [String] = []
   private var shownByVerdict: [LinkProblem.Verdict: Int] = [:]
@@ -20,10 +20,15 @@ struct LinkSummary {
   private var shownByLink: [Substring: Int] = [:]
   private var examples: [LinkProblem.Verdict: String] = [:]
 
-  init(hasReport: Bool) { self.hasReport = hasReport }
+  init(pages: Int, hasReport: Bool) {
+    self.pages = pages
+    self.hasReport = hasReport
+  }
+
+  /// A check that has read no page is no evidence that the links work.
+  var hasFailed: Bool { dead > 0 || pages == 0 }
 
   mutating func add(_ findings: [LinkJudge.Finding], on page: String) {
-    pages += 1
     var group: [String] = []
     for finding in findings {
       let verdict = finding.problem.verdict
@@ -47,6 +52,7 @@ struct LinkSummary {
 
   /// Without a final line break.
   var text: String {
+    guard pages > 0 else { return "no link was checked, because no page could be read" }
     let hidden = dead + unchecked - shownByVerdict.values.reduce(0, +)
     let listing = hasReport ? "the file of --report lists all" : "--report FILE lists all"
     let rest = hidden > 0 ? ["and \(Quantity.count(hidden)) more; \(listing)"] : []

@@ -15,6 +15,7 @@ struct JobMessages: Sendable {
   /// It reads listings, or the rows of one response, with a method that may write.
   let exportsByWrite: Bool
   let hasSideEffects: Bool
+  let checksLinks: Bool
   /// A `--fail-if` condition on durations.
   let latencyCondition: String?
 
@@ -94,6 +95,10 @@ struct JobMessages: Sendable {
   private func warnings(about summary: RerunSummary) -> [Warning] {
     var warnings: [Warning] = []
     if let text = staleness(summary) { warnings.append(("stale_results", text)) }
+    if checksLinks, summary.wasFinished, job.sendsOnlyNew, summary.kept > 0 {
+      let text = "the links are judged by the stored results of an earlier run; --fresh checks all of them again"
+      warnings.append(("stale_results", text))
+    }
     if summary.matchedByRequest > 0 {
       let text =
         "\(rows(summary.matchedByRequest)) with other cells, but a request that was already sent, kept that result; "

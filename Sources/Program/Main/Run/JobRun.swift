@@ -38,7 +38,7 @@ struct JobRun: Sendable {
       job: plan.job, output: Table.printable(name), mayGrow: tasks.mayGrow,
       rereadsPages: tasks.hasPages && !tasks.hasSideEffects, hasUploads: tasks.hasUploads,
       exportsByWrite: tasks.hasWrites && (tasks.hasPages || tasks.count == 1 && plan.job.splitsResponses),
-      hasSideEffects: tasks.hasSideEffects,
+      hasSideEffects: tasks.hasSideEffects, checksLinks: plan.audit != nil,
       latencyCondition: plan.submit.conditions.all.first { tasks.hasWrites && $0.unit == .milliseconds }?.text)
   }
 
@@ -109,7 +109,7 @@ struct JobRun: Sendable {
   }
 
   private func runStateless() async throws -> ExitCode {
-    let (job, flag) = (stateless, events == nil ? "--output FILE" : "--resume")
+    let (job, flag) = (stateless, events != nil ? "--resume" : plan.writesResults ? "--output FILE" : "--report FILE")
     if plan.job.first != nil, tasks.hasSideEffects {
       let text = "without \(flag) these rows are not remembered, and a later run sends them again"
       view.show(.warning(code: "not_remembered", text))
@@ -281,7 +281,7 @@ struct JobRun: Sendable {
   private func judge(_ status: BatchStatus, _ links: LinkSummary?) throws(Failure) -> ExitCode {
     let conditions = plan.submit.conditions
     let code = conditions.judge(status, view.inform)
-    guard code != .well else { return links?.dead ?? 0 > 0 ? .failed : .well }
+    guard code != .well else { return links?.hasFailed == true ? .failed : .well }
     guard events != nil else { return code }
     if let condition = conditions.all.first(where: { $0.verdict(on: status).hasFailed }) {
       throw Failure("the condition '\(condition.text)' holds: \(condition.verdict(on: status).measured)")

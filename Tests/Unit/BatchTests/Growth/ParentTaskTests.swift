@@ -21,6 +21,18 @@ import Testing
   }
 
   @Test(
+    "null removes a member of the limit, whether or not the parent has one",
+    arguments: [#","limit":{"auto":true,"rate_per_s":2}"#, ""])
+  func nullInLimit(limit: String) throws {
+    let parent = #"{"task":"t","key":"k"\#(limit)}"#
+    let fixed = #"{"limit":{"auto":null,"rate_per_s":null,"concurrency":3}}"#
+    #expect(
+      try Self.child(ChildTask.Source.again, fixed, of: parent) == #"{"task":"t","key":"k","limit":{"concurrency":3}}"#)
+    let none = #"{"limit":{"auto":null,"rate_per_s":null}}"#
+    #expect(try Self.child(ChildTask.Source.again, none, of: parent) == #"{"task":"t","key":"k"}"#)
+  }
+
+  @Test(
     "a new task keeps to its parent's limit where that can apply",
     arguments: [
       (

@@ -1,5 +1,6 @@
 internal import Clockwork
 internal import Crawl
+internal import Fetch
 internal import HTTP
 internal import JSON
 internal import Messages
@@ -8,8 +9,12 @@ internal import Net
 /// Checks a link to another site. It bounds the time that the site takes, and separates the errors that show a dead
 /// link from those that show nothing.
 struct OtherSiteLayer: FetchLayer {
-  /// The link is unchecked, which fails no task.
-  struct Obstacle: Error { let cause: String }
+  /// Ends the check without a whole response, which fails no task.
+  struct Obstacle: Error {
+    let cause: String
+    /// Set if only the body has failed, after a status that decides the link.
+    var status: Int?
+  }
 
   let origin: String
   let crawl: CrawlPlan
@@ -23,6 +28,7 @@ struct OtherSiteLayer: FetchLayer {
     // The attempt's own timeout would fail the task.
     let timeouts = [request.timeout, context.run.timeout.map { $0 * 0.9 }, CrawlLimits.otherSiteTimeout]
     request.timeout = timeouts.compactMap(\.self).min()
+    context.run.shared.pass?.feedsAdaptiveLimit = false
     var outcome = CircuitBreaker.Outcome.other
     defer { finish(outcome) }
     do {
@@ -30,8 +36,9 @@ struct OtherSiteLayer: FetchLayer {
       if response.status == 429 { outcome = .rateLimited }
       return response
     } catch let error as HTTPClientError where error.code != .cancelled && !Self.showsDeadLink(error) {
-      if [.timeout, .connect, .dns].contains(error.code) { outcome = .timedOut }
-      throw Obstacle(cause: error.message)
+      if [.timeout, .connect, .dns].contains(error.code) { outcome = .noResponse }
+      let status = error.response.map(\.status).flatMap { $0 < 300 || CachedResponse.isMissing(status: $0) ? $0 : nil }
+      throw Obstacle(cause: error.message, status: status)
     }
   }
 
@@ -58,6 +65,6 @@ struct OtherSiteLayer: FetchLayer {
 
   /// Whether a browser would fail too. Unlike this client, it downloads a missing intermediate certificate.
   private static func showsDeadLink(_ error: HTTPClientError) -> Bool {
-    error.isRefused || error.isUnknownHost || error.certificate == .servers && !error.message.contains("intermediate")
+    error.isRefused || error.isUnknownHost || error.certificate == .servers && !error.lacksIssuer
   }
 }
