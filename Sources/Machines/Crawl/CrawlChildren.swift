@@ -24,7 +24,7 @@ package struct CrawlChildren: Sendable {
   /// False if the parent may have been added before the `Crawl-delay` of its site was known.
   private let isInheritedRateKnown: Bool
   /// The parent has the key and the limit of another site, which no child may inherit.
-  private let isAtOtherSite: Bool
+  private let isParentAtOtherSite: Bool
   private var byteCount = 0
 
   /// - Parameter parent: nil for the crawl's first task.
@@ -32,7 +32,7 @@ package struct CrawlChildren: Sendable {
     let index = parent.flatMap { plan.siteIndex(of: $0.url) }
     (self.plan, inheritedRate, report) = (plan, plan.rate(atSite: index), plan.options.listsLinks ? LinkReport() : nil)
     skipReport = plan.options.checksLinks ? LinkReport() : nil
-    isAtOtherSite = parent.map { plan.isAtOtherSite($0.url) } == true
+    isParentAtOtherSite = parent.map { plan.isAtOtherSite($0.url) } == true
     isInheritedRateKnown =
       parent?.kind == .page || index.map { plan.sites[$0].aliasOf == nil || plan.sites[$0].delay == nil } != false
   }
@@ -91,7 +91,7 @@ package struct CrawlChildren: Sendable {
         step.write(plan.revision, into: &args)
       }
       let leavesSite = step.kind == .external && plan.isAtOtherSite(url)
-      if leavesSite || isAtOtherSite, !plan.pace.hasCustomKey {
+      if leavesSite || isParentAtOtherSite, !plan.pace.hasCustomKey {
         return replaceLimit(in: &task, rate: rate, otherOrigin: leavesSite ? url.origin : nil)
       }
       guard rate != inheritedRate || !isInheritedRateKnown else { return }

@@ -208,7 +208,7 @@ package struct LinkFilter: Sendable {
     var (step, link) = (step, link)
     if !plan.isInScope(link.url) {
       step.kind = .external
-      // The duplicate rules keep a crawl from endless variants of its pages. Elsewhere, they would only hide dead links.
+      // The duplicate rules keep a crawl from endless variants of its pages. Elsewhere, they only hide dead links.
       if plan.isAtOtherSite(link.url) {
         link.key = link.exactKey
         link.isDoubtfulDuplicate = false

@@ -53,6 +53,9 @@ package enum Limits {
   /// counts at least.
   static let resultWindowBytes = 2 << 20
   static let receiptTimeout = Duration.milliseconds(500)
+  /// Of the pages above this size, each loop searches only so many for links at once.
+  static let largePageBytes = 64 << 10
+  static let pagesSearchedAtOnce = 4
   /// The default of `--grace`: a coordinator that is back by then finds its tasks still running.
   static let shardGrace = Duration.seconds(60)
   /// A shard that has ended is forgotten after so long, if its coordinator does not say before that it has everything.

@@ -46,6 +46,8 @@ final class Page: @unchecked Sendable {
   func process<Output: Sendable>(
     _ context: TaskContext, isInOrder: Bool, _ work: @escaping @Sendable (Page) throws -> Output
   ) async throws -> Output {
+    let slot = collectsLinks && response.body.count > Limits.largePageBytes ? try await Self.slotForLinks(context) : nil
+    defer { withExtendedLifetime(slot) {} }
     if Self.isSmall(response), !isInOrder {
       try await context.yieldIfTurnIsSpent()
       isOnLoop = true
@@ -57,6 +59,15 @@ final class Page: @unchecked Sendable {
       defer { cachedDocument = nil }
       return try work(self)
     }
+  }
+
+  /// The tasks for a page's links may take ten times its size. So pages that have arrived together wait as they are,
+  /// until the coordinator has caught up.
+  private static func slotForLinks(_ context: TaskContext) async throws -> FairSemaphore.Share {
+    context.run.shared.noteHeld(true)
+    defer { context.run.shared.noteHeld(false) }
+    let slot = try await context.runner.linkSlots.acquire(1)
+    return try await context.poll { context.runner.isCongested ? nil : slot }
   }
 
   /// How many of these matching steps may be taken here. If they do not suffice, call `leaveLoop()`.

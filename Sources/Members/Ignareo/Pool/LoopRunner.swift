@@ -26,6 +26,8 @@ package final class LoopRunner: @unchecked Sendable {
   private(set) lazy var compiler = LoopCompiler(loop)
   /// Reads long answers while the loop goes on. Nil where the process gets no further thread: then the loop does it.
   private(set) lazy var reader = try? SideThread("answers")
+  /// For the large pages that are being searched for links.
+  private(set) lazy var linkSlots = FairSemaphore(Limits.pagesSearchedAtOnce)
   /// What has yet to be handed to the loop's executor, and what was and has not begun.
   @exclusivity(unchecked) private var waiting = StartLines<AttemptRun>()
   private var starting = 0
@@ -50,6 +52,9 @@ package final class LoopRunner: @unchecked Sendable {
     (self.workers, self.stores, self.tokens) = (workers, stores, tokens)
     (self.attemptLog, self.patience) = (attemptLog, patience)
   }
+
+  /// Whether the node's `ResultWindow` is full.
+  var isCongested: Bool { http.isCongested?() == true }
 
   /// One client a loop: its connections are shared by all of the loop's tasks.
   var client: HTTPClient {

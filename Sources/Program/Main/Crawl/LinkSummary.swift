@@ -56,8 +56,8 @@ struct LinkSummary {
     let hidden = dead + unchecked - shownByVerdict.values.reduce(0, +)
     let listing = hasReport ? "the file of --report lists all" : "--report FILE lists all"
     let rest = hidden > 0 ? ["and \(Quantity.count(hidden)) more; \(listing)"] : []
-    let total =
-      "links on \(Quantity.counted(pages, "page")): \(Quantity.count(dead)) dead, \(Quantity.count(unchecked)) unchecked"
+    let counts = "\(Quantity.count(dead)) dead, \(Quantity.count(unchecked)) unchecked"
+    let total = "links on \(Quantity.counted(pages, "page")): \(counts)"
     return (lines + rest + [total]).joined(separator: "\n")
   }
 
