@@ -146,6 +146,8 @@ def linked_pages(root: Path) -> int:
 
 
 def different_urls(root: Path) -> int:
+    # nginx responds 403 for a directory. A failed task makes the job store a row for each URL.
+    (root / "gone.html").mkdir()
     write_page(root / "index.html", [name_of(number) for number in range(SECTION_COUNT)])
     for number in range(SECTION_COUNT):
         links = [f"item/{number}-{name_of(n)}#title" for n in range(1, LINKS_PER_SECTION)]

@@ -46,6 +46,9 @@ package enum ProcessSetup {
     mallopt(M_TOP_PAD, 1 << 20)
   }
 
+  /// Returns the free pages of all heaps. Each thread has its own, so another one could not reuse them.
+  package static func releaseFreedPages() { malloc_trim(0) }
+
   /// A short process spends much of its time growing its heaps, by default a page at a time.
   package static func growHeapsInLargeSteps() { mallopt(M_TOP_PAD, 4 << 20) }
 

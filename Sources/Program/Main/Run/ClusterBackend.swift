@@ -21,6 +21,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private static let readDrainTime = Duration.seconds(2)
   /// A program may read results slowly, so more than these wait on disk.
   private static let unreadResults = 16
+  /// The results of a larger batch take so much memory that the embedded cluster should first return what it has freed.
+  private static let largeBatch = 100_000
   private static let cancelTime = Duration.seconds(300)
 
   private let plan: RunPlan
@@ -305,6 +307,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       }
       if let damage = status.damage { view.show(.doubt(code: "journal_corrupt", "the journal is corrupt: \(damage)")) }
       ended = (document, status, submitted.flatMap { $0.batch == id ? MonotonicClock.now - $0.at : nil })
+      if cluster != nil, status.total > Self.largeBatch { ProcessSetup.releaseFreedPages() }
       return .ended
     } catch let cause as Failure where cause.status == .interrupted || cause.code == ProgressFollower.stopped {
       if !isRemembered, cluster == nil { await discard(id, at: client.group.text) }

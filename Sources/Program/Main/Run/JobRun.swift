@@ -232,7 +232,7 @@ struct JobRun: Sendable {
         if hasResultsOnStandardOutput || plan.submit.wantsJSON {
           view.inform(text)
         } else {
-          Terminal.write(text + "\n")
+          Terminal.write("\n\(text)\n")
         }
       }
     }
