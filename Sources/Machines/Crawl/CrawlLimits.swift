@@ -34,7 +34,7 @@ package enum CrawlLimits {
   /// The requests in flight to such a site, and the timeouts after which it gets no more.
   static let otherSiteRequests = 3
   static let abandonedOrigins = 256
-  /// Of each: the links and the ids in one task's `LinkEvidence`.
+  /// The size limit for the links in one task's `LinkEvidence`, and the same for its ids.
   static let evidenceBytes = 8 << 20
 
   static let urlBytes = 2_048

@@ -72,7 +72,7 @@ package struct CrawlStep: Equatable, Sendable {
     (isOfPublicSite, withheldLink) = (numbers[11] != 0, withheld)
   }
 
-  /// Of a `crawl` argument that is a step. Any other argument counts as the first.
+  /// The revision that a step names. Any other `crawl` argument counts as the first.
   package static func revision(of json: JSONValue) -> CrawlRevision {
     guard json.kind == .array, let digit = json.bytes.dropFirst().first(where: { !$0.isSpace }), digit.isDigit else {
       return .first

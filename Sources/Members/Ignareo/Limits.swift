@@ -53,7 +53,7 @@ package enum Limits {
   /// counts at least.
   static let resultWindowBytes = 2 << 20
   static let receiptTimeout = Duration.milliseconds(500)
-  /// Of the pages above this size, each loop searches only so many for links at once.
+  /// Each loop searches at most `pagesSearchedAtOnce` pages above this size for links at a time.
   static let largePageBytes = 64 << 10
   static let pagesSearchedAtOnce = 4
   /// The default of `--grace`: a coordinator that is back by then finds its tasks still running.

@@ -117,10 +117,10 @@ def test_an_anchor_that_may_be_out_of_sight_only_warns():
     pages = {
         "/long": html("<p id=early>" + "x" * 2000 + "<p id=late>"),
         "/app": html("<div id=root></div><script src=/app.js></script>"),
-        "/stub": html("<meta http-equiv=refresh content='0; url=/'>"),
+        "/forward": html("<meta http-equiv=refresh content='0; url=/'>"),
         "/app.js": (200, ""),
     }
-    doubtful = ["/long#late", "/app#team", "/stub#part", "/#tab=2"]
+    doubtful = ["/long#late", "/app#team", "/forward#part", "/#tab=2"]
     site = site_of({**pages, "/": page("/long#early", *doubtful)})
     done, found = check(site, "--arg", "max_body_bytes=1000")
     assert (done.returncode, found) == (0, {("/", link): "unchecked" for link in doubtful})
