@@ -25,6 +25,9 @@ package struct CrawlChildren: Sendable {
   private let isInheritedRateKnown: Bool
   /// The parent has the key and the limit of another site, which no child may inherit.
   private let isParentAtOtherSite: Bool
+  /// `CrawlSite.key` of the parent's URL, if the crawl has a quota for each site.
+  private let parentSite: OnceKey?
+  private var offers = SiteOffers()
   private var byteCount = 0
 
   /// - Parameter parent: nil for the crawl's first task.
@@ -32,6 +35,7 @@ package struct CrawlChildren: Sendable {
     let index = parent.flatMap { plan.siteIndex(of: $0.url) }
     (self.plan, inheritedRate, report) = (plan, plan.rate(atSite: index), plan.options.listsLinks ? LinkReport() : nil)
     skipReport = plan.options.checksLinks ? LinkReport() : nil
+    parentSite = plan.options.maxPagesPerSite == nil ? nil : index.map { plan.sites[$0].key }
     isParentAtOtherSite = parent.map { plan.isAtOtherSite($0.url) } == true
     isInheritedRateKnown =
       parent?.kind == .page || index.map { plan.sites[$0].aliasOf == nil || plan.sites[$0].delay == nil } != false
@@ -71,14 +75,42 @@ package struct CrawlChildren: Sendable {
       + "with --max-pages in case the site makes up such values"
   }
 
-  /// - Parameter meta: nil keeps the parent's.
-  mutating func add(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?) {
+  /// - Parameters:
+  ///   - meta: nil keeps the parent's.
+  ///   - claim: see `SiteQuota.claim`.
+  mutating func add(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?, claim: OnceKey? = nil) {
     guard !isFull else { return skip(link, .tooManyLinks) }
-    let (url, hasRow) = (link.url, step.kind != .sitemap && step.kind != .moved)
+    let hasRow = step.kind != .sitemap && step.kind != .moved
+    let siteQuota = hasRow ? siteQuota(for: link.url, step, claim: claim) : nil
+    let verdict = siteQuota.map { offers.offer(link.key, under: $0) }
+    guard verdict != .surplus else { return skip(link, .maxPagesPerSite) }
     if hasRow { recordOffer(of: link) }
     mustWait = mustWait || step.kind == .moved
+    var step = step
+    step.site = plan.row
+    let json = task(for: link.url, step, meta: meta)
+    byteCount += json.bytes.count
+    let quota = hasRow ? plan.options.maxPages : nil
+    tasks.append(ChildTask(.again(json), once: link.key, quota: quota, siteQuota: siteQuota))
+    if verdict == .last, let siteQuota { markExhausted(siteQuota) }
+  }
+
+  /// Nil for a URL outside the crawl's origins, and for the target of a start URL's redirect, which takes over its slot.
+  private func siteQuota(for url: CrawlURL, _ step: CrawlStep, claim: OnceKey?) -> SiteQuota? {
+    guard let limit = plan.options.maxPagesPerSite, let site = plan.site(of: url)?.key else { return nil }
+    return step.kind == .start && site == parentSite ? nil : SiteQuota(site: site, limit: limit, claim: claim)
+  }
+
+  /// Spares the site's pages the search for links, which is most of what a page costs.
+  private mutating func markExhausted(_ quota: SiteQuota) {
+    for index in tasks.indices where tasks[index].siteQuota?.site == quota.site {
+      tasks[index].changeStep { if $0.kind == .page { $0.exhaustedQuota = quota.limit } }
+    }
+  }
+
+  private func task(for url: CrawlURL, _ step: CrawlStep, meta: JSONValue?) -> JSONValue {
     var buffer: [UInt8] = []
-    buffer.reserveCapacity(2 * url.bytes.count + (meta?.bytes.count ?? 0) + 96)
+    buffer.reserveCapacity(2 * url.bytes.count + (meta?.bytes.count ?? 0) + (step.site?.json.bytes.count ?? 0) + 96)
     var writer = JSONWriter(appendingTo: buffer)
     let (text, rate) = (url.text, plan.rate(atSite: plan.siteIndex(of: url)))
     writer.object { task in
@@ -99,9 +131,7 @@ package struct CrawlChildren: Sendable {
       // An older coordinator cannot remove an inherited member.
       task.object("limit") { $0.member("rate_per_s", rate ?? TaskLimit.rates.upperBound) }
     }
-    byteCount += writer.bytes.count
-    let quota = hasRow ? plan.options.maxPages : nil
-    tasks.append(ChildTask(.again(JSONValue(trusted: writer.bytes[...])), once: link.key, quota: quota))
+    return JSONValue(trusted: writer.bytes[...])
   }
 
   /// Another site gets a fixed concurrency, because an adaptive limit would wait for it after a 429 or an outage. Its

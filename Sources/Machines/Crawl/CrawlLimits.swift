@@ -1,7 +1,9 @@
 /// The bounds of a crawl. Cluster/docs/reference/crawl.md states each.
 package enum CrawlLimits {
-  /// Without `max_pages`.
+  /// Without `max_pages` and `max_pages_per_site`.
   package static let defaultPages = 1_000_000
+  /// The largest value of `max_pages`, `max_pages_per_site` and `depth`.
+  package static let largestBound = 1_000_000_000
   /// Without `depth`.
   package static let defaultDepth = 10_000
   /// Of the start URLs and the `within` prefixes together. One task fetches the robots.txt of each.

@@ -4,11 +4,16 @@ package import Pattern
 package struct CrawlOptions: Sendable {
   /// URLs that start with one of these are in scope.
   package var within: [CrawlURL] = []
+  /// Whether each of the batch's first tasks has a site of its own, which its steps carry as a `RowSite`.
+  package var hasSeparateSites = false
+  /// With separate sites: the paths that `within` consists of at each.
+  package var paths: [String] = []
   package var exclude: [Pattern] = []
   /// URLs that match one of these are exempt from the rules for traps and duplicates.
   package var include: [Pattern] = []
   package var depth: Int?
   package var maxPages = CrawlLimits.defaultPages
+  package var maxPagesPerSite: Int?
   package var readsSitemaps = false
   package var checksExternal = false
   /// Whether assets are requested too, and each value has its `LinkEvidence`. Links to other origins are checked only

@@ -4,9 +4,11 @@ package import Messages
 import Pattern
 
 /// What all tasks of a crawl share. Its first task makes it, and the batch carries it as its context.
+///
+/// With separate sites, the context has no `sites`, and a node derives a plan for each row from it.
 package final class CrawlPlan: Sendable {
   /// The limit of the first task, which `Crawl-delay` may only tighten.
-  package struct Pace: Sendable {
+  package struct Pace: Equatable, Sendable {
     let limit: TaskLimit
     let hasCustomKey: Bool
 
@@ -27,6 +29,8 @@ package final class CrawlPlan: Sendable {
   package let options: CrawlOptions
   package let sites: [CrawlSite]
   package let cookieSources: CookieSources
+  /// Set in a plan that was derived for one row.
+  package let row: RowSite?
   let pace: Pace
   /// In which it began.
   let year: Int
@@ -40,8 +44,9 @@ package final class CrawlPlan: Sendable {
 
   package init(
     id: Int, options: CrawlOptions, sites: [CrawlSite], pace: Pace, year: Int, revision: CrawlRevision,
-    cookieSources: CookieSources = CookieSources(), abandonedOrigins: [String: String] = [:]
+    cookieSources: CookieSources = CookieSources(), abandonedOrigins: [String: String] = [:], row: RowSite? = nil
   ) {
+    self.row = row
     self.cookieSources = cookieSources
     self.abandonedOrigins = abandonedOrigins
     (self.id, self.options, self.sites, self.pace, self.year) = (id, options, sites, pace, year)
@@ -71,12 +76,19 @@ package final class CrawlPlan: Sendable {
       (fields[name]?.elements ?? []).compactMap { $0.string.flatMap { try? Pattern($0) } }
     }
     var options = CrawlOptions()
-    options.within = (fields["within"]?.elements ?? []).compactMap { $0.string.flatMap { CrawlURL($0) } }
+    let prefixes = (fields["within"]?.elements ?? []).compactMap(\.string)
+    options.hasSeparateSites = fields["separate_sites"]?.bool == true
+    if options.hasSeparateSites {
+      options.paths = prefixes
+    } else {
+      options.within = prefixes.compactMap { CrawlURL($0) }
+    }
+    options.maxPagesPerSite = fields["max_pages_per_site"]?.int.map { min(max(1, $0), CrawlLimits.largestBound) }
     (options.exclude, options.include) = (patterns("exclude"), patterns("include"))
     (options.readsSitemaps, options.listsLinks) = (fields["sitemap"]?.bool == true, fields["list_links"]?.bool == true)
     (options.depth, options.maxPages) = (fields["depth"]?.int, fields["max_pages"]?.int ?? options.maxPages)
     options.checksExternal = fields["check_external"]?.bool == true
-    options.checksLinks = revision == .checkingLinks
+    options.checksLinks = revision == .checkingLinks || fields["check_links"]?.bool == true
     options.ignoresRobots = fields["ignore_robots"]?.bool == true
     options.followsActions = fields["follow_actions"]?.bool
     (options.isAmended, options.hasLogin) = (fields["amended"]?.bool == true, fields["login"]?.bool == true)
@@ -93,13 +105,16 @@ package final class CrawlPlan: Sendable {
       plan.member("crawl", id)
       plan.member("year", year)
       plan.member("revision", revision.rawValue)
-      plan.member("within", options.within.map(\.text))
+      plan.member("within", options.paths + options.within.map(\.text))
+      if options.hasSeparateSites { plan.member("separate_sites", true) }
       plan.member("exclude", options.exclude.map(\.text))
       plan.member("include", options.include.map(\.text))
       plan.member("sitemap", options.readsSitemaps)
       plan.member("list_links", options.listsLinks)
       plan.member("depth", ifPresent: options.depth)
       plan.member("max_pages", options.maxPages)
+      plan.member("max_pages_per_site", ifPresent: options.maxPagesPerSite)
+      if options.checksLinks { plan.member("check_links", true) }
       plan.member("check_external", options.checksExternal)
       plan.member("ignore_robots", options.ignoresRobots)
       if let follows = options.followsActions { plan.member("follow_actions", follows) }
@@ -110,6 +125,34 @@ package final class CrawlPlan: Sendable {
       plan.member("custom_key", pace.hasCustomKey)
       plan.array("sites") { list in for site in sites { site.write(into: &list) } }
     }
+  }
+
+  /// The plan for one row of a crawl with separate sites.
+  ///
+  /// - Parameter sites: the row's, with their rules.
+  package func derived(for row: RowSite, sites: [CrawlSite]) -> CrawlPlan {
+    var options = options
+    let origin = sites.first?.name ?? ""
+    options.within = (options.paths.isEmpty ? ["/"] : options.paths).compactMap { CrawlURL(origin + $0) }
+    options.followsActions = row.followsActions
+    return CrawlPlan(
+      id: id, options: options, sites: sites, pace: pace, year: year, revision: revision,
+      cookieSources: CookieSources(context: row.json), row: row)
+  }
+
+  /// Whether two plans for separate sites agree in all that a rerun may change.
+  package func hasSameSettings(as other: CrawlPlan) -> Bool {
+    let (own, others) = (options, other.options)
+    return pace == other.pace && own.paths == others.paths && own.exclude.map(\.text) == others.exclude.map(\.text)
+      && own.depth == others.depth && own.maxPages == others.maxPages && own.maxPagesPerSite == others.maxPagesPerSite
+      && own.checksExternal == others.checksExternal
+  }
+
+  /// Whether a page's links can neither become tasks nor be reported, because the crawl's only site has no quota left.
+  package func ignoresLinks(of step: CrawlStep) -> Bool {
+    guard let quota = options.maxPagesPerSite, quota <= step.exhaustedQuota else { return false }
+    return !options.listsLinks && !options.checksExternal && !options.checksLinks
+      && sites.allSatisfy { $0.key == sites[0].key }
   }
 
   package func site(of url: CrawlURL) -> CrawlSite? { siteIndex(of: url).map { sites[$0] } }
@@ -143,7 +186,7 @@ package final class CrawlPlan: Sendable {
   package func adding(_ alias: CrawlSite) -> CrawlPlan {
     CrawlPlan(
       id: id, options: options, sites: sites + [alias], pace: pace, year: year, revision: revision,
-      cookieSources: cookieSources, abandonedOrigins: abandonedOrigins)
+      cookieSources: cookieSources, abandonedOrigins: abandonedOrigins, row: row?.adding(alias))
   }
 
   /// The context member for an alias. Each has its own, because tasks may find several at once.

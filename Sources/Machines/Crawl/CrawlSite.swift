@@ -1,6 +1,6 @@
 import HTTP
 import JSON
-import Messages
+package import Messages
 
 /// An origin of a start URL or of the scope, with what its robots.txt says.
 package struct CrawlSite: Sendable {
@@ -25,6 +25,9 @@ package struct CrawlSite: Sendable {
   }
 
   package var name: String { String(decoding: origin, as: UTF8.self) }
+
+  /// The same for all origins that share a `max_pages_per_site`.
+  package var key: OnceKey { CrawlURL.siteKey(ofOrigin: (aliasOf ?? origin)[...]) }
 
   /// The same site under another origin: with or without `www`, or over `https`. Nil if the URL is not there.
   package func alias(at url: CrawlURL) -> CrawlSite? {

@@ -2,7 +2,8 @@ package import JSON
 package import Messages
 
 /// The `crawl` argument of a task that a crawl has added. Every such task carries one, so it is a short list:
-/// `[REVISION,"page",CRAWL,DEPTH,…]`, without the last numbers if they are zero, and then any `withheldLink`. The first
+/// `[REVISION,"page",CRAWL,DEPTH,…]`, without the last numbers if they are zero, and then any `withheldLink` and
+/// `site`. The first
 /// `CrawlRevision` does not name itself, and has only the first seven numbers.
 package struct CrawlStep: Equatable, Sendable {
   package enum Kind: String, Sendable {
@@ -21,10 +22,10 @@ package struct CrawlStep: Equatable, Sendable {
     case probe
   }
 
-  private static let numberCount = 12
+  private static let numberCount = 13
   private static let firstRevisionCount = 7
   /// The number of elements in the longest step.
-  package static let elementLimit = numberCount + 3
+  package static let elementLimit = numberCount + 4
 
   package var kind: Kind
   /// `CrawlPlan.id`.
@@ -45,12 +46,17 @@ package struct CrawlStep: Equatable, Sendable {
   package internal(set) var isOfPublicSite = false
   /// For a day of what looks like a calendar: the link at which the chain of its months was ended.
   var withheldLink: CrawlURL?
+  /// Unless it is 0: the page was added along with enough others to exhaust a `max_pages_per_site` of this size.
+  var exhaustedQuota = 0
+  /// Set in a crawl with separate sites.
+  package var site: RowSite?
 
   init(_ kind: Kind, crawl: Int, depth: Int = 0) { (self.kind, self.crawl, self.depth) = (kind, crawl, depth) }
 
   package init?(json: JSONValue) {
     var (kind, numbers, count) = (Kind?.none, SIMD16<UInt32>.zero, 0)
     var (isValid, isFirst, withheld) = (true, true, CrawlURL?.none)
+    var site: RowSite?
     json.forEachElement { element in
       defer { isFirst = false }
       if kind == nil {
@@ -59,6 +65,8 @@ package struct CrawlStep: Equatable, Sendable {
         isValid = isValid && kind != nil
       } else if count < Self.numberCount, let number = element.int.flatMap(UInt32.init(exactly:)) {
         (numbers[count], count) = (number, count + 1)
+      } else if element.kind == .object {
+        site = RowSite(json: element)
       } else {
         withheld = element.string.flatMap { CrawlURL($0) }
         isValid = isValid && withheld != nil
@@ -70,6 +78,8 @@ package struct CrawlStep: Equatable, Sendable {
     (firstKey, firstURL, previousURL) = (Int(numbers[5]), Int(numbers[6]), Int(numbers[7]))
     calendar = CalendarChain(length: Int(numbers[8]), lastNews: Int(numbers[9]), digests: numbers[10])
     (isOfPublicSite, withheldLink) = (numbers[11] != 0, withheld)
+    exhaustedQuota = Int(numbers[12])
+    self.site = site
   }
 
   /// The revision that a step names. Any other `crawl` argument counts as the first.
@@ -83,7 +93,8 @@ package struct CrawlStep: Equatable, Sendable {
   /// Tells a node that the batch has a task for exactly this URL, and would drop a link to it. Nil for sitemaps,
   /// probes, checks and redirect targets, whose tasks may have been added under another key than a link's.
   package func onceKey(at url: CrawlURL) -> OnceKey? {
-    kind == .sitemap || kind == .probe || kind == .check || redirects > 0 ? nil : url.exactKey
+    let isCheck = kind == .check || kind == .external && site != nil
+    return kind == .sitemap || kind == .probe || isCheck || redirects > 0 ? nil : url.exactKey
   }
 
   /// The step for following the redirect of `url` within its own task.
@@ -98,7 +109,7 @@ package struct CrawlStep: Equatable, Sendable {
   func write(_ revision: CrawlRevision, into writer: inout JSONWriter) {
     let numbers = SIMD16<Int>(
       crawl, depth, redirects, run, digest, firstKey, firstURL, previousURL, calendar.length, calendar.lastNews,
-      Int(calendar.digests), isOfPublicSite ? 1 : 0, 0, 0, 0, 0)
+      Int(calendar.digests), isOfPublicSite ? 1 : 0, exhaustedQuota, 0, 0, 0)
     var count = revision == .first ? Self.firstRevisionCount : Self.numberCount
     while count > 2, numbers[count - 1] == 0 { count -= 1 }
     writer.array { list in
@@ -106,6 +117,22 @@ package struct CrawlStep: Equatable, Sendable {
       list.string(kind.rawValue)
       for index in 0..<count { list.int(numbers[index]) }
       if let withheldLink { list.string(withheldLink.text) }
+      if let site { list.value(site.json) }
     }
+  }
+}
+
+extension ChildTask {
+  /// Nil unless a crawl has added it.
+  var step: CrawlStep? { json["args"]?["crawl"].flatMap(CrawlStep.init(json:)) }
+
+  /// Does nothing unless a crawl has added it.
+  package mutating func changeStep(_ change: (inout CrawlStep) -> Void) {
+    guard let args = json["args"], let crawl = args["crawl"], var step = CrawlStep(json: crawl) else { return }
+    change(&step)
+    // The first revision has none of the fields that are changed.
+    let revision = CrawlStep.revision(of: crawl)
+    let changed = JSONValue.writing { step.write(revision == .first ? .second : revision, into: &$0) }
+    source = .again(json.setting("args", to: args.setting("crawl", to: changed)))
   }
 }

@@ -28,8 +28,13 @@ package struct LinkFilter: Sendable {
   // MARK: Starting
 
   /// A start URL gets a task whatever the rules are, so that a refusal shows in its result.
-  package mutating func start(at url: CrawlURL) {
-    children.add(resolver.link(to: url), step, meta: CrawlChildren.meta(depth: 0, referrer: nil))
+  ///
+  /// - Parameter movedTo: the origin to which the URL's robots.txt redirects. The URL will probably redirect there too,
+  ///   and so shares a slot of its site's quota with the start URL that it then equals.
+  package mutating func start(at url: CrawlURL, movedTo origin: String? = nil) {
+    let target = origin.flatMap { ParsedURL(Array($0.utf8) + url.pathAndQuery) }.flatMap { CrawlURL($0) }
+    children.add(
+      resolver.link(to: url), step, meta: CrawlChildren.meta(depth: 0, referrer: nil), claim: (target ?? url).exactKey)
   }
 
   /// The sitemaps that a site's robots.txt names, or else the usual one.
@@ -159,8 +164,8 @@ package struct LinkFilter: Sendable {
       if step.kind == .start {
         // The target's own task reads the robots.txt of the alias, and adds it to the batch's plan.
         plan = plan.adding(alias)
-      } else if step.kind == .page, step.depth == 0, objection == nil, link.url.excess == nil {
-        // A sitemap's pages run at the same time as the start URLs.
+      } else if step.kind == .page, step.depth == 0, plan.row == nil, objection == nil, link.url.excess == nil {
+        // A sitemap's pages run at the same time as the start URLs, unless the sites are separate.
         (next.kind, link.key) = (.moved, OnceKey(Array("moved ".utf8) + target.bytes))
         children.add(link, next, meta: nil)
         return nil
@@ -185,12 +190,13 @@ package struct LinkFilter: Sendable {
   /// A sitemap's pages have depth 0, like start URLs.
   package mutating func list(_ sitemap: Sitemap) {
     let meta = CrawlChildren.meta(depth: 0, referrer: url)
+    let maxPages = min(plan.options.maxPages, plan.options.maxPagesPerSite ?? .max)
     for (index, link) in resolver.resolve(sitemap.locations, against: ParsedURL(url.bytes)).enumerated() {
       if sitemap.isIndex {
         var next = CrawlStep(.sitemap, crawl: plan.id, depth: step.depth + 1)
         next.isOfPublicSite = step.isOfPublicSite
         let objection: SkipReason? =
-          next.depth > CrawlLimits.sitemapIndexes ? .depth : index >= plan.options.maxPages ? .tooManyLinks : nil
+          next.depth > CrawlLimits.sitemapIndexes ? .depth : index >= maxPages ? .tooManyLinks : nil
         add(sitemap: link, next, meta: meta, obeysRobots: true, objection: objection)
       } else {
         let objection: SkipReason? = plan.isInScope(link.url) ? nil : .scope
@@ -213,8 +219,10 @@ package struct LinkFilter: Sendable {
         link.key = link.exactKey
         link.isDoubtfulDuplicate = false
       }
-      // Its origin may yet join the scope, and then the page needs a task that reads it.
-      if plan.options.checksExternal, plan.unknownAlias(at: link.url) != nil { link.key = link.key.forCheck }
+      // Its origin may yet join the scope or be another row's, and then the page needs a task that reads it.
+      if plan.options.checksExternal, plan.row != nil || plan.unknownAlias(at: link.url) != nil {
+        link.key = link.key.forCheck
+      }
     } else if step.kind == .check {
       link.key = link.key.forCheck
     }
@@ -234,9 +242,10 @@ package struct LinkFilter: Sendable {
     sitemap link: FoundLink, _ step: CrawlStep, meta: JSONValue?, obeysRobots: Bool, objection: SkipReason? = nil
   ) -> SkipReason? {
     // A page may link to the sitemap too, and that link needs its own result. Each new alias widens the scope, so a
-    // sitemap that was read without it is read again.
+    // sitemap that was read without it is read again, as is one that separate sites share.
     var link = link
-    link.key = OnceKey(Array(("sitemap " + String(repeating: "+", count: plan.aliasCount)).utf8) + link.url.bytes)
+    let scope = plan.row == nil ? String(repeating: "+", count: plan.aliasCount) : plan.sites.map(\.name).joined()
+    link.key = OnceKey(Array(("sitemap " + scope).utf8) + link.url.bytes)
     // Only a node that knows the second revision keeps a public site's sitemaps from private addresses.
     let isForeign = plan.revision == .first && plan.siteIndex(of: link.url) == nil
     let reason = isForeign ? .scope : objection ?? verdict(on: link, isPage: false, obeysRobots: obeysRobots)

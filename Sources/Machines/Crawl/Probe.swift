@@ -7,12 +7,9 @@ package import Messages
 package enum Probe {
   /// Nil unless the child is a page in the scope.
   package static func task(for child: ChildTask) -> ChildTask? {
-    guard let args = child.json["args"], let url = args["url"], let crawl = args["crawl"],
-      var step = CrawlStep(json: crawl), step.kind == .page
-    else { return nil }
-    step.kind = .probe
-    let revision: CrawlRevision = CrawlStep.revision(of: crawl) == .checkingLinks ? .checkingLinks : .second
-    let probe = child.json.setting("args", to: args.setting("crawl", to: .writing { step.write(revision, into: &$0) }))
-    return ChildTask(.again(probe), once: OnceKey(Array("probe ".utf8) + url.bytes))
+    guard child.step?.kind == .page, let url = child.json["args"]?["url"] else { return nil }
+    var probe = ChildTask(child.source, once: OnceKey(Array("probe ".utf8) + url.bytes))
+    probe.changeStep { $0.kind = .probe }
+    return probe
   }
 }

@@ -9,6 +9,7 @@ package enum SkipReason: String, Error, Sendable, CaseIterable {
   case emptyPages = "empty_pages"
   case redirects
   case tooManyLinks = "too_many_links"
+  case maxPagesPerSite = "max_pages_per_site"
   /// It would carry a secret to another origin.
   case secret
   /// It may log out or change data, and the crawl has credentials.

@@ -12,7 +12,7 @@ package enum CrawlArgument: Sendable {
   indirect case step(CrawlStep, CrawlURL)
 
   package struct Seed: Sendable {
-    package let id: Int
+    package fileprivate(set) var id: Int
     package var starts: [CrawlURL]
     package var options = CrawlOptions()
 
@@ -33,14 +33,15 @@ package enum CrawlArgument: Sendable {
     + #""within":\#(texts),"exclude":\#(texts),"include":\#(texts),"#
     + #""depth":{"type":["integer","null"],"minimum":0},"#
     + #""max_pages":{"type":["integer","null"],"minimum":1,"default":\#(CrawlLimits.defaultPages)},"#
+    + #""max_pages_per_site":{"type":["integer","null"],"minimum":1},"separate_sites":\#(toggle),"#
     + #""sitemap":\#(toggle),"check_external":\#(toggle),"ignore_robots":\#(toggle),"#
     + #""follow_actions":\#(toggle),"list_links":\#(toggle),"check_links":\#(toggle)},"#
-    + #""minItems":2,"maxItems":\#(CrawlStep.elementLimit),"items":{"type":["string","integer"]}}"#
+    + #""minItems":2,"maxItems":\#(CrawlStep.elementLimit),"items":{"type":["string","integer","object"]}}"#
   private static let texts = #"{"type":["array","null"],"items":{"type":"string"}}"#
   private static let toggle = #"{"type":["boolean","null"]}"#
   private static let names = [
     "more_urls", "within", "exclude", "depth", "max_pages", "sitemap", "check_external", "ignore_robots",
-    "follow_actions", "include", "list_links", "check_links",
+    "follow_actions", "include", "list_links", "check_links", "max_pages_per_site", "separate_sites",
   ]
   private static let form = "must be an object of options, such as {} or {\"depth\":2}"
 
@@ -53,6 +54,7 @@ package enum CrawlArgument: Sendable {
     guard argument.value.kind == .object else { throw argument.refused(Self.form) }
     var seed = Seed(id: Int(OnceKey(url.value.bytes + argument.value.bytes).hash >> 40), starts: [start])
     var prefixes: [Argument] = []
+    var maxPages: Int?
     for (name, member) in try argument.members() where !member.value.isNull || !Self.names.contains(name) {
       switch name {
       case "more_urls": seed.starts += try Self.list(member).map(Self.url)
@@ -60,8 +62,10 @@ package enum CrawlArgument: Sendable {
       case "exclude": seed.options.exclude = try Self.list(member).map(Self.pattern)
       case "include": seed.options.include = try Self.list(member).map(Self.pattern)
       case "list_links": seed.options.listsLinks = try member.bool()
-      case "depth": seed.options.depth = try member.integer(in: 0...1_000_000_000)
-      case "max_pages": seed.options.maxPages = try member.integer(in: 1...1_000_000_000)
+      case "depth": seed.options.depth = try member.integer(in: 0...CrawlLimits.largestBound)
+      case "max_pages": maxPages = try member.integer(in: 1...CrawlLimits.largestBound)
+      case "max_pages_per_site": seed.options.maxPagesPerSite = try member.integer(in: 1...CrawlLimits.largestBound)
+      case "separate_sites": seed.options.hasSeparateSites = try member.bool()
       case "sitemap": seed.options.readsSitemaps = try member.bool()
       case "check_external": seed.options.checksExternal = try member.bool()
       case "check_links": seed.options.checksLinks = try member.bool()
@@ -70,13 +74,42 @@ package enum CrawlArgument: Sendable {
       default: throw member.unknown(among: Self.names)
       }
     }
-    let origins = seed.origins
-    if origins.count <= CrawlLimits.origins { seed.options.within = try Self.scope(prefixes, of: origins) }
-    guard seed.origins.count <= CrawlLimits.origins, seed.options.within.count <= CrawlLimits.listed else {
-      throw argument.refused(
-        "may span at most \(CrawlLimits.origins) origins and \(CrawlLimits.listed) prefixes; split it into several")
+    seed.options.maxPages =
+      maxPages ?? (seed.options.maxPagesPerSite == nil ? CrawlLimits.defaultPages : CrawlLimits.largestBound)
+    if seed.options.hasSeparateSites {
+      try Self.separate(&seed, within: prefixes, argument)
+    } else {
+      try Self.share(&seed, within: prefixes, argument)
     }
     self = .seed(seed)
+  }
+
+  private static func share(_ seed: inout Seed, within prefixes: [Argument], _ argument: Argument) throws(ArgumentError)
+  {
+    let origins = seed.origins
+    if origins.count <= CrawlLimits.origins { seed.options.within = try scope(prefixes, of: origins) }
+    guard seed.origins.count <= CrawlLimits.origins, seed.options.within.count <= CrawlLimits.listed else {
+      throw argument.refused(
+        "may span at most \(CrawlLimits.origins) origins and \(CrawlLimits.listed) prefixes; "
+          + "for more sites, list them in a file: ignareo crawl FILE")
+    }
+  }
+
+  private static func separate(_ seed: inout Seed, within prefixes: [Argument], _ argument: Argument)
+    throws(ArgumentError)
+  {
+    guard seed.starts.count == 1, !seed.options.checksLinks else {
+      throw argument.refused("cannot have more_urls or check_links with separate_sites")
+    }
+    // All rows belong to one crawl, also after a rerun has changed its filters.
+    seed.id = Int(OnceKey(CrawlFilters.definition(of: argument.value).bytes).hash >> 40)
+    seed.options.paths = try prefixes.map { prefix throws(ArgumentError) in
+      let path = try prefix.string()
+      guard path.hasPrefix("/") else {
+        throw prefix.refused("must be a path such as /docs/, which applies to each site")
+      }
+      return path
+    }
   }
 
   private static func list(_ argument: Argument) throws(ArgumentError) -> [Argument] {

@@ -5,6 +5,8 @@ import Messages
 /// Separates the options that may change while a crawl is unfinished from those that define it.
 package struct CrawlFilters {
   private static let names = ["within", "exclude", "depth", "max_pages", "check_external"]
+  /// Its size may change, but a crawl that began without it has not counted the pages of each site.
+  private static let siteQuota = "max_pages_per_site"
 
   /// The members to replace in the batch's context.
   package let context: JSONValue
@@ -20,14 +22,19 @@ package struct CrawlFilters {
     let plan = CrawlPlan(id: seed.id, options: seed.options, sites: [], pace: pace, year: 0, revision: .second).json
     context = .object { context in
       for name in Self.names { context.member(name, plan[name] ?? .null) }
+      context.member(Self.siteQuota, ifPresent: plan[Self.siteQuota])
       context.member("amended", true)
     }
-    rest = .object { rest in
-      // `list_links` is a choice of output.
-      crawl.forEachMember {
-        if !Self.names.contains($0.string), $0.string != "list_links" { rest.member($0.string, $1) }
+    rest = Self.definition(of: crawl).appending(membersOf: .object { $0.member("origins", seed.origins) })
+  }
+
+  /// The members of a `crawl` argument that cannot change. `list_links` is a choice of output.
+  static func definition(of crawl: JSONValue) -> JSONValue {
+    .object { rest in
+      crawl.forEachMember { key, value in
+        guard !names.contains(key.string), key.string != "list_links" else { return }
+        rest.member(key.string, key.string == siteQuota ? .bool(true) : value)
       }
-      rest.member("origins", seed.origins)
     }
   }
 }

@@ -51,6 +51,9 @@ struct FeatureRules {
       if let follows = given[.followRedirects] {
         throw follows.refused("cannot be combined with crawl, whose redirects are tasks")
       }
+      if seed.options.hasSeparateSites, plan.request.login != nil, let cookies = given[.cookies] {
+        throw cookies.refused("cannot be a login in a crawl with separate_sites")
+      }
       let reports = (seed.options.listsLinks ? [LinkReport.field] : []) + (followed == nil ? [] : [LinkSelectors.field])
       try plan.extraction?.fields?.check(against: CrawlArgument.fieldNames + reports)
     }

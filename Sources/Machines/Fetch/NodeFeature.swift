@@ -49,6 +49,7 @@ enum NodeFeature: Sendable {
 
   private static func version(forCrawl crawl: JSONValue, in request: JSONValue) -> Int {
     if case let revision = CrawlStep.revision(of: crawl), revision != .first { return revision.messageVersion }
+    if (crawl["separate_sites"] ?? crawl["max_pages_per_site"]) != nil { return MessageVersion.sites }
     if crawl["check_links"] != nil { return MessageVersion.linkChecks }
     if (crawl["include"] ?? crawl["list_links"]) != nil { return MessageVersion.crawlRevision }
     // An older node would follow action links.

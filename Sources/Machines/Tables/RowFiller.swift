@@ -150,14 +150,14 @@ final class RowFiller: Sendable {
       ?? failure.cause
   }
 
-  /// An id is in every answer, and a password must be in none.
-  private static func withoutUserInID(_ task: JSONValue) -> JSONValue {
-    .object { writer in
-      task.forEachMember { key, member in
-        guard key == "id", let url = member.string else { return writer.member(key.string, member) }
-        writer.member("id", String(decoding: URLLine.withoutUser(Array(url.utf8)[...]), as: UTF8.self))
-      }
+  /// Each result repeats its `id` and a crawl's `meta.site`, and a password must be in none.
+  private static func withoutUser(in task: JSONValue, fromID: Bool) -> JSONValue {
+    func cleaned(_ url: JSONValue?) -> JSONValue? {
+      url?.string.map { .string(String(decoding: URLLine.withoutUser(Array($0.utf8)[...]), as: UTF8.self)) } ?? url
     }
+    let task = fromID ? task.setting("id", to: cleaned(task["id"])) : task
+    guard task["args"]?["crawl"]?["separate_sites"] != nil, let meta = task["meta"] else { return task }
+    return task.setting("meta", to: meta.setting("site", to: cleaned(meta["site"])))
   }
 
   /// The template with the values, not validated.
@@ -168,7 +168,7 @@ final class RowFiller: Sendable {
     do throws(TaskTemplate.Refusal) { task = try template.task(of: [values]) } catch {
       throw TableError(.content, error.message)
     }
-    return isNamedByURL && values.bytes.contains(UInt8(ascii: "@")) ? Self.withoutUserInID(task) : task
+    return values.bytes.contains(UInt8(ascii: "@")) ? Self.withoutUser(in: task, fromID: isNamedByURL) : task
   }
 
   func task(of values: JSONValue) throws(TableError) -> JSONValue {

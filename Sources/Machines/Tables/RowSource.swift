@@ -318,9 +318,13 @@ extension RowSource {
 
   /// The placeholder for the column that holds the URLs, where no template names it.
   ///
-  /// - Parameter first: the first row, if it is JSON.
-  func urlColumn(_ text: ArraySlice<UInt8>, _ first: JSONValue?) throws(TableError) -> String {
-    if kind == .rows { return try Self.urlColumn(of: first) }
+  /// - Parameters:
+  ///   - first: the first row, if it is JSON.
+  ///   - example: the flag with which the user would name this column.
+  func urlColumn(_ text: ArraySlice<UInt8>, _ first: JSONValue?, example: (String) -> String) throws(TableError)
+    -> String
+  {
+    if kind == .rows { return try Self.urlColumn(of: first, example: example) }
     guard let shape else { return "1" }
     let named = columns.headings.indices.filter { Columns.namesURL(columns.headings[$0]) }
     let isOnly = columns.headings.count == 1 && shape.hasURLs
@@ -344,10 +348,10 @@ extension RowSource {
     throw TableError(
       .usage,
       "the file is \(description.table(shape)), and \(cause): name one, as in "
-        + "\(Self.example(placeholder(found.first ?? 0))). If each whole line is a URL, pass --format urls")
+        + "\(example(placeholder(found.first ?? 0))). If each whole line is a URL, pass --format urls")
   }
 
-  private static func urlColumn(of row: JSONValue?) throws(TableError) -> String {
+  private static func urlColumn(of row: JSONValue?, example: (String) -> String) throws(TableError) -> String {
     guard let row, row.kind == .object || row.kind == .array else { return "1" }
     let cells =
       row.members?.map { ($0.key.string, $0.value) } ?? (row.elements ?? []).enumerated().map { ("\($0 + 1)", $1) }
@@ -357,10 +361,6 @@ extension RowSource {
       throw TableError(.usage, "name the field that holds each row's URL, as in \(example(found.first?.0 ?? "url"))")
     }
     return found[0].0
-  }
-
-  private static func example(_ column: String) -> String {
-    #"--template '{"task":"http","args":{"url":"{{\#(column)}}"}}'"#
   }
 
   private var description: FileDescription { FileDescription(kind: kind, shape: shape, coding: coding, origin: origin) }

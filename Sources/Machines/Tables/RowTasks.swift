@@ -22,8 +22,10 @@ struct RowTasks: Sendable {
   ) throws(TableError) {
     let first = source.kind == .rows ? try source.firstValue(text, isWhole) : nil
     var template = template
-    if template.lacksURL, order.template?.hasPlaces != true {
-      let column = try source.urlColumn(text, first)
+    if order.listsSites {
+      template = try template.crawling(Self.urlOfSite(in: template, source, text, first))
+    } else if template.lacksURL, order.template?.hasPlaces != true {
+      let column = try source.urlColumn(text, first) { #"--template '{"task":"http","args":{"url":"{{\#($0)}}"}}'"# }
       if template.value["args"]?["method"] == nil { methodColumn = MethodColumn(source, urlColumn: column) }
       template = try template.fetching(column, isList: source.isList)
     } else {
@@ -59,6 +61,14 @@ struct RowTasks: Sendable {
     } else if !isJSON {
       rowStamp = RowStamp(filler)
     }
+  }
+
+  private static func urlOfSite(
+    in template: RowTemplate, _ source: borrowing RowSource, _ text: ArraySlice<UInt8>, _ first: JSONValue?
+  ) throws(TableError) -> String {
+    if let url = template.value["args"]?["url"]?.string { return url }
+    let column = try source.urlColumn(text, first) { "--arg 'url={{\($0)}}'" }
+    return "{{\(column)}}"
   }
 
   func write(_ source: borrowing RowSource, to writer: inout JSONWriter) throws(TableError) {

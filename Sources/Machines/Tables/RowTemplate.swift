@@ -64,6 +64,18 @@ package struct RowTemplate: Sendable {
     return fetching
   }
 
+  /// The template for the sites of a crawl.
+  ///
+  /// - Parameter url: has the placeholders for a row's URL.
+  func crawling(_ url: String) throws(TableError) -> RowTemplate {
+    let site = JSONValue.object { $0.member("site", Self.withoutSecrets(url)) }
+    let task = value.setting("args", to: value["args"]?.setting("url", to: .string(url)))
+      .setting("meta", to: site.appending(membersOf: value["meta"] ?? .null))
+    var crawling = try RowTemplate(task).namedByURL()
+    crawling.idIsURL = crawling.isNamedByURL
+    return crawling
+  }
+
   /// A task whose result nobody could tell from the others' is known by its URL, as one of a list of URLs is: where
   /// that was not reached, there is no value that has it.
   func namedByURL() throws(TableError) -> RowTemplate {

@@ -21,6 +21,8 @@ package struct TaskMaker: Sendable {
     package var skipsInvalid = false
     /// Each task's `meta` is an object of all cells of its row.
     package var keepsColumns = false
+    /// Each row is a site to crawl: its `id` is its URL, and `meta.site` the cell as it was written.
+    package var listsSites = false
     /// A partial task for what the template or task does not set. Its `args` apply only to `http` tasks.
     package var defaults: JSONValue?
     /// The same, but it wins over the template or task.

@@ -6,7 +6,9 @@ struct FlagGroup {
   private static let common = FlagGroup(
     "Flags", "output header limit save extract each columns timeout first dry-run")
   private static let scope = FlagGroup(
-    "Scope", "follow within exclude include skipped depth max-pages sitemap check-external ignore-robots follow-actions"
+    "Scope",
+    "follow within exclude include skipped depth max-pages max-pages-per-site sitemap check-external ignore-robots "
+      + "follow-actions"
   )
   private static let links = FlagGroup("Checking links", "check-links report internal-only")
   private static let topics = [

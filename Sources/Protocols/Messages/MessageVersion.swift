@@ -23,8 +23,11 @@
 /// - 15: a node knows `::json()`.
 /// - 16: a node knows `cache`.
 /// - 17: a node knows `crawl.check_links`. A coordinator drops the null members of an added task's limit.
+/// - 18: a node knows `crawl.separate_sites` and `crawl.max_pages_per_site`. A coordinator enforces a `SiteQuota`.
 package enum MessageVersion {
-  package static let current = 17
+  package static let current = 18
+  /// The first version that crawls a file of sites, and limits the pages of each.
+  package static let sites = 18
   /// The first version that checks links.
   package static let linkChecks = 17
   /// The first version with the response cache.
@@ -74,6 +77,7 @@ package enum MessageVersion {
     embeddedJSON: "::json()",
     cache: "--cache",
     linkChecks: "--check-links",
+    sites: "crawl FILE or --max-pages-per-site",
   ]
 
   /// Whether a node of this version lacks any of the `features`.

@@ -22,12 +22,13 @@ FLAGS = {
     "post": ["-X", "POST"],
     "cache": ["--cache", "cache"],
     "check": ["--check-links", "-o", "-"],
+    "quota": ["--max-pages-per-site", "2"],
 }
-FEATURES = [*FLAGS, "crawl", "flow", "proxy", "oauth", "login", "gzip", "redirect", "charset"]
-CRAWLS = {"crawl", "follow", "check"}
+FEATURES = [*FLAGS, "crawl", "sites", "flow", "proxy", "oauth", "login", "gzip", "redirect", "charset"]
+CRAWLS = {"crawl", "follow", "check", "quota", "sites"}
 MEANINGLESS = [{crawl, other} for crawl in CRAWLS for other in ("next", "post", "flow")]
 MEANINGLESS += [{"flow", other} for other in ("extract", "each", "markdown", "next", "post")]
-MEANINGLESS += [{"each", "markdown"}, {"cache", "next"}, {"cache", "flow"}]
+MEANINGLESS += [{"each", "markdown"}, {"cache", "next"}, {"cache", "flow"}, {"sites", "login"}, {"sites", "check"}]
 
 
 def path_of(request):
@@ -68,7 +69,8 @@ def command(features, site):
         task = {"task": "flow", "args": {"steps": steps, "return": {"body": "{{page.body}}"}}}
     if not features & CRAWLS:
         return ["run", write("tasks.ndjson", [json.dumps(task)])]
-    words = ["crawl", url, *(f"--arg={name}={json.dumps(value)}" for name, value in arguments.items())]
+    start = write("sites.txt", [url]) if "sites" in features else url
+    words = ["crawl", start, *(f"--arg={name}={json.dumps(value)}" for name, value in arguments.items())]
     return words + (["--template", json.dumps(task)] if "flow" in features else [])
 
 
@@ -101,14 +103,16 @@ def test_pair(pair):
         done = ignareo(*command(features, site), *words, "--offline", env={"KEY": "planted-key"})
         assert (done.returncode, len(used.requests)) == (0, count), done.stderr
     texts = {number: f"# café {number}\n\n[next]({site.url}/2.html)" for number in numbers}
-    files = [path.read_bytes() for path in pathlib.Path().glob("out/*.md" if "markdown" in features else "out/*.html")]
+    pattern = ("out/*/" if "sites" in features else "out/") + ("*.md" if "markdown" in features else "*.html")
+    files = [path.read_bytes() for path in pathlib.Path().glob(pattern)]
     saved = [f"{texts[n]}\n".encode() if "markdown" in features else page(n, features) for n in numbers]
     assert sorted(files) == (saved if "save" in features else [])
     if "each" in features:
         field = "title" if "extract" in features else "text"
         rows = [json.loads(line) for line in done.stdout.splitlines()]
-        change = {"change": "same"} if "cache" in features else {}
-        assert rows == [{field: f"café {n}", "url": f"{site.url}/{n}.html", **change} for n in numbers]
+        shared = {"change": "same"} if "cache" in features else {}
+        shared |= {"meta.site": f"{site.url}/1.html"} if "sites" in features else {}
+        assert rows == [{field: f"café {n}", "url": f"{site.url}/{n}.html", **shared} for n in numbers]
         return
     values = [result["value"] for result in results(done.stdout) if result["value"].get("status") != 307]
     for number, value in zip(numbers, values, strict=True):

@@ -9,7 +9,10 @@ func fuzzFetchArguments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   guard let arguments = try? JSONValue.parse(input(start, count)) else { return 0 }
   let compiler = FetchCompiler(urls: URLRules(target: { URLTarget(url: $0, host: "h:80") }, proxy: { $0 }))
   _ = (FetchOutline(type: "flow", args: arguments), TaskWarnings(json: arguments))
-  _ = CrawlPlan(json: arguments)
+  if let plan = CrawlPlan(json: arguments), let row = arguments["step"].flatMap(CrawlStep.init)?.site {
+    _ = plan.derived(for: row, sites: row.sites).json
+  }
+  _ = CrawlStep(json: arguments)?.site?.sites
   _ = CheckFailure(message: arguments.string ?? "")
   if let flow = try? compiler.flow(arguments) { _ = try? FlowOverrides(flow: arguments, flow, compiler) }
   let (cold, warm) = (try? compiler.plan(arguments), try? compiler.plan(arguments))

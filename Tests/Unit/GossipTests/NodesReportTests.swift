@@ -92,7 +92,7 @@ import Testing
     let report = NodesReport(members: [Self.member("old", .alive)], loads: ["old": load])
     #expect(
       try JSONValue.parse(report.json(of: "old") ?? [])["missing_features"]?.text
-        == #"["::json()","--cache","--check-links"]"#)
+        == #"["::json()","--cache","--check-links","crawl FILE or --max-pages-per-site"]"#)
   }
 
   @Test("a node is shown with all the fields of the contract")

@@ -73,7 +73,7 @@ def fetch(
 
 
 def crawl(
-    url: str | Iterable[str],
+    url: str | Iterable[str] | os.PathLike[str],
     /,
     *,
     limit: str | int | None = None,
@@ -90,12 +90,13 @@ def crawl(
     With `each="li.product"`, it yields one for each matching element instead, and `follow="a.next"` chooses the links.
 
     Args:
-        url: the start URL, or several.
+        url: the start URL, or several that share a scope. With the path of a file, each row is a site of its own.
         flags: any flag of `ignareo crawl --help`: `depth=2`, `within="/docs/"`, `sitemap=True`. The other arguments are
             as for `fetch`.
     """
     flags.update(limit=limit, extract=extract, resume=resume)
-    return Results(command("crawl", [url] if isinstance(url, str) else list(url), flags, cluster), None)
+    operands = [os.fspath(url)] if isinstance(url, (str, os.PathLike)) else list(url)
+    return Results(command("crawl", operands, flags, cluster), None)
 
 
 def command(

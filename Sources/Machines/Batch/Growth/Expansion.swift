@@ -73,7 +73,7 @@ package struct Expansion: Sendable {
     for child in children {
       func refuse(_ code: ErrorCode, _ why: String) {
         let refusal = TaskEnd.Detail.failure(code, message: "task \(parent) added \(why)")
-        offer.append(standIn(id: child.json["id"]), once: child.once, quota: child.quota, refusal: refusal)
+        offer.append(standIn(id: child.json["id"]), for: child, refusal: refusal)
       }
       guard bytes < bytesPerResult else {
         refuse(
@@ -83,7 +83,7 @@ package struct Expansion: Sendable {
       do throws(TaskSpecError) {
         let task = try resolve(child)
         bytes += task.bytes.count
-        offer.append(task, once: child.once, quota: child.quota)
+        offer.append(task, for: child)
       } catch { refuse(.badArguments, "an invalid task: \(error.detail)") }
     }
     return bytes

@@ -1,7 +1,7 @@
 import JSON
 import Messages
 
-/// Decides which tasks a batch takes: the first of each `once` key, within its quota. It also counts what was skipped.
+/// Decides which tasks a batch takes: the first of each `once` key, within its quotas. It also counts what was skipped.
 ///
 /// Its state is a function of the task log. Changes are staged until their offer is durable, because a result may drop
 /// a child as a duplicate only if the other task cannot be rolled back.
@@ -9,8 +9,8 @@ struct Frontier: Sendable {
   /// The staged changes of one offer.
   struct Update: Sendable {
     fileprivate(set) var takenKeys: [OnceKey] = []
-    /// Each is derived from a task's key and a reason, so that a skipped task can still be taken later.
-    fileprivate(set) var skipKeys: [OnceKey] = []
+    /// Keys that no task has: for skipped tasks, which can thus still be taken later, and for `SiteSlots`.
+    fileprivate(set) var derivedKeys: [OnceKey] = []
     /// Nil for a client's offer.
     var growth: BatchGrowth?
     var context: JSONValue?
@@ -41,7 +41,7 @@ struct Frontier: Sendable {
   mutating func takeSubmitted(_ key: OnceKey) -> Bool { keys.insert(key) }
 
   mutating func commit(_ update: Update) {
-    for key in [update.takenKeys, update.skipKeys].joined() {
+    for key in [update.takenKeys, update.derivedKeys].joined() {
       keys.insert(key)
       stagedKeys.remove(key)
     }
@@ -54,6 +54,9 @@ struct Frontier: Sendable {
   mutating func rollBack() { stagedKeys = [] }
 
   func hasTaken(_ key: OnceKey) -> Bool { keys.contains(key) }
+
+  /// Whether a child with this quota is certain to be skipped.
+  func hasExhausted(_ quota: SiteQuota) -> Bool { SiteSlots(quota).keysToTake(where: keys.contains) == nil }
 
   /// The keys that are neither in the batch nor counted as skipped.
   func unseen(among skipped: [OnceKey]) -> [OnceKey] {
@@ -74,12 +77,19 @@ struct Frontier: Sendable {
   }
 
   /// - Parameter fits: whether the batch has capacity for another task.
-  mutating func takeChild(_ key: OnceKey?, quota: Int?, fits: Bool, staging update: inout Update) -> Bool {
+  mutating func takeChild(
+    _ key: OnceKey?, quota: Int?, siteQuota: SiteQuota?, fits: Bool, staging update: inout Update
+  ) -> Bool {
     guard fits, update.growth?.quotaUsed ?? 0 < quota ?? .max else {
       skip(key, for: fits ? "max_pages" : "batch_full", staging: &update)
       return false
     }
+    guard let slotKeys = siteQuota.map({ SiteSlots($0).keysToTake(where: contains) }) ?? [] else {
+      skip(key, for: SiteQuota.reason, staging: &update)
+      return false
+    }
     guard take(key, staging: &update) else { return false }
+    for slotKey in slotKeys { stage(slotKey, in: &update) }
     update.growth?.added += 1
     if quota != nil { update.growth?.quotaUsed += 1 }
     if let key, let reason = skipReason(of: key, update) { update.growth?.countSkipped(-1, for: reason) }
@@ -91,12 +101,15 @@ struct Frontier: Sendable {
     if let key {
       guard !contains(key), skipReason(of: key, update) == nil else { return }
       if update.growth?.skipped.values.reduce(0, +) ?? 0 < Self.skipKeyLimit {
-        let skipKey = Self.skipKey(key, Self.salt(reason))
-        stagedKeys.insert(skipKey)
-        update.skipKeys.append(skipKey)
+        stage(Self.skipKey(key, Self.salt(reason)), in: &update)
       }
     }
     update.growth?.countSkipped(1, for: reason)
+  }
+
+  private mutating func stage(_ derived: OnceKey, in update: inout Update) {
+    stagedKeys.insert(derived)
+    update.derivedKeys.append(derived)
   }
 
   private func skipReason(of key: OnceKey, _ update: Update) -> String? {

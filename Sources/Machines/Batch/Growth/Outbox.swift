@@ -51,20 +51,26 @@ struct Outbox {
     for additions in restored { append(additions) }
   }
 
-  /// Queues what is new among a result's additions. Most links of a page lead to known pages.
+  /// Queues what is new among a result's additions. Most links of a page lead to known pages, or to a site
+  /// that has reached its quota.
   ///
   /// - Returns: what the result's record has to contain; nil if nothing is new.
   mutating func add(_ additions: TaskAdditions, of end: TaskEnd, seq: Int, _ frontier: borrowing Frontier) -> [UInt8]? {
     var (children, reserved) = ([ChildTask](), [OnceKey]())
+    var surplus: [OnceKey] = []
     for child in additions.children {
       if let key = child.once {
         if frontier.hasTaken(key) || isQueued(key, before: additions) { continue }
+        if let quota = child.siteQuota, frontier.hasExhausted(quota) {
+          surplus.append(key)
+          continue
+        }
         if reserve(key, for: additions) { reserved.append(key) }
       }
       children.append(child)
     }
     var skipped: [TaskAdditions.Skipped] = []
-    for group in additions.skipped {
+    for group in additions.skipped + (surplus.isEmpty ? [] : [.init(reason: SiteQuota.reason, keys: surplus)]) {
       let unseen = frontier.unseen(among: group.keys)
       if !unseen.isEmpty { skipped.append(TaskAdditions.Skipped(reason: group.reason, keys: unseen)) }
     }

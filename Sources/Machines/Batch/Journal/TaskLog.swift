@@ -132,12 +132,13 @@ package struct TaskLog: IntakeLog {
     case .skipped(let key, let reason):
       frontier.skip(key, for: reason, staging: &staged.update)
       return nil
-    case .task(let spec, let once, let quota, let refusal):
+    case .task(let spec, let once, let quota, let siteQuota, let refusal):
       let position = staged.table.count
       let isTaken =
         staged.offer.cursor == nil
         ? frontier.take(once, staging: &staged.update)
-        : frontier.takeChild(once, quota: quota, fits: position < staged.capacity, staging: &staged.update)
+        : frontier.takeChild(
+          once, quota: quota, siteQuota: siteQuota, fits: position < staged.capacity, staging: &staged.update)
       guard isTaken else { return nil }
       staged.table.append(spec)
       if let refusal {
@@ -153,7 +154,7 @@ package struct TaskLog: IntakeLog {
     if let width = staged.offer.taken.first?.count {
       writer.append(.taken(first: UInt32(first), width: width, items: staged.offer.taken.flatMap(\.self)))
     }
-    if !update.skipKeys.isEmpty { writer.append(.keys(update.skipKeys)) }
+    if !update.derivedKeys.isEmpty { writer.append(.keys(update.derivedKeys)) }
     if let context = update.context { writer.append(.context(context.bytes)) }
     if let growth = update.growth { writer.append(.growth(growth.json.bytes)) }
     if let code = staged.offer.code {

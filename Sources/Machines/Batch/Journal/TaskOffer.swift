@@ -6,7 +6,7 @@ package import Messages
 package struct TaskOffer: Sendable {
   enum Entry: Sendable {
     /// - Parameter refusal: why it ends without being sent.
-    case task(TaskSpec, once: OnceKey?, quota: Int?, refusal: TaskEnd.Detail?)
+    case task(TaskSpec, once: OnceKey?, quota: Int?, siteQuota: SiteQuota?, refusal: TaskEnd.Detail?)
     case skipped(OnceKey, reason: String)
   }
 
@@ -32,12 +32,13 @@ package struct TaskOffer: Sendable {
   }
 
   package mutating func append(_ task: TaskSpec, refusal: TaskEnd.Detail? = nil) {
-    append(task, once: nil, quota: nil, refusal: refusal)
+    append(task, for: nil, refusal: refusal)
   }
 
-  /// - Parameter once: takes precedence over the task's own.
-  mutating func append(_ task: TaskSpec, once: OnceKey?, quota: Int?, refusal: TaskEnd.Detail? = nil) {
-    entries.append(.task(task, once: once ?? task.once, quota: quota, refusal: refusal))
+  /// - Parameter child: has the quotas, and a `once` key that takes precedence over the task's own.
+  mutating func append(_ task: TaskSpec, for child: ChildTask?, refusal: TaskEnd.Detail? = nil) {
+    entries.append(
+      .task(task, once: child?.once ?? task.once, quota: child?.quota, siteQuota: child?.siteQuota, refusal: refusal))
     count += 1
     hasIDs = hasIDs || task.hasEcho
   }

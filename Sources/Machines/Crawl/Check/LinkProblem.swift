@@ -20,6 +20,7 @@ extension LinkProblem {
     case .nofollow: self = .unchecked("it is nofollow; for your own site, use --ignore-robots")
     case .depth: self = .unchecked("it is beyond the limit for the depth")
     case .tooManyLinks: self = .unchecked("its page has too many links")
+    case .maxPagesPerSite: self = .unchecked("--max-pages-per-site kept the crawl from it")
     case .action: self = .unchecked("it looks like an action link, which may log out or change data")
     case .secret: self = .unchecked("it would send a secret to another origin")
     case .longURL, .deepPath, .repeatingPath, .calendar, .emptyPages:

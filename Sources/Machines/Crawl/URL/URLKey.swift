@@ -10,6 +10,14 @@ extension CrawlURL {
 
   var exactKey: OnceKey { OnceKey(bytes) }
 
+  /// The same for a host and port, with any scheme, and with or without `www.`.
+  package var siteKey: OnceKey { Self.siteKey(ofOrigin: originBytes) }
+
+  static func siteKey(ofOrigin origin: ArraySlice<UInt8>) -> OnceKey {
+    let authority = origin.drop { $0 != .slash }.dropFirst(2)
+    return OnceKey(authority.dropFirst(authority.starts(with: "www.".utf8) ? 4 : 0))
+  }
+
   /// If so, all its keys are equal.
   var isPlain: Bool { pathAndQuery.allSatisfy(Self.isPlain) }
 

@@ -15,6 +15,7 @@ final class ShardEndpoints {
   private let contexts = ContextCache()
   private let takenKeys = TakenKeys()
   private let cookieJars = CookieJarCache()
+  private let robots = RobotsCache()
   private var compilers = BatchCompilers()
   let claims: CoordinatorClaims
   /// By coordinator: each one counts its own limits.
@@ -33,6 +34,7 @@ final class ShardEndpoints {
     contexts.expire(at: pool.loop.now)
     compilers.expire(at: pool.loop.now)
     cookieJars.expire(at: pool.loop.now)
+    robots.expire(at: pool.loop.now)
     guard !shelf.shards.isEmpty else { return }
     var load = load()
     load.coordinators = coordinators
@@ -86,10 +88,10 @@ final class ShardEndpoints {
       return exchange.respond(error)
     }
     let compiler = compilers.compiler(for: heading.batch ?? "", at: pool.loop.now)
-    let keys = takenKeys.scope(batch: heading.batch, from: heading.sender)
-    let jars = cookieJars.scope(batch: heading.batch)
-    let reader = ShardReader(pool, contexts: contexts, compiler: compiler, takenKeys: keys, cookieJars: jars) {
-      [self] reader, problem in
+    let caches = ShardBatch.Caches(
+      takenKeys: takenKeys.scope(batch: heading.batch, from: heading.sender),
+      cookieJars: cookieJars.scope(batch: heading.batch), robots: robots.scope(batch: heading.batch))
+    let reader = ShardReader(pool, contexts: contexts, compiler: compiler, caches: caches) { [self] reader, problem in
       if let problem { exchange.respond(problem) } else { start(heading, reader, exchange) }
     }
     reader.read(exchange)

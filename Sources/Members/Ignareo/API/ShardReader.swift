@@ -23,23 +23,22 @@ final class ShardReader: LineTaker {
   private var context: SharedContext?
   private let contexts: ContextCache
   @exclusivity(unchecked) private var tasks: ShardedTaskReader
-  private let takenKeys: TakenKeys.Scope
-  private let cookieJars: CookieJarCache.Scope
+  private let caches: ShardBatch.Caches
 
   /// - Parameter version: the coordinator's `MessageVersion`.
   func batch(version: Int) -> ShardBatch {
-    ShardBatch(secrets: secrets, context: context, takenKeys: takenKeys, cookieJars: cookieJars, version: version)
+    ShardBatch(secrets: secrets, context: context, caches: caches, version: version)
   }
 
   /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.
   init(
-    _ pool: TaskPool, contexts: ContextCache, compiler: FetchCompiler, takenKeys: TakenKeys.Scope,
-    cookieJars: CookieJarCache.Scope,
+    _ pool: TaskPool, contexts: ContextCache, compiler: FetchCompiler, caches: ShardBatch.Caches,
     done: @escaping (ShardReader, Problem?) -> Void
   ) {
     (self.pool, self.contexts, self.done) = (pool, contexts, done)
     tasks = ShardedTaskReader(types: pool.types, compiler: compiler)
-    (self.takenKeys, self.cookieJars, reservation) = (takenKeys, cookieJars, Reservation(pool))
+    self.caches = caches
+    reservation = Reservation(pool)
   }
 
   /// Its sender may not rest: nobody else can have the room that is kept for him.
@@ -86,7 +85,7 @@ final class ShardReader: LineTaker {
     }
     if case .success(let draft)? = lines.last?.draft {
       bytes += draft.bytes
-      if let key = draft.prepared.onceKey { takenKeys.insert(key) }
+      if let key = draft.prepared.onceKey { caches.takenKeys.insert(key) }
     } else {
       bytes += line.count
     }

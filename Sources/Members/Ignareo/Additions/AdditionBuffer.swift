@@ -20,6 +20,11 @@ final class AdditionBuffer {
     contextMembers = contextMembers?.appending(membersOf: members) ?? members
   }
 
+  /// For what the attempt learns only after it has added its children.
+  func changeChildren(_ change: (inout ChildTask) -> Void) {
+    for index in children.indices { change(&children[index]) }
+  }
+
   /// Drops a child whose `once` key the attempt has already used.
   func add(_ child: ChildTask) throws(TaskFailure) {
     if let key = child.once, keys.contains(key) { return }

@@ -39,12 +39,13 @@ struct ChildSanitizer: Sendable {
 
   func sanitized(_ additions: TaskAdditions) -> TaskAdditions {
     let children = additions.children.map { child in
-      let source: ChildTask.Source =
+      var child = child
+      child.source =
         switch child.source {
         case .task(let json): .task(sanitized(task: json))
         case .again(let json): .again(sanitized(task: json))
         }
-      return ChildTask(source, once: child.once, quota: child.quota)
+      return child
     }
     return TaskAdditions(
       children: children, skipped: additions.skipped, context: additions.context.map(masked),

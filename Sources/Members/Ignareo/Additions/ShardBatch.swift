@@ -1,17 +1,22 @@
 /// The batch of a shard whose coordinator takes additions.
 final class ShardBatch: Sendable {
+  /// What the node keeps for the batch across its shards.
+  struct Caches: Sendable {
+    let takenKeys: TakenKeys.Scope
+    let cookieJars: CookieJarCache.Scope
+    let robots: RobotsCache.Scope
+  }
+
   let secrets: ShardSecrets?
   let context: SharedContext?
-  let takenKeys: TakenKeys.Scope
-  let cookieJars: CookieJarCache.Scope
+  let caches: Caches
   /// The coordinator's `MessageVersion`.
   let version: Int
 
-  init(
-    secrets: ShardSecrets?, context: SharedContext?, takenKeys: TakenKeys.Scope, cookieJars: CookieJarCache.Scope,
-    version: Int
-  ) {
-    self.cookieJars = cookieJars
-    (self.secrets, self.context, self.takenKeys, self.version) = (secrets, context, takenKeys, version)
+  init(secrets: ShardSecrets?, context: SharedContext?, caches: Caches, version: Int) {
+    self.secrets = secrets
+    self.context = context
+    self.caches = caches
+    self.version = version
   }
 }

@@ -12,10 +12,9 @@ enum CrawlAlias {
     _ context: TaskContext
   ) async throws -> CrawlPlan {
     var (site, fetch) = (alias, RobotsFetch())
-    do { fetch = try await RobotsFetch(of: alias, like: request, plan.options, context) } catch var failure
+    do { fetch = try await RobotsFetch(of: alias, like: request, plan.options, context) } catch let failure
       as TaskFailure
     {
-      failure.isRetryable = RobotsFetch.isTransient(failure)
       guard plan.options.ignoresRobots else { throw RobotsFetch.explained(failure) }
     }
     var bytesLeft = CrawlSeed.rulesBytes - plan.sites.reduce(0) { $0 + $1.rules.byteCount }

@@ -13,15 +13,16 @@ struct CrawlPosition: Sendable {
   let takenKeys: TakenKeys.Scope?
   /// Set while a redirect loop may still be a `CrawlVisit.CookieTest`.
   var cookies: CrawlCookies?
+  /// Set for a start URL that adds the sitemaps of its row's site.
+  private var robots: RobotsFetch?
   private let hasCredentials: Bool
   /// Nil unless the crawl checks links.
   private let addresses: AddressLog?
 
   /// Nil if the rules have changed since the task was added, and now forbid its URL.
-  init?(_ step: CrawlStep, at url: CrawlURL, hasCredentials: Bool, _ context: TaskContext) throws(TaskFailure) {
-    guard let crawl = try context.crawlPlan(step.crawl) else {
-      throw TaskFailure(.badArguments, "/crawl continues a crawl that this batch has not started", pointer: "/crawl")
-    }
+  init?(_ step: CrawlStep, at url: CrawlURL, in crawl: CrawlPlan, hasCredentials: Bool, _ context: TaskContext)
+    throws(TaskFailure)
+  {
     guard let kind = crawl.kind(of: step, at: url) else { return nil }
     // In a crawl that an older release began, action links become tasks.
     if crawl.options.followsActions == nil, hasCredentials, kind == .page || kind == .external,
@@ -36,7 +37,7 @@ struct CrawlPosition: Sendable {
     var step = step
     step.kind = kind
     addresses = crawl.options.checksLinks ? AddressLog() : nil
-    takenKeys = context.run.shared.batch?.takenKeys
+    takenKeys = context.run.shared.batch?.caches.takenKeys
     (self.step, self.url, self.crawl, self.hasCredentials) = (step, url, crawl, hasCredentials)
   }
 
@@ -61,7 +62,9 @@ struct CrawlPosition: Sendable {
 
   /// For a start URL, which no `LinkFilter` has held against robots.txt, and whose origin may be new to the crawl.
   mutating func arrive(with request: FetchRequest, _ context: TaskContext) async throws {
-    if let alias = crawl.unknownAlias(at: url) {
+    if crawl.row != nil {
+      try await arrive(atRowWith: RowPlanner(crawl.options, like: request, context))
+    } else if let alias = crawl.unknownAlias(at: url) {
       crawl = try await CrawlAlias.add(alias, to: crawl, at: url, step: step, request, context)
     }
     if hasCredentials, let site = crawl.site(of: url), site.aliasOf != nil, !crawl.sendsCredentials(to: url) {
@@ -74,6 +77,22 @@ struct CrawlPosition: Sendable {
       crawl.site(of: url)?.failure.map { "is unreachable, which forbids the site: \($0)" } ?? "disallows this URL"
     throw TaskFailure(
       .rejected, "\(url.origin)/robots.txt \(cause); for your own site, use --ignore-robots", isRetryable: false)
+  }
+
+  private mutating func arrive(atRowWith planner: RowPlanner) async throws {
+    if var alias = crawl.unknownAlias(at: url) {
+      try await planner.addRules(to: &alias)
+      crawl = crawl.adding(alias)
+    }
+    if crawl.options.readsSitemaps, let site = crawl.site(of: url) { robots = try await planner.robots(of: site) }
+  }
+
+  /// Call it for a response that is no redirect.
+  func addSitemaps(after page: Page, to output: inout PageOutput) {
+    guard let robots, let site = crawl.site(of: url) else { return }
+    var filter = filter(for: page, steps: .max)
+    robots.addSitemaps(of: site, to: &filter)
+    output.add(filter.children)
   }
 
   /// The whole task of a `moved` step.
@@ -114,7 +133,7 @@ struct CrawlPosition: Sendable {
     }
     let pipeline = FetchPipeline(plan, context)
     pipeline.fetcher.addressLog = addresses
-    pipeline.placement.layout = crawl.sites.count - crawl.aliasCount > 1 ? .hostTree : .tree
+    pipeline.placement.layout = crawl.row != nil || crawl.sites.count - crawl.aliasCount > 1 ? .hostTree : .tree
     switch step.kind {
     case .sitemap: pipeline.add(SitemapStep(position: self), reading: .everything)
     case .probe:
@@ -175,16 +194,19 @@ struct CrawlPosition: Sendable {
       let link = URLTarget.forPeople(url.text)
       output.warnings.append((.redirectLoop, "\(link) needs cookies, so it was not checked; open it in a browser"))
     } else if let reason, step.kind == .start || step.kind == .sitemap || isLoop || isUnchecked {
-      var failure = TaskFailure(.httpStatus, "\(url.text) redirects to \(text), \(Self.explanation(reason, target))")
+      var failure = TaskFailure(.httpStatus, "\(url.text) redirects to \(text), \(explanation(reason, target))")
       failure.answer = TaskFailure.Answer(url: url.text, status: head.status)
       throw failure
     }
     return text
   }
 
-  private static func explanation(_ reason: SkipReason, _ target: CrawlURL?) -> String {
+  private func explanation(_ reason: SkipReason, _ target: CrawlURL?) -> String {
     guard let target else { return "which is not an http or https URL" }
     return switch reason {
+    case .scope where crawl.row != nil:
+      crawl.site(of: target) ?? crawl.unknownAlias(at: target) == nil
+        ? "so the site has moved; to crawl it there, add that URL to the file" : "which is outside --within"
     case .scope: "which is outside the scope; start there, or add --within \(target.origin)/"
     case .robots, .robotsUnreachable: "which robots.txt forbids; for your own site, use --ignore-robots"
     case .excluded: "which --exclude matches"
@@ -202,8 +224,10 @@ extension TaskContext {
   func crawlPlan(_ id: Int) throws(TaskFailure) -> CrawlPlan? {
     guard let shared = batchContext else { return nil }
     guard let plan = shared.decoded({ CrawlPlan(json: $0) }), plan.id == id else {
-      throw TaskFailure(
-        .badArguments, "/crawl: a batch holds one crawl; list the other start URLs in more_urls", pointer: "/crawl")
+      let fix =
+        shared.value["separate_sites"] == nil
+        ? "list the other start URLs in more_urls" : "all its sites need the options with which it began"
+      throw TaskFailure(.badArguments, "/crawl: a batch holds one crawl; \(fix)", pointer: "/crawl")
     }
     return plan
   }

@@ -9,9 +9,13 @@ internal import Net
 internal import Pattern
 
 /// The first task of a crawl: fetches each robots.txt, sets the batch's context, and adds the start URLs and sitemaps.
+/// A crawl with separate sites has one for each.
 struct CrawlSeed: Sendable {
   /// How much of the context the rules of all origins may take, next to the options.
   static let rulesBytes = TaskAdditions.contextByteLimit * 3 / 4
+
+  /// An origin with its rules, and the alias to which its robots.txt redirects.
+  private typealias Found = (site: CrawlSite, fetch: RobotsFetch?, movedTo: String?)
 
   private let seed: CrawlArgument.Seed
   private let request: FetchRequest
@@ -22,18 +26,61 @@ struct CrawlSeed: Sendable {
   }
 
   func run() async throws -> JSONValue {
-    let additions = try context.additions()
-    _ = try context.crawlPlan(seed.id)
+    let known = try context.crawlPlan(seed.id)
     try refuseSecrets()
     try refuseOldCoordinator()
     try await context.waitForStartTime()
+    return seed.options.hasSeparateSites ? try await startRow(sharing: known) : try await startAll()
+  }
+
+  /// The start URL's task adds the sitemaps, so a site that fails has only one failed result.
+  private func startRow(sharing known: CrawlPlan?) async throws -> JSONValue {
+    let start = seed.starts[0]
+    let shared = try sharedPlan(replacing: known)
+    let planner = RowPlanner(shared.options, like: request, context)
+    let row = RowSite(origin: start.origin, followsActions: seed.options.followsActions == true)
+    var plan = try await planner.plan(for: row, from: shared)
+    let alias =
+      shared.options.ignoresRobots
+      ? nil : try await planner.robots(of: plan.sites[0]).movedTo.flatMap(plan.unknownAlias)
+    if var site = alias {
+      try await planner.addRules(to: &site)
+      plan = plan.adding(site)
+    }
+    context.run.shared.begin()
+    var filter = LinkFilter(
+      plan, at: start, step: nil, masks: context.run.shared.masks, steps: CrawlLimits.stepsPerPage)
+    filter.start(at: start, movedTo: alias?.name)
+    var output = PageOutput()
+    output.add(filter.children)
+    // A site's pages go before the next rows, or its connections, cookies and rules would expire before their turn.
+    let priority = min(Int(context.run.shared.pass?.task.priority ?? 0) + 1, TaskLimits.priority.upperBound)
+    for index in output.children.indices {
+      output.children[index].source = .again(output.children[index].json.setting("priority", to: .int(priority)))
+    }
+    try output.commit(to: context)
+    return JSONValue.object { $0.member("crawl", "robots") }.appending(membersOf: output.reports ?? .null)
+  }
+
+  /// Sets the context, unless another row has done so with the same settings. A rerun inherits the earlier context.
+  private func sharedPlan(replacing known: CrawlPlan?) throws(TaskFailure) -> CrawlPlan {
+    var options = seed.options
+    options.isAmended = known != nil
+    let shared = plan(options, sites: [])
+    if let known, known.hasSameSettings(as: shared) { return known }
+    try context.additions().setContext(shared.json)
+    return shared
+  }
+
+  private func startAll() async throws -> JSONValue {
+    let additions = try context.additions()
     let found = try await readSites()
     context.run.shared.begin()
-    let plan = plan(found.map(\.site))
+    let plan = plan(seed.options, sites: found.map(\.site))
     let children = try await context.offLoop { [seed, masks = context.run.shared.masks] in
       var filter = LinkFilter(plan, at: seed.starts[0], step: nil, masks: masks, steps: CrawlLimits.stepsPerPage)
-      for url in seed.starts { filter.start(at: url) }
-      for case (let site, let fetch?) in found where seed.options.readsSitemaps {
+      for url in seed.starts { filter.start(at: url, movedTo: found.first { $0.site.name == url.origin }?.movedTo) }
+      for case (let site, let fetch?, _) in found where seed.options.readsSitemaps {
         fetch.addSitemaps(of: site, to: &filter)
       }
       return filter.children
@@ -50,19 +97,17 @@ struct CrawlSeed: Sendable {
 
   private var coordinatorVersion: Int { context.run.shared.batch?.version ?? 1 }
 
-  private var revision: CrawlRevision {
-    seed.options.checksLinks ? .checkingLinks : CrawlRevision(coordinatorVersion: coordinatorVersion)
-  }
+  private var revision: CrawlRevision { CrawlRevision(seed.options, coordinatorVersion: coordinatorVersion) }
 
   /// Each origin with its rules, and then the aliases that their robots.txt has moved to.
   ///
   /// - Returns: no fetch for an origin that has moved, since its alias has the same sitemaps.
-  private func readSites() async throws -> [(site: CrawlSite, fetch: RobotsFetch?)] {
+  private func readSites() async throws -> [Found] {
     let startOrigins = Set(seed.starts.map(\.origin))
     let sites = seed.origins.map { CrawlSite(origin: $0, isStart: startOrigins.contains($0)) }
     let fetches = sites.map { site in context.spawn { try await RobotsFetch(of: site, like: request, seed.options, $0) }
     }
-    var (found, failures) = ([(site: CrawlSite, fetch: RobotsFetch?)](), [TaskFailure]())
+    var (found, failures) = ([Found](), [TaskFailure]())
     var bytesLeft = Self.rulesBytes
     for (var site, handle) in zip(sites, fetches) {
       var fetch = RobotsFetch()
@@ -73,7 +118,7 @@ struct CrawlSeed: Sendable {
         }
       }
       fetch.apply(to: &site, seed.options, bytesLeft: &bytesLeft)
-      found.append((site, fetch))
+      found.append((site, fetch, fetch.movedTo.flatMap(site.alias)?.name))
     }
     try check(failures, found.map(\.site))
     for index in found.indices where revision != .first {
@@ -82,18 +127,20 @@ struct CrawlSeed: Sendable {
       else { continue }
       fetch.apply(to: &alias, seed.options, bytesLeft: &bytesLeft)
       found[index].fetch = nil
-      found.append((alias, fetch))
+      found.append((alias, fetch, nil))
     }
     return found
   }
 
   private func refuseOldCoordinator() throws(TaskFailure) {
     let needsSecondRevision = seed.options.listsLinks || !seed.options.include.isEmpty
-    let isTooOld =
-      seed.options.checksLinks
-      ? coordinatorVersion < revision.messageVersion : revision == .first && needsSecondRevision
-    guard isTooOld else { return }
-    let flags = seed.options.checksLinks ? "--check-links needs" : "--include and --skipped need"
+    guard revision == .first ? needsSecondRevision : coordinatorVersion < revision.messageVersion else { return }
+    let flags =
+      switch revision {
+      case .first, .second: "--include and --skipped need"
+      case .checkingLinks: "--check-links needs"
+      case .perSite: "separate_sites and max_pages_per_site need"
+      }
     throw TaskFailure(
       .badArguments, "/crawl: \(flags) a coordinator that is as new as this node; upgrade it", pointer: "/crawl")
   }
@@ -101,7 +148,8 @@ struct CrawlSeed: Sendable {
   /// The context is stored with its secrets masked, so a scope that has one would match nothing.
   private func refuseSecrets() throws(TaskFailure) {
     let texts =
-      seed.origins + seed.options.within.map(\.text) + (seed.options.exclude + seed.options.include).map(\.text)
+      seed.origins + seed.options.paths + seed.options.within.map(\.text)
+      + (seed.options.exclude + seed.options.include).map(\.text)
     guard context.run.shared.masks.contains(where: { texts.contains(where: $0.matches) }) else { return }
     throw TaskFailure(
       .badArguments, "/crawl: a host, a prefix or a pattern contains a secret; pass that value without --secret",
@@ -113,16 +161,16 @@ struct CrawlSeed: Sendable {
     let isHopeless = sites.allSatisfy { !$0.isStart || $0.failure != nil }
     let transient = failures.first(where: RobotsFetch.isTransient)
     let retried = context.run.shared.attemptsLeft > 0 ? transient : nil
-    guard var failure = retried ?? (isHopeless ? failures.first : nil) else { return }
+    guard var failure = (retried ?? (isHopeless ? failures.first : nil)).map(RobotsFetch.explained) else { return }
     failure.isRetryable = transient != nil
-    throw RobotsFetch.explained(failure)
+    throw failure
   }
 
-  private func plan(_ sites: [CrawlSite]) -> CrawlPlan {
+  private func plan(_ options: CrawlOptions, sites: [CrawlSite]) -> CrawlPlan {
     let task = context.run.shared.pass?.task
     let pace = CrawlPlan.Pace(task?.limit ?? TaskLimit(), hasCustomKey: task?.hasCustomKey == true)
     let year = Int(WallClock.now.rfc3339.prefix(4)) ?? 0
-    return CrawlPlan(id: seed.id, options: seed.options, sites: sites, pace: pace, year: year, revision: revision)
+    return CrawlPlan(id: seed.id, options: options, sites: sites, pace: pace, year: year, revision: revision)
   }
 
   private func value(_ sites: [CrawlSite]) -> JSONValue {

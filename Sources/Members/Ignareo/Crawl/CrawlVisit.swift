@@ -20,11 +20,20 @@ final class CrawlVisit {
 
   /// Nil unless the plan is a step of a crawl whose rules still allow its URL.
   @inline(never)
-  init?(_ template: HTTPTask.Template, _ context: TaskContext) throws(TaskFailure) {
-    guard case .links(.step(let step, let url), let selectors, let hasCredentials) = template.plan.follower,
-      let position = try CrawlPosition(
-        step, at: url, hasCredentials: hasCredentials || !context.run.shared.masks.isEmpty, context)
-    else { return nil }
+  init?(_ template: HTTPTask.Template, _ context: TaskContext) async throws {
+    guard case .links(.step(let step, let url), let selectors, let hasCredentials) = template.plan.follower else {
+      return nil
+    }
+    guard var crawl = try context.crawlPlan(step.crawl) else {
+      throw TaskFailure(.badArguments, "/crawl continues a crawl that this batch has not started", pointer: "/crawl")
+    }
+    if let row = step.site {
+      crawl = try await RowPlanner(crawl.options, like: template.plan.request, context).plan(for: row, from: crawl)
+    }
+    let isLoggedIn = hasCredentials || !context.run.shared.masks.isEmpty
+    guard let position = try CrawlPosition(step, at: url, in: crawl, hasCredentials: isLoggedIn, context) else {
+      return nil
+    }
     (self.template, self.selectors, self.context, self.position) = (template, selectors, context, position)
     referrer = context.run.meta?["referrer"]?.string
   }
@@ -32,7 +41,18 @@ final class CrawlVisit {
   /// Whether it is a start URL, a link of `follow`, or where one of them redirects to.
   private var isChosen: Bool { position.step.kind == .start || selectors != nil && position.step.depth > 0 }
 
+  /// Most sites of a file have no sitemap, so only one that robots.txt names has to exist.
+  private var isGuessedSitemap: Bool { position.step.kind == .sitemap && position.crawl.row != nil && referrer == nil }
+
   func value() async throws -> JSONValue {
+    do { return try await fetch() } catch let failure as TaskFailure
+      where isGuessedSitemap && !failure.isRetryable && [.httpStatus, .assertion].contains(failure.code)
+    {
+      return SitemapStep.value(urls: 0)
+    }
+  }
+
+  private func fetch() async throws -> JSONValue {
     guard position.step.kind != .moved else { return try position.judgeAgain(context) }
     if position.step.kind == .start { try await arrive() }
     if position.isAtOtherSite { return try await checkOtherSite() }
@@ -42,7 +62,9 @@ final class CrawlVisit {
       return try await pipeline(at: position, Visit(cookies: CookieJar(), referrer: referrer, traversal: .crawl(nil)))
         .value()
     }
-    return try await batch.cookieJars.withJar(login: template.plan.request.login) { jar in
+    let jars = batch.caches.cookieJars
+    return try await jars.withJar(site: position.crawl.row == nil ? nil : site.key, login: template.plan.request.login)
+    { jar in
       let cookies = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosen)
       var pipeline = try firstPipeline(cookies, jar, site: site, batch)
       // No pipeline throws the error that it was made for, and the one after a cookie test throws neither.
@@ -64,7 +86,11 @@ final class CrawlVisit {
     let members = position.crawl.cookieSources.changes(
       after: position.step, at: position.url, hasCookies: cookies.hasReceived,
       lacksCookies: pipeline.fetcher.cache?.lacksCookies == true)
-    if let members { try context.additions().addContextMembers(members) }
+    guard let members else { return }
+    guard let row = position.crawl.row?.adding(cookieSources: members) else {
+      return try context.additions().addContextMembers(members)
+    }
+    try context.additions().changeChildren { child in child.changeStep { $0.site = row } }
   }
 
   // These are not inlined, so that a suspended task keeps no copy of the plan in its frames.

@@ -20,7 +20,10 @@ struct LinkStep: PageStep {
     let hasLinks = !response.body.isEmpty && response.head.isPage && position.followsLinks
     let selected = hasLinks ? try selectedLinks(of: page) : nil
     let references = position.checksAnchors && response.head.isPage ? try page.references() : nil
-    if hasLinks { try followLinks(of: page, only: selected?.flatMap(\.self), checking: references, &output) }
+    if hasLinks, !position.crawl.ignoresLinks(of: position.step) {
+      try followLinks(of: page, only: selected?.flatMap(\.self), checking: references, &output)
+    }
+    if location == nil { position.addSitemaps(after: page, to: &output) }
     let isTruncated = !response.body.isEmpty && response.bodyBytes > response.body.count
     if let references { try recordIDs(references, of: page, &output) }
     if isTruncated, position.followsLinks {

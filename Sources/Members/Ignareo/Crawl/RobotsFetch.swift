@@ -10,6 +10,7 @@ internal import Net
 struct RobotsFetch: Sendable {
   /// Less than an attempt's default, so that one silent origin does not fail the others.
   private static let timeout = Duration.seconds(30)
+  private static let bytesParsedOnLoop = 2 << 10
 
   /// Nil if the site has none, which allows everything.
   private(set) var file: RobotsFile?
@@ -57,7 +58,13 @@ struct RobotsFetch: Sendable {
     guard response.status / 100 == 2 else { return }
     let (body, agents) = (response.body, request.robotsAgents)
     let isTruncated = response.bodyBytes > body.count
-    file = try await context.offLoop { RobotsFile(body, agents: agents, isTruncated: isTruncated) }
+    let parse = { @Sendable in RobotsFile(body, agents: agents, isTruncated: isTruncated) }
+    file = body.count <= Self.bytesParsedOnLoop ? parse() : try await context.offLoop(parse)
+  }
+
+  /// About the memory that it takes. A rule takes several times its text.
+  var byteCount: Int {
+    file?.sitemaps.reduce(512 + 12 * (file?.rules.byteCount ?? 0)) { $0 + 48 + $1.utf8.count } ?? 256
   }
 
   /// Gives the site its rules.
@@ -82,9 +89,10 @@ struct RobotsFetch: Sendable {
 
   /// The failure of a task that cannot go without the file.
   static func explained(_ failure: TaskFailure) -> TaskFailure {
+    var failure = failure
+    failure.isRetryable = isTransient(failure)
     // The fault is in this node's store.
     guard failure.failedStore == nil else { return failure }
-    var failure = failure
     let cause = failure.answer.map { "\($0.url) responded with \($0.status)" } ?? failure.message
     failure.message = "robots.txt is unreachable, which forbids the site: \(cause)"
     if failure.code == .httpStatus { failure.message += "; for your own site, use --ignore-robots" }

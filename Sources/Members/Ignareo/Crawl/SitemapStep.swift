@@ -9,7 +9,11 @@ struct SitemapStep: PageStep {
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let count = try position.followRedirect(page, &output) == nil ? list(page, &output) : 0
-    output.value = .object {
+    output.value = Self.value(urls: count)
+  }
+
+  static func value(urls count: Int) -> JSONValue {
+    .object {
       $0.member("crawl", "sitemap")
       $0.member("urls", count)
     }

@@ -118,7 +118,7 @@ struct LoginWitness {
     if asGuest { probe.cookies = CookieJar() }
     let text = ([page.url] + probe.headers.all.flatMap { [$0.name, $0.value] }).joined(separator: "\n")
     let key = LoginProbes.Key(login: login.identity, request: OnceKey(text.utf8), isGuest: asGuest)
-    let probes = context.run.shared.batch?.cookieJars.loginProbes ?? LoginProbes()
+    let probes = context.run.shared.batch?.caches.cookieJars.loginProbes ?? LoginProbes()
     let claim = try await context.poll {
       let claim = probes.claim(key, since: doubt)
       return claim == .taken ? nil : claim

@@ -14,7 +14,7 @@ struct ListingVisit {
     guard let batch = context.run.shared.batch else { throw AdditionBuffer.noBatch }
     let listing = paginator.argument.listing ?? .random(in: 1 ... .max)
     guard plan.request.keepsCookies else { return try await fetch(listing, with: nil) }
-    return try await batch.cookieJars.withJar(listing: listing, login: plan.request.login) {
+    return try await batch.caches.cookieJars.withJar(listing: listing, login: plan.request.login) {
       try await fetch(listing, with: $0)
     }
   }

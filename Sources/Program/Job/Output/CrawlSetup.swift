@@ -4,6 +4,20 @@ package import JSON
 /// The successful result of a task that read robots.txt or a sitemap, probed a link, or requested nothing. It is no
 /// page, so `crawl` leaves it out of its output and its counts.
 package struct CrawlSetup {
+  /// How many results are one.
+  package struct Counts {
+    package private(set) var all = 0
+    /// Those that were submitted, and not added: one for a crawl of URLs, and one for each site of a file.
+    fileprivate var seeds = 0
+
+    package init() {}
+
+    package mutating func add(_ setup: CrawlSetup) {
+      all += 1
+      if setup.value["crawl"]?.isString("robots") == true { seeds += 1 }
+    }
+  }
+
   private let value: JSONValue
 
   package init?(_ line: ArraySlice<UInt8>) {
@@ -39,10 +53,9 @@ package struct CrawlSetup {
   }
 
   /// A batch, as the API describes it, without so many of these results.
-  package static func subtracting(_ count: Int, from batch: JSONValue) -> JSONValue {
-    guard count > 0 else { return batch }
-    // The first of them was submitted, and the others were added.
-    let surplus = ["total": count, "ok": count, "added": count - 1]
+  package static func subtracting(_ counts: Counts, from batch: JSONValue) -> JSONValue {
+    guard counts.all > 0 else { return batch }
+    let surplus = ["total": counts.all, "ok": counts.all, "added": counts.all - counts.seeds]
     return .object { object in
       batch.forEachMember { key, value in
         guard let surplus = surplus[key.string], let number = value.int else { return object.member(key.string, value) }

@@ -9,6 +9,8 @@ package struct OutputChoice: Equatable, Sendable {
   package var columns: [String]?
   /// The output omits each `CrawlSetup`.
   package var isCrawl = false
+  /// The results are those of `crawl FILE`, so each item gets the column `meta.site`.
+  package var hasSites = false
   /// The members of `meta` come first, and the rows are in input order.
   package var keepsColumns = false
   /// The output is one JSON array instead of a value per line.

@@ -84,7 +84,8 @@ struct RoundBuilder {
 
   private func retryBody(_ indexes: [Int], from origin: JobRecord.Round, of record: JobRecord) -> JSONValue {
     var amendment = origin.settings.amendment(to: input.sharedParts)
-    amendment.context = record.origins.last?.settings.amendment(to: input.sharedParts).context
+    // The last batch may have inherited an older context, if it began with new rows of a crawl and all of those failed.
+    amendment.context = record.origins.lazy.compactMap { $0.settings.amendment(to: input.sharedParts).context }.first
     if let cache = amendment.args?[CacheArgument.name], !cache.isNull {
       amendment.setArgument(CacheArgument.name, to: CacheArgument.setting(since: record.startedAt, in: cache))
     }

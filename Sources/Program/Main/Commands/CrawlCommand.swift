@@ -1,8 +1,10 @@
 import Flags
+import Job
+import Messages
 
 extension Command {
   static let crawl = Command(
-    "crawl", "URL...", "crawls a site, with one result for each URL; repeat the command to resume it",
+    "crawl", "URL...|FILE", "crawls sites, with one result for each URL; repeat the command to resume it",
     examples: [
       "ignareo crawl https://docs.example/ --extract 'title=h1::text' -o pages.csv",
       "ignareo crawl https://shop.example/ --follow a.next --each li --extract name=h3 -o items.csv",
@@ -10,10 +12,13 @@ extension Command {
       "ignareo crawl https://docs.example/ --check-links --report dead.csv",
       "ignareo crawl https://docs.example/guide/ --within /guide/ --save site/ -o saved.csv",
       "ignareo crawl https://docs.example/ --cache cache/ -o changes.csv",
+      "ignareo crawl domains.csv --max-pages-per-site 10 --extract 'title=title' -o pages.csv",
     ],
     details: """
       It is `ignareo run`, following links: the same defaults, output files and state, with or without a cluster.
       Each result has id (the URL), value.status, meta.depth and meta.referrer. A redirect is a result of its own.
+      URLs share one scope. FILE is a list of URLs or a table, as for `ignareo run`, and each row is a site with its own \
+      scope and cookies; meta.site names the row. A site that is dead, forbidden or has moved gets one failed result.
       It obeys robots.txt, Crawl-delay and nofollow, and avoids calendars and other traps; the summary counts the \
       skipped URLs by reason, and --skipped lists them. The scope follows a start URL that redirects to https or www.
       Headers and credentials go only to the origins of the start URLs, and from http to https on their hosts.
@@ -25,11 +30,18 @@ extension Command {
       """,
     flags: CrawlFlags.flags
   ) { given in
-    let flags = try CrawlFlags.forRun(given)
+    let start = try CrawlStart(given)
+    let flags = try CrawlFlags.forRun(given, from: start)
     var plan = try RunPlan(flags, isCrawl: true, writesResults: !LinkCheckFlags.replaceResults(given))
+    if start.isFile { plan.submit.source.listSites() }
+    plan.submit.output.hasSites = start.isFile
+    if given.has("check-links") { plan.newestFeature = ("--check-links", MessageVersion.linkChecks) }
+    if start.isFile || given.has("max-pages-per-site") {
+      plan.newestFeature = (start.isFile ? "a FILE of sites" : "--max-pages-per-site", MessageVersion.sites)
+    }
     plan.caution = CrawlFlags.caution(for: plan, flags)
     if !plan.submit.source.isDryRun {
-      plan.coverage = try CrawlCoverage(given)
+      plan.coverage = try CrawlCoverage(given, hasSeparateSites: start.isFile)
       plan.audit = try LinkAudit(given)
     }
     return try plan.perform(flags)

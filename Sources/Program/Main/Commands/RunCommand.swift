@@ -50,7 +50,7 @@ extension RunPlan {
         if node == nil { job.coordinator = client.group.text }
         let cluster = node == nil && !submit.source.isDryRun ? client : nil
         let preflight = Preflight(submit, idempotencyHeader: job.idempotencyHeader, cluster)
-        if audit != nil { try await preflight.checkSupport(of: "--check-links", since: MessageVersion.linkChecks) }
+        if let (name, version) = newestFeature { try await preflight.checkSupport(of: name, since: version) }
         if let login { plan.submit.secrets = try login.standIns() }
         let reader = try await JobReader(input, job, plan.submit, cache, preflight, on: client.loop)
         var warnings = preflight.warnings

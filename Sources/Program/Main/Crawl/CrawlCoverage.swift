@@ -17,28 +17,34 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
   private var pageCount = 0
   private var hasFailure = false
   private var hasBegun = false
-  /// How many results are a `CrawlSetup`, which the user's counts omit.
-  private(set) var setupCount = 0
+  /// Nil unless the sites come from a file.
+  private var sites: SiteWatch?
+  /// The user's counts omit these results.
+  private(set) var setups = CrawlSetup.Counts()
 
-  init(_ flags: ScannedFlags) throws(UsageError) {
+  init(_ flags: ScannedFlags, hasSeparateSites: Bool) throws(UsageError) {
+    sites = hasSeparateSites ? SiteWatch() : nil
     skipped = try SkippedList(flags)
-    isBounded = flags.text("depth") == "0" || flags.text("max-pages") == "1"
+    isBounded = flags.text("depth") == "0" || ["max-pages", "max-pages-per-site"].contains { flags.text($0) == "1" }
     follow = FollowWatch(flags)
   }
 
   func begin() {
     (pageCount, hasFailure, hasBegun) = (0, false, true)
-    setupCount = 0
+    setups = CrawlSetup.Counts()
+    if sites != nil { sites = SiteWatch() }
     follow.reset()
     skipped?.removeAll()
   }
 
   func add(_ line: ArraySlice<UInt8>) {
-    if CrawlSetup(line) != nil { setupCount += 1 }
-    guard skipped != nil || pageCount < 2 || follow.isWatching, let result = try? JSONValue.parse(line) else { return }
+    if let setup = CrawlSetup(line) { setups.add(setup) }
+    guard skipped != nil || sites != nil || pageCount < 2 || follow.isWatching, let result = try? JSONValue.parse(line)
+    else { return }
     follow.observe(result)
     skipped?.add(result)
     guard result["value"]?["crawl"] == nil, result["value"]?["location"]?.isNull != false else { return }
+    sites?.observe(result)
     pageCount = min(pageCount + 1, 2)
     hasFailure = hasFailure || result["status"]?.isString("ok") != true
   }
@@ -63,7 +69,8 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     var notices: [Notice] = []
     let traps = counts.reduce(0) { SkipReason(rawValue: $1.reason)?.isTrap == true ? $0 + $1.count : $0 }
     let listing = skipped == nil ? "--skipped FILE lists them" : "the file of --skipped lists them"
-    if let count = try skipped?.write(isComplete: isComplete) {
+    let hasReachedLimit = counts.contains { $0.reason == "max_pages" }
+    if let count = try skipped?.write(isComplete: isComplete, hasReachedLimit: hasReachedLimit) {
       let cause = "the file of --skipped is incomplete, because this crawl began without it; --fresh crawls all again"
       notices.append(
         skipped?.lacksReports == true
@@ -74,11 +81,16 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
       let advice = "\(listing), and --include REGEX crawls such pages and those after them"
       notices.append(.warning(code: "traps", "\(Quantity.counted(traps, "URL")) looked like a trap; \(advice)"))
     }
+    if sites != nil, hasReachedLimit {
+      let text = "the crawl has reached --max-pages, so some sites may have no result; --max-pages-per-site limits each"
+      notices.append(.warning(code: "sites_left_out", text))
+    }
     if follow.searchedPages > 0 {
       return notices + follow.warnings(isComplete: isComplete, skipped: counts, listing: listing)
     }
-    guard isComplete, pageCount == 1, !hasFailure, !isBounded, !counts.contains(where: { $0.reason == "max_pages" })
-    else { return notices }
+    guard isComplete, !isBounded, !hasReachedLimit else { return notices }
+    if let sites { return notices + [sites.warning(listing: listing)].compactMap(\.self) }
+    guard pageCount == 1, !hasFailure else { return notices }
     let reasons = counts.map { "\(Table.printable($0.reason)): \($0.count)" }.joined(separator: ", ")
     let ownSite = counts.contains { $0.reason == "nofollow" } ? ", and for your own site, use --ignore-robots" : ""
     let cause =

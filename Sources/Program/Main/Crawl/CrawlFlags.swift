@@ -1,12 +1,11 @@
 import Crawl
 import Fetch
 import Flags
-import HTTP
 import JSON
 import Job
 import Tables
 
-/// The flags of `crawl`, which amount to those of a `run` with one task.
+/// The flags of `crawl`, which amount to those of a `run` with one task, or with one for each row of a file.
 enum CrawlFlags {
   private static let own = [
     Flag(
@@ -24,6 +23,7 @@ enum CrawlFlags {
       isFromEnvironment: false),
     Flag("depth", .value("N"), "follow at most N links from a start URL"),
     Flag("max-pages", .value("N"), "request at most N URLs (default \(Quantity.count(CrawlLimits.defaultPages)))"),
+    Flag("max-pages-per-site", .value("N"), "request at most N URLs of each site; --max-pages then has no default"),
     Flag("sitemap", .toggle, "also crawl the pages of the sitemaps that robots.txt names, or else of /sitemap.xml"),
     Flag("check-external", .toggle, "request each link that leaves the scope once, with its redirects"),
     Flag("ignore-robots", .toggle, "for your own site: ignore robots.txt, Crawl-delay and nofollow"),
@@ -31,32 +31,44 @@ enum CrawlFlags {
       "follow-actions", .toggle, "with credentials: also follow links that may log out or DELETE DATA",
       isFromEnvironment: false),
     Flag(
-      "arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false"),
+      "arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false, or for a FILE url={{Column}}"),
   ]
 
-  /// Those of `run` that concern input files, or requests other than a page's.
+  /// Those of `run` that concern templates, or requests other than a page's.
   private static let withheld = Set(
-    SourcePlan.flags.map(\.name).filter { $0 != "dry-run" } + CurlFlags.bodyNames + [
-      "method", "keep-columns", "skip-invalid", "open", "results-to", "rows", "next", "next-while", "max-pages",
+    CurlFlags.bodyNames + [
+      "template", "task", "arg", "method", "keep-columns", "open", "results-to", "rows", "next", "next-while",
+      "max-pages",
       "next-total", "curl", "read-store", "sha256", "ok-if", "repeatable",
     ])
+  /// In place of a row's URL, with which the other arguments are checked.
+  private static let exampleURL = "http://site.example/"
 
   static let flags = own + LinkCheckFlags.flags + RunPlan.flags.filter { !withheld.contains($0.name) }
 
-  static func forRun(_ flags: ScannedFlags) throws(UsageError) -> ScannedFlags {
-    let (urls, credentials) = try startURLs(flags.operands)
-    let arguments = try self.arguments(flags, urls, credentials)
-    try check(arguments, url: urls[0], flags)
-    try ReportFile.check("skipped", in: flags)
-    try LinkCheckFlags.check(flags)
+  static func forRun(_ flags: ScannedFlags, from start: CrawlStart) throws(UsageError) -> ScannedFlags {
+    let arguments = try self.arguments(flags, start)
     var run = flags
     run.declareAbsent(RunPlan.flags)
-    run.operands = [urls[0]]
-    run.set("template", [task(arguments, url: "{{url}}").text])
+    switch start {
+    case .urls(let urls, _):
+      try check(arguments, url: urls[0], flags)
+      run.operands = [urls[0]]
+      run.set("template", [task(arguments, url: "{{url}}").text])
+      // They may be in the environment for `run`.
+      for name in CrawlStart.fileFlags { run.set(name, []) }
+    case .file:
+      try check(arguments.setting("url", to: nil), url: exampleURL, flags)
+      run.set("template", [task(arguments, url: nil).text])
+      // Sites that deny access say nothing about the other sites.
+      if !run.has("stop-after") { run.set("stop-after", ["0"]) }
+    }
+    try ReportFile.check("skipped", in: flags)
+    try LinkCheckFlags.check(flags)
     for name in ["arg", "max-pages"] { run.set(name, []) }
     if !run.has("summary-by"), !run.has("detach") { run.set("summary-by", ["value.status"]) }
     if !run.has("columns"), !run.has("each"), try OutputChoice(run).format != .lines {
-      run.set("columns", columns(flags, arguments))
+      run.set("columns", columns(flags, arguments, hasSites: start.isFile))
     }
     return run
   }
@@ -71,47 +83,31 @@ enum CrawlFlags {
         + "That rule is a heuristic: prefer a read-only account, and --exclude admin pages"
   }
 
-  /// - Returns: the URLs without user and password, and those as `auth.basic` takes them.
-  private static func startURLs(_ operands: [String]) throws(UsageError) -> ([String], credentials: [String]?) {
-    guard !operands.isEmpty else { throw UsageError(origin: "URL", why: "is missing") }
-    let urls = try operands.map { text throws(UsageError) in
-      guard text.contains("://"), let url = ParsedURL(text), url.isHTTP else {
-        let shown = text.lastIndex(of: "@").map { "…" + text[$0...] } ?? text
-        throw UsageError(origin: "'\(Table.printable(shown))'", why: "is not a URL such as https://docs.example/")
-      }
-      return url
-    }
-    let texts = urls.map(\.withoutCredentials.text)
-    guard let user = urls.lazy.compactMap(\.userInfo).first else { return (texts, nil) }
-    guard urls.allSatisfy({ $0.hasSameOrigin(as: urls[0]) && $0.userInfo ?? user == user }) else {
-      throw UsageError(origin: "URL", why: "with a password, all start URLs must have the same origin and user")
-    }
-    let name = user.prefix { $0 != UInt8(ascii: ":") }
-    let parts = [name, user[name.endIndex...].dropFirst()].map { PercentEncoding.decoded($0, plusIsSpace: false) }
-    return (texts, parts.map { String(decoding: $0, as: UTF8.self) })
-  }
-
-  /// Those of the first task, without its URL.
-  private static func arguments(_ flags: ScannedFlags, _ urls: [String], _ credentials: [String]?) throws(UsageError)
-    -> JSONValue
-  {
+  /// Those of a first task, without a URL unless `--arg` names its column.
+  private static func arguments(_ flags: ScannedFlags, _ start: CrawlStart) throws(UsageError) -> JSONValue {
+    let (urls, credentials): ([String], [String]?) =
+      if case .urls(let urls, let credentials) = start { (urls, credentials) } else { ([], nil) }
     let others = try flags.pairs("arg")
-    let taken = ["url", "crawl"] + ["follow"].filter(flags.has) + (credentials == nil ? [] : ["auth"])
+    let taken =
+      ["crawl"] + (start.isFile ? [] : ["url"]) + ["follow"].filter(flags.has) + (credentials == nil ? [] : ["auth"])
     if let name = others.map(\.key).first(where: taken.contains) {
       throw flags.error("arg", "\(name) is already set by the start URLs and the other flags")
     }
-    let depth = try flags.integer("depth", in: 0...1_000_000_000)
-    let maxPages = try flags.integer("max-pages", in: 1...1_000_000_000)
+    let depth = try flags.integer("depth", in: 0...CrawlLimits.largestBound)
+    let maxPages = try flags.integer("max-pages", in: 1...CrawlLimits.largestBound)
+    let maxPagesPerSite = try flags.integer("max-pages-per-site", in: 1...CrawlLimits.largestBound)
     return .object { args in
       for (key, text) in others { args.member(key, SourcePlan.argument(text)) }
       if let credentials { args.object("auth") { $0.member("basic", credentials) } }
       if flags.has("follow") { args.member("follow", flags.texts("follow")) }
       args.object("crawl") { crawl in
+        if start.isFile { crawl.member("separate_sites", true) }
         if urls.count > 1 { crawl.member("more_urls", Array(urls.dropFirst())) }
         for name in ["within", "exclude", "include"] where flags.has(name) { crawl.member(name, flags.texts(name)) }
         if flags.has("skipped") { crawl.member("list_links", true) }
         crawl.member("depth", ifPresent: depth)
         crawl.member("max_pages", ifPresent: maxPages)
+        crawl.member("max_pages_per_site", ifPresent: maxPagesPerSite)
         let checksExternal = flags.has("check-links") ? !flags.has("internal-only") : flags.has("check-external")
         for name in ["sitemap", "check-external", "check-links", "ignore-robots", "follow-actions"]
         where name == "check-external" ? checksExternal : flags.has(name) {
@@ -121,16 +117,17 @@ enum CrawlFlags {
     }
   }
 
-  private static func task(_ arguments: JSONValue, url: String, extract: JSONValue? = nil) -> JSONValue {
+  /// - Parameter url: nil for the rows of a file.
+  private static func task(_ arguments: JSONValue, url: String?, extract: JSONValue? = nil) -> JSONValue {
     .object { task in
       task.member("task", "http")
-      task.member("id", url)
+      task.member("id", ifPresent: url)
       task.object("meta") {
         $0.member("depth", 0)
         $0.member("referrer", JSONValue.null)
       }
       task.object("args") { args in
-        args.member("url", url)
+        args.member("url", ifPresent: url)
         extract?.forEachMember { args.member($0, $1) }
         arguments.forEachMember { args.member($0.string, $1) }
       }
@@ -158,14 +155,16 @@ enum CrawlFlags {
   }
 
   /// Of a table. They are named, because the first results may all lack some.
-  private static func columns(_ flags: ScannedFlags, _ arguments: JSONValue) -> [String] {
+  private static func columns(_ flags: ScannedFlags, _ arguments: JSONValue, hasSites: Bool) -> [String] {
     let extracted = flags.texts("extract") + (arguments["extract"]?.members ?? []).map(\.key.string)
     let fields = extracted.map { String($0.prefix { $0 != "=" && $0 != "[" }) }
     // A saved page's text is in its file, and would make the table hard to open.
     let hasMarkdown = ExtractFlag.wantsMarkdown(flags) || MarkdownArgument.isRequested(in: arguments)
     let content = flags.has("save") ? ["path", "bytes", "sha256"] : hasMarkdown ? [MarkdownArgument.field] : []
     let change = flags.has("cache") ? ["value.\(PageChange.field)"] : []
-    return ["id", "status", "value.status"] + change + ["meta.depth", "meta.referrer"]
+    return ["id", "status", "value.status"] + change + (hasSites ? ["meta.site"] : []) + [
+      "meta.depth", "meta.referrer",
+    ]
       + (fields + content + ["content_type", "location"]).map { "value.\($0)" } + ["error.code", "error.message"]
   }
 }

@@ -15,6 +15,7 @@ struct SkippedList {
   /// The crawl began without `--skipped`, and its tasks keep the options of the first.
   private(set) var lacksReports = false
   private let file: ReportFile
+  private let hasSiteQuota: Bool
   /// The spool is incomplete.
   private var failure: JobError?
   /// A line `[URL,GROUP,REFERRER]` for each URL in `reported`.
@@ -28,6 +29,7 @@ struct SkippedList {
   init?(_ flags: ScannedFlags) throws(UsageError) {
     guard let file = try ReportFile("skipped", in: flags, columns: ["url", "reason", "referrer"]) else { return nil }
     self.file = file
+    hasSiteQuota = flags.has("max-pages-per-site")
   }
 
   mutating func removeAll() { (spool, reported, requested, requestedKeys) = (LineFile(), [], [], []) }
@@ -48,15 +50,18 @@ struct SkippedList {
     }
   }
 
-  /// - Parameter isComplete: if not, a URL that was offered may still get its result.
+  /// - Parameters:
+  ///   - isComplete: if not, a URL that was offered may still get its result.
+  ///   - hasReachedLimit: the batch has skipped URLs for `max_pages`.
   /// - Returns: how many URLs it has listed.
-  func write(isComplete: Bool) throws(Failure) -> Int {
+  func write(isComplete: Bool, hasReachedLimit: Bool) throws(Failure) -> Int {
+    let limit = hasSiteQuota && !hasReachedLimit ? SiteQuota.reason : "max_pages"
     if let failure { throw Failure(failure) }
     return try file.write { add throws(Failure) in
       let reader = LineFile.Reader(spool)
       while let line = try Failure.wrapping(reader.nextLine) {
         guard let entry = JSONValue(trusted: line).elements, let url = entry[0].string,
-          let reason = reason(of: url, in: entry[1].string ?? "", isComplete: isComplete)
+          let reason = reason(of: url, in: entry[1].string ?? "", ifOffered: isComplete ? limit : nil)
         else { continue }
         add([entry[0], .string(reason), entry[2]])
       }
@@ -64,13 +69,15 @@ struct SkippedList {
   }
 
   /// Nil if the URL is not listed.
-  private func reason(of url: String, in group: String, isComplete: Bool) -> String? {
+  ///
+  /// - Parameter limit: the reason why the batch has not taken a new URL.
+  private func reason(of url: String, in group: String, ifOffered limit: String?) -> String? {
     guard !requested.contains(OnceKey(url.utf8)) else { return nil }
     guard group == LinkReport.offered || group == LinkReport.included else { return group }
     if group == LinkReport.offered, let key = CrawlURL(url)?.key(.second), requestedKeys.contains(key) {
       return "duplicate"
     }
-    return isComplete ? "max_pages" : nil
+    return limit
   }
 
   private mutating func isNew(_ url: JSONValue) -> Bool {

@@ -87,6 +87,9 @@ struct SourcePlan: Sendable {
     order.overrides = (order.overrides ?? .null).setting("args", to: arguments)
   }
 
+  /// For `crawl FILE`.
+  mutating func listSites() { order.listsSites = true }
+
   func input() throws(UsageError) -> InputFile {
     if !urls.isEmpty { return InputFile(holding: urls.map { $0 + "\n" }.joined().utf8, name: "the command line") }
     if let file { return try InputFile(file, decoder: decoder) }

@@ -134,8 +134,7 @@ struct JobRun: Sendable {
     if let failure = view.failure { throw Failure(failure) }
     let findings = try review(isComplete: true)
     warnings.add(findings.warnings)
-    let omitted = plan.coverage?.setupCount ?? 0
-    guard let status = try await conclude(totals: nil, omitted: omitted, warnings, findings.links) else { return .well }
+    guard let status = try await conclude(totals: nil, warnings, findings.links) else { return .well }
     if status.unknown > 0 {
       view.alert("tasks with the status unknown may have taken effect; check them at the server")
     }
@@ -149,7 +148,7 @@ struct JobRun: Sendable {
       plan.submit.output, to: output, observers: observers.compactMap(\.self), emit: Terminal.show)
     let ending = try await outcome(of: runner, to: results)
     let shownWarnings = view.endResults()
-    let omitted = plan.coverage?.setupCount ?? 0
+    let omitted = plan.coverage?.setups.all ?? 0
     switch ending {
     case .detached(let batch): return Self.detach(from: batch)
     case .nothingToResend:
@@ -173,7 +172,7 @@ struct JobRun: Sendable {
       let findings = try review(isComplete: totals.pending == 0 && totals.cancelled == 0)
       warnings.add(findings.warnings)
       let last = try await conclude(
-        totals: all, omitted: omitted, warnings, findings.links, outputIndexes: runner.outputIndexes)
+        totals: all, warnings, findings.links, outputIndexes: runner.outputIndexes)
       for entry in results.warnings.entries where last == nil {
         let text = "\(Quantity.counted(entry.count, "stored result")): \(entry.example)"
         view.show(.warning(code: entry.code, Table.printable(text)))
@@ -219,12 +218,13 @@ struct JobRun: Sendable {
 
   /// Prints the summary of the last batch; nil if this run has sent nothing.
   private func conclude(
-    totals: JobTotals?, omitted omittedResults: Int, _ warnings: WarningCounts, _ links: LinkSummary?,
+    totals: JobTotals?, _ warnings: WarningCounts, _ links: LinkSummary?,
     outputIndexes: [Int32] = []
   ) async throws
     -> BatchStatus?
   {
-    let counted = totals?.omitting(omittedResults)
+    let setups = plan.coverage?.setups ?? CrawlSetup.Counts()
+    let counted = totals?.omitting(setups.all)
     let hasResultsOnStandardOutput = events != nil || output?.isStandardOutput == true
     // Last, where a reader of a terminal or a CI log looks first.
     defer {
@@ -241,7 +241,7 @@ struct JobRun: Sendable {
       return nil
     }
     // Otherwise, nearly all that the output omits are results of earlier batches.
-    let omitted = totals?.results ?? status.total == status.total ? omittedResults : 0
+    let omitted = totals?.results ?? status.total == status.total ? setups : CrawlSetup.Counts()
     var shown = CrawlSetup.subtracting(omitted, from: document)
     // A program must not notice that a resumed job took several batches.
     if plan.submit.wantsJSON, !plan.job.resend.needsEarlierRun, let counted, status.cancelled == 0 {
@@ -252,7 +252,7 @@ struct JobRun: Sendable {
     return try await BatchConclusion(
       printing: shown, batch, took: took, plan.submit, client,
       hasResultsOnStandardOutput: hasResultsOnStandardOutput,
-      resumption: backend.resumptions[status.id], omitted: omitted, outputIndexes: outputIndexes,
+      resumption: backend.resumptions[status.id], omitted: omitted.all, outputIndexes: outputIndexes,
       findings: ["changes": changes?.json, "links": links?.json], view: view
     ).batch
   }

@@ -33,6 +33,8 @@ struct RunPlan: Sendable {
   var coverage: CrawlCoverage?
   /// Nil without `--check-links`.
   var audit: LinkAudit?
+  /// A feature of a crawl that the coordinator must have, with its `MessageVersion`.
+  var newestFeature: (name: String, version: Int)?
   /// False if a link check has only its findings to show.
   let writesResults: Bool
 

@@ -11,14 +11,16 @@ package struct ChildTask: Sendable {
     case again(JSONValue)
   }
 
-  package let source: Source
+  package var source: Source
   /// The batch takes only the first task with this key.
   package let once: OnceKey?
   /// The batch skips the child if it has already taken so many children that had a quota.
   package let quota: Int?
+  package let siteQuota: SiteQuota?
 
-  package init(_ source: Source, once: OnceKey? = nil, quota: Int? = nil) {
+  package init(_ source: Source, once: OnceKey? = nil, quota: Int? = nil, siteQuota: SiteQuota? = nil) {
     (self.source, self.once, self.quota) = (source, once, quota)
+    self.siteQuota = siteQuota
   }
 
   package var json: JSONValue {
@@ -29,6 +31,7 @@ package struct ChildTask: Sendable {
 
   init?(json: JSONValue) {
     var (source, once, quota): (Source?, OnceKey?, Int?)
+    var siteQuota: SiteQuota?
     var isValid = true
     json.forEachMember { key, value in
       switch key {
@@ -38,11 +41,14 @@ package struct ChildTask: Sendable {
         once = OnceKey(json: value)
         isValid = isValid && once != nil
       case "quota": quota = value.int
+      case "site":
+        siteQuota = SiteQuota(json: value)
+        isValid = isValid && siteQuota != nil
       default: break
       }
     }
     guard let source, isValid else { return nil }
-    self.init(source, once: once, quota: quota)
+    self.init(source, once: once, quota: quota, siteQuota: siteQuota)
   }
 
   func write(into writer: inout JSONWriter) {
@@ -52,6 +58,10 @@ package struct ChildTask: Sendable {
         once.write(into: &child)
       }
       if let quota { child.member("quota", quota) }
+      if let siteQuota {
+        child.key("site")
+        siteQuota.write(into: &child)
+      }
       switch source {
       case .task(let json): child.member("task", json)
       case .again(let json): child.member("again", json)

@@ -22,6 +22,12 @@ import Testing
     ChildTask(.again(.object { $0.member("args", name) }), once: once ? OnceKey(name.utf8) : nil, quota: quota)
   }
 
+  /// The first character of the name is the site.
+  private static func page(_ name: String, limit: Int, claim: String? = nil) -> ChildTask {
+    let quota = SiteQuota(site: OnceKey(name.utf8.prefix(1)), limit: limit, claim: claim.map { OnceKey($0.utf8) })
+    return ChildTask(child(name).source, once: OnceKey(name.utf8), siteQuota: quota)
+  }
+
   private static func skipped(_ reason: String, _ names: [String]) -> TaskAdditions.Skipped {
     TaskAdditions.Skipped(reason: reason, keys: names.map { OnceKey($0.utf8) })
   }
@@ -156,6 +162,40 @@ import Testing
     settle(bench)
     let growth = restart().machine.growth(of: batch)
     #expect(names(bench) == ["a", "b", "x", "u"] && growth?.skipped == ["depth": 1, "trap": 1, "max_pages": 1])
+  }
+
+  @Test("each site has its own quota, which duplicates do not use and a restart does not renew", arguments: 1...6)
+  func siteQuota(limit: Int) {
+    accept(["a", "b"])
+    end(0, TaskAdditions(children: ["x1", "x1", "y1", "x2"].map { Self.page($0, limit: limit) }))
+    settle(bench)
+    end(1, TaskAdditions(children: (1...8).flatMap { ["x\($0)", "y\($0)"] }.map { Self.page($0, limit: limit) }))
+    bench.commit(.results)
+    let restarted = restart()
+    let expected = ["a", "b"] + (1...limit).flatMap { ["x\($0)", "y\($0)"] }
+    #expect(names(restarted).sorted() == expected.sorted())
+    #expect(restarted.machine.growth(of: batch)?.skipped == ["max_pages_per_site": 16 - 2 * limit])
+  }
+
+  @Test("children with one claim use one slot, even of a site that is full")
+  func claims() {
+    accept(["a", "b"])
+    end(0, TaskAdditions(children: [Self.page("x1", limit: 2, claim: "home"), Self.page("x2", limit: 2)]))
+    settle(bench)
+    end(1, TaskAdditions(children: ["other", "home"].map { Self.page("x-\($0)", limit: 2, claim: $0) }))
+    settle(bench)
+    #expect(names(bench) == ["a", "b", "x1", "x2", "x-home"])
+  }
+
+  @Test("the result log does not store the children of a site that is full")
+  func fullSite() {
+    accept(["a", "b"])
+    end(0, TaskAdditions(children: [Self.page("x1", limit: 1)]))
+    settle(bench)
+    end(1, TaskAdditions(children: [Self.page("x-surplus", limit: 1)]))
+    settle(bench)
+    #expect(!String(decoding: bench.durable(batch, .results), as: UTF8.self).contains("x-surplus"))
+    #expect(bench.machine.growth(of: batch)?.skipped == ["max_pages_per_site": 1])
   }
 
   @Test("a child is not dropped for a duplicate that is then rolled back")

@@ -8,7 +8,7 @@ package struct PageReader {
     /// An array, on one line.
     package let rows: JSONValue
     /// An object with the members that a file adds to each row, or null.
-    let shared: JSONValue
+    var shared: JSONValue
     let meta: JSONValue?
     /// Nil for a task without `next`.
     let listing: String?

@@ -10,6 +10,7 @@ import JSON
 /// Guarded by: the loop's thread, on which the command runs.
 final class PageWriter {
   private static let chunkBytes = 64 << 10
+  private static let siteColumn = "meta.site"
 
   private let choice: OutputChoice
   private var reader: PageReader
@@ -26,6 +27,7 @@ final class PageWriter {
     if case .items = source, named == nil, choice.format != .lines, !choice.extracted.isEmpty {
       let shared = ["url"] + (choice.hasChanges ? [PageChange.field] : [])
       named = choice.extracted + shared.map { ItemFinder.pageColumn($0, avoiding: choice.extracted) }
+      if choice.hasSites { named?.append(Self.siteColumn) }
     }
     columns = RowColumns(named: named, keepsInput: choice.keepsColumns)
     let knowsColumns = choice.format == .lines || named != nil && !choice.keepsColumns
@@ -34,7 +36,8 @@ final class PageWriter {
 
   /// - Parameter line: a result.
   func add(_ line: ArraySlice<UInt8>, write: ([UInt8]) -> Void) throws(JobError) {
-    guard let page = reader.page(of: JSONValue(trusted: line)) else { return }
+    guard var page = reader.page(of: JSONValue(trusted: line)) else { return }
+    if choice.hasSites { page.shared = page.shared.setting(Self.siteColumn, to: page.meta?["site"]) }
     let before = rowCount
     page.rows.forEachElement { element in
       columns.observe(Self.row(element, page.shared), meta: page.meta)

@@ -1,0 +1,21 @@
+import Messages
+
+/// Counts the different URLs that one task offers for each site, so that it sends no more than a quota can take.
+struct SiteOffers: Sendable {
+  enum Verdict {
+    case offered
+    /// With this one, the offers exhaust the quota, whichever of them the batch already has.
+    case last
+    case surplus
+  }
+
+  private var keys: [OnceKey: Set<OnceKey>] = [:]
+
+  mutating func offer(_ key: OnceKey, under quota: SiteQuota) -> Verdict {
+    // Each URL that the batch already has uses the quota too, apart from the redirects of a start URL.
+    let needed = quota.limit + CrawlLimits.redirects
+    guard keys[quota.site]?.count ?? 0 < needed else { return .surplus }
+    keys[quota.site, default: []].insert(key)
+    return keys[quota.site]?.count == needed ? .last : .offered
+  }
+}

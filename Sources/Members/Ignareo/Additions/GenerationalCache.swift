@@ -1,0 +1,52 @@
+internal import Clockwork
+
+/// A cache that is bounded in bytes and in age.
+///
+/// Two generations approximate LRU: a value that is used moves to the young one, which replaces the old one when it is
+/// full or has reached its age.
+struct GenerationalCache<Key: Hashable, Value> {
+  private typealias Entry = (value: Value, bytes: Int)
+
+  private let generationBytes: Int
+  private let generationAge: Duration
+  private var young: [Key: Entry] = [:]
+  private var old: [Key: Entry] = [:]
+  private var youngBytes = 0
+  private var turnedAt: Instant?
+
+  init(generationBytes: Int, generationAge: Duration) {
+    self.generationBytes = generationBytes
+    self.generationAge = generationAge
+  }
+
+  mutating func value(for key: Key) -> Value? {
+    if let entry = young[key] { return entry.value }
+    guard let entry = old[key] else { return nil }
+    insert(entry.value, bytes: entry.bytes, for: key)
+    return entry.value
+  }
+
+  mutating func insert(_ value: Value, bytes: Int, for key: Key) {
+    remove(key)
+    if youngBytes + bytes > generationBytes { turn() }
+    young[key] = (value, bytes)
+    youngBytes += bytes
+  }
+
+  mutating func remove(_ key: Key) {
+    old[key] = nil
+    youngBytes -= young.removeValue(forKey: key)?.bytes ?? 0
+  }
+
+  /// Call it regularly.
+  mutating func expire(at now: Instant) {
+    guard let turnedAt else { return turnedAt = now }
+    if now - turnedAt >= generationAge { turn() }
+  }
+
+  private mutating func turn() {
+    old = exchange(&young, with: [:])
+    youngBytes = 0
+    turnedAt = nil
+  }
+}

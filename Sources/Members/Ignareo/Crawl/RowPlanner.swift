@@ -1,0 +1,67 @@
+internal import Crawl
+internal import Fetch
+internal import Messages
+
+/// Makes the plan for one row of a crawl with separate sites, with the rules from the node's `RobotsCache`.
+struct RowPlanner {
+  private let options: CrawlOptions
+  private let request: FetchRequest
+  private let context: TaskContext
+
+  /// - Parameter request: that of the crawl's pages.
+  init(_ options: CrawlOptions, like request: FetchRequest, _ context: TaskContext) {
+    self.options = options
+    self.request = request
+    self.context = context
+  }
+
+  /// - Parameter shared: the plan in the batch's context.
+  func plan(for row: RowSite, from shared: CrawlPlan) async throws -> CrawlPlan {
+    var sites = row.sites
+    for index in sites.indices { try await addRules(to: &sites[index]) }
+    return shared.derived(for: row, sites: sites)
+  }
+
+  func addRules(to site: inout CrawlSite) async throws {
+    guard !options.ignoresRobots else { return }
+    var bytesLeft = Int.max
+    try await robots(of: site).apply(to: &site, options, bytesLeft: &bytesLeft)
+  }
+
+  /// - Throws: if the file is unreachable, unless the crawl ignores its rules.
+  func robots(of site: CrawlSite) async throws -> RobotsFetch {
+    do { return try await cachedRobots(of: site) } catch let failure as TaskFailure {
+      guard options.ignoresRobots else { throw RobotsFetch.explained(failure) }
+      return RobotsFetch()
+    }
+  }
+
+  private func cachedRobots(of site: CrawlSite) async throws -> RobotsFetch {
+    guard let cache = context.run.shared.batch?.caches.robots else { throw AdditionBuffer.noBatch }
+    while true {
+      switch cache.claim(site.name) {
+      case .known(let fetch): return fetch
+      case .granted: return try await fetchRobots(of: site, into: cache)
+      case .taken(let flight):
+        let end = try await context.poll { flight.end }
+        if case .completed(let outcome) = end { return try outcome.get() }
+      }
+    }
+  }
+
+  /// Not inlined, so that the request is in no frame of the usual path.
+  @inline(never)
+  private func fetchRobots(of site: CrawlSite, into cache: RobotsCache.Scope) async throws -> RobotsFetch {
+    var outcome: RobotsCache.Outcome?
+    defer { cache.release(site.name, with: outcome) }
+    do {
+      let fetch = try await RobotsFetch(of: site, like: request, options, context)
+      if let alias = fetch.movedTo.flatMap(site.alias) { cache.insert(fetch, for: alias.name) }
+      outcome = .success(fetch)
+      return fetch
+    } catch let failure as TaskFailure where context.cancellation == nil {
+      outcome = .failure(failure)
+      throw failure
+    }
+  }
+}
