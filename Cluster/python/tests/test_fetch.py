@@ -52,6 +52,12 @@ def test_a_second_crawl_yields_each_page_too(shop, place):
     ]
 
 
+def test_a_crawl_takes_a_file_of_sites(shop, tmp_path):
+    [url], path = shop.pages(1), tmp_path / "sites.txt"
+    path.write_text(f"{url}\n")
+    assert [page.details["meta"]["site"] for page in crawl(path, max_pages_per_site=2)] == [url, url]
+
+
 def test_pages_as_markdown(shop, place):
     pages = list(crawl(shop.pages(1), markdown=True, cluster=place))
     assert {page.url: page.markdown.splitlines()[0] for page in pages} == {

@@ -12,6 +12,8 @@ package struct CrawlChildren: Sendable {
   package private(set) var skipReport: LinkReport?
   /// The children must wait until the batch's earlier tasks have ended.
   package private(set) var mustWait = false
+  /// These children alone exhaust the quota of a site.
+  package private(set) var exhaustsQuota = false
   /// The first link that would be crawled, but `isDoubtfulDuplicate`.
   private var doubtfulMerge: CrawlURL?
   /// The first few of the skipped action links.
@@ -25,8 +27,8 @@ package struct CrawlChildren: Sendable {
   private let isInheritedRateKnown: Bool
   /// The parent has the key and the limit of another site, which no child may inherit.
   private let isParentAtOtherSite: Bool
-  /// `CrawlSite.key` of the parent's URL, if the crawl has a quota for each site.
-  private let parentSite: OnceKey?
+  /// For a start URL in a crawl with a quota for each site: its `CrawlSite.key`, and a key of the URL itself.
+  private let parentSlot: (site: OnceKey, holder: OnceKey)?
   private var offers = SiteOffers()
   private var byteCount = 0
 
@@ -35,7 +37,11 @@ package struct CrawlChildren: Sendable {
     let index = parent.flatMap { plan.siteIndex(of: $0.url) }
     (self.plan, inheritedRate, report) = (plan, plan.rate(atSite: index), plan.options.listsLinks ? LinkReport() : nil)
     skipReport = plan.options.checksLinks ? LinkReport() : nil
-    parentSite = plan.options.maxPagesPerSite == nil ? nil : index.map { plan.sites[$0].key }
+    if plan.options.maxPagesPerSite != nil, let parent, parent.kind == .start, let index {
+      parentSlot = (plan.sites[index].key, parent.url.exactKey)
+    } else {
+      parentSlot = nil
+    }
     isParentAtOtherSite = parent.map { plan.isAtOtherSite($0.url) } == true
     isInheritedRateKnown =
       parent?.kind == .page || index.map { plan.sites[$0].aliasOf == nil || plan.sites[$0].delay == nil } != false
@@ -75,35 +81,45 @@ package struct CrawlChildren: Sendable {
       + "with --max-pages in case the site makes up such values"
   }
 
-  /// - Parameters:
-  ///   - meta: nil keeps the parent's.
-  ///   - claim: see `SiteQuota.claim`.
-  mutating func add(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?, claim: OnceKey? = nil) {
+  /// - Parameter meta: nil keeps the parent's.
+  mutating func add(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?) {
     guard !isFull else { return skip(link, .tooManyLinks) }
-    let hasRow = step.kind != .sitemap && step.kind != .moved
-    let siteQuota = hasRow ? siteQuota(for: link.url, step, claim: claim) : nil
+    let siteQuota = siteQuota(for: link.url, step)
     let verdict = siteQuota.map { offers.offer(link.key, under: $0) }
     guard verdict != .surplus else { return skip(link, .maxPagesPerSite) }
-    if hasRow { recordOffer(of: link) }
+    let isInOutput = step.kind != .sitemap && step.kind != .moved
+    if isInOutput { recordOffer(of: link) }
     mustWait = mustWait || step.kind == .moved
     var step = step
     step.site = plan.row
     let json = task(for: link.url, step, meta: meta)
     byteCount += json.bytes.count
-    let quota = hasRow ? plan.options.maxPages : nil
+    let quota = isInOutput ? plan.options.maxPages : nil
     tasks.append(ChildTask(.again(json), once: link.key, quota: quota, siteQuota: siteQuota))
-    if verdict == .last, let siteQuota { markExhausted(siteQuota) }
+    if verdict == .exhausting, isInOutput, let siteQuota { markExhausted(siteQuota) }
   }
 
-  /// Nil for a URL outside the crawl's origins, and for the target of a start URL's redirect, which takes over its slot.
-  private func siteQuota(for url: CrawlURL, _ step: CrawlStep, claim: OnceKey?) -> SiteQuota? {
-    guard let limit = plan.options.maxPagesPerSite, let site = plan.site(of: url)?.key else { return nil }
-    return step.kind == .start && site == parentSite ? nil : SiteQuota(site: site, limit: limit, claim: claim)
+  /// Nil for a page outside the crawl's origins.
+  private func siteQuota(for url: CrawlURL, _ step: CrawlStep) -> SiteQuota? {
+    guard let limit = plan.options.maxPagesPerSite, step.kind != .moved else { return nil }
+    guard step.kind != .sitemap else {
+      // They have a quota of their own, or a few pages could cost the thousands of sitemaps of an index.
+      let site = plan.row == nil ? url.siteKey : plan.sites.first?.key ?? url.siteKey
+      return SiteQuota(site: OnceKey(hash: TaskKey.mix(site.hash)), limit: limit + CrawlLimits.sitemapsPerOrigin)
+    }
+    let site = plan.site(of: url)?.key
+    // The target of a start URL's redirect takes over its slot. If the plan lacks that origin, it is a new alias.
+    if step.kind == .start, let parentSlot, (site ?? parentSlot.site) == parentSlot.site {
+      return SiteQuota(site: parentSlot.site, limit: limit, replaced: parentSlot.holder)
+    }
+    return site.map { SiteQuota(site: $0, limit: limit) }
   }
 
-  /// Spares the site's pages the search for links, which is most of what a page costs.
+  /// Spares the site's pages the search for links, which is much of what a page costs. The first one is still searched,
+  /// because another start URL of the site may yet free a slot.
   private mutating func markExhausted(_ quota: SiteQuota) {
-    for index in tasks.indices where tasks[index].siteQuota?.site == quota.site {
+    exhaustsQuota = true
+    for index in tasks.indices.filter({ tasks[$0].siteQuota?.site == quota.site }).dropFirst() {
       tasks[index].changeStep { if $0.kind == .page { $0.exhaustedQuota = quota.limit } }
     }
   }

@@ -31,6 +31,9 @@ package enum CrawlLimits {
   /// The total size of the URLs in one task's `LinkReport`.
   package static let reportBytes = 16 << 20
 
+  /// With separate sites: for a `Retry-After` before the first page, and by default for the end of an outage.
+  package static let longestWaitForSite = Duration.seconds(60)
+
   /// For a request to another site in a crawl that checks links.
   package static let otherSiteTimeout = Duration.seconds(10)
   /// The requests in flight to such a site, and the timeouts after which it gets no more.

@@ -8,7 +8,7 @@ import Pattern
 /// With separate sites, the context has no `sites`, and a node derives a plan for each row from it.
 package final class CrawlPlan: Sendable {
   /// The limit of the first task, which `Crawl-delay` may only tighten.
-  package struct Pace: Equatable, Sendable {
+  package struct Pace: Sendable {
     let limit: TaskLimit
     let hasCustomKey: Bool
 
@@ -140,12 +140,13 @@ package final class CrawlPlan: Sendable {
       cookieSources: CookieSources(context: row.json), row: row)
   }
 
-  /// Whether two plans for separate sites agree in all that a rerun may change.
-  package func hasSameSettings(as other: CrawlPlan) -> Bool {
-    let (own, others) = (options, other.options)
-    return pace == other.pace && own.paths == others.paths && own.exclude.map(\.text) == others.exclude.map(\.text)
-      && own.depth == others.depth && own.maxPages == others.maxPages && own.maxPagesPerSite == others.maxPagesPerSite
-      && own.checksExternal == others.checksExternal
+  package func hasSameOptions(as other: CrawlPlan) -> Bool {
+    func chosen(_ plan: CrawlPlan) -> ArraySlice<UInt8> {
+      var options = plan.options
+      options.isAmended = false
+      return CrawlPlan(id: 0, options: options, sites: [], pace: plan.pace, year: 0, revision: revision).json.bytes
+    }
+    return chosen(self) == chosen(other)
   }
 
   /// Whether a page's links can neither become tasks nor be reported, because the crawl's only site has no quota left.

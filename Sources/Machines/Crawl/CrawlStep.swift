@@ -46,7 +46,7 @@ package struct CrawlStep: Equatable, Sendable {
   package internal(set) var isOfPublicSite = false
   /// For a day of what looks like a calendar: the link at which the chain of its months was ended.
   var withheldLink: CrawlURL?
-  /// Unless it is 0: the page was added along with enough others to exhaust a `max_pages_per_site` of this size.
+  /// The `max_pages_per_site` that was exhausted by the links among which this page was found; otherwise 0.
   var exhaustedQuota = 0
   /// Set in a crawl with separate sites.
   package var site: RowSite?

@@ -28,13 +28,8 @@ package struct LinkFilter: Sendable {
   // MARK: Starting
 
   /// A start URL gets a task whatever the rules are, so that a refusal shows in its result.
-  ///
-  /// - Parameter movedTo: the origin to which the URL's robots.txt redirects. The URL will probably redirect there too,
-  ///   and so shares a slot of its site's quota with the start URL that it then equals.
-  package mutating func start(at url: CrawlURL, movedTo origin: String? = nil) {
-    let target = origin.flatMap { ParsedURL(Array($0.utf8) + url.pathAndQuery) }.flatMap { CrawlURL($0) }
-    children.add(
-      resolver.link(to: url), step, meta: CrawlChildren.meta(depth: 0, referrer: nil), claim: (target ?? url).exactKey)
+  package mutating func start(at url: CrawlURL) {
+    children.add(resolver.link(to: url), step, meta: CrawlChildren.meta(depth: 0, referrer: nil))
   }
 
   /// The sitemaps that a site's robots.txt names, or else the usual one.
@@ -190,13 +185,12 @@ package struct LinkFilter: Sendable {
   /// A sitemap's pages have depth 0, like start URLs.
   package mutating func list(_ sitemap: Sitemap) {
     let meta = CrawlChildren.meta(depth: 0, referrer: url)
-    let maxPages = min(plan.options.maxPages, plan.options.maxPagesPerSite ?? .max)
     for (index, link) in resolver.resolve(sitemap.locations, against: ParsedURL(url.bytes)).enumerated() {
       if sitemap.isIndex {
         var next = CrawlStep(.sitemap, crawl: plan.id, depth: step.depth + 1)
         next.isOfPublicSite = step.isOfPublicSite
         let objection: SkipReason? =
-          next.depth > CrawlLimits.sitemapIndexes ? .depth : index >= maxPages ? .tooManyLinks : nil
+          next.depth > CrawlLimits.sitemapIndexes ? .depth : index >= plan.options.maxPages ? .tooManyLinks : nil
         add(sitemap: link, next, meta: meta, obeysRobots: true, objection: objection)
       } else {
         let objection: SkipReason? = plan.isInScope(link.url) ? nil : .scope

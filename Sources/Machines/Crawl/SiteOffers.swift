@@ -4,8 +4,8 @@ import Messages
 struct SiteOffers: Sendable {
   enum Verdict {
     case offered
-    /// With this one, the offers exhaust the quota, whichever of them the batch already has.
-    case last
+    /// The last URL that is needed: the site is full once the batch has seen the offers, even if some are duplicates.
+    case exhausting
     case surplus
   }
 
@@ -16,6 +16,6 @@ struct SiteOffers: Sendable {
     let needed = quota.limit + CrawlLimits.redirects
     guard keys[quota.site]?.count ?? 0 < needed else { return .surplus }
     keys[quota.site, default: []].insert(key)
-    return keys[quota.site]?.count == needed ? .last : .offered
+    return keys[quota.site]?.count == needed ? .exhausting : .offered
   }
 }

@@ -101,8 +101,8 @@ package enum CrawlArgument: Sendable {
     guard seed.starts.count == 1, !seed.options.checksLinks else {
       throw argument.refused("cannot have more_urls or check_links with separate_sites")
     }
-    // All rows belong to one crawl, also after a rerun has changed its filters.
-    seed.id = Int(OnceKey(CrawlFilters.definition(of: argument.value).bytes).hash >> 40)
+    // All rows belong to one crawl, also after a rerun has changed its options.
+    seed.id = 0
     seed.options.paths = try prefixes.map { prefix throws(ArgumentError) in
       let path = try prefix.string()
       guard path.hasPrefix("/") else {

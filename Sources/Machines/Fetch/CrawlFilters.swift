@@ -25,16 +25,13 @@ package struct CrawlFilters {
       context.member(Self.siteQuota, ifPresent: plan[Self.siteQuota])
       context.member("amended", true)
     }
-    rest = Self.definition(of: crawl).appending(membersOf: .object { $0.member("origins", seed.origins) })
-  }
-
-  /// The members of a `crawl` argument that cannot change. `list_links` is a choice of output.
-  static func definition(of crawl: JSONValue) -> JSONValue {
-    .object { rest in
+    rest = .object { rest in
       crawl.forEachMember { key, value in
-        guard !names.contains(key.string), key.string != "list_links" else { return }
-        rest.member(key.string, key.string == siteQuota ? .bool(true) : value)
+        // `list_links` is a choice of output.
+        guard !Self.names.contains(key.string), key.string != "list_links" else { return }
+        rest.member(key.string, key.string == Self.siteQuota ? .bool(true) : value)
       }
+      rest.member("origins", seed.origins)
     }
   }
 }

@@ -91,6 +91,7 @@ def test_more_than_a_hundred_sites_each_get_their_quota(where):
     assert pages_by_site(rows) == {host: min(5, size + 1) + (host == "s0.test") for host, size in sizes.items()}
     assert len(web.asked) == len(set(web.asked)) == len(rows) + len(sizes)
     assert summary["added"] == len(rows)
+    assert "rows_left_out" not in summary["summary"]["warnings"]
     assert summary["skipped"]["max_pages_per_site"] == 30 * (2 + 26)
 
 
@@ -127,9 +128,25 @@ def test_rows_of_one_host_share_its_quota_and_pages():
     assert len(web.asked) == len(set(web.asked))
 
 
-def test_a_row_that_has_moved_to_another_row_costs_no_page():
-    rows, _, _ = crawl(Web(to_www, has_robots=True), ["a.test", "www.a.test"], "--max-pages-per-site", 4)
-    assert pages_by_site(rows).total() == 4
+@pytest.mark.parametrize("has_robots", [False, True])
+@pytest.mark.parametrize("rows", [["a.test", "www.a.test"], ["www.a.test", "www.a.test/en/"]])
+def test_a_row_that_redirects_to_another_row_costs_no_page(rows, has_robots):
+    async def script(host, path, request):
+        # No request shows when the coordinator has stored the redirect.
+        while path in WIDE and (rows[0], "/") not in web.asked:
+            await asyncio.sleep(0.01)
+        await asyncio.sleep(0.3 * (path in WIDE))
+        return to_www(host, path, request) or 404
+
+    web = Web(script, has_robots)
+    found, _, _ = crawl(web, rows, "--max-pages-per-site", 4)
+    assert pages_by_site(found).total() == 4
+
+
+def test_rows_that_a_shared_quota_leaves_out_are_counted():
+    rows, summary, _ = crawl(Web(lambda *_: page()), [f"a.test/u{n}/" for n in range(5)], "--max-pages-per-site", 2)
+    assert len(rows) == 2
+    assert "no result for 3 start URLs" in summary["summary"]["warnings"]["rows_left_out"]["example"]
 
 
 def test_url_operands_keep_their_shared_scope():
@@ -139,11 +156,10 @@ def test_url_operands_keep_their_shared_scope():
     assert not any("site" in row["meta"] for row in rows)
 
 
-def test_a_quota_lifts_only_the_default_of_max_pages():
+def test_an_explicit_max_pages_applies_along_with_the_quota():
     web = Web(lambda *_: page(*WIDE))
-    rows, summary, _ = crawl(web, ["a.test", "b.test", "c.test"], "--max-pages-per-site", 5, "--max-pages", 7)
+    rows, _, _ = crawl(web, ["a.test", "b.test", "c.test"], "--max-pages-per-site", 5, "--max-pages", 7)
     assert len(rows) == 7
-    assert "sites_left_out" in summary["summary"]["warnings"]
 
 
 def test_dead_forbidden_and_moved_sites_get_one_failed_row_and_stop_nothing(where):
@@ -176,6 +192,44 @@ def test_sites_that_refuse_connections_fail_without_waiting_for_an_outage_to_end
     assert done.returncode == 1
     expected = {**{(host, "connect"): 1 for host in dead}, (site.url, ""): 2}
     assert collections.Counter((row["meta.site"], row["error.code"]) for row in table("out.csv")) == expected
+
+
+@pytest.mark.parametrize("has_robots", [False, True])
+def test_a_site_that_asks_for_a_long_wait_fails_at_once(has_robots):
+    web = Web(lambda *_: (429, "", {"Retry-After": "3600"}), has_robots)
+    [row], _, _ = crawl(web, ["a.test"])
+    assert "asks to wait 3600 s" in row["error"]["message"]
+    assert len(web.asked) == 2 - has_robots
+
+
+def test_only_new_applies_a_new_flag_to_the_new_rows_and_counts_only_their_pages():
+    web = Web(lambda host, path, _: (200, f"http://{host}/listed") if path == "/sitemap.xml" else page())
+    flags = *web.flags, "--only-new", "-o", "out.csv"
+    assert ignareo("crawl", write("sites.txt", ["a.test"]), *flags).returncode == 0
+    done = ignareo("crawl", write("sites.txt", ["a.test", "b.test"]), *flags, "--sitemap")
+    assert done.returncode == 0 and "2 tasks" in done.stdout and "(none)" not in done.stdout, done
+    assert ids(table("out.csv")) == ["http://a.test/", "http://b.test/", "http://b.test/listed"]
+
+
+def test_the_user_learns_that_credentials_go_to_every_site():
+    _, _, done = crawl(Web(lambda *_: page()), ["a.test"], "-u", "ann:hunter2")
+    assert "go to every site of the file" in done.stderr
+
+
+def test_a_quota_bounds_the_requests_for_sitemaps():
+    def script(host, path, _):
+        if path == "/sitemap.xml":
+            entries = "".join(f"<sitemap><loc>http://{host}/{n}.txt</loc></sitemap>" for n in range(150))
+            return 200, f"<sitemapindex>{entries}</sitemapindex>"
+        if path.endswith(".txt"):
+            return 200, f"http://{host}/only" * (path == "/50.txt")
+        return page(*WIDE) if host == "full.test" else page()
+
+    web = Web(script)
+    rows, _, _ = crawl(web, ["full.test", "a.test"], "--sitemap", "--max-pages-per-site", 3)
+    assert pages_by_site(rows) == {"full.test": 3, "a.test": 2}
+    assert "/sitemap.xml" not in web.paths_of("full.test")
+    assert sum(path.endswith((".txt", ".xml")) for path in web.paths_of("a.test")) == 1 + 3 + 100
 
 
 def test_warnings_are_counted():
@@ -345,6 +399,15 @@ def test_an_invalid_row_or_a_password_fails_only_its_row():
     rows, _, done = crawl(Web(lambda *_: page()), lines, "--skip-invalid")
     assert sorted(row["status"] for row in rows) == ["error", "error", "ok"]
     assert "hunter2" not in json.dumps(rows) + done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("words", [["sites.txt"], ["http://a.test/", "--max-pages-per-site", "3"]])
+def test_an_old_coordinator_is_refused(words):
+    coordinator = Site(lambda _: (200, {"nodes": [], "messages": 17}))
+    write("sites.txt", ["a.test"])
+    done = ignareo("crawl", *words, "--coordinator", coordinator.url)
+    assert (done.returncode, "is too old for" in done.stderr) == (2, True), done.stderr
+    assert {request.method for request in coordinator.requests} == {"GET"}
 
 
 @pytest.mark.parametrize(

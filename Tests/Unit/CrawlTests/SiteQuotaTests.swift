@@ -8,8 +8,8 @@ import Testing
   private static let origin = "http://a.example"
 
   private func plan(_ members: String = "", quota: Int = 5) throws -> CrawlPlan {
-    let text =
-      #"{"crawl":7,"year":2026,"revision":4,"sites":[],"separate_sites":true,"max_pages_per_site":\#(quota)\#(members)}"#
+    let options = #""separate_sites":true,"max_pages_per_site":\#(quota)\#(members)"#
+    let text = #"{"crawl":7,"year":2026,"revision":4,"sites":[],\#(options)}"#
     let row = RowSite(origin: Self.origin, followsActions: true)
     return try #require(CrawlPlan(json: JSONValue.parse(text))).derived(for: row, sites: row.sites)
   }
@@ -37,7 +37,7 @@ import Testing
   @Test("pages that were added with enough others are not searched, unless their links matter otherwise")
   func exhausted() throws {
     let (many, few) = (try children(of: (0..<50).map { "/\($0)" }, plan()), try children(of: ["/a", "/b"], plan()))
-    #expect(try steps(of: many).map(plan().ignoresLinks) == many.tasks.map { _ in true })
+    #expect(try steps(of: many).map(plan().ignoresLinks) == many.tasks.indices.map { $0 > 0 })
     #expect(try steps(of: few).map(plan().ignoresLinks) == [false, false])
     for other in try [plan(quota: 6), plan(#","list_links":true"#), plan(#","check_external":true"#)] {
       #expect(!steps(of: many).contains(where: other.ignoresLinks))

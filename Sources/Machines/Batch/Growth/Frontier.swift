@@ -55,8 +55,8 @@ struct Frontier: Sendable {
 
   func hasTaken(_ key: OnceKey) -> Bool { keys.contains(key) }
 
-  /// Whether a child with this quota is certain to be skipped.
-  func hasExhausted(_ quota: SiteQuota) -> Bool { SiteSlots(quota).keysToTake(where: keys.contains) == nil }
+  /// Whether the site has no free slot.
+  func hasExhausted(_ quota: SiteQuota) -> Bool { SiteSlots(quota).isFull(given: keys.contains) }
 
   /// The keys that are neither in the batch nor counted as skipped.
   func unseen(among skipped: [OnceKey]) -> [OnceKey] {
@@ -80,16 +80,18 @@ struct Frontier: Sendable {
   mutating func takeChild(
     _ key: OnceKey?, quota: Int?, siteQuota: SiteQuota?, fits: Bool, staging update: inout Update
   ) -> Bool {
+    let slots = siteQuota.map(SiteSlots.init)
+    for freed in slots?.keysToFree(given: contains) ?? [] { stage(freed, in: &update) }
     guard fits, update.growth?.quotaUsed ?? 0 < quota ?? .max else {
       skip(key, for: fits ? "max_pages" : "batch_full", staging: &update)
       return false
     }
-    guard let slotKeys = siteQuota.map({ SiteSlots($0).keysToTake(where: contains) }) ?? [] else {
+    guard slots?.isFull(given: contains) != true else {
       skip(key, for: SiteQuota.reason, staging: &update)
       return false
     }
     guard take(key, staging: &update) else { return false }
-    for slotKey in slotKeys { stage(slotKey, in: &update) }
+    if let slot = slots?.nextKey(given: contains) { stage(slot, in: &update) }
     update.growth?.added += 1
     if quota != nil { update.growth?.quotaUsed += 1 }
     if let key, let reason = skipReason(of: key, update) { update.growth?.countSkipped(-1, for: reason) }

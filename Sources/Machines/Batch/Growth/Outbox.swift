@@ -11,7 +11,8 @@ import Messages
 struct Outbox {
   private struct Queue {
     var entries = FIFO<PendingAdditions>()
-    /// Of the entries' children, as many as `keyLimit` allows. They only keep duplicates out of the result log.
+    /// Of the entries' children, and of the sites at which these free a slot, as many as `keyLimit` allows. They only
+    /// decide what stays out of the result log.
     var keys: Set<OnceKey> = []
 
     /// The first entries up to that `seq`, with about so many bytes.
@@ -59,9 +60,12 @@ struct Outbox {
     var (children, reserved) = ([ChildTask](), [OnceKey]())
     var surplus: [OnceKey] = []
     for child in additions.children {
-      if let key = child.once {
+      if let quota = child.siteQuota, quota.replaced != nil {
+        // It frees a slot even as a duplicate, and the site's later children may take that.
+        if reserve(quota.site, for: additions) { reserved.append(quota.site) }
+      } else if let key = child.once {
         if frontier.hasTaken(key) || isQueued(key, before: additions) { continue }
-        if let quota = child.siteQuota, frontier.hasExhausted(quota) {
+        if let quota = child.siteQuota, frontier.hasExhausted(quota), !isQueued(quota.site, before: additions) {
           surplus.append(key)
           continue
         }

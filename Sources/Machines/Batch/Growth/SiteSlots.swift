@@ -1,29 +1,46 @@
 import Messages
 
 /// Counts a site's children in the set of a batch's keys: the k-th also takes a key that is derived from the site and
-/// k. The count is thus committed, recovered and inherited with the other keys, and needs no record of its own.
+/// k. A second series counts the slots that were freed. Both counts are thus committed, recovered and inherited with
+/// the other keys, and need no record of their own.
 ///
 /// Journals store these keys, so their derivation cannot change.
 struct SiteSlots {
+  private enum Series: UInt64 {
+    case taken = 1
+    case freed = 2
+    /// Not counted: one for each task whose slot was freed.
+    case replaced = 3
+  }
+
   private let quota: SiteQuota
 
   init(_ quota: SiteQuota) { self.quota = quota }
 
-  /// The keys that the batch must take along with a child; nil if the site has no free slot.
-  func keysToTake(where isTaken: (OnceKey) -> Bool) -> [OnceKey]? {
-    let claim = quota.claim.map { key(salt: $0.hash) }
-    if claim.map(isTaken) == true { return [] }
-    guard !isTaken(slot(quota.limit)) else { return nil }
-    // The slots are taken in order, so binary search finds the first free one.
-    var (taken, free) = (0, quota.limit)
-    while free - taken > 1 {
-      let middle = taken + (free - taken) / 2
-      if isTaken(slot(middle)) { taken = middle } else { free = middle }
-    }
-    return claim.map { [slot(free), $0] } ?? [slot(free)]
+  /// The keys that free the slot of `SiteQuota.replaced`; none if that is already free.
+  func keysToFree(given has: (OnceKey) -> Bool) -> [OnceKey] {
+    guard let mark = quota.replaced.map({ key(.replaced, $0.hash) }), !has(mark) else { return [] }
+    return [mark, key(.freed, count(.freed, has) + 1)]
   }
 
-  private func slot(_ number: Int) -> OnceKey { key(salt: UInt64(number)) }
+  func isFull(given has: (OnceKey) -> Bool) -> Bool { has(key(.taken, UInt64(quota.limit) + count(.freed, has))) }
 
-  private func key(salt: UInt64) -> OnceKey { OnceKey(hash: TaskKey.mix(quota.site.hash ^ TaskKey.mix(salt))) }
+  /// The key that the batch takes along with the next child.
+  func nextKey(given has: (OnceKey) -> Bool) -> OnceKey { key(.taken, count(.taken, has) + 1) }
+
+  /// The keys of a series are taken in order, so exponential search finds the last one.
+  private func count(_ series: Series, _ has: (OnceKey) -> Bool) -> UInt64 {
+    var present: UInt64 = 0
+    var absent: UInt64 = 1
+    while has(key(series, absent)) { present = exchange(&absent, with: 2 * absent) }
+    while absent - present > 1 {
+      let middle = present + (absent - present) / 2
+      if has(key(series, middle)) { present = middle } else { absent = middle }
+    }
+    return present
+  }
+
+  private func key(_ series: Series, _ number: UInt64) -> OnceKey {
+    OnceKey(hash: TaskKey.mix(TaskKey.mix(quota.site.hash ^ series.rawValue) ^ TaskKey.mix(number)))
+  }
 }

@@ -6,7 +6,9 @@ package import JSON
 package struct ResponseCounts: Equatable, Sendable {
   private static let statusKey = Array(#"{"status":"#.utf8)
   private static let urlKey = Array(#","url":"#.utf8)
-  private static let setupStarts = ["robots", "sitemap", "moved", "skipped"].map { Array(#"{"crawl":"\#($0)""#.utf8) }
+  private static let setupStarts = ["robots", "sitemap", "moved", "skipped", "probe"].map {
+    Array(#"{"crawl":"\#($0)""#.utf8)
+  }
   private static let valueKey = Array(#","status":"ok","value":"#.utf8)
   /// Bounds the number of entries.
   private static let validStatuses = 100...999

@@ -14,20 +14,38 @@ package struct RobotsRules: Sendable {
         + (isAnchored ? [.dollar] : [])
       self.allows = allows
     }
-
-    var rank: Int { pattern.count * 2 + (allows ? 1 : 0) }
-    var literalPrefix: ArraySlice<UInt8> { pattern.prefix { $0 != .star && $0 != .dollar } }
   }
 
-  private let rules: [Rule]
-  /// By a hash of their literal prefix, so that a URL meets only the rules that it starts like.
-  private let candidates: [UInt64: [Rule]]
+  /// Locates a rule in `bytes`.
+  private struct Entry {
+    /// Of the pattern up to its first `*` or `$`.
+    let prefixHash: UInt64
+    let start: UInt32
+    let length: UInt32
+  }
+
+  /// As in `text`. A node keeps the rules of thousands of sites, so each has only one buffer and an index.
+  private let bytes: [UInt8]
+  /// Sorted by `prefixHash`, so that a URL meets only the rules that it starts like.
+  private let entries: [Entry]
   private let hasPrefixOfLength: [Bool]
 
   init(_ rules: [Rule]) {
-    self.rules = rules
-    candidates = Dictionary(grouping: rules) { $0.literalPrefix.reduce(0, Self.hash) }
-    let lengths = Set(rules.map(\.literalPrefix.count))
+    var (bytes, entries, lengths) = ([UInt8](), [Entry](), Set<Int>())
+    bytes.reserveCapacity(rules.reduce(0) { $0 + $1.pattern.count + 2 })
+    entries.reserveCapacity(rules.count)
+    for rule in rules {
+      let prefix = rule.pattern.prefix { $0 != .star && $0 != .dollar }
+      lengths.insert(prefix.count)
+      bytes.append(UInt8(ascii: rule.allows ? "+" : "-"))
+      entries.append(
+        Entry(prefixHash: prefix.reduce(0, Self.hash), start: UInt32(bytes.count), length: UInt32(rule.pattern.count)))
+      bytes += rule.pattern
+      bytes.append(0x20)
+    }
+    entries.sort { $0.prefixHash < $1.prefixHash }
+    self.bytes = bytes
+    self.entries = entries
     hasPrefixOfLength = lengths.max().map { (0...$0).map(lengths.contains) } ?? []
   }
 
@@ -38,28 +56,40 @@ package struct RobotsRules: Sendable {
   }
 
   /// Such as `-/private +/private/faq`.
-  package var text: String {
-    rules.map { ($0.allows ? "+" : "-") + String(decoding: $0.pattern, as: UTF8.self) }.joined(separator: " ")
-  }
+  package var text: String { String(decoding: bytes.dropLast(), as: UTF8.self) }
 
   /// Of `text`.
-  package var byteCount: Int { rules.reduce(0) { $0 + $1.pattern.count + 2 } }
+  package var byteCount: Int { bytes.count }
+
+  package var memoryBytes: Int { bytes.count + entries.count * MemoryLayout<Entry>.stride + hasPrefixOfLength.count }
 
   /// - Parameter steps: the budget for wildcards. A URL that exhausts it is not allowed.
   package func allow(_ url: CrawlURL, steps: inout Int) -> Bool {
-    guard !rules.isEmpty, !url.pathAndQuery.elementsEqual("/robots.txt".utf8) else { return true }
+    guard !entries.isEmpty, !url.pathAndQuery.elementsEqual("/robots.txt".utf8) else { return true }
     let target = Self.comparable(url.pathAndQuery, escapingStars: true)
     var (best, hash) = (1, UInt64(0))
     for length in 0..<min(target.count + 1, hasPrefixOfLength.count) {
       if length > 0 { hash = Self.hash(hash, target[length - 1]) }
-      guard hasPrefixOfLength[length], let rules = candidates[hash] else { continue }
-      for rule in rules {
+      guard hasPrefixOfLength[length] else { continue }
+      for entry in entries[firstEntry(from: hash)...].lazy.prefix(while: { [hash] in $0.prefixHash == hash }) {
         steps -= 1
-        if rule.rank > best, Self.matches(rule.pattern, target, steps: &steps) { best = rule.rank }
+        let pattern = bytes[Int(entry.start)..<Int(entry.start + entry.length)]
+        let rank = pattern.count * 2 + (bytes[pattern.startIndex - 1] == UInt8(ascii: "+") ? 1 : 0)
+        if rank > best, Self.matches(pattern, target, steps: &steps) { best = rank }
         guard steps > 0 else { return false }
       }
     }
     return best % 2 == 1
+  }
+
+  /// The index of the first entry whose hash is not lower.
+  private func firstEntry(from hash: UInt64) -> Int {
+    var (low, high) = (0, entries.count)
+    while low < high {
+      let middle = (low + high) / 2
+      if entries[middle].prefixHash < hash { low = middle + 1 } else { high = middle }
+    }
+    return low
   }
 
   private static func hash(_ hash: UInt64, _ byte: UInt8) -> UInt64 { (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
@@ -73,10 +103,10 @@ package struct RobotsRules: Sendable {
   }
 
   /// After a mismatch only the last `*` takes another byte, so the cost is at most the product of the lengths.
-  private static func matches(_ pattern: [UInt8], _ target: [UInt8], steps: inout Int) -> Bool {
-    var (index, offset) = (0, 0)
+  private static func matches(_ pattern: ArraySlice<UInt8>, _ target: [UInt8], steps: inout Int) -> Bool {
+    var (index, offset) = (pattern.startIndex, 0)
     var retry: (index: Int, offset: Int)?
-    while index < pattern.count, steps > 0 {
+    while index < pattern.endIndex, steps > 0 {
       steps -= 1
       if pattern[index] == .star {
         index += 1
@@ -92,6 +122,6 @@ package struct RobotsRules: Sendable {
         return false
       }
     }
-    return index == pattern.count
+    return index == pattern.endIndex
   }
 }

@@ -70,7 +70,8 @@ final class CookieJarCache: Sendable {
     let bytes = Self.bytesOfEmptyJar + jar.byteCount
     jars.withLock { jars in
       // If the jar was evicted meanwhile, other tasks may be using its successor.
-      if jars.value(for: key) ?? jar === jar { jars.insert(jar, bytes: bytes, for: key) }
+      let current = jars.value(for: key) ?? jar
+      if current === jar { jars.insert(jar, bytes: bytes, for: key) }
     }
   }
 }

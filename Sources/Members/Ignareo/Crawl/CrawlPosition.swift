@@ -87,9 +87,9 @@ struct CrawlPosition: Sendable {
     if crawl.options.readsSitemaps, let site = crawl.site(of: url) { robots = try await planner.robots(of: site) }
   }
 
-  /// Call it for a response that is no redirect.
+  /// Call it for a response that is no redirect, after its links.
   func addSitemaps(after page: Page, to output: inout PageOutput) {
-    guard let robots, let site = crawl.site(of: url) else { return }
+    guard let robots, !output.exhaustsQuota, let site = crawl.site(of: url) else { return }
     var filter = filter(for: page, steps: .max)
     robots.addSitemaps(of: site, to: &filter)
     output.add(filter.children)
@@ -145,6 +145,7 @@ struct CrawlPosition: Sendable {
       pipeline.cachePurpose = .link
     case .start, .page, .moved, .external, .check:
       pipeline.add(LinkStep(position: self, selectors: selectors), reading: .pages)
+      pipeline.ignoresLinks = selectors == nil && crawl.ignoresLinks(of: step)
     }
     return pipeline
   }
@@ -203,10 +204,10 @@ struct CrawlPosition: Sendable {
 
   private func explanation(_ reason: SkipReason, _ target: CrawlURL?) -> String {
     guard let target else { return "which is not an http or https URL" }
+    let isKnown = crawl.site(of: target) != nil || crawl.unknownAlias(at: target) != nil
     return switch reason {
-    case .scope where crawl.row != nil:
-      crawl.site(of: target) ?? crawl.unknownAlias(at: target) == nil
-        ? "so the site has moved; to crawl it there, add that URL to the file" : "which is outside --within"
+    case .scope where crawl.row != nil && isKnown: "which is outside --within"
+    case .scope where crawl.row != nil: "so the site has moved; to crawl it there, replace its row with that URL"
     case .scope: "which is outside the scope; start there, or add --within \(target.origin)/"
     case .robots, .robotsUnreachable: "which robots.txt forbids; for your own site, use --ignore-robots"
     case .excluded: "which --exclude matches"
@@ -224,10 +225,8 @@ extension TaskContext {
   func crawlPlan(_ id: Int) throws(TaskFailure) -> CrawlPlan? {
     guard let shared = batchContext else { return nil }
     guard let plan = shared.decoded({ CrawlPlan(json: $0) }), plan.id == id else {
-      let fix =
-        shared.value["separate_sites"] == nil
-        ? "list the other start URLs in more_urls" : "all its sites need the options with which it began"
-      throw TaskFailure(.badArguments, "/crawl: a batch holds one crawl; \(fix)", pointer: "/crawl")
+      throw TaskFailure(
+        .badArguments, "/crawl: a batch holds one crawl; list the other start URLs in more_urls", pointer: "/crawl")
     }
     return plan
   }

@@ -14,9 +14,6 @@ struct CrawlSeed: Sendable {
   /// How much of the context the rules of all origins may take, next to the options.
   static let rulesBytes = TaskAdditions.contextByteLimit * 3 / 4
 
-  /// An origin with its rules, and the alias to which its robots.txt redirects.
-  private typealias Found = (site: CrawlSite, fetch: RobotsFetch?, movedTo: String?)
-
   private let seed: CrawlArgument.Seed
   private let request: FetchRequest
   private let context: TaskContext
@@ -40,17 +37,16 @@ struct CrawlSeed: Sendable {
     let planner = RowPlanner(shared.options, like: request, context)
     let row = RowSite(origin: start.origin, followsActions: seed.options.followsActions == true)
     var plan = try await planner.plan(for: row, from: shared)
-    let alias =
-      shared.options.ignoresRobots
-      ? nil : try await planner.robots(of: plan.sites[0]).movedTo.flatMap(plan.unknownAlias)
-    if var site = alias {
-      try await planner.addRules(to: &site)
-      plan = plan.adding(site)
+    if !plan.options.ignoresRobots,
+      var alias = try await planner.robots(of: plan.sites[0]).movedTo.flatMap(plan.unknownAlias)
+    {
+      try await planner.addRules(to: &alias)
+      plan = plan.adding(alias)
     }
     context.run.shared.begin()
     var filter = LinkFilter(
       plan, at: start, step: nil, masks: context.run.shared.masks, steps: CrawlLimits.stepsPerPage)
-    filter.start(at: start, movedTo: alias?.name)
+    filter.start(at: start)
     var output = PageOutput()
     output.add(filter.children)
     // A site's pages go before the next rows, or its connections, cookies and rules would expire before their turn.
@@ -62,12 +58,14 @@ struct CrawlSeed: Sendable {
     return JSONValue.object { $0.member("crawl", "robots") }.appending(membersOf: output.reports ?? .null)
   }
 
-  /// Sets the context, unless another row has done so with the same settings. A rerun inherits the earlier context.
+  /// Sets the context, unless another row has done so with the same options. A rerun inherits the earlier context.
   private func sharedPlan(replacing known: CrawlPlan?) throws(TaskFailure) -> CrawlPlan {
     var options = seed.options
     options.isAmended = known != nil
+    // Each row decides that.
+    options.followsActions = nil
     let shared = plan(options, sites: [])
-    if let known, known.hasSameSettings(as: shared) { return known }
+    if let known, known.hasSameOptions(as: shared) { return known }
     try context.additions().setContext(shared.json)
     return shared
   }
@@ -79,8 +77,8 @@ struct CrawlSeed: Sendable {
     let plan = plan(seed.options, sites: found.map(\.site))
     let children = try await context.offLoop { [seed, masks = context.run.shared.masks] in
       var filter = LinkFilter(plan, at: seed.starts[0], step: nil, masks: masks, steps: CrawlLimits.stepsPerPage)
-      for url in seed.starts { filter.start(at: url, movedTo: found.first { $0.site.name == url.origin }?.movedTo) }
-      for case (let site, let fetch?, _) in found where seed.options.readsSitemaps {
+      for url in seed.starts { filter.start(at: url) }
+      for case (let site, let fetch?) in found where seed.options.readsSitemaps {
         fetch.addSitemaps(of: site, to: &filter)
       }
       return filter.children
@@ -102,12 +100,12 @@ struct CrawlSeed: Sendable {
   /// Each origin with its rules, and then the aliases that their robots.txt has moved to.
   ///
   /// - Returns: no fetch for an origin that has moved, since its alias has the same sitemaps.
-  private func readSites() async throws -> [Found] {
+  private func readSites() async throws -> [(site: CrawlSite, fetch: RobotsFetch?)] {
     let startOrigins = Set(seed.starts.map(\.origin))
     let sites = seed.origins.map { CrawlSite(origin: $0, isStart: startOrigins.contains($0)) }
     let fetches = sites.map { site in context.spawn { try await RobotsFetch(of: site, like: request, seed.options, $0) }
     }
-    var (found, failures) = ([Found](), [TaskFailure]())
+    var (found, failures) = ([(site: CrawlSite, fetch: RobotsFetch?)](), [TaskFailure]())
     var bytesLeft = Self.rulesBytes
     for (var site, handle) in zip(sites, fetches) {
       var fetch = RobotsFetch()
@@ -118,7 +116,7 @@ struct CrawlSeed: Sendable {
         }
       }
       fetch.apply(to: &site, seed.options, bytesLeft: &bytesLeft)
-      found.append((site, fetch, fetch.movedTo.flatMap(site.alias)?.name))
+      found.append((site, fetch))
     }
     try check(failures, found.map(\.site))
     for index in found.indices where revision != .first {
@@ -127,7 +125,7 @@ struct CrawlSeed: Sendable {
       else { continue }
       fetch.apply(to: &alias, seed.options, bytesLeft: &bytesLeft)
       found[index].fetch = nil
-      found.append((alias, fetch, nil))
+      found.append((alias, fetch))
     }
     return found
   }

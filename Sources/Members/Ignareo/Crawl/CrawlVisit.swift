@@ -45,9 +45,10 @@ final class CrawlVisit {
   private var isGuessedSitemap: Bool { position.step.kind == .sitemap && position.crawl.row != nil && referrer == nil }
 
   func value() async throws -> JSONValue {
-    do { return try await fetch() } catch let failure as TaskFailure
-      where isGuessedSitemap && !failure.isRetryable && [.httpStatus, .assertion].contains(failure.code)
-    {
+    do { return try await fetch() } catch let failure as TaskFailure where position.crawl.row != nil {
+      if position.step.kind == .start { throw failure.withoutLongWait }
+      let isFinal = !failure.withoutLongWait.isRetryable || context.run.shared.attemptsLeft == 0
+      guard isGuessedSitemap, isFinal, [.httpStatus, .assertion].contains(failure.code) else { throw failure }
       return SitemapStep.value(urls: 0)
     }
   }

@@ -50,7 +50,7 @@ final class RobotsCache: Sendable {
 
   private struct State {
     // With `depth`, a site's next pages wait for those of all other sites.
-    var files = GenerationalCache<Key, RobotsFetch>(generationBytes: 32 << 20, generationAge: .seconds(3_600))
+    var files = GenerationalCache<Key, RobotsFetch>(generationBytes: 64 << 20, generationAge: .seconds(3_600))
     var flights: [Key: Flight] = [:]
   }
 

@@ -62,9 +62,9 @@ struct RobotsFetch: Sendable {
     file = body.count <= Self.bytesParsedOnLoop ? parse() : try await context.offLoop(parse)
   }
 
-  /// About the memory that it takes. A rule takes several times its text.
+  /// About the memory that it takes.
   var byteCount: Int {
-    file?.sitemaps.reduce(512 + 12 * (file?.rules.byteCount ?? 0)) { $0 + 48 + $1.utf8.count } ?? 256
+    file.map { $0.sitemaps.reduce(384 + $0.rules.memoryBytes) { $0 + 48 + $1.utf8.count } } ?? 256
   }
 
   /// Gives the site its rules.
@@ -87,7 +87,7 @@ struct RobotsFetch: Sendable {
   /// Whether another attempt may read the file.
   static func isTransient(_ failure: TaskFailure) -> Bool { failure.isRetryable || failure.code == .httpStatus }
 
-  /// The failure of a task that cannot go without the file.
+  /// The failure of a task that cannot go without the file. It is retryable if another attempt may read that.
   static func explained(_ failure: TaskFailure) -> TaskFailure {
     var failure = failure
     failure.isRetryable = isTransient(failure)

@@ -1,3 +1,4 @@
+internal import Clockwork
 internal import Crawl
 internal import Fetch
 internal import Messages
@@ -31,7 +32,7 @@ struct RowPlanner {
   /// - Throws: if the file is unreachable, unless the crawl ignores its rules.
   func robots(of site: CrawlSite) async throws -> RobotsFetch {
     do { return try await cachedRobots(of: site) } catch let failure as TaskFailure {
-      guard options.ignoresRobots else { throw RobotsFetch.explained(failure) }
+      guard options.ignoresRobots else { throw RobotsFetch.explained(failure).withoutLongWait }
       return RobotsFetch()
     }
   }
@@ -63,5 +64,16 @@ struct RowPlanner {
       outcome = .failure(failure)
       throw failure
     }
+  }
+}
+
+extension TaskFailure {
+  /// Among thousands of sites, some turn crawlers away with a long `Retry-After`, and the job would end hours later.
+  var withoutLongWait: TaskFailure {
+    guard isRetryable, let retryAfter, retryAfter > CrawlLimits.longestWaitForSite else { return self }
+    var failure = self
+    failure.isRetryable = false
+    failure.message += "; it asks to wait \(Int(retryAfter.inSeconds)) s, so it was not retried"
+    return failure
   }
 }

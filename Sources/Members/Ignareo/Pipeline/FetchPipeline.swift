@@ -13,6 +13,8 @@ final class FetchPipeline {
   @exclusivity(unchecked) var fetcher: Fetcher
   var placement = StoreSink.Placement()
   var cachePurpose = CachedFetch.Purpose.content
+  /// The steps read pages, but do not search them for links, so `extract` may stop parsing early.
+  var ignoresLinks = false
   private var reading = BufferSink.Reading.nothing
   @exclusivity(unchecked) private var steps: [any PageStep] = []
 
@@ -129,7 +131,7 @@ final class FetchPipeline {
 
   @inline(never)
   private func makePage(_ response: HTTPClientResponse) -> Page {
-    Page(response, to: plan.request, masks: context.run.shared.masks, collectsLinks: reading == .pages)
+    Page(response, to: plan.request, masks: context.run.shared.masks, collectsLinks: reading == .pages && !ignoresLinks)
   }
 
   @inline(never)

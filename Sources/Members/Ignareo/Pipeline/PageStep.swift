@@ -31,6 +31,8 @@ struct PageOutput: Sendable {
   var probes: [ChildTask] = []
   var skipped: [(key: OnceKey, reason: String)] = []
   var isBreadthFirst = false
+  /// As in `CrawlChildren`.
+  private(set) var exhaustsQuota = false
   var warnings: [(code: TaskWarnings.Code, message: String)] = []
   /// The decoded body, for a flow's variables.
   var text: [UInt8]?
@@ -59,6 +61,7 @@ struct PageOutput: Sendable {
   mutating func add(_ found: CrawlChildren) {
     children = children.isEmpty ? found.tasks : children + found.tasks
     isBreadthFirst = isBreadthFirst || found.mustWait
+    exhaustsQuota = exhaustsQuota || found.exhaustsQuota
     skipped += found.skipped.map { ($0.key, $0.reason.rawValue) }
     if let warning = found.actionWarning { warnings.append((.actionLinks, warning)) }
     if let warning = found.mergeWarning { warnings.append((.mergedURLs, warning)) }

@@ -4,7 +4,7 @@ package import JSON
 /// The successful result of a task that read robots.txt or a sitemap, probed a link, or requested nothing. It is no
 /// page, so `crawl` leaves it out of its output and its counts.
 package struct CrawlSetup {
-  /// How many results are one.
+  /// The number of such results.
   package struct Counts {
     package private(set) var all = 0
     /// Those that were submitted, and not added: one for a crawl of URLs, and one for each site of a file.
@@ -12,9 +12,15 @@ package struct CrawlSetup {
 
     package init() {}
 
+    /// As the coordinator has counted them for one batch.
+    package init(of batch: JSONValue) {
+      all = batch["setup_results"]?.int ?? 0
+      seeds = min(all, (batch["total"]?.int ?? 0) - (batch["added"]?.int ?? 0))
+    }
+
     package mutating func add(_ setup: CrawlSetup) {
       all += 1
-      if setup.value["crawl"]?.isString("robots") == true { seeds += 1 }
+      if setup.isSeed { seeds += 1 }
     }
   }
 
@@ -28,6 +34,8 @@ package struct CrawlSetup {
   }
 
   private static let sign = Array("\"crawl\":".utf8)
+
+  package var isSeed: Bool { value["crawl"]?.isString("robots") == true }
 
   /// What the user has to know of it.
   package var remarks: [String] {

@@ -38,13 +38,17 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
   }
 
   func add(_ line: ArraySlice<UInt8>) {
-    if let setup = CrawlSetup(line) { setups.add(setup) }
+    let setup = CrawlSetup(line)
+    if let setup { setups.add(setup) }
     guard skipped != nil || sites != nil || pageCount < 2 || follow.isWatching, let result = try? JSONValue.parse(line)
     else { return }
     follow.observe(result)
     skipped?.add(result)
-    guard result["value"]?["crawl"] == nil, result["value"]?["location"]?.isNull != false else { return }
-    sites?.observe(result)
+    if setup?.isSeed == true { sites?.observe(seed: result) }
+    guard setup == nil else { return }
+    let isRedirect = result["value"]?["location"]?.isNull == false
+    sites?.observe(page: result, isRedirect: isRedirect)
+    guard !isRedirect else { return }
     pageCount = min(pageCount + 1, 2)
     hasFailure = hasFailure || result["status"]?.isString("ok") != true
   }
@@ -81,15 +85,12 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
       let advice = "\(listing), and --include REGEX crawls such pages and those after them"
       notices.append(.warning(code: "traps", "\(Quantity.counted(traps, "URL")) looked like a trap; \(advice)"))
     }
-    if sites != nil, hasReachedLimit {
-      let text = "the crawl has reached --max-pages, so some sites may have no result; --max-pages-per-site limits each"
-      notices.append(.warning(code: "sites_left_out", text))
-    }
+    if isComplete, let warning = sites?.missingRows { notices.append(warning) }
     if follow.searchedPages > 0 {
       return notices + follow.warnings(isComplete: isComplete, skipped: counts, listing: listing)
     }
     guard isComplete, !isBounded, !hasReachedLimit else { return notices }
-    if let sites { return notices + [sites.warning(listing: listing)].compactMap(\.self) }
+    if let sites { return notices + [sites.sitesWithOnePage(listing: listing)].compactMap(\.self) }
     guard pageCount == 1, !hasFailure else { return notices }
     let reasons = counts.map { "\(Table.printable($0.reason)): \($0.count)" }.joined(separator: ", ")
     let ownSite = counts.contains { $0.reason == "nofollow" } ? ", and for your own site, use --ignore-robots" : ""

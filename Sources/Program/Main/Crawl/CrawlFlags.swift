@@ -62,6 +62,9 @@ enum CrawlFlags {
       run.set("template", [task(arguments, url: nil).text])
       // Sites that deny access say nothing about the other sites.
       if !run.has("stop-after") { run.set("stop-after", ["0"]) }
+      if !run.has("outage-timeout"), run.text("limit")?.contains("auto") != false {
+        run.set("outage-timeout", ["\(CrawlLimits.longestWaitForSite.components.seconds)"])
+      }
     }
     try ReportFile.check("skipped", in: flags)
     try LinkCheckFlags.check(flags)
@@ -77,10 +80,14 @@ enum CrawlFlags {
   static func caution(for plan: RunPlan, _ flags: ScannedFlags) -> String? {
     let layers = [plan.submit.source.order.template?.task, plan.submit.request.overrides]
     guard layers.contains(where: { $0?["args"].map(CrawlCredentials.are) == true }) else { return nil }
-    return flags.has("follow-actions")
+    let sites =
+      plan.submit.output.hasSites ? "credentials and headers go to every site of the file, also over http; " : ""
+    let actions =
+      flags.has("follow-actions")
       ? "with --follow-actions, this crawl can log out, and change or delete data"
       : "this crawl has credentials, so it skips links that look like actions (logout, delete, nonces). "
         + "That rule is a heuristic: prefer a read-only account, and --exclude admin pages"
+    return sites + actions
   }
 
   /// Those of a first task, without a URL unless `--arg` names its column.

@@ -87,7 +87,7 @@ struct FollowedBatch: Sendable {
     var (lines, budget) = (LineSplitter(), FieldWatch.enough * 2)
     try await client.follow("/batches/\(id)/results?follow=true&status=ok", silence: nil) { chunk in
       try? lines.take(chunk) { line, _ in
-        guard let result = try? JSONValue.parse(line) else { return }
+        guard !choice.isCrawl || CrawlSetup(line) == nil, let result = try? JSONValue.parse(line) else { return }
         budget -= 1
         (columns.take(Self.withParsedBody(result)) + selectors.observe(result)).forEach(view.alert)
       }

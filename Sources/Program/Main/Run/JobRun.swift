@@ -240,8 +240,9 @@ struct JobRun: Sendable {
       if plan.submit.wantsJSON, let counted { Terminal.write(Self.document(.null, with: counted).line) }
       return nil
     }
-    // Otherwise, nearly all that the output omits are results of earlier batches.
-    let omitted = totals?.results ?? status.total == status.total ? setups : CrawlSetup.Counts()
+    // The output of a job that has taken several batches omits results of the earlier ones too.
+    let isWhole = plan.coverage == nil || (totals?.results ?? status.total) == status.total
+    let omitted = isWhole ? setups : CrawlSetup.Counts(of: document)
     var shown = CrawlSetup.subtracting(omitted, from: document)
     // A program must not notice that a resumed job took several batches.
     if plan.submit.wantsJSON, !plan.job.resend.needsEarlierRun, let counted, status.cancelled == 0 {

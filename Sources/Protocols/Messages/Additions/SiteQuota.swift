@@ -7,28 +7,29 @@ package struct SiteQuota: Equatable, Sendable {
 
   package let site: OnceKey
   package let limit: Int
-  /// Children with the same claim count as one, like two start URLs of which one redirects to the other.
-  package let claim: OnceKey?
+  /// Identifies a task that has turned out to be a redirect to this child. Its slot is freed, once, even if the batch
+  /// already has the child.
+  package let replaced: OnceKey?
 
-  package init(site: OnceKey, limit: Int, claim: OnceKey? = nil) {
+  package init(site: OnceKey, limit: Int, replaced: OnceKey? = nil) {
     self.site = site
     self.limit = limit
-    self.claim = claim
+    self.replaced = replaced
   }
 
-  /// Reads `[SITE,LIMIT]` or `[SITE,LIMIT,CLAIM]`.
+  /// Reads `[SITE,LIMIT]` or `[SITE,LIMIT,REPLACED]`.
   init?(json: JSONValue) {
     guard let parts = json.elements, parts.count >= 2, let site = OnceKey(json: parts[0]), let limit = parts[1].int,
       limit > 0
     else { return nil }
-    self.init(site: site, limit: limit, claim: parts.count > 2 ? OnceKey(json: parts[2]) : nil)
+    self.init(site: site, limit: limit, replaced: parts.count > 2 ? OnceKey(json: parts[2]) : nil)
   }
 
   func write(into writer: inout JSONWriter) {
     writer.array { list in
       site.write(into: &list)
       list.int(limit)
-      claim?.write(into: &list)
+      replaced?.write(into: &list)
     }
   }
 }

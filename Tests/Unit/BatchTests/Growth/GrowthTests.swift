@@ -23,8 +23,8 @@ import Testing
   }
 
   /// The first character of the name is the site.
-  private static func page(_ name: String, limit: Int, claim: String? = nil) -> ChildTask {
-    let quota = SiteQuota(site: OnceKey(name.utf8.prefix(1)), limit: limit, claim: claim.map { OnceKey($0.utf8) })
+  private static func page(_ name: String, limit: Int, replacing other: String? = nil) -> ChildTask {
+    let quota = SiteQuota(site: OnceKey(name.utf8.prefix(1)), limit: limit, replaced: other.map { OnceKey($0.utf8) })
     return ChildTask(child(name).source, once: OnceKey(name.utf8), siteQuota: quota)
   }
 
@@ -177,14 +177,16 @@ import Testing
     #expect(restarted.machine.growth(of: batch)?.skipped == ["max_pages_per_site": 16 - 2 * limit])
   }
 
-  @Test("children with one claim use one slot, even of a site that is full")
-  func claims() {
-    accept(["a", "b"])
-    end(0, TaskAdditions(children: [Self.page("x1", limit: 2, claim: "home"), Self.page("x2", limit: 2)]))
+  @Test("a redirect frees its slot once, even if its target is a duplicate")
+  func freedSlots() {
+    accept(["a", "b", "c", "d"])
+    end(0, TaskAdditions(children: ["x1", "x2", "x3"].map { Self.page($0, limit: 3) }))
+    end(1, TaskAdditions(children: [Self.page("x4", limit: 3, replacing: "x1")]))
     settle(bench)
-    end(1, TaskAdditions(children: ["other", "home"].map { Self.page("x-\($0)", limit: 2, claim: $0) }))
+    end(2, TaskAdditions(children: (0..<2).map { _ in Self.page("x3", limit: 3, replacing: "x2") }))
+    end(3, TaskAdditions(children: ["x5", "x6"].map { Self.page($0, limit: 3) }))
     settle(bench)
-    #expect(names(bench) == ["a", "b", "x1", "x2", "x-home"])
+    #expect(names(bench) == ["a", "b", "c", "d", "x1", "x2", "x3", "x4", "x5"])
   }
 
   @Test("the result log does not store the children of a site that is full")
@@ -264,7 +266,9 @@ import Testing
     let group = (1...2).map { PendingAdditions(seq: $0, parent: 0, byteCount: 1, isBreadthFirst: false) }
     let expansion = Expansion(batch: batch, group, offerBytes: 8 << 20)
     let offer = expansion.offer(of: [.result(record)], resolver: { _ in resolve })
-    let refused = offer.entries.count { if case .task(_, _, _, .failure(.tooLarge, _)?) = $0 { true } else { false } }
+    let refused = offer.entries.count {
+      if case .task(_, _, _, _, .failure(.tooLarge, _)?) = $0 { true } else { false }
+    }
     #expect(offer.cursor?.seq == 1 && offer.count == 140 && refused == 5)
     // A record that cannot be read becomes an error, not silence.
     #expect(expansion.offer(of: [], resolver: { _ in resolve }).count == 2)
