@@ -3,7 +3,7 @@
 from scrapy.crawler import CrawlerProcess  # type: ignore[import-not-found]
 
 
-def run(spider: type, output: str) -> None:
+def run(spider: type, output: str, **settings: object) -> None:
     """Crawls to the end, and writes the items to a CSV file."""
     process = CrawlerProcess(
         {
@@ -16,6 +16,7 @@ def run(spider: type, output: str) -> None:
             "REMOTE_CONTROL_ENABLED": False,
             "ROBOTSTXT_OBEY": True,
             "TELNETCONSOLE_ENABLED": False,
+            **settings,
         }
     )
     process.crawl(spider)
