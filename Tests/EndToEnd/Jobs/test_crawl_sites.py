@@ -32,7 +32,7 @@ class Web(Site):
         url = urllib.parse.urlsplit(request.path)
         self.asked.append((url.netloc, url.path))
         is_scripted = self.has_robots or url.path != "/robots.txt"
-        return is_scripted and self.pages(url.netloc, url.path, request) or 404
+        return (is_scripted and self.pages(url.netloc, url.path, request)) or 404
 
     def paths_of(self, host):
         return sorted(path for asked, path in self.asked if asked == host)
@@ -178,7 +178,7 @@ def test_dead_forbidden_and_moved_sites_get_one_failed_row_and_stop_nothing(wher
     failed = [row for row in rows if row["status"] != "ok"]
     assert sorted(row["meta"]["site"] for row in failed) == sorted(hosts[:-2])
     assert all(kinds[row["meta"]["site"].split(".")[0]][1] in row["error"]["message"] for row in failed)
-    assert pages_by_site(rows) == {host: 2 for host in hosts[-2:]}
+    assert pages_by_site(rows) == dict.fromkeys(hosts[-2:], 2)
     assert set(web.paths_of("new.test")) == {"/robots.txt"}
     assert len(done.stderr.splitlines()) < 10
 
