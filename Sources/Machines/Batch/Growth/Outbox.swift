@@ -11,8 +11,8 @@ import Messages
 struct Outbox {
   private struct Queue {
     var entries = FIFO<PendingAdditions>()
-    /// Of the entries' children, and of the sites at which these free a slot, as many as `keyLimit` allows. They only
-    /// decide what stays out of the result log.
+    /// The keys of the entries' children, and of the sites at which these free a slot, up to `keyLimit`. They only
+    /// decide which children stay out of the result log.
     var keys: Set<OnceKey> = []
 
     /// The first entries up to that `seq`, with about so many bytes.

@@ -18,7 +18,7 @@ package struct RobotsRules: Sendable {
 
   /// Locates a rule in `bytes`.
   private struct Entry {
-    /// Of the pattern up to its first `*` or `$`.
+    /// The hash of the pattern up to its first `*` or `$`.
     let prefixHash: UInt64
     let start: UInt32
     let length: UInt32

@@ -1,6 +1,6 @@
 /// The batch of a shard whose coordinator takes additions.
 final class ShardBatch: Sendable {
-  /// What the node keeps for the batch across its shards.
+  /// The batch's entries in the node's caches, which outlive a shard.
   struct Caches: Sendable {
     let takenKeys: TakenKeys.Scope
     let cookieJars: CookieJarCache.Scope

@@ -7,7 +7,7 @@ package struct CrawlSetup {
   /// The number of such results.
   package struct Counts {
     package private(set) var all = 0
-    /// Those that were submitted, and not added: one for a crawl of URLs, and one for each site of a file.
+    /// The submitted tasks among them: one for a crawl of URLs, and one for each site of a file.
     fileprivate var seeds = 0
 
     package init() {}

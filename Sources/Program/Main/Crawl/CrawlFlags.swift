@@ -34,7 +34,7 @@ enum CrawlFlags {
       "arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false, or for a FILE url={{Column}}"),
   ]
 
-  /// Those of `run` that concern templates, or requests other than a page's.
+  /// The flags of `run` that concern templates, or requests other than a page's.
   private static let withheld = Set(
     CurlFlags.bodyNames + [
       "template", "task", "arg", "method", "keep-columns", "open", "results-to", "rows", "next", "next-while",
@@ -90,7 +90,7 @@ enum CrawlFlags {
     return sites + actions
   }
 
-  /// Those of a first task, without a URL unless `--arg` names its column.
+  /// The `http` arguments of a first task, without a URL unless `--arg` names its column.
   private static func arguments(_ flags: ScannedFlags, _ start: CrawlStart) throws(UsageError) -> JSONValue {
     let (urls, credentials): ([String], [String]?) =
       if case .urls(let urls, let credentials) = start { (urls, credentials) } else { ([], nil) }

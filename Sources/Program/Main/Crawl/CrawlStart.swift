@@ -9,7 +9,7 @@ enum CrawlStart {
   /// Each row is a site of its own.
   case file(String)
 
-  /// Those of `run` that say how to read a file.
+  /// The flags of `run` that say how to read a file.
   static let fileFlags = SourcePlan.fileFlags.map(\.name).filter { $0 != "dry-run" } + ["skip-invalid"]
 
   init(_ flags: ScannedFlags) throws(UsageError) {
