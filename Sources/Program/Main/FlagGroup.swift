@@ -19,6 +19,7 @@ struct FlagGroup {
     FlagGroup("Output", "markdown markdown-from keep-columns csv semicolons summary-by json name"),
     FlagGroup("Failures", "attempts outage-timeout stop-after fail-if ok-if ignore-check"),
     FlagGroup("Reruns", "retry-failed only-new repeatable id-column resend idempotency-header fresh"),
+    FlagGroup("The response cache", "cache offline"),
     FlagGroup("For programs", "events resume flags-from"),
     FlagGroup("On a cluster", "coordinator secure ca store detach open results-to idempotency-key"),
     FlagGroup(

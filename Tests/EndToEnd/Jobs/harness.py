@@ -9,6 +9,7 @@ import json
 import os
 import pathlib
 import signal
+import ssl
 import subprocess
 import threading
 import time
@@ -88,6 +89,15 @@ class Site:
                 response = self.script(request)
                 writer.write(encode(await response if inspect.isawaitable(response) else response))
                 await writer.drain()
+
+
+def self_signed():
+    """The `tls` of a site whose certificate no client trusts. Its files are in the working directory."""
+    request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a -keyout key -out cert"
+    subprocess.run(request.split(), check=True, capture_output=True)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("cert", "key")
+    return context
 
 
 def encode(response):

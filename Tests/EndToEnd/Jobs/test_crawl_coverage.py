@@ -3,13 +3,12 @@
 import json
 import pathlib
 import signal
-import ssl
 import subprocess
 import sys
 import urllib.parse
 
 import pytest
-from harness import PROGRAM, Site, finish, ignareo, results, start, table, write
+from harness import PROGRAM, Site, finish, ignareo, results, self_signed, start, table, write
 from namespaces import Processes
 from test_crawl import HTML, Tree, crawl, moved, page, site_of
 
@@ -171,12 +170,8 @@ def test_the_scope_follows_each_start_url_to_www_without_credentials(robots_move
 
 
 def test_the_scope_and_the_credentials_follow_to_https():
-    request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a -keyout key -out cert"
-    subprocess.run(request.split(), check=True, capture_output=True)
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain("cert", "key")
     pages = {"/robots.txt": (200, "User-agent: *\nCrawl-delay: 0.01"), "/": page("a.html", "logout"), "/a.html": page()}
-    secure = Site(lambda request: pages[request.path], tls=context)
+    secure = Site(lambda request: pages[request.path], tls=self_signed())
     plain = site_of({"/": moved(secure.url)})
     rows, summary = crawl(plain, "--arg", "verify_tls=false", "-H", "Cookie: s=1", "--save", "copy/")
     assert (secure.paths(), summary["skipped"]) == (["/robots.txt", "/", "/a.html"], {"action": 1})
@@ -315,6 +310,7 @@ def test_external_redirects_are_followed_to_their_end():
         ({"/": moved("/en"), "/en": page("http://b.example/")}, [], {"one_page": "scope: 1"}),
         ({"/": page(text="<div id=root></div><script src=a.js></script>")}, [], {"script_page": "/", "one_page": ""}),
         ({"/": page("app"), "/app": page(text="<script></script>")}, ["--extract", "a=h1"], {"script_page": "/app"}),
+        ({"/": page("app"), "/app": page(text="<script></script>")}, [], {"script_page": "guides/browser.md"}),
         ({"/": page("a", "b/b/b/b")}, [], {"traps": "--include"}),
         ({"/": page("a")}, ["--depth", 0], {}),
         ({"/": page("a")}, ["--max-pages", 1], {}),

@@ -94,8 +94,9 @@ struct LinkStep: PageStep {
     }
     guard links.hasScript, ScriptShell.matches(try page.text() ?? [], links: links) else { return }
     let url = URLTarget.forPeople(page.response.url)
-    let advice = "which do not run, so its text and links may be missing; try --sitemap, or the API that it calls"
-    output.warnings.append((.scriptPage, "\(url) seems to be built by scripts, \(advice)"))
+    let cause = "\(url) seems to be built by scripts, which do not run, so its text and links may be missing"
+    let advice = "try --sitemap, the API that it calls, or Playwright in a Python task (manual: guides/browser.md)"
+    output.warnings.append((.scriptPage, "\(cause); \(advice)"))
   }
 
   private func recordIDs(_ found: PageReferences, of page: Page, _ output: inout PageOutput) throws {

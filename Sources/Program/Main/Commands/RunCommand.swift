@@ -25,7 +25,10 @@ extension Command {
       For POSTs that change nothing, such as a search, pass --repeatable.
       --cache DIR makes a later run download only what has changed, and say so in value.change.
       --dry-run checks every row, and says what this run would send and skip.
-      Coming from curl: for --json and -k, use --arg with json and verify_tls; for -O, --save ./
+      Coming from curl, with a list of URLs:
+        -k           --task http --arg verify_tls=false
+        --json DATA  -H 'Content-Type: application/json' -d DATA
+        -O           --save ./
       A CSV file gets no response bodies of GET requests unless --columns names value.body or value.json.
       Exit status: 0 every task is ok, 1 a task failed or the job was stopped, 130 interrupted.
       \(FailConditions.details)

@@ -4,7 +4,7 @@ import Simulation
 
 extension Command {
   static let simulate = Command(
-    "simulate", "membership | batch | failover", "run the production state machines in a deterministic simulation",
+    "simulate", "membership | batch | failover", "runs the production state machines in a deterministic simulation",
     examples: [
       "ignareo simulate batch --seed 1 --nodes 5 --runs 3",
       "ignareo simulate membership --scenario partition.txt --trace events.txt",
