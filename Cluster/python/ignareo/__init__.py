@@ -44,7 +44,7 @@ __all__ = [
     "joinall",
     "task",
 ]
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 _CLIENT = {
     "AddedResult": "futures",
