@@ -1,5 +1,6 @@
 """A rerun accepts the flags that messages advise, and repeats no write because of them."""
 
+import re
 import signal
 
 import pytest
@@ -132,3 +133,18 @@ def test_an_interrupted_crawl_takes_follow_actions():
     refused(*command)
     ok(*command, "--ignore-robots", "--follow-actions")
     assert len(table("out.csv")) == 3
+
+
+@pytest.mark.parametrize("rows", ["a", "b", "ab"])
+def test_the_advised_resend_repeats_failed_and_unknown_rows(rows):
+    def respond(request):
+        if posts(site).count(request.body.decode()) > 1:
+            return 200
+        if request.body == b"b":
+            raise ConnectionResetError
+        return 500
+
+    site = Site(respond)
+    flags = re.search("`run (--resend.*)` repeats", ignareo(*job(site, rows)).stderr)[1]
+    ok(*job(site, rows), *flags.split())
+    assert sorted(posts(site)) == sorted(rows * 2)
