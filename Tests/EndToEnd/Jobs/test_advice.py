@@ -138,13 +138,13 @@ def test_an_interrupted_crawl_takes_follow_actions():
 @pytest.mark.parametrize("rows", ["a", "b", "ab"])
 def test_the_advised_resend_repeats_failed_and_unknown_rows(rows):
     def respond(request):
-        if posts(site).count(request.body.decode()) > 1:
+        if posts(site).count(request.json) > 1:
             return 200
-        if request.body == b"b":
+        if request.json == "b":
             raise ConnectionResetError
         return 500
 
     site = Site(respond)
     flags = re.search("`run (--resend.*)` repeats", ignareo(*job(site, rows)).stderr)[1]
     ok(*job(site, rows), *flags.split())
-    assert sorted(posts(site)) == sorted(rows * 2)
+    assert posts(site) == sorted(rows * 2)
