@@ -6,10 +6,21 @@ import sys
 
 import pytest
 
+PACKAGE = pathlib.Path(__file__).parents[2] / "Cluster/python"
+
 
 @pytest.fixture(autouse=True)
 def directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def package_tests(monkeypatch):
+    """The modules of the package's tests, whose `conftest` has the name of this directory's."""
+    monkeypatch.syspath_prepend(PACKAGE)
+    monkeypatch.syspath_prepend(PACKAGE / "tests")
+    monkeypatch.delitem(sys.modules, "conftest")
+    return __import__("conftest"), __import__("members")
 
 
 @pytest.fixture

@@ -1,13 +1,10 @@
 """The `openai` package under `ignareo.Transport`, on three nodes, as the access log of nginx counts."""
 
 import json
-import pathlib
-import sys
 
 import httpx
 import pytest
 
-PACKAGE = pathlib.Path(__file__).parents[2] / "Cluster/python"
 RATE, PROMPTS = 20, 400
 COMPLETION = {"id": "1", "choices": [{"index": 0, "message": {"role": "assistant", "content": "$request_id"}}]}
 SCRIPT = """
@@ -27,15 +24,6 @@ if __name__ == "__main__":
         for node, text in cluster.map(ask, map(str, range({count})), resume="answers"):
             print(node, text)
 """
-
-
-@pytest.fixture
-def package_tests(monkeypatch):
-    """The modules of the package's tests, whose `conftest` has the name of this directory's."""
-    monkeypatch.syspath_prepend(PACKAGE)
-    monkeypatch.syspath_prepend(PACKAGE / "tests")
-    monkeypatch.delitem(sys.modules, "conftest")
-    return __import__("conftest"), __import__("members")
 
 
 @pytest.mark.parametrize("words", [("", "def", ""), ("Async", "async def", "await")])
