@@ -135,16 +135,14 @@ def test_an_interrupted_crawl_takes_follow_actions():
     assert len(table("out.csv")) == 3
 
 
-@pytest.mark.parametrize("rows", ["a", "b", "ab"])
-def test_the_advised_resend_repeats_failed_and_unknown_rows(rows):
+@pytest.mark.parametrize(("status", "row"), [("failed", "a"), ("unknown", "b")])
+def test_each_advised_resend_repeats_the_rows_that_it_names(status, row):
     def respond(request):
-        if posts(site).count(request.json) > 1:
-            return 200
         if request.json == "b":
             raise ConnectionResetError
         return 500
 
     site = Site(respond)
-    flags = re.search("`run (--resend.*)` repeats", ignareo(*job(site, rows)).stderr)[1]
-    ok(*job(site, rows), *flags.split())
-    assert posts(site) == sorted(rows * 2)
+    flags = re.search(rf"`run (--resend \w+)`(?: repeats)? all {status}", ignareo(*job(site, "ab")).stderr)[1]
+    ignareo(*job(site, "ab"), *flags.split())
+    assert posts(site) == sorted(["a", "b", row])

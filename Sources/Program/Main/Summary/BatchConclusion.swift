@@ -57,13 +57,11 @@ struct BatchConclusion {
       if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { view.inform(advice) }
     }
     guard counts.notRepeatable > 0 else { return }
-    let choices = [("failed", batch.error), ("unknown", batch.unknown)].filter { $0.1 > 0 }
-    let flags = choices.map { "--resend \($0.0)" }.joined(separator: " ")
     view.inform(
       "\(Quantity.counted(counts.notRepeatable, "task")) had attempts left, but the server may have executed the "
-        + "request; if sending it twice does no harm, `run \(flags)` repeats it. --repeatable, or "
-        + "\"repeatable\":true in a task, allows retries, and makes a finished `run` start over unless it has "
-        + "--only-new")
+        + "request; if sending it twice does no harm, `run --resend failed` repeats all failed rows, and "
+        + "`run --resend unknown` all unknown ones. --repeatable, or \"repeatable\":true in a task, allows retries, "
+        + "and makes a finished `run` start over unless it has --only-new")
   }
 
   /// Each code, and each status below one, has a result as its example.
