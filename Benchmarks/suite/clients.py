@@ -37,6 +37,9 @@ class Clients:
             for requests in (FEW, MANY):
                 urls = f"{self.url}\n" * requests
                 text, _ = workshop.output(command, workshop.CLIENT_CORE, self.environment, text=urls)
+                figures = json.loads(re.search(r"^\{.*", text, re.MULTILINE).group())
+                if (figures["n"], figures["bytes"]) != (requests, requests * self.expected):
+                    raise RuntimeError(f"{self.url} did not give {requests} pages of {self.expected} bytes: {figures}")
                 counts.append(int(re.search(r"Collected : (\d+)", text).group(1)))
         return (counts[1] - counts[0]) / (MANY - FEW)
 

@@ -52,7 +52,6 @@ class Sites(workshop.Nginx):
 
     def servers(self) -> str:
         root = Path(self.folder)
-        root.chmod(0o755)
         # Sections have letters for names, because a crawl takes some numbers for the years of a calendar.
         letters = str.maketrans(string.digits, string.ascii_lowercase[:10])
         for count in self.section_counts:

@@ -26,7 +26,6 @@ class DatasettePages(workshop.Nginx):
     """Serves the pages at Datasette's own URLs, where `_next` is the last key of the previous page."""
 
     def servers(self) -> str:
-        Path(self.folder).chmod(0o755)
         self.save_pages()
         return f"""server {{ listen 127.0.0.1:{self.port} backlog=4096; root {self.folder}; sendfile on;
           location = {TABLE} {{ default_type text/html; charset utf-8; try_files /after-$arg__next =404; }} }}"""

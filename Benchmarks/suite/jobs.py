@@ -31,7 +31,6 @@ Measures = dict[str, float]
 class Files(workshop.Nginx):
     def servers(self) -> str:
         root = pathlib.Path(self.folder)
-        root.chmod(0o755)
         (root / "image").write_bytes(os.urandom(50_000))
         with (root / "large").open("wb") as file:
             file.truncate(3 * 10**9)

@@ -47,7 +47,6 @@ class Site(workshop.Nginx):
 
     def __init__(self, root: Path) -> None:
         self.root = root
-        root.chmod(0o755)
         super().__init__()
 
     def servers(self) -> str:

@@ -37,7 +37,6 @@ class Pages(workshop.Nginx):
 
     def servers(self) -> str:
         root = Path(self.folder)
-        root.chmod(0o755)
         self.paths = [root / f"{number}.html" for number in range(len(self.pages))]
         for path, page in zip(self.paths, self.pages, strict=True):
             path.write_bytes(page)

@@ -68,7 +68,6 @@ class ProductPages(workshop.Nginx):
 
     def servers(self) -> str:
         root = Path(self.folder)
-        root.chmod(0o755)
         links = "".join(f'<a href="/category/{n}">Category {n}</a>' for n in range(20))
         page = f"<!doctype html><html><head><title>Shop</title></head><body><nav>{links}</nav><h1>Tea</h1><ul>"
         while len(page) < PAGE_BYTES:

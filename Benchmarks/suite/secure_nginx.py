@@ -29,8 +29,6 @@ class SecureNginx(workshop.Nginx):
         self.log = os.path.join(self.folder, "resumed.log")
         self.seen = 0
         write_page(os.path.join(self.folder, "page"))
-        # Started by root, nginx reads the page as nobody.
-        os.chmod(self.folder, 0o755)
         self.ports = {name: workshop.free_port() for name in ("kept", "rsa", "p256", "resumed")}
         more = {
             "kept": f"root {self.folder}; {PAGE}",

@@ -28,7 +28,6 @@ class Web(workshop.Nginx):
 
     def servers(self) -> str:
         root = Path(self.folder)
-        root.chmod(0o755)
         words = [a + b for a in "abcdefghij" for b in "klmnopqrst"]
         links = [f"/articles/{word}.html" for word in words[:80]] + [f"http://{word}.example/" for word in words[80:]]
         text = "Each link has a sentence or two of text, so that the page is as long as a small real one. "

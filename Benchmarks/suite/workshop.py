@@ -178,9 +178,11 @@ class Nginx(Process):
     def __init__(self, core=SERVER_CORE):
         self.folder = tempfile.mkdtemp()
         self.port = free_port()
+        # Root's workers would run as nobody, who cannot enter a private TMPDIR.
+        user = "user root;" if os.geteuid() == 0 else ""
         with open(os.path.join(self.folder, "nginx.conf"), "w") as file:
             file.write(
-                f"""daemon off; worker_processes 1; pid {self.folder}/pid; error_log {self.folder}/error.log;
+                f"""{user} daemon off; worker_processes 1; pid {self.folder}/pid; error_log {self.folder}/error.log;
                 events {{ worker_connections 16384; }}
                 http {{ access_log off; keepalive_requests 1000000000; keepalive_timeout 300s;
                   client_body_temp_path {self.folder}/body; proxy_temp_path {self.folder}/proxy;
