@@ -8,6 +8,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 import uuid
 
 import pytest
@@ -19,7 +20,7 @@ SCRIPT, REMOTE = re.findall(r"```python\n(.*?)```", (ROOT / "Cluster/docs/guides
 APP = """<!doctype html><div id=root></div><script>
 if (location.pathname == "/teas/frozen") { while (true) {} }
 fetch("/api" + location.pathname).then(response => response.json()).then(tea => {
-  root.innerHTML = `<h1>${tea.name}</h1><p class=price>${tea.price}</p>`
+  root.innerHTML = `<h1>${tea.name}</h1><p class=price>${tea.price}</p><p class=price>shipping</p>`
 })
 </script>"""
 TEAS = {"1": ("Sencha", "4.50"), "2": ("龙井", "9.00"), "3": ("Earl Grey, loose", "3.20")}
@@ -79,8 +80,8 @@ def test_it_reads_the_built_pages_and_then_opens_only_the_one_that_failed(shop):
 
 
 def test_a_page_that_freezes_fails_alone_and_leaves_no_browser(shop):
-    assert "timeout_s=60, attempts=3" in SCRIPT
-    script, mark = SCRIPT.replace("timeout_s=60, attempts=3", "timeout_s=25"), uuid.uuid4().hex
+    assert "timeout_s=60" in SCRIPT
+    script, mark = SCRIPT.replace("timeout_s=60", "timeout_s=25"), uuid.uuid4().hex
     done, rows = render(script, [f"{shop}/teas/frozen", f"{shop}/teas/1"], **{MARK: mark})
     assert (done.returncode, rows) == (1, [[f"{shop}/teas/1", *TEAS["1"]]]), done.stderr
     until(lambda: not processes_with(mark))
@@ -89,7 +90,9 @@ def test_a_page_that_freezes_fails_alone_and_leaves_no_browser(shop):
 def test_it_runs_on_two_secured_nodes(shop, package_tests, tmp_path):
     _, cluster = package_tests
     urls = [f"{shop}/teas/{number}" for number in TEAS]
-    with cluster.Members(tmp_path) as members:
+    # It is also the nodes' TMPDIR, where Chromium creates a Unix socket, whose path may have only 107 bytes.
+    with tempfile.TemporaryDirectory(dir="/tmp") as directory, cluster.Members(pathlib.Path(directory)) as members:
+        (tmp_path / "cluster").symlink_to(members.credentials)
         members.start_coordinator("boss-1")
         for number in range(2):
             members.start_node(f"node-{number}", "--python-tasks", "4")
