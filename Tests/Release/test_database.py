@@ -12,7 +12,7 @@ from machine import wait_until
 from test_promotion import ECHO, promote_with_loss, stop_replication
 
 
-@pytest.mark.parametrize("release", ["RELEASED_IGNAREO", "ROW_STATE_IGNAREO"])
+@pytest.mark.parametrize("release", ["RELEASED_IGNAREO", "ROW_STATE_IGNAREO", "VERSION_0_5_IGNAREO"])
 def test_a_mixed_group(release, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with contextlib.ExitStack() as stack:
