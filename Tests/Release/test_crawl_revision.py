@@ -1,13 +1,13 @@
-"""Crawls that the programs of bcc77c34, RELEASED_IGNAREO, and 6bb1acf2, ROW_STATE_IGNAREO, begin or take part in."""
+"""Crawls that released programs begin or take part in."""
 
 import contextlib
 import json
-import os
 import signal
 
 import harness
 import pytest
 from harness import Cluster, Site, ignareo, results, table, until, write
+from releases import release
 from test_crawl import page
 from test_reruns import Shop, ok
 
@@ -17,15 +17,9 @@ def directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.fixture(params=["RELEASED_IGNAREO", "ROW_STATE_IGNAREO"])
+@pytest.fixture(params=["bcc77c34", "6bb1acf2"])
 def released(request):
-    @contextlib.contextmanager
-    def use():
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(harness, "PROGRAM", os.environ[request.param])
-            yield
-
-    return use
+    return release(request.param)
 
 
 def calendar(request):
@@ -42,13 +36,14 @@ def expected(site, talks):
 
 
 @pytest.mark.parametrize("sign", [signal.SIGINT, signal.SIGKILL])
-def test_an_interrupted_crawl_resumes_with_its_own_rules(released, sign):
+@pytest.mark.parametrize(("commit", "talks"), [("bcc77c34", 1), ("6bb1acf2", 1), ("6cf447fa", 2)])
+def test_an_interrupted_crawl_resumes_with_its_own_rules(commit, talks, sign):
     site = Shop(calendar, allowed=20)
     command = "crawl", site.url + "/c/1995/12", "-o", "out.csv"
-    with released():
+    with release(commit)():
         site.cut(command, 21, sign)
     ok(*command)
-    assert sorted(row["id"] for row in table("out.csv")) == expected(site, talks=1)
+    assert sorted(row["id"] for row in table("out.csv")) == expected(site, talks)
     assert site.paths().count("/c/1995/12") == 1
 
 

@@ -1,13 +1,12 @@
-"""Jobs that the program of commit bcc77c34, RELEASED_IGNAREO, started are continued by this one."""
+"""Jobs that a release with job state started are continued by this program."""
 
 import collections
-import contextlib
 import os
 import signal
 
-import harness
 import pytest
 from harness import Cluster, ignareo
+from releases import VARIABLES, release
 from test_reruns import Shop, column, ok, once, refused
 
 
@@ -16,15 +15,13 @@ def directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@contextlib.contextmanager
-def released():
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(harness, "PROGRAM", os.environ["RELEASED_IGNAREO"])
-        yield
+@pytest.fixture(params=VARIABLES)
+def released(request):
+    return release(request.param)
 
 
 @pytest.fixture(params=["embedded", "released cluster"])
-def where(request):
+def where(request, released):
     if request.param == "embedded":
         yield []
         return
@@ -34,7 +31,7 @@ def where(request):
     cluster.close()
 
 
-def test_a_finished_job_takes_more_rows(where):
+def test_a_finished_job_takes_more_rows(released, where):
     shop = Shop()
     with released():
         ok(*shop.job("ab", *where))
@@ -42,7 +39,7 @@ def test_a_finished_job_takes_more_rows(where):
     assert (shop.counts(), column("value.json.echo")) == (once("abc"), list("abc"))
 
 
-def test_a_killed_job_resumes(where):
+def test_a_killed_job_resumes(released, where):
     shop = Shop(allowed=20)
     command = shop.job(range(500), "--limit", 4, *where)
     with released():
@@ -53,7 +50,8 @@ def test_a_killed_job_resumes(where):
     assert column("status")[-1] == "ok"
 
 
-def test_a_stopped_job_takes_a_new_token_after_its_conversion(where):
+@pytest.mark.parametrize("released", ["bcc77c34"], indirect=True)
+def test_a_stopped_job_takes_a_new_token_after_its_conversion(released, where):
     shop = Shop(lambda request: 401 if len(shop.requests) > 5 and request.headers["authorization"] == "old" else 200)
     command = shop.job(range(20), "--limit", 1, "--stop-after", 2, *where)
     with released():
@@ -64,7 +62,7 @@ def test_a_stopped_job_takes_a_new_token_after_its_conversion(where):
     assert sum(request.headers["authorization"] == "new" for request in shop.requests) == 15
 
 
-def test_a_corrected_row_is_retried():
+def test_a_corrected_row_is_retried(released):
     shop = Shop(lambda request: 400 if request.body == b"x" else 200)
     with released():
         for flags in [], ["--retry-failed"]:
@@ -82,7 +80,7 @@ def chain(broken):
 
 
 @pytest.mark.parametrize("retries", [0, 1])
-def test_a_failed_crawl_is_retried(retries, where):
+def test_a_failed_crawl_is_retried(released, retries, where):
     broken = {"/xx"}
     shop = chain(broken)
     command = "crawl", shop.url + "/", "--attempts", 1, "-o", "out.csv", *where
@@ -94,7 +92,7 @@ def test_a_failed_crawl_is_retried(retries, where):
     assert (len(column("id")), collections.Counter(shop.paths())["/x"]) == (6, 1)
 
 
-def test_an_interrupted_mirror_resumes():
+def test_an_interrupted_mirror_resumes(released):
     shop = chain(())
     shop.allowed = 3
     command = "crawl", shop.url + "/", "--save", "site/", "-H", "Cookie: s=1", "-o", "out.csv"

@@ -1,27 +1,21 @@
 """Jobs that the program of commit 6bb1acf2, ROW_STATE_IGNAREO, started are continued by this one."""
 
 import contextlib
-import os
 
-import harness
 import pytest
 from harness import Cluster, Site, ignareo, post, until, write
+from releases import release
 from test_advice import job, listing, moved, posts
 from test_missing_batches import batches, purge
 from test_reruns import Shop, column, ok
 from test_shared_retries import failed_job
 
+released = release("6bb1acf2")
+
 
 @pytest.fixture(autouse=True)
 def directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-
-
-@contextlib.contextmanager
-def released():
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(harness, "PROGRAM", os.environ["ROW_STATE_IGNAREO"])
-        yield
 
 
 @pytest.mark.parametrize("form", ["table", "tasks"])
