@@ -35,6 +35,8 @@ def main() -> int:
         return python(arguments)
     if name == "scp":
         return copy(arguments)
+    if name == "kill":
+        return kill(arguments)
     if name != "ignareo":
         return look_up(name, arguments)
     return ignareo(arguments)
@@ -74,6 +76,19 @@ def copy(arguments: list[str]) -> int:
     host, _, folder = target.partition(":")
     pathlib.Path(host).mkdir(exist_ok=True)
     return subprocess.run(["cp", "-rT", *sources, f"{host}/{folder}"], check=False).returncode
+
+
+def kill(arguments: list[str]) -> int:
+    """`PID` is that of node-2 in this page's `ignareo up`."""
+    if arguments != ["-9", "PID"]:
+        return fault("only `kill -9 PID` has a stand-in")
+    for file in pathlib.Path(os.environ["STANDINS_MEMBERS"]).iterdir():
+        member = json.loads(file.read_text())
+        if member["page"] == os.environ["STANDINS_PAGE"] and '"role":"up"' in member.get("ready", ""):
+            children = {child["name"]: child["pid"] for child in json.loads(member["ready"])["children"]}
+            os.kill(children["node-2"], signal.SIGKILL)
+            return 0
+    return fault("this page has not run `ignareo up`")
 
 
 def look_up(name: str, arguments: list[str]) -> int:
@@ -162,8 +177,10 @@ def start(command: list[str]) -> int:
         end_all(place, lambda member: member["host"] == host)
         command = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host, *command]
     process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, start_new_session=True)
-    (place / str(process.pid)).write_text(json.dumps({"host": host, "page": os.environ["STANDINS_PAGE"]}))
-    if select.select([process.stdout], [], [], START_S)[0] and process.stdout.readline():
+    member = {"host": host, "page": os.environ["STANDINS_PAGE"]}
+    (place / str(process.pid)).write_text(json.dumps(member))
+    if select.select([process.stdout], [], [], START_S)[0] and (ready := process.stdout.readline()):
+        (place / str(process.pid)).write_text(json.dumps({**member, "ready": ready.decode()}))
         return 0
     return fault(f"not ready after {START_S} s: {' '.join(command)}")
 
