@@ -69,17 +69,22 @@ func program(_ name: String, _ path: String, _ dependencies: [Target.Dependency]
     name: name, dependencies: dependencies, path: path, packageAccess: false, swiftSettings: settings)
 }
 
+/// Lets tests tell `Tests/run` from `swift test`.
+let testDefines: [SwiftSetting] = testBuild == nil ? [] : [.define("TESTS_RUN")]
+
 func tests(of name: String, _ dependencies: [Target.Dependency], kind: String = "Unit", resources: [Resource] = [])
   -> Target
 {
   .testTarget(
     name: "\(name)Tests", dependencies: dependencies, path: "Tests/\(kind)/\(name)Tests", resources: resources,
-    swiftSettings: settings)
+    swiftSettings: settings + testDefines)
 }
 
 /// What test targets share.
 func sharedByTests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-  .target(name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: swiftSettings(of: name))
+  .target(
+    name: name, dependencies: dependencies, path: "Tests/Support/\(name)",
+    swiftSettings: swiftSettings(of: name) + testDefines)
 }
 
 let package = Package(
@@ -176,8 +181,10 @@ let package = Package(
 
     sharedByTests("Contract", ["HTTP", "JSON"]),
     sharedByTests("Certificates", ["COpenSSL"]),
-    sharedByTests("PostgresServer", ["Certificates"]),
+    // Its `@testable import` would fail a release build, which has it only if a target of `swift test` depends on it.
+    sharedByTests("Journals", ["Coordinator", "Batch", "Clockwork", "Loop", "Optimized"]),
     sharedByTests("Optimized", ["Clockwork"]),
+    sharedByTests("Seeds", []),
 
     tests(of: "Clockwork", ["Clockwork"]),
     tests(of: "JSONScan", ["JSON", "Clockwork"]),
@@ -192,15 +199,15 @@ let package = Package(
     tests(of: "Flow", ["Flow", "Clockwork", "JSON", "Batch"]),
     tests(of: "HTTP", ["HTTP", "Clockwork"]),
     tests(of: "DNS", ["DNS", "Clockwork"]),
-    tests(of: "Postgres", ["Postgres", "PostgresServer", "Certificates", "Net", "Loop"]),
+    tests(of: "Postgres", ["Postgres"]),
     tests(of: "Swim", ["Swim", "Clockwork"], resources: [.copy("Vectors")]),
     tests(of: "Messages", ["Messages", "Digests", "Clockwork", "JSON", "HTTP"]),
     tests(of: "Pagination", ["Pagination", "JSON", "HTTP", "Messages"]),
-    tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages", "Optimized"]),
+    tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages", "Optimized", "Seeds"]),
     tests(of: "Crawl", ["Crawl", "HTML", "HTTP", "JSON", "Messages", "Pattern"]),
     tests(of: "Fetch", ["Fetch", "Clockwork", "HTTP", "JSON", "Messages"]),
     tests(of: "Checksum", ["Checksum"]),
-    tests(of: "Batch", ["Batch", "Fetch", "Messages", "Clockwork", "JSON"]),
+    tests(of: "Batch", ["Batch", "Fetch", "Messages", "Clockwork", "JSON", "Seeds"]),
     tests(of: "Tables", ["Tables", "JSON", "Messages"]),
     tests(of: "TLS", ["TLS", "Certificates", "COpenSSL"]),
     tests(of: "Loop", ["Loop", "DNS", "Clockwork", "Optimized"]),
@@ -222,10 +229,10 @@ let package = Package(
       [
         "Coordinator", "Digests", "Contract", "Messages", "Batch", "Flags", "Gossip", "Swim", "Net", "Loop", "JSON",
         "HTTP",
-        "Clockwork", "Postgres", "PostgresServer", "Optimized", "Tables",
+        "Clockwork", "Postgres", "Journals", "Optimized", "Tables",
       ]),
     tests(of: "Job", ["Job", "Batch", "Clockwork", "Fetch", "JSON", "Loop", "Tables"]),
-    tests(of: "Simulation", ["Simulation", "Swim"]),
+    tests(of: "Simulation", ["Simulation", "Swim", "Seeds"]),
     tests(
       of: "Main",
       [
@@ -233,22 +240,37 @@ let package = Package(
         "Batch", "Fetch", "Job", "Messages",
       ]),
     tests(of: "Tidy", [], kind: "Style"),
-    tests(of: "Interop", ["Gossip", "Swim", "Loop", "JSON", "HTTP", "Clockwork"], kind: "EndToEnd"),
-    tests(of: "Cluster", ["Clockwork", "JSON", "HTTP", "Messages", "Loop", "Net"], kind: "EndToEnd"),
+    tests(of: "Cluster", ["Clockwork", "JSON", "HTTP", "Loop", "Net"], kind: "EndToEnd"),
+    tests(
+      of: "Interop", ["Gossip", "Swim", "Loop", "Net", "JSON", "HTTP", "Messages", "Clockwork", "Certificates"],
+      kind: "EndToEnd"),
+    tests(
+      of: "Database", ["Coordinator", "Postgres", "Batch", "Clockwork", "Loop", "Net", "Certificates", "Journals"],
+      kind: "EndToEnd"),
   ],
   swiftLanguageModes: [.v6]
 )
 
-// SwiftPM links all test targets into one program, and so builds every target for any test. `Tests/run --filter` lists
-// the targets that it needs in this variable, and the package shrinks to them and their dependencies.
-if let roots = Context.environment["IGNAREO_TARGETS"] {
-  var needed: Set<String> = []
-  var pending = roots.split(separator: " ").map(String.init)
-  while let name = pending.popLast() {
-    guard needed.insert(name).inserted, let target = package.targets.first(where: { $0.name == name }) else { continue }
-    for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
-    for case .plugin(let plugin, _) in target.plugins ?? [] { pending.append(plugin) }
-  }
-  package.targets.removeAll { !needed.contains($0.name) }
-  package.products.removeAll { !needed.contains($0.name == "ignareo" ? "Main" : $0.name) }
+// `swift test` starts all tests at once in one process, so it leaves out these two lists. `Tests/run` reads them.
+
+/// These wait for real timers, sockets and processes, or change the whole process, as its signals and limits.
+let timedTests = [
+  "ClusterTests", "CoordinatorTests", "GossipTests", "IgnareoTests", "LoopTests", "NetTests", "RoleTests",
+]
+/// These need other software: nginx, PostgreSQL, Go or a Python library.
+let serverTests = ["DatabaseTests", "InteropTests"]
+
+// SwiftPM links all test targets into one program, and so builds every target for any test. The package therefore
+// shrinks to the wanted targets and their dependencies. `Tests/run` lists them in this variable.
+var pending =
+  Context.environment["IGNAREO_TARGETS"]?.split(separator: " ").map(String.init)
+  ?? package.targets.filter { $0.type == .executable || $0.isTest }.map(\.name)
+  .filter { !timedTests.contains($0) && !serverTests.contains($0) }
+var needed: Set<String> = []
+while let name = pending.popLast() {
+  guard needed.insert(name).inserted, let target = package.targets.first(where: { $0.name == name }) else { continue }
+  for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
+  for case .plugin(let plugin, _) in target.plugins ?? [] { pending.append(plugin) }
 }
+package.targets.removeAll { !needed.contains($0.name) }
+package.products.removeAll { !needed.contains($0.name == "ignareo" ? "Main" : $0.name) }

@@ -72,5 +72,11 @@ final class OurProcess: Sendable {
 
   func stop() { process.terminate() }
 
+  /// Waits for the process to end. Returns its exit status, or the number of the signal that ended it.
+  func exitStatus() async throws -> Int32 {
+    try await eventually("it should end; it says \(errors)") { !process.isRunning }
+    return process.terminationStatus
+  }
+
   func kill9() { if process.isRunning { kill(process.processIdentifier, SIGKILL) } }
 }

@@ -2,7 +2,7 @@ import Foundation
 
 /// The real memberlist node in `Tests/EndToEnd/Interop/memberlist-peer`, built with Go against Debian's library.
 enum PeerProgram {
-  static let missing = "go or Debian's golang-github-hashicorp-memberlist-dev is missing: Tests/run installs both"
+  static let missing = "Go or golang-github-hashicorp-memberlist-dev is missing: Tests/run --all installs both"
 
   private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent()
@@ -21,7 +21,7 @@ enum PeerProgram {
     process.executableURL = go
     process.arguments = ["build", "-o", binary.path(percentEncoded: false), "peer.go"]
     process.currentDirectoryURL = root.appending(path: "Tests/EndToEnd/Interop/memberlist-peer")
-    // `Tests/run` fills the cache with the same settings.
+    // `Tests/run --all` fills the cache with the same settings.
     let settings = [
       "GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOFLAGS": "",
       "GOCACHE": folder.appending(path: "go-cache").path(percentEncoded: false),

@@ -26,7 +26,7 @@ struct VersionTests {
 
   @Test(
     "a serf agent speaks versions that are not ours: neither takes the other in, and ours says why",
-    .enabled(if: SerfAgent.program != nil, "Debian's serf is missing: Tests/run installs it"))
+    .enabled(if: SerfAgent.program != nil, "Debian's serf is missing: Tests/run --all installs it"))
   func serf() async throws {
     try await Scene.play { scene in
       let agent = try SerfAgent("serf")

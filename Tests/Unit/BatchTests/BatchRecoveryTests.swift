@@ -1,6 +1,7 @@
 import Clockwork
 import JSON
 import Messages
+import Seeds
 import Testing
 
 @testable import Batch
@@ -202,7 +203,7 @@ import Testing
     #expect(recovery.seqs == [1, 0] && recovery.resultCount == 1 && recovery.damage.count == 1)
   }
 
-  @Test("whatever a disk does to the logs, what comes back was written", arguments: 0..<200 as Range<UInt64>)
+  @Test("whatever a disk does to the logs, what comes back was written", arguments: Seeds.of(UInt64(0)..<200))
   func mangled(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     let order = (0..<40).map { $0 }.shuffled(using: &random)

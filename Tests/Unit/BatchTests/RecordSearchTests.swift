@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Seeds
 import Testing
 
 @Suite struct RecordSearchTests {
@@ -101,7 +102,7 @@ import Testing
     #expect(!isReadable)
   }
 
-  @Test("corruption loses exactly the records that it touches", arguments: 0..<40 as Range<UInt64>)
+  @Test("corruption loses exactly the records that it touches", arguments: Seeds.of(UInt64(0)..<40))
   func corruption(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     var log = Log(sizes: (0..<300).map { _ in .random(in: 0...400, using: &random) })

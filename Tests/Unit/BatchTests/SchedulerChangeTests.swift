@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import Messages
+import Seeds
 import Testing
 
 /// New terms for batches that run.
@@ -51,7 +52,9 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 20)
   }
 
-  @Test("keyed tasks all end, whatever is paused, reordered and limited while nodes come and go", arguments: 0..<40)
+  @Test(
+    "keyed tasks all end, whatever is paused, reordered and limited while nodes come and go",
+    arguments: Seeds.of(0..<40))
   func changesAmongKeys(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     var driver = Driver()

@@ -1,11 +1,12 @@
 import Batch
 import Clockwork
+import Seeds
 import Testing
 
 @Suite struct SchedulerRandomTests {
   @Test(
     "whatever fails, each task has one result, none that must not repeat starts twice, and every batch ends",
-    arguments: UInt64(1)...30)
+    arguments: Seeds.of(UInt64(1)...30))
   func world(seed: UInt64) {
     _ = Self.run(seed)
   }

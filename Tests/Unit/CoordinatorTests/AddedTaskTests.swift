@@ -5,6 +5,7 @@ import Messages
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// Tasks that results add, and `once`, through the API.
 @Suite(.timeLimit(.minutes(2))) struct AddedTaskTests {

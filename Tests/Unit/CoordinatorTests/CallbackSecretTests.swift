@@ -7,6 +7,7 @@ import Loop
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 @Suite(.timeLimit(.minutes(1))) struct CallbackSecretTests {
   @Test("a call is signed with the secret over its timestamp and its body")

@@ -6,6 +6,7 @@ import Loop
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 @Suite(.timeLimit(.minutes(2))) struct CallbackTests {
   /// Impatient, so that a test need not be patient.

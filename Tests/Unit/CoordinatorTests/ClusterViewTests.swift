@@ -9,6 +9,7 @@ import Net
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// A coordinator and fake nodes that find each other by real gossip.
 @Suite(.timeLimit(.minutes(2))) struct ClusterViewTests {
@@ -156,6 +157,6 @@ final class Visitor: @unchecked Sendable {
       if isThere(value) { return value }
       try await loop.sleep(for: .milliseconds(5))
     }
-    throw TestCoordinator.Missed(text: "\(try await get(path))")
+    throw Missed(text: "\(try await get(path))")
   }
 }

@@ -5,6 +5,7 @@ import Loop
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// What a start makes of logs that a disk or a crash has changed: it removes only what surely nobody was promised.
 @Suite struct DamagedLogTests {

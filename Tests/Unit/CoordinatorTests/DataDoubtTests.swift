@@ -4,6 +4,7 @@ import JSON
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// What stays in doubt after `ignareo restore`, besides the tasks of unfinished batches.
 @Suite(.timeLimit(.minutes(2))) struct DataDoubtTests {

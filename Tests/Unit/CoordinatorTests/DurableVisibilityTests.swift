@@ -7,6 +7,7 @@ import Net
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// What users are told while the disk does not take a byte, or takes one log and not the other.
 @Suite("what is told of what is not durable", .serialized)

@@ -7,6 +7,7 @@ import Loop
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 @Suite(.timeLimit(.minutes(2))) struct FencingTests {
   /// Task 0 is repeatable, 1 is as repeatable as its type, and the others are not.

@@ -6,6 +6,7 @@ import Loop
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 @Suite(.serialized, .timeLimit(.minutes(2))) struct FullDiskTests {
   @Test(

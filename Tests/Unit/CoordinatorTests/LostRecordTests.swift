@@ -6,6 +6,7 @@ import Loop
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// Whoever asks for something of an ended batch is told what the disk has lost of it.
 @Suite(.timeLimit(.minutes(2))) struct LostRecordTests {

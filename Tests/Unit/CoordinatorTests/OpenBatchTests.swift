@@ -7,6 +7,7 @@ import Net
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// Batches that get more tasks while they run.
 @Suite(.timeLimit(.minutes(2))) struct OpenBatchTests {

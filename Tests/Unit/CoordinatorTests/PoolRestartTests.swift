@@ -8,6 +8,7 @@ import Net
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// Pools over restarts of their coordinator: an item is never used twice and never lost.
 @Suite(.timeLimit(.minutes(2))) struct PoolRestartTests {

@@ -6,6 +6,7 @@ import Testing
 
 @testable import Batch
 @testable import Coordinator
+@testable import Journals
 
 /// States that a running coordinator reaches only after days, or in a crash at one instant.
 @Suite("Queues that an earlier coordinator left", .timeLimit(.minutes(2))) struct QueueRestartTests {

@@ -8,6 +8,7 @@ import Net
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 @Suite(.timeLimit(.minutes(2))) struct ReattachmentTests {
   private func tasks(_ count: Int, type: String = "worker") -> String {

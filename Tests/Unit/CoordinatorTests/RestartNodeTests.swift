@@ -3,6 +3,7 @@ import JSON
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// What a coordinator that is started again makes of the nodes that there are, were, or are not yet.
 @Suite(.timeLimit(.minutes(2))) struct RestartNodeTests {

@@ -7,6 +7,7 @@ import Net
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// A coordinator that is started again on what an earlier one left.
 @Suite struct RestartTests {

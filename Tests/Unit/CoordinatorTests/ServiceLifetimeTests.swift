@@ -7,6 +7,7 @@ import Net
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// A coordinator that returns to standby closes its service and lives on.
 @Suite(.timeLimit(.minutes(2))) struct ServiceLifetimeTests {

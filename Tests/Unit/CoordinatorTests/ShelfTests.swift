@@ -7,6 +7,7 @@ import Net
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// Ended batches that only the disk holds.
 @Suite(.timeLimit(.minutes(2))) struct ShelfTests {

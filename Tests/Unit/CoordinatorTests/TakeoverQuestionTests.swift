@@ -6,6 +6,7 @@ import Loop
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// What a coordinator that is started again makes of what nodes say, or do not say, when they are asked what they hold.
 @Suite(.timeLimit(.minutes(2))) struct TakeoverQuestionTests {

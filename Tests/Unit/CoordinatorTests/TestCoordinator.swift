@@ -9,6 +9,7 @@ import Net
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// A coordinator on a loop of its own, with fake nodes on the same loop, met over real sockets.
 final class TestCoordinator: @unchecked Sendable {
@@ -181,9 +182,6 @@ final class TestCoordinator: @unchecked Sendable {
   func done(_ path: String) async throws -> JSONValue {
     try await wait(for: path) { $0["finished_at"]?.isNull == false }
   }
-
-  /// A condition that did not come true in time.
-  struct Missed: Error { let text: String }
 
   func until(_ isThere: () -> Bool) async throws {
     for _ in 0..<2_000 {

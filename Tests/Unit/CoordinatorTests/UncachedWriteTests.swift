@@ -4,6 +4,7 @@ import Loop
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 @Suite struct UncachedWriteTests {
   /// Stores files, and records for each write whether it was meant for the page cache.

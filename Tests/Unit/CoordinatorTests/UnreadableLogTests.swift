@@ -8,6 +8,7 @@ import Net
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// A disk that does not give what it holds, for a while: nothing is taken for lost.
 @Suite(.timeLimit(.minutes(2))) struct UnreadableLogTests {

@@ -3,6 +3,7 @@ import JSON
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// Tasks that the journal does not give when their turn comes.
 @Suite(.timeLimit(.minutes(2))) struct UnreadableTaskTests {

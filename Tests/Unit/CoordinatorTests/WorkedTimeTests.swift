@@ -5,6 +5,7 @@ import Loop
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// What a folder remembers of time: how long coordinators have worked with it, and how the clocks stood.
 @Suite struct WorkedTimeTests {

@@ -1,6 +1,7 @@
 import Clockwork
 import Gate
 import Messages
+import Seeds
 import Testing
 
 struct LeaseTests {
@@ -139,7 +140,7 @@ struct LeaseTests {
     #expect(world.count(10..<12) == 1)
   }
 
-  @Test(arguments: 1...40 as ClosedRange<UInt64>) func limitsHoldAndWorkEndsUnderRandomFaults(seed: UInt64) {
+  @Test(arguments: Seeds.of(UInt64(1)...40)) func limitsHoldAndWorkEndsUnderRandomFaults(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     let world = GateWorld(nodes: .random(in: 1...5, using: &random), seed: seed)
     let (rate, slots) = (Double(Int.random(in: 1...20, using: &random)), Int.random(in: 1...6, using: &random))

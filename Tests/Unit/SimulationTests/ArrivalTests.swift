@@ -1,3 +1,4 @@
+import Seeds
 import Simulation
 import Testing
 
@@ -7,7 +8,7 @@ struct ArrivalTests {
 
   @Test("the gates hold the limits without any help from the scheduler")
   func withoutScheduler() throws {
-    for seed in UInt64(1)...30 {
+    for seed in Seeds.of(UInt64(1)...30) {
       let scenario = try #require(BatchScenario.named("limits", seed: seed))
       let report = BatchSimulation.run(seed: seed, nodes: 1 + Int(seed) / 3 % 6, scenario: scenario, fault: .impolite)
       #expect(report.passed, "\(report.text)")
@@ -22,7 +23,7 @@ struct ArrivalTests {
     ])
   func silence(_ faults: String) throws {
     let scenario = try BatchScenario(name: "silence", text: Self.twoBatches + faults)
-    for seed in UInt64(1)...4 {
+    for seed in Seeds.of(UInt64(1)...4) {
       let report = BatchSimulation.run(seed: seed, nodes: 3, scenario: scenario)
       #expect(report.passed, "\(report.text)")
     }

@@ -1,3 +1,4 @@
+import Seeds
 import Simulation
 import Testing
 
@@ -11,12 +12,14 @@ struct BatchSimulationTests {
 
   /// In parts, which run in parallel.
   @Test(
-    "work leaves a node that has no route, hangs or is full, and returns after a repair, on 200 seeds",
+    "work leaves a node that has no route, hangs or is full, and returns after a repair, on up to 200 seeds",
     arguments: 0..<10)
-  func brokenNode(part: Int) throws { try expectSuccess("broken-node", (1...20).map { (20 * part + $0, 3) }) }
+  func brokenNode(part: Int) throws {
+    try expectSuccess("broken-node", Seeds.of(1...20).map { (20 * part + $0, 3) })
+  }
 
-  @Test("nodes that reach only the coordinator repeat no task and stay busy, on 200 seeds", arguments: 0..<10)
-  func star(part: Int) throws { try expectSuccess("star", (1...20).map { (20 * part + $0, 8) }) }
+  @Test("nodes that reach only the coordinator repeat no task and stay busy, on up to 200 seeds", arguments: 0..<10)
+  func star(part: Int) throws { try expectSuccess("star", Seeds.of(1...20).map { (20 * part + $0, 8) }) }
 
   @Test("a node that restarts as a release without a gate takes no shard that relies on one")
   func rollback() throws { try expectSuccess("chaos", [(76, 3)]) }
@@ -35,7 +38,7 @@ struct BatchSimulationTests {
 
   @Test("long tasks keep their throughput while nodes are replaced, and one that crashes nodes late is found")
   func churn() throws {
-    for name in ["spot", "late-poison"] { try expectSuccess(name, (1...20).map { ($0, 5) }) }
+    for name in ["spot", "late-poison"] { try expectSuccess(name, Seeds.of(1...20).map { ($0, 5) }) }
   }
 
   @Test("a batch that is slower than its scenario demands fails the throughput checker")

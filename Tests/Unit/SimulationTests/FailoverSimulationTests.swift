@@ -1,3 +1,4 @@
+import Seeds
 import Simulation
 import Testing
 
@@ -8,12 +9,12 @@ import Testing
 
   @Test("with two live coordinators, no non-repeatable task reaches the host twice and every batch ends")
   func chaos() {
-    let reports = (1...200).map { run($0) }
+    let reports = Seeds.of(UInt64(1)...200).map { run($0) }
     for report in reports { #expect(report.passed, "\(report.text)") }
     // The seeds reach every outcome of the fence.
-    #expect(reports.count { $0.figures.deposed > 0 } > 20)
-    #expect(reports.count { $0.figures.twins > 0 } > 20)
-    #expect(reports.count { $0.figures.stale > 0 } > 20)
+    #expect(reports.count { $0.figures.deposed > 0 } > reports.count / 10)
+    #expect(reports.count { $0.figures.twins > 0 } > reports.count / 10)
+    #expect(reports.count { $0.figures.stale > 0 } > reports.count / 10)
   }
 
   @Test(

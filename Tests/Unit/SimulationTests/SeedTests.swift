@@ -1,15 +1,16 @@
+import Seeds
 import Simulation
 import Swim
 import Testing
 
 /// Two hundred seeds, spread over all scenarios and over clusters small enough that it takes seconds.
 /// `Tests/Simulation/simulate` goes on with fresh ones.
-@Suite("two hundred seeds in a virtual world", .serialized)
+@Suite("up to two hundred seeds in a virtual world", .serialized)
 struct SeedTests {
   private static let shares = 20
   private static let seedsInShare = 10
 
-  @Test("whatever the seed, all checkers pass", arguments: 0..<shares)
+  @Test("whatever the seed, all checkers pass", arguments: Seeds.of(0..<shares))
   func seeds(_ share: Int) throws {
     var looks = 0
     for seed in share * Self.seedsInShare..<(share + 1) * Self.seedsInShare {

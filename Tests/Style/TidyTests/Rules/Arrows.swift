@@ -23,7 +23,7 @@ enum Arrows {
           "\(name) is pure and imports \(module): hand time, chance and bytes in as arguments, and let the shell "
             + "in Loop, Net or Gossip do the I/O")
       }
-      if outside.contains(module) || (target.kind == .test && module == "Testing") { return nil }
+      if outside.contains(module) || ([.test, .shared].contains(target.kind) && module == "Testing") { return nil }
       return file.complain(
         line, "\(name) imports \(module), which neither the project nor the system has: Ignareo takes no packages")
     }

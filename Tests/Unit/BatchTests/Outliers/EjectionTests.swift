@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import Messages
+import Seeds
 import Testing
 
 @Suite struct EjectionTests {
@@ -137,7 +138,7 @@ import Testing
     }
   }
 
-  @Test("every task ends while nodes break, recover, leave and join", arguments: UInt64(1)...40)
+  @Test("every task ends while nodes break, recover, leave and join", arguments: Seeds.of(UInt64(1)...40))
   func churn(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     let names = ["a", "b", "c", "d"]

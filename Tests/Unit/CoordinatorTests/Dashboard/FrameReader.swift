@@ -5,6 +5,7 @@ import Loop
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// Somebody who looks at the dashboard's stream.
 final class FrameReader {
@@ -40,6 +41,6 @@ final class FrameReader {
       if let frame = try frames.first(where: isWanted) { return frame }
       try await coordinator.loop.sleep(for: .milliseconds(5))
     }
-    throw TestCoordinator.Missed(text: peer.text)
+    throw Missed(text: peer.text)
   }
 }

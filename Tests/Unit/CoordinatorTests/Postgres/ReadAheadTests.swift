@@ -4,6 +4,7 @@ import Loop
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 @Suite struct ReadAheadTests {
   private static let id = UUIDv7("0197a000-0000-7000-8000-000000000001")!

@@ -1,11 +1,12 @@
 import Gate
 import HTTP
 import Messages
+import Seeds
 import Testing
 
 /// The promises of `--limit auto`, as the site and the client count them.
 struct AutoLimitTests {
-  private static let seeds: ClosedRange<UInt64> = 1...5
+  private static let seeds = Seeds.of(UInt64(1)...5)
 
   @Test(arguments: [(503, 0), (503, 5), (502, 0), (500, 0), (429, 0), (503, 1_000)], [0.02...0.02, 0.05...0.4])
   func fiveWorkersAreUsedAndNotOverloaded(overflow: (status: Int, backlog: Int), serviceTime: ClosedRange<Double>) {
@@ -32,7 +33,7 @@ struct AutoLimitTests {
   }
 
   @Test(arguments: VirtualSite.Outage.allCases) func twoMinuteOutageLosesNothing(kind: VirtualSite.Outage) {
-    for (seed, workers) in zip(Self.seeds, [5, 5, 20, 100, .max]) {
+    for (seed, workers) in zip(UInt64(1)...5, [5, 5, 20, 100, .max]) {
       let site = VirtualSite(seed: seed, nodes: 1 + Int(seed) % 3, workers: workers, serviceTime: 0.05...0.15)
       site.outage = (kind, 2..<122)
       let batch = AutoBatch(workers > 20 ? 6_000 : 1_000, at: site)

@@ -1,10 +1,11 @@
 import Gate
 import Messages
+import Seeds
 import Testing
 
 /// `--limit auto` distinguishes hosts that look alike: slow or overloaded, strict or busy, partly broken or down.
 struct HostDiagnosisTests {
-  private static let seeds: ClosedRange<UInt64> = 1...10
+  private static let seeds = Seeds.of(UInt64(1)...10)
 
   /// Responses take 2 to 90 s at any load. If skewed, half of them take less than 13 s.
   @Test(arguments: [300, 2_000], [false, true]) func slowHostIsNotThrottled(prompts: Int, isSkewed: Bool) {

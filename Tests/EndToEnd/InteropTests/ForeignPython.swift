@@ -8,7 +8,7 @@ enum ForeignPython {
   private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .appending(path: "Interop")
 
-  /// Whether a module can be imported: Tests/run installs its package.
+  /// Whether a module can be imported: `Tests/run --all` installs its package.
   static func has(_ module: String) async -> Bool {
     guard FileManager.default.isExecutableFile(atPath: python.path) else { return false }
     return (try? await run(["-c", "import \(module)"]))?.status == 0

@@ -1,18 +1,17 @@
-import Foundation
 import JSON
 import Testing
 
 @Suite("A foreign WebSocket client", .timeLimit(.minutes(5))) struct SocketTests {
   @Test(
     "registers, gets its results, cancels, and is refused with reasons by a whole node",
-    .enabled("Debian's python3-websockets is missing: Tests/run installs it") {
+    .enabled("Debian's python3-websockets is missing: Tests/run --all installs it") {
       await ForeignPython.has("websockets")
     })
   func tasks() async throws {
-    let node = try Program(["node", "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local"])
-    let authority = try #require(try JSONValue.parse(try await node.firstLine())["http"]?.string)
-    let (status, output) = try await ForeignPython.run(script: "websocket-client/client.py", authority)
-    node.send(SIGTERM)
+    let node = try OurProcess(["node", "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local"])
+    try await node.becomeReady()
+    let (status, output) = try await ForeignPython.run(script: "websocket-client/client.py", "\(node.http)")
+    node.stop()
     #expect(try await node.exitStatus() == 0, "\(node.errors)")
     try #require(status == 0, "\(output)")
 

@@ -1,14 +1,12 @@
-import Certificates
-import Foundation
+package import Foundation
 
-/// A certificate for `localhost` that nobody vouches for but itself, with its key, as files for programs that want
-/// them; its folder ends with this object.
-final class TestCertificate: Sendable {
-  let folder: URL
-  let certificate: String
-  let key: String
+/// A self-signed certificate for `localhost` and its key, as files. Their directory is removed with this object.
+package final class TestCertificate: Sendable {
+  package let folder: URL
+  package let certificate: String
+  package let key: String
 
-  init() throws {
+  package init() throws {
     folder = FileManager.default.temporaryDirectory.appendingPathComponent("client-tls-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     certificate = folder.appendingPathComponent("certificate.pem").path

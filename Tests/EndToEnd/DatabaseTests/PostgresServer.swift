@@ -5,19 +5,19 @@ import Foundation
 /// `ignareo`. All calls block.
 ///
 /// The server and its files are removed with this object, or when the test process dies.
-package final class PostgresServer: Sendable {
+final class PostgresServer: Sendable {
   /// The method in pg_hba.conf.
-  package enum Authentication: String, Sendable {
+  enum Authentication: String, Sendable {
     case trust, md5
     case scram = "scram-sha-256"
     case cleartext = "password"
   }
 
-  package struct Failure: Error, CustomStringConvertible {
-    package let description: String
+  struct Failure: Error, CustomStringConvertible {
+    let description: String
   }
 
-  package static let password = "correct-horse"
+  static let password = "correct-horse"
 
   /// `initdb` takes more than a second of CPU time, so each server starts from a copy of its output.
   private static let template = Result {
@@ -26,20 +26,20 @@ package final class PostgresServer: Sendable {
     return directory
   }
 
-  package let port: UInt16
+  let port: UInt16
   private let directory: ServerDirectory
 
   /// Includes the password and has no query.
-  package var url: String { Self.url(ports: [port]) }
+  var url: String { Self.url(ports: [port]) }
   /// With `tls`, the CA of the server's certificate, which is valid for `localhost` but not for `127.0.0.1`.
-  package var caFile: String { "\(directory.path)/ca.pem" }
+  var caFile: String { "\(directory.path)/ca.pem" }
 
-  package static func url(ports: [UInt16]) -> String {
+  static func url(ports: [UInt16]) -> String {
     "postgres://ignareo:\(password)@\(ports.map { "127.0.0.1:\($0)" }.joined(separator: ","))/ignareo"
   }
 
   /// - Parameter settings: further lines of postgresql.conf.
-  package init(authentication: Authentication = .scram, tls: Bool = false, settings: [String] = []) throws {
+  init(authentication: Authentication = .scram, tls: Bool = false, settings: [String] = []) throws {
     (directory, port) = (try ServerDirectory(), try Self.freePort())
     try directory.run("cp -a \(try Self.template.get().path)/data data")
     var lines = [
@@ -59,27 +59,27 @@ package final class PostgresServer: Sendable {
   }
 
   /// A streaming replica.
-  package init(replicaOf primary: PostgresServer) throws {
+  init(replicaOf primary: PostgresServer) throws {
     (directory, port) = (try ServerDirectory(), try Self.freePort())
     let source = "-h \(primary.directory.path) -p \(primary.port) -U postgres"
     try directory.run("pg_basebackup \(source) --no-sync --checkpoint fast --write-recovery-conf -D data")
     try start()
   }
 
-  package func start() throws {
+  func start() throws {
     try directory.run("pg_ctl start --wait -D data -l server.log -o '-p \(port) -k \(directory.path)'")
   }
 
   /// - Parameter crash: skips the shutdown checkpoint, so that the next start recovers.
-  package func stop(crash: Bool = false) throws {
+  func stop(crash: Bool = false) throws {
     try directory.run("pg_ctl stop --wait -D data -m \(crash ? "immediate" : "fast")")
   }
 
-  package func promote() throws { try directory.run("pg_ctl promote --wait -D data") }
+  func promote() throws { try directory.run("pg_ctl promote --wait -D data") }
 
   /// Runs statements as the superuser, each in its own transaction. Returns a line per row, with `|` between columns.
   @discardableResult
-  package func sql(_ statements: String, _ database: String = "ignareo") throws -> String {
+  func sql(_ statements: String, _ database: String = "ignareo") throws -> String {
     let script = "\(UUID()).sql"
     try directory.write(statements, to: script)
     let server = "-h \(directory.path) -p \(port) -U postgres"
@@ -87,12 +87,12 @@ package final class PostgresServer: Sendable {
   }
 
   /// Replaces the TCP lines of pg_hba.conf, from the next `start()` on.
-  package func writeHostRules(_ rules: String) throws {
+  func writeHostRules(_ rules: String) throws {
     try directory.write("local all all trust\nlocal replication all trust\n\(rules)\n", to: "data/pg_hba.conf")
   }
 
   /// Starts pgbouncer in transaction mode with one server connection, and returns the URL that leads through it.
-  package func startPgbouncer() throws -> String {
+  func startPgbouncer() throws -> String {
     let poolerPort = try Self.freePort()
     try directory.write("\"ignareo\" \"\(Self.password)\"\n", to: "users.txt")
     try directory.write(
@@ -123,7 +123,7 @@ package final class PostgresServer: Sendable {
 
   /// A port that nothing listens on. It is below the ephemeral range, where a connection of another test could take it
   /// while the server is stopped.
-  package static func freePort() throws -> UInt16 {
+  static func freePort() throws -> UInt16 {
     for _ in 0..<100 {
       let port = UInt16.random(in: 20_000..<32_000)
       let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)

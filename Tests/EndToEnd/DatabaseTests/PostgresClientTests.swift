@@ -2,7 +2,6 @@ import Glibc
 import Loop
 import Net
 import Postgres
-import PostgresServer
 import Testing
 
 @Suite(.serialized) struct PostgresClientTests {

@@ -1,3 +1,4 @@
+import Certificates
 import Foundation
 import HTTP
 import Loop
@@ -10,7 +11,7 @@ struct ClientHTTP2Tests {
   @Test("HTTP/2 is spoken where the server offers it, and many requests share one connection")
   func multiplexed() async throws {
     let server = try Nginx()
-    try await withClient { loop, client in
+    try await withClient { client in
       var (done, versions, bodies): (Int, Set<String>, Set<String>) = (0, [], [])
       for number in 0..<50 {
         var request = HTTPClientRequest("https://localhost:\(server.port)/\(number)")
@@ -23,16 +24,16 @@ struct ClientHTTP2Tests {
             bodies.insert(String(decoding: body, as: UTF8.self))
           })
       }
-      try await eventually(loop, "all are answered") { done == 50 }
+      try await eventually("all are answered") { done == 50 }
       #expect(versions == ["2"] && bodies == Set((0..<50).map { "you asked for /\($0)" }))
-      #expect(client.connectionCounts == (1, 1) && client.own.opened == 0)
+      #expect(client.connectionCounts == (1, 1) && client.figures.own.opened == 0)
     }
   }
 
   @Test("POSTs outlive connections that a server closes after some requests")
   func recycledConnections() async throws {
     let server = try Nginx(requestsPerConnection: 20)
-    try await withClient { loop, client in
+    try await withClient { client in
       var results: [Result<HTTPClientTiming, HTTPClientError>] = []
       func post() {
         var request = HTTPClientRequest("https://localhost:\(server.port)/", method: "POST", body: .bytes([1]))
@@ -43,7 +44,7 @@ struct ClientHTTP2Tests {
         }
       }
       for _ in 0..<50 { post() }
-      try await eventually(loop, "all have ended") { results.count == 600 }
+      try await eventually("all have ended") { results.count == 600 }
       // nginx says what it has not handled, and reads on until the client has closed, too.
       let lost = results.compactMap { if case .failure(let error) = $0 { error } else { nil } }
       #expect(lost.isEmpty)
@@ -53,11 +54,22 @@ struct ClientHTTP2Tests {
   @Test("who wants HTTP/1.1 gets it, from the same server")
   func version1() async throws {
     let server = try Nginx()
-    try await withClient { (_, client) async throws in
+    try await withClient { client async throws in
       var request = HTTPClientRequest("https://localhost:\(server.port)/x")
       (request.verifiesTLS, request.version) = (false, .http1)
       #expect(try await client.fetch(request).httpVersion == "1.1")
     }
+  }
+
+  /// Runs `body` on the loop of a new client.
+  private func withClient(_ body: @escaping @Sendable (HTTPClient) async throws -> Void) async throws {
+    let loop = try EventLoop.start(name: "client-test")
+    defer { loop.stop() }
+    try await loop.spawn {
+      let client = HTTPClient(loop: loop)
+      defer { client.close() }
+      try await body(client)
+    }.value
   }
 }
 

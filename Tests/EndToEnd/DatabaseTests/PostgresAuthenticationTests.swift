@@ -1,7 +1,6 @@
 import Certificates
 import Foundation
 import Postgres
-import PostgresServer
 import Testing
 
 @Suite(.serialized) struct PostgresAuthenticationTests {

@@ -1,4 +1,3 @@
-import Foundation
 import JSON
 import Messages
 import Testing
@@ -6,17 +5,17 @@ import Testing
 @Suite("Metrics in Prometheus' own hands", .timeLimit(.minutes(5))) struct MetricsTests {
   @Test(
     "both formats of a whole node are read by the client library's parsers, and say the same",
-    .enabled("Debian's python3-prometheus-client is missing: Tests/run installs it") {
+    .enabled("Debian's python3-prometheus-client is missing: Tests/run --all installs it") {
       await ForeignPython.has("prometheus_client.openmetrics")
     })
   func formats() async throws {
-    let node = try Program([
+    let node = try OurProcess([
       "node", "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local", "--loops", "2", "--name",
       #"a"quoted\name"#, "--worker", "w=cat",
     ])
-    let authority = try #require(try JSONValue.parse(try await node.firstLine())["http"]?.string)
-    let (status, output) = try await ForeignPython.run(script: "metrics-reader/read.py", authority)
-    node.send(SIGTERM)
+    try await node.becomeReady()
+    let (status, output) = try await ForeignPython.run(script: "metrics-reader/read.py", "\(node.http)")
+    node.stop()
     #expect(try await node.exitStatus() == 0, "\(node.errors)")
     try #require(status == 0, "\(output)")
 

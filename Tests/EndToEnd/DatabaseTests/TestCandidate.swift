@@ -2,9 +2,9 @@ import Batch
 import Clockwork
 import Loop
 import Postgres
-import PostgresServer
 
 @testable import Coordinator
+@testable import Journals
 
 /// The journal of one coordinator of a group, without the coordinator.
 ///
@@ -45,12 +45,12 @@ final class TestCandidate: @unchecked Sendable {
       let store = PostgresStore(writer, follower.cache, collector, on: loop)
       return TestEngine(try DurableEngine(store, on: loop, log: .silent), loop)
     }
-    throw TestCoordinator.Missed(text: "the lease")
+    throw Missed(text: "the lease")
   }
 
   /// Call it after `win`.
   func succeed() async throws -> Succession {
-    guard let writer else { throw TestCoordinator.Missed(text: "the lease") }
+    guard let writer else { throw Missed(text: "the lease") }
     return try await Succession(
       .init(head: database.head(), token: writer.token, mayBeCopy: false), database, follower, opening, writer: writer,
       key: nil, on: loop, log: .silent)

@@ -3,16 +3,16 @@ import Clockwork
 import Loop
 import Net
 import Postgres
-import PostgresServer
 import Testing
 
 @testable import Coordinator
+@testable import Journals
 
 /// The promises of a journal in PostgreSQL, against a real server.
 @Suite struct PostgresJournalTests {
   typealias Story = @Sendable (_ make: (String) async throws -> TestCandidate, _ loop: EventLoop) async throws -> Void
 
-  static let log = JournalEngineTests.log
+  static let log = EngineRule.log
 
   /// - Parameter story: gets a function that opens the journal with the data directory of that name.
   static func run(on server: PostgresServer? = nil, _ story: @escaping Story) async throws {
@@ -24,6 +24,17 @@ import Testing
       try await story({ try await TestCandidate(server.url, in: "\(folder.path)/\($0)", on: loop) }, loop)
     }.value
     withExtendedLifetime(server) {}
+  }
+
+  @Test("the engine keeps the rules of all engines", arguments: EngineRule.allCases)
+  func rules(_ rule: EngineRule) async throws {
+    try await Self.run { make, _ in
+      let member = try await make("data")
+      let engine = try await member.win()
+      try await rule.check(engine)
+      await engine.close()
+      await member.close()
+    }
   }
 
   @Test("a standby has every write, truncation and drop, whether it followed all along or starts empty")

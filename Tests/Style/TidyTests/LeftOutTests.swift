@@ -1,0 +1,30 @@
+import Foundation
+import Testing
+
+/// `swift test` does not build the test targets that Package.swift lists as timed or as needing a server.
+@Suite struct LeftOutTests {
+  private static func listed(_ name: String) -> [String] {
+    let manifest = Tree.package.files.first { $0.path == "Package.swift" }?.text ?? ""
+    let list = manifest.matches(of: /let (\w+) = \[([^\]]*)\]/).first { $0.1 == name }?.2 ?? ""
+    return list.matches(of: /"(\w+)"/).map { String($0.1) }
+  }
+
+  private static let notice = """
+
+    swift test tries a tenth of the seeds of slow simulations, and leaves out these targets.
+      Tests/run also runs \(listed("timedTests").joined(separator: ", ")).
+      Tests/run --all also runs \(listed("serverTests").joined(separator: ", ")), and the tests in Python.
+    """
+
+  @Test("what swift test leaves out exists, has every end-to-end target, and is named when the run ends")
+  func leftOut() {
+    let leftOut = Set(Self.listed("timedTests") + Self.listed("serverTests"))
+    let suites = Tree.package.manifest.targets.filter { $0.kind == .test }
+    #expect(leftOut.isSubset(of: suites.map(\.name)))
+    #expect(leftOut.isSuperset(of: suites.filter { $0.folder.hasPrefix("Tests/EndToEnd/") }.map(\.name)))
+    #if !TESTS_RUN
+      // After the runner's last line: a skipped test's line would be one among thousands.
+      atexit { print(LeftOutTests.notice) }
+    #endif
+  }
+}

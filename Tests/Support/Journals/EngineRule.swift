@@ -1,0 +1,118 @@
+import Batch
+import Clockwork
+import Loop
+import Optimized
+import Testing
+
+@testable import Coordinator
+
+/// What every engine of the journal must do. `CoordinatorTests` checks memory and files, and
+/// `DatabaseTests` checks PostgreSQL.
+enum EngineRule: CaseIterable, Sendable {
+  case reads, cuts, drops, order, smallBesideLarge, looks
+
+  static let batch = UUIDv7("0197a000-0000-7000-8000-000000000001")!
+  static let log = LogID(batch, .results)
+
+  /// Call it on the engine's loop, with an engine that has no logs yet.
+  func check(_ engine: TestEngine) async throws {
+    switch self {
+    case .reads: await checkReads(engine)
+    case .cuts: await checkCuts(engine)
+    case .drops: await checkDrops(engine)
+    case .order: await checkOrder(engine)
+    case .smallBesideLarge: await checkSmallBesideLarge(engine)
+    case .looks: try await checkLooks(engine)
+    }
+  }
+
+  private func checkReads(_ engine: TestEngine) async {
+    engine.engine.create(Self.log)
+    var bytes: [UInt8] = []
+    for round in 0..<40 {
+      let record = [UInt8](count: 30_000) { $0 * 31 + round }
+      #expect(engine.engine.append(record, to: Self.log) == bytes.count)
+      bytes += record
+      #expect(engine.engine.end(of: Self.log) == bytes.count)
+      if round % 3 == 0 { await engine.makeDurable(Self.log) }
+      for (offset, count) in [(0, 100), (bytes.count - 10, 100), (bytes.count / 2, 70_000), (0, bytes.count)] {
+        let expected = Array(bytes[offset..<min(offset + count, bytes.count)])
+        #expect(await engine.read(Self.log, from: offset, count: count) == expected, "\(round) \(offset)")
+      }
+    }
+    #expect(await engine.read(Self.log, from: bytes.count, count: 10) == [])
+    #expect(engine.engine.byteCount == bytes.count)
+  }
+
+  private func checkCuts(_ engine: TestEngine) async {
+    engine.engine.create(Self.log)
+    engine.engine.append([1, 2, 3, 4, 5, 6], to: Self.log)
+    await engine.makeDurable(Self.log)
+    engine.engine.append([7, 8], to: Self.log)
+    engine.engine.cut(Self.log, at: 4) {}
+    #expect(engine.engine.append([9], to: Self.log) == 4)
+    await engine.makeDurable(Self.log)
+    #expect(await engine.read(Self.log, from: 0, count: 100) == [1, 2, 3, 4, 9])
+    #expect(engine.engine.pendingBytes == 0 && engine.engine.byteCount == 5)
+  }
+
+  private func checkDrops(_ engine: TestEngine) async {
+    for kind in LogID.Kind.allCases {
+      let log = LogID(Self.batch, kind)
+      engine.engine.create(log)
+      engine.engine.append(Array(repeating: 1, count: 1_000), to: log)
+    }
+    let isTold = Told()
+    engine.engine.makeDurable(Self.log) { isTold.count += 1 }
+    engine.engine.drop(Self.batch) {}
+    #expect(isTold.count == 1 && engine.engine.byteCount == 0)
+    #expect(await engine.read(Self.log, from: 0, count: 10) == nil)
+    engine.engine.create(Self.log)
+    #expect(engine.engine.end(of: Self.log) == 0)
+  }
+
+  private func checkOrder(_ engine: TestEngine) async {
+    engine.engine.create(Self.log)
+    let told = Told()
+    for number in 0..<20 {
+      engine.engine.append([UInt8(number)], to: Self.log)
+      engine.engine.makeDurable(Self.log) {
+        #expect(told.count == number)
+        told.count += 1
+      }
+    }
+    await engine.makeDurable(Self.log)
+    #expect(told.count == 20)
+  }
+
+  private func checkSmallBesideLarge(_ engine: TestEngine) async {
+    let other = LogID(UUIDv7("0197a000-0000-7000-8000-000000000002")!, .results)
+    for log in [Self.log, other] { engine.engine.create(log) }
+    let large = [UInt8](count: 24 << 20) { _ in 1 }
+    engine.engine.append(large, to: Self.log)
+    let told = Told()
+    engine.engine.makeDurable(Self.log) { told.count += 1 }
+    engine.engine.append([2], to: other)
+    await engine.makeDurable(other)
+    // Memory is done at once with all.
+    #expect(told.count == (engine.engine is MemoryEngine ? 1 : 0))
+    await engine.makeDurable(Self.log)
+    #expect(told.count == 1 && engine.engine.pendingBytes == 0)
+    #expect(await engine.read(Self.log, from: 0, count: large.count) == large)
+  }
+
+  private func checkLooks(_ engine: TestEngine) async throws {
+    engine.engine.create(Self.log)
+    engine.engine.append(Array(repeating: 1, count: 100_000), to: Self.log)
+    let (told, loop) = (Told(), engine.loop)
+    engine.engine.read(Self.log, from: 0, count: 100_000, look: { _ in loop.isCurrent }) { wasOnLoop in
+      #expect(!wasOnLoop && told.count == 0)
+      told.count += 1
+    }
+    engine.engine.read(Self.log, from: 0, count: 1, look: { $0?.count }) { count in
+      #expect(count == 1 && told.count == 1)
+      told.count += 1
+    }
+    try await engine.until { told.count == 2 }
+  }
+}

@@ -1,0 +1,11 @@
+/// The seeds that a slow simulation or property test tries.
+package enum Seeds {
+  /// All of them under `Tests/run`. `swift test` does not optimize the state machines, and tries the first tenth.
+  package static func of<Seed>(_ all: some Collection<Seed>) -> [Seed] {
+    #if TESTS_RUN
+      Array(all)
+    #else
+      Array(all.prefix(max(1, all.count / 10)))
+    #endif
+  }
+}
