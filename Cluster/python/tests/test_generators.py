@@ -6,6 +6,15 @@ from conftest import python
 HEAD = """
 import copy, dataclasses, functools, datetime, os, pickle, random, time, types
 import faker, numpy, ignareo, dice
+
+# As a library's code, these have no source to search.
+exec('''
+def check_random_state(seed):
+    return numpy.random.RandomState(seed) if seed is None or isinstance(seed, int) else seed
+
+def sampler(rng=None):
+    return types.SimpleNamespace(rng=numpy.random.default_rng(rng))
+''')
 from numpy.random import default_rng as new_rng
 from random import Random
 
@@ -62,6 +71,17 @@ def unrelated(n):
     local = faker.Faker()
     local.seed_instance(n)
 
+def sample(rng=None):
+    chosen = rng
+    return sampler(rng=chosen)
+
+def configured(options):
+    return sampler(rng=options["seed"])
+
+def free_sampler():
+    generator = numpy.random.Generator(numpy.random.PCG64())
+    return sampler(rng=generator)
+
 def assign():
     global assigned
     assigned = Random(1)
@@ -109,6 +129,13 @@ SEEDED = {
     "ee = Fixed()": "ee",
     "ff = Holder(); ff.use(Random(1))": "ff.value",
     "gg = Holder(); setattr(gg, 'value', Random(1))": "gg.value",
+    "hh = sampler(rng=42)": "hh.rng",
+    "ii = sampler(rng=FIXED)": "ii.rng",
+    "jj = sampler(rng=new_rng(1))": "jj.rng",
+    "kk = sample(1)": "kk.rng",
+    "mm = [sample(number) for number in range(2)]": "mm[0].rng",
+    "OPTIONS = {'seed': 3}; nn = sampler(rng=OPTIONS.get('seed'))": "nn.rng",
+    "ll = check_random_state(0)": "ll",
     "w = dice.seeded()": "w",
     "dice.late.seed(1)": "dice.late",
     "assign()": "assigned",
@@ -139,6 +166,14 @@ UNSEEDED = {
     "AA = Stored()": "AA.rng",
     "BB = faker.Faker('de_DE')": "BB.random",
     "CC = Holder(); CC.rng = Random(); CC.use(a.random())": "CC.rng",
+    "DD = sampler(rng=new_rng())": "DD.rng",
+    "EE = numpy.random.Generator(numpy.random.PCG64()); FF = sampler(rng=EE)": "FF.rng",
+    "GG = free_sampler()": "GG.rng",
+    "HH = sample(None)": "HH.rng",
+    "KK = sampler(rng=CONFIG.get('absent'))": "KK.rng",
+    "LL = configured(CONFIG)": "LL.rng",
+    "II = check_random_state(None)": "II",
+    "JJ = check_random_state(F)": "JJ",
     "S = types.SimpleNamespace(deep=[{'er': (new_rng(),)}])": "S.deep[0]['er'][0]",
     "T = functools.partial(draw, Random())": "T.args[0]",
     "'beside a seeded attribute'": "k.free",

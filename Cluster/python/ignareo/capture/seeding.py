@@ -15,11 +15,20 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import ModuleType
 from typing import Any
 
-from ignareo.capture.seed_arguments import ANY, CONSTRUCTORS, Path, SeedArguments, arguments_of, key_of
+from ignareo.capture.seed_arguments import (
+    ANY,
+    CONSTRUCTORS,
+    SEED_KEYWORDS,
+    UNKNOWN,
+    Parameters,
+    Path,
+    SeedArguments,
+    arguments_of,
+    key_of,
+)
 from ignareo.capture.sources import DEFINITIONS, dotted
 
 SEEDING_METHODS = re.compile(r"seed(_instance|_locale)?|set_?state")
-SEED_KEYWORDS = ("seed", "random_seed", "random_state")
 UNPICKLERS = re.compile(r"(\w*pickle|dill|joblib)\.loads?")
 """They restore a checkpoint, whose sequence continues."""
 DERIVING_METHODS = ("spawn", "jumped", "copy", "get", "pop", "values", "items")
@@ -59,15 +68,15 @@ class Seeding:
         self._calls = itertools.count()
         self._index(trees)
         for module, tree in trees.items():
-            _Scope(self, module, None, frozenset(), 0).visit(tree)
+            _Scope(self, module, None, UNKNOWN, 0).visit(tree)
 
-    def summary(self, module: str, definition: Any, depth: int, unset: frozenset[str] = frozenset()) -> Paths:
-        """What a body seeds, if the parameters in `unset` hold no seed. Each path starts with one of its variables."""
+    def summary(self, module: str, definition: Any, depth: int, parameters: Parameters = UNKNOWN) -> Paths:
+        """What a body seeds with such parameters. Each path starts with one of its variables."""
         if definition in self.variables and next(self._calls) > CALL_LIMIT:
             raise TooManyCalls
-        key = (definition, depth, unset)
+        key = (definition, depth, parameters)
         if key not in self._summaries and definition in self.variables and depth <= CALL_DEPTH:
-            scope = _Scope(self, module, definition, unset, depth)
+            scope = _Scope(self, module, definition, parameters, depth)
             scope.visit(ast.Module(definition.body, []))
             self._summaries[key] = frozenset(scope.locals)
         return self._summaries.get(key, NOTHING)
@@ -91,21 +100,23 @@ class Seeding:
         """A class calls its bases, and a keyword such as `random_state=` counts as a call of `seed`."""
         nodes = list(ast.walk(definition))
         callees = [*getattr(definition, "bases", ()), *(node.func for node in nodes if isinstance(node, ast.Call))]
-        scope = SeedArguments(functools.partial(self.value_of, module, ""), ())
+        scope = SeedArguments(functools.partial(self.value_of, module, ""))
         names = {name for one in callees for name in scope.names_of(one)}
-        return names | {"seed" for node in nodes if isinstance(node, ast.keyword) and node.arg in SEED_KEYWORDS}
+        keywords = {node.arg for node in nodes if isinstance(node, ast.keyword)}
+        may_seed = "check_random_state" in names or not keywords.isdisjoint((*SEED_KEYWORDS, "rng"))
+        return names | {"seed"} if may_seed else names
 
 
 class _Scope(ast.NodeVisitor):
     """A visit records what a node seeds, and returns the paths to what is seeded in its value."""
 
-    def __init__(self, search: Seeding, module: str, definition: Any, unset: frozenset[str], depth: int) -> None:
+    def __init__(self, search: Seeding, module: str, definition: Any, parameters: Parameters, depth: int) -> None:
         """A top level has no `definition`."""
         self._search = search
         self._module = module
         self._name = definition.name if definition else ""
         self._variables = search.variables[definition] if definition else set()
-        self._arguments = SeedArguments(self._value_of, unset)
+        self._arguments = SeedArguments(self._value_of, parameters)
         self._is_conditional = False
         self._depth = depth
         self._aliases: dict[str, set[Path]] = {}
@@ -196,7 +207,7 @@ class _Scope(ast.NodeVisitor):
             derived = WHOLE
         if definitions:
             derived |= self._call(node, definitions)
-        elif any(self._arguments.is_seed(one.value) for one in node.keywords if one.arg in SEED_KEYWORDS):
+        elif self._arguments.seeds_library(node):
             derived = WHOLE
         if SEEDING_METHODS.fullmatch(names[0]) and has_seed:
             self._record(self._places(receiver), WHOLE)
@@ -225,9 +236,12 @@ class _Scope(ast.NodeVisitor):
         receiver = [getattr(node.func, "value", ast.Constant(0))] if names[:1] in (["self"], ["cls"]) else []
         passed = dict(zip(names, (*receiver, *node.args))) | {one.arg or "": one.value for one in node.keywords}
         unset = (unset - passed.keys()) | {name for name, value in passed.items() if not self._arguments.is_seed(value)}
-        if "" in passed or any(isinstance(one, ast.Starred) for one in node.args):
-            unset = set()
-        summary = self._search.summary(module, function, self._depth + 1, frozenset(unset))
+        # A default belongs to another scope, so only a constant one can be judged here.
+        values = {name: default for name, default in given.items() if isinstance(default, ast.Constant)} | passed
+        numbers = frozenset(name for name, value in values.items() if self._arguments.is_number(value))
+        is_unpacked = "" in passed or any(isinstance(one, ast.Starred) for one in node.args)
+        parameters = UNKNOWN if is_unpacked else Parameters(frozenset(unset), numbers)
+        summary = self._search.summary(module, function, self._depth + 1, parameters)
         for name, value in passed.items():
             self._record(self._places(value), _below(summary, name))
         return summary
