@@ -115,6 +115,31 @@ def test_tasks_that_were_accepted_before_a_node_arrived_all_run(cluster, source,
     assert_others_are_served(main)
 
 
+def test_tiny_items_that_fit_are_accepted_and_run(cluster):
+    main = cluster(coordinator_flags=FLAGS)
+    assert {post(main, "/pools/text/items", ["x"] * 500)[0] for _ in range(12)} == {202}
+    batch, _, _ = open_producer(main, "pool")
+    until(lambda: status(main, batch)["ok"] == 6_000)
+    assert_others_are_served(main)
+
+
+@pytest.mark.parametrize("restarts", [False, True], ids=["live", "restarted"])
+def test_small_results_reserve_only_their_mean_size(cluster, restarts):
+    site, main = Site(), cluster(coordinator_flags=FLAGS)
+    task = {"task": "http", "args": {"url": site.url, "method": "PUT", "body": TEXT, "want": ["status"]}}
+    batch = submit(main, task, open=True)
+    assert post(main, f"{batch}/tasks", [task] * 99)[0] == 202
+    until(lambda: status(main, batch)["ok"] == 100)
+    if restarts:
+        main.restart_coordinator()
+    main.call(f"{batch}/pause", method="POST")
+    accepted = fill(main, f"{batch}/tasks", [task] * 20)
+    assert accepted * len(TEXT) > 0.65 * KEEP
+    main.call(f"{batch}/resume", method="POST")
+    until(lambda: status(main, batch)["ok"] == 100 + accepted)
+    assert_others_are_served(main)
+
+
 def test_items_without_a_batch_keep_space_for_their_tasks_and_results(cluster):
     main = cluster(coordinator_flags=FLAGS)
     accepted = fill(main, "/pools/text/items", [TEXT] * 20)

@@ -17,13 +17,15 @@ import Testing
     var random = SplitMix64(seed: seed)
     var writer = LogWriter(LogID(BatchRecoveryTests.id, .tasks))
     var (expected, unfinished) = (ExpectedResults(), [Int: Int]())
+    var resultCount = 0
     for _ in 0..<100 {
       let mark = writer.mark
       for _ in 0..<Int.random(in: 1...4, using: &random) {
         let payload = [UInt8](
           repeating: 0, count: Int.random(in: 0...1 << Int.random(in: 0...14, using: &random), using: &random))
-        unfinished[writer.total] = payload.count + 512
+        let start = writer.mark
         writer.appendNumbered { JournalRecord.item(number: 0, bytes: payload[...]).write(into: &$0) }
+        unfinished[start.total] = writer.mark.offset - start.offset
       }
       if let chunk = writer.takeChunk() { expected.update(with: chunk) }
       if Int.random(in: 0..<5, using: &random) == 0 {
@@ -32,12 +34,43 @@ import Testing
         unfinished = unfinished.filter { $0.key < mark.total }
       }
       let finished = unfinished.keys.sorted().shuffled(using: &random).prefix(2)
-      expected.update(with: LogChunk(log: writer.log, bytes: [], indexes: finished.map(UInt32.init)))
+      expected.update(with: Self.results(of: finished, bytesEach: 20_000))
+      resultCount += finished.count
       for index in finished { unfinished[index] = nil }
-      // A record's frame adds up to 4% to the smallest estimate.
-      let exact = unfinished.values.reduce(0, +)
-      #expect(abs(expected.bytes - exact) * 14 <= exact)
+      let exact = unfinished.values.reduce(0, +) + unfinished.count * (resultCount < 100 ? 256 : 512)
+      #expect(abs(expected.bytes - exact) * 16 <= exact)
     }
+  }
+
+  @Test(
+    "from 100 results on, their mean is the estimate, up to 512 bytes more than the tasks",
+    arguments: [(99, 90, 1_024 - 256), (100, 90, 90), (100, 900, 900), (100, 50_000, 1_024)])
+  func mean(results: Int, bytesEach: Int, estimate: Int) {
+    var expected = ExpectedResults()
+    for _ in 0..<results + 10 { expected.append(ExpectedResults.Size(taskBytes: 512)) }
+    expected.update(with: Self.results(of: 0..<results, bytesEach: bytesEach))
+    #expect(expected.bytes == 10 * estimate)
+  }
+
+  @Test("tasks that are larger than the finished ones add the difference to the mean")
+  func largerTasks() {
+    var expected = ExpectedResults()
+    for bytes in repeatElement(512, count: 100) + [1_536] { expected.append(ExpectedResults.Size(taskBytes: bytes)) }
+    expected.update(with: Self.results(of: 0..<100, bytesEach: 90))
+    #expect(expected.bytes == 90 + 1_024)
+  }
+
+  private static func results(of tasks: some Collection<Int>, bytesEach: Int) -> LogChunk {
+    let bytes = [UInt8](repeating: 0, count: tasks.count * bytesEach)
+    return LogChunk(log: LogID(BatchRecoveryTests.id, .results), bytes: bytes, indexes: tasks.map(UInt32.init))
+  }
+
+  @Test("a recovered batch knows the mean of its results")
+  func meanAfterRecovery() {
+    let logs = BatchRecoveryTests.logs(total: 220, results: Array(0..<200))
+    let results = logs.results.flatMap(\.self)
+    let expected = BatchRecoveryTests.recover(logs.tasks.flatMap(\.self), results).expectedResults.bytes
+    #expect(abs(expected - results.count / 10) * 20 <= expected)
   }
 
   @Test("a recovered batch expects results of its unfinished tasks only")
@@ -46,8 +79,8 @@ import Testing
       let logs = BatchRecoveryTests.logs(total: 4, results: results)
       return BatchRecoveryTests.recover(logs.tasks.flatMap(\.self), logs.results.flatMap(\.self)).expectedResults.bytes
     }
-    #expect((4 * 512...4 * 600).contains(expectedBytes(results: [])))
-    #expect((512...600).contains(expectedBytes(results: [3, 0, 2])))
+    #expect((4 * 256...4 * 344).contains(expectedBytes(results: [])))
+    #expect((256...344).contains(expectedBytes(results: [3, 0, 2])))
     #expect(expectedBytes(results: [3, 0, 2, 1]) == 0)
   }
 

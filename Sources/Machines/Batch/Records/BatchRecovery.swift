@@ -201,7 +201,7 @@ package struct BatchRecovery: Sendable {
     case .node(let number, let name)?:
       nodeNames[number] = name
       noteNode(number)
-    case .result(let result)?: add(result, at: offset)
+    case .result(let result)?: add(result, at: offset, bytes: RecordFrame.headBytes + payload.count)
     case .attempt(let index, let attempts, let detail)?:
       if isAccepted(index), seqs[index] == 0 { addAttempt(of: index, counted: attempts, Array(detail)) }
     case .sent(let shard, let node, let indexes, let history)?:
@@ -253,7 +253,7 @@ package struct BatchRecovery: Sendable {
   }
 
   /// The first result of a task counts.
-  private mutating func add(_ result: JournalRecord.ResultRecord, at offset: Int) {
+  private mutating func add(_ result: JournalRecord.ResultRecord, at offset: Int, bytes: Int) {
     let index = Int(result.index)
     guard isAccepted(index), seqs[index] == 0, Int(result.seq) > resultCount else {
       strays += 1
@@ -262,7 +262,7 @@ package struct BatchRecovery: Sendable {
     resultPlaces.note(Int(result.seq), at: offset)
     resultCount = Int(result.seq)
     seqs[index] = result.seq
-    expectedResults.finish(index)
+    expectedResults.finish(CollectionOfOne(result.index), recordBytes: bytes)
     sent[result.index] = nil
     growth.take(result)
     if !heard.isEmpty { heard[result.index] = nil }

@@ -1,7 +1,7 @@
 /// The bytes that batches and pools hold in the journal, and an estimate of those that they will still write.
 package struct Footprint: AdditiveArithmetic, Sendable {
   /// A result is assumed to be so much larger than its task.
-  static let resultOverhead = 512
+  static let resultOverhead = 256
   /// About the framing of a task or an item in its log.
   private static let recordOverhead = 32
 
@@ -22,9 +22,9 @@ package struct Footprint: AdditiveArithmetic, Sendable {
     reserved = Self.reserved(forItems: 1, recordBytes: stored)
   }
 
-  /// An item becomes a task, and that has a result.
+  /// An item becomes a task of about its size, and that has a result.
   package static func reserved(forItems count: Int, recordBytes: Int) -> Int {
-    2 * (recordBytes + count * resultOverhead)
+    2 * recordBytes + count * resultOverhead
   }
 
   package var total: Int { stored + reserved }
