@@ -70,6 +70,14 @@ import Testing
     #expect(target == "/batches")
   }
 
+  @Test("an HTTP version is text, but only for an http task", arguments: ["2", "1.1"])
+  func httpVersion(_ version: String) throws {
+    let flag = "http_version=\(version)"
+    let http = try sent("--task", "http", "--arg", "url=http://a/", "--arg", flag).0
+    #expect(http.contains(#""http_version":"\#(version)""#))
+    #expect(try sent("--task", "mine", "--arg", flag).0.contains(#""http_version":\#(version)"#))
+  }
+
   @Test("lists, tables and tasks in UTF-16 become tasks in UTF-8 on their way")
   func made() throws {
     let urls = ["http://a.example", "http://b/"].map { #"{"task":"http","id":"\#($0)","args":{"url":"\#($0)"}}"# }

@@ -104,7 +104,7 @@ enum CrawlFlags {
     let maxPages = try flags.integer("max-pages", in: 1...CrawlLimits.largestBound)
     let maxPagesPerSite = try flags.integer("max-pages-per-site", in: 1...CrawlLimits.largestBound)
     return .object { args in
-      for (key, text) in others { args.member(key, SourcePlan.argument(text)) }
+      for (key, text) in others { args.member(key, SourcePlan.httpArgument(key, text)) }
       if let credentials { args.object("auth") { $0.member("basic", credentials) } }
       if flags.has("follow") { args.member("follow", flags.texts("follow")) }
       args.object("crawl") { crawl in

@@ -75,7 +75,7 @@ struct SourcePlan: Sendable {
     }
     (order.skipsInvalid, order.defaults) = (flags.has("skip-invalid"), request.defaults)
     for (key, text) in order.format == .tasks ? try flags.pairs("arg") : [] {
-      let arguments = (order.defaults?["args"] ?? .null).setting(key, to: Self.argument(text))
+      let arguments = (order.defaults?["args"] ?? .null).setting(key, to: Self.httpArgument(key, text))
       order.defaults = (order.defaults ?? .null).setting("args", to: arguments)
     }
     if areURLs { (urls, order.format) = (flags.operands, .urls) }
@@ -113,7 +113,9 @@ struct SourcePlan: Sendable {
       for flag in ["template", "task"] where flags.has(flag) {
         throw flags.error(flag, "cannot be used with --curl, which defines the task")
       }
-      let arguments = try flags.pairs("arg").reduce(curl["args"]) { $0?.setting($1.key, to: argument($1.value)) }
+      let arguments = try flags.pairs("arg").reduce(curl["args"]) {
+        $0?.setting($1.key, to: httpArgument($1.key, $1.value))
+      }
       return try template(curl.setting("args", to: arguments), "curl", flags)
     }
     if let text = flags.text("template") {
@@ -134,7 +136,7 @@ struct SourcePlan: Sendable {
     let value = JSONValue.object { task in
       task.member("task", type)
       task.object("args") { args in
-        for (key, text) in arguments { args.member(key, argument(text)) }
+        for (key, text) in arguments { args.member(key, type == "http" ? httpArgument(key, text) : argument(text)) }
       }
     }
     return try template(value, "task", flags)
@@ -152,6 +154,11 @@ struct SourcePlan: Sendable {
       return .string(text)
     }
     return value
+  }
+
+  /// A version is text, although it looks like a number.
+  static func httpArgument(_ name: String, _ text: String) -> JSONValue {
+    name == "http_version" ? .string(text) : argument(text)
   }
 
   private static func value(_ text: String, _ flags: ScannedFlags) throws(UsageError) -> JSONValue {
