@@ -55,6 +55,7 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     ("<span class=MathJax_Preview>a_*</span><script type='math/tex; mode=display'>a_*</script>", "`a_*`"),
     ("$10/month* or US$ 99, $a*b$", #"$10/month\* or US$ 99, `$a*b$`"#),
     (#"$5* or $6, $$ - $$, $_A/$_B, C:\(x"#, #"$5\* or $6, $$ - $$, $\_A/$\_B, C:\\(x"#),
+    (#"C:\(x86) has \(b\) and \(c\\(d)\)"#, #"C:\\(x86) has `\(b\)` and `\(c\\(d)\)`"#),
   ])
   func formulasAreNotEscaped(page: String, expected: String) throws { #expect(try markdown(page) == expected) }
 

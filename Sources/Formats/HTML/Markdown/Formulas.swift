@@ -27,6 +27,8 @@ struct TeXScanner {
     while index < text.count {
       if !isEnvironment {
         if text.has("(" ~= opening ? ")" : "]", at: index + 1) { return index + 2 }
+        // The closing delimiter belongs to the later one, and this one is text, as in `C:\(x86)`.
+        if "(" ~= opening, index > start, text.has("(", at: index + 1) { return nil }
       } else if text.has(word: "\\begin{", at: index) {
         depth += 1
       } else if text.has(word: "\\end{", at: index) {
