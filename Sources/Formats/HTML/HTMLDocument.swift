@@ -16,6 +16,10 @@ package struct HTMLDocument: Sendable {
   let openElement: Node?
   /// Whether the XML parser has built it.
   private var isXML = false
+  /// As in `XMLTreeBuilder`.
+  private(set) var rangesWithCDATA: [Node: Range<Int>] = [:]
+  /// Nil in a page, where `xml:base` has no meaning.
+  private var xmlBases: XMLBases?
 
   /// - Parameters:
   ///   - isXML: for XHTML, whose `<script/>` is empty. By HTML's rules, it would hide the rest of the page.
@@ -31,9 +35,17 @@ package struct HTMLDocument: Sendable {
 
   /// Nil for XHTML, which needs HTML's rules for its scripts and tables.
   package init?(xml utf8: [UInt8]) throws(XMLError) {
-    guard let tree = try XMLTreeBuilder.build(utf8) else { return nil }
-    self.init(tree)
+    guard let built = try XMLTreeBuilder.build(utf8) else { return nil }
+    self.init(built.tree)
     isXML = true
+    rangesWithCDATA = built.rangesWithCDATA
+    xmlBases = XMLBases(of: self)
+  }
+
+  /// The HTML parser's tree of what is inside a node of XML.
+  init(_ utf8: [UInt8], isXML: Bool = false, inside node: Node, of xml: HTMLDocument, work: inout Int) {
+    self.init(utf8, isXML: isXML)
+    xmlBases = xml.xmlBases?.inside(node, of: xml, work: &work)
   }
 
   init(_ tree: NodeArena, links: PageLinks? = nil, openElement: Node? = nil) {
@@ -44,7 +56,9 @@ package struct HTMLDocument: Sendable {
   func edited(_ edit: (inout NodeArena) -> Void) -> HTMLDocument {
     var copy = tree
     edit(&copy)
-    return HTMLDocument(copy)
+    var document = HTMLDocument(copy)
+    document.xmlBases = xmlBases
+    return document
   }
 
   /// An upper bound of the IDs; some below it may belong to no node of the tree.
@@ -89,6 +103,9 @@ package struct HTMLDocument: Sendable {
     return base.flatMap { attribute(href, of: $0) }.map { String(decoding: $0, as: UTF8.self) }
   }
 
+  /// The `xml:base` attributes that apply to an element's URLs, from the outermost.
+  func bases(of element: Node, work: inout Int) -> [String] { xmlBases?.around(element, in: self, work: &work) ?? [] }
+
   /// The tree of the HTML that an element of a feed has as its text; nil for any other element.
   func embeddedHTML(in element: Node, work: inout Int) -> HTMLDocument? {
     guard isXML, let text = firstChild(of: element), text == lastChild(of: element),
@@ -99,7 +116,8 @@ package struct HTMLDocument: Sendable {
     let hasTags = source.withUnsafeBufferPointer {
       ["</", "/>", "<br", "<img ", "<p>"].contains(where: $0.contains(word:))
     }
-    return work >= 0 && (hasTags || CharacterReferences.decoded(source) != source) ? HTMLDocument(source) : nil
+    guard work >= 0, hasTags || CharacterReferences.decoded(source) != source else { return nil }
+    return HTMLDocument(source, inside: element, of: self, work: &work)
   }
 
   func children(of node: Node) -> some Sequence<Node> {

@@ -1,6 +1,6 @@
 /// A streaming parser for the XML of workbooks, sitemaps and feeds, in UTF-8.
 ///
-/// It checks that tags match. It refuses a DTD, so no entity can expand or refer to another file.
+/// It checks that tags match. It refuses or skips a DTD, so no entity can expand or refer to another file.
 package struct XMLScanner: Sendable {
   package enum Event: Equatable, Sendable {
     /// An empty element gives `start` and `end`.
@@ -19,10 +19,18 @@ package struct XMLScanner: Sendable {
   private var open: [XMLTag] = []
   private var closesEmptyElement = false
   private var hasRoot = false
+  private let skipsDoctype: Bool
   private let decode: (@Sendable (ArraySlice<UInt8>) -> [UInt8])?
+  /// Where the last event is in the input, if that was appended in one piece.
+  package private(set) var tokenRange = 0..<0
 
-  /// - Parameter decode: resolves the references in character data, in place of XML's own rules.
-  package init(decode: (@Sendable (ArraySlice<UInt8>) -> [UInt8])? = nil) { self.decode = decode }
+  /// - Parameters:
+  ///   - skipsDoctype: references to the entities that it declares then stay as they are written.
+  ///   - decode: resolves the references in character data, in place of XML's own rules.
+  package init(skipsDoctype: Bool = false, decode: (@Sendable (ArraySlice<UInt8>) -> [UInt8])? = nil) {
+    self.skipsDoctype = skipsDoctype
+    self.decode = decode
+  }
 
   /// The number of open elements, including one that has just started and excluding one that has just ended.
   package var depth: Int { open.count }
@@ -50,15 +58,16 @@ package struct XMLScanner: Sendable {
         throw .malformed("a tag or text exceeds the limit of \(Self.tokenBytes >> 20) MiB")
       }
       guard let end else { return nil }
-      let token = buffer[offset..<end]
+      tokenRange = offset..<end
       offset = end
-      if let event = try event(token) { return event }
+      if let event = try event(buffer[tokenRange]) { return event }
     }
     return nil
   }
 
   private static let cdata = Array("<![CDATA[".utf8)
   private static let comment = Array("<!--".utf8)
+  private static let instruction = Array("<?".utf8)
 
   /// The offset after the token at `offset`; nil while it is incomplete.
   private func tokenEnd() throws(XMLError) -> Int? {
@@ -75,7 +84,11 @@ package struct XMLScanner: Sendable {
         return end(of: "]]>", from: offset + Self.cdata.count)
       }
       guard rest.count >= Self.cdata.count else { return nil }
-      throw XMLError(message: "the document has a DTD (<!DOCTYPE>), which is not supported")
+      guard skipsDoctype else {
+        throw XMLError(message: "the document has a DTD (<!DOCTYPE>), which is not supported")
+      }
+      guard !hasRoot else { throw .malformed("a declaration follows the start of the root element") }
+      return doctypeEnd()
     default:
       var quote: UInt8?
       for index in rest.indices {
@@ -90,6 +103,29 @@ package struct XMLScanner: Sendable {
       }
       return nil
     }
+  }
+
+  /// Declarations nest inside a `DOCTYPE`. Their literals, comments and instructions may contain any angle brackets.
+  private func doctypeEnd() -> Int? {
+    var depth = 0
+    var next: Int? = offset
+    while let index = next, index < buffer.count {
+      next = index + 1
+      switch buffer[index] {
+      case UInt8(ascii: "\""): next = end(of: "\"", from: index + 1)
+      case UInt8(ascii: "'"): next = end(of: "'", from: index + 1)
+      case UInt8(ascii: "<") where buffer[index...].starts(with: Self.comment):
+        next = end(of: "-->", from: index + Self.comment.count)
+      case UInt8(ascii: "<") where buffer[index...].starts(with: Self.instruction):
+        next = end(of: "?>", from: index + Self.instruction.count)
+      case UInt8(ascii: "<"): depth += 1
+      case UInt8(ascii: ">"):
+        depth -= 1
+        if depth == 0 { return next }
+      default: break
+      }
+    }
+    return nil
   }
 
   /// The offset after the first such delimiter. The generic `firstRange(of:)` takes many times as long.

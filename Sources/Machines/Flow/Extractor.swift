@@ -30,7 +30,7 @@ struct Extractor {
       (matches, description) = (try Self.matches(of: pattern, in: text, limit, &variables), ("regex", pattern.text))
     case .css(let selector, let written, let page):
       let url = try page.flatMap { page throws(FlowFailure) in try variables.find(page)?.searchable }
-      let isXML = variables.kind(ofBody: reference).map { PageTrees.isXML(mediaType: $0.mediaType) } == true
+      let isXML = PageTrees.isXML(text, mediaType: variables.kind(ofBody: reference)?.mediaType)
       matches = try self.matches(of: selector, in: text, isXML: isXML, at: url, limit, &variables)
       (description, areJSON) = (("selector", written), selector.yieldsJSON)
     }
@@ -85,7 +85,9 @@ struct Extractor {
     }
     defer { parsed = (text, isXML, trees) }
     let base = url.map { BaseURL(page: String(decoding: $0, as: UTF8.self), declared: trees.primary.baseReference) }
-    let found = trees.values(of: selector, limit: limit, work: &variables.workLeft) { base?.resolve($0) ?? $0 }
+    let found = trees.values(of: selector, limit: limit, work: &variables.workLeft) {
+      base?.resolve($0, under: $1) ?? $0
+    }
     guard let matches = found else {
       throw FlowFailure(.tooLarge, "the selector takes too long on this page of \(text.count) bytes; simplify it")
     }

@@ -19,17 +19,18 @@ PAGE = "".join(f'<script type="application/ld+json">{script}</script>' for scrip
 )
 
 
-def feed(doctype=""):
+def feed(doctype="", media_type="application/rss+xml"):
     body = RSS.format(doctype=doctype).encode("latin-1")
-    return Site(lambda _: (200, body, {"Content-Type": "application/rss+xml"}))
+    return Site(lambda _: (200, body, {"Content-Type": media_type}))
 
 
 def shop():
     return Site(lambda _: (200, PAGE, {"Content-Type": "text/html"}))
 
 
-def test_the_recipe_for_a_feed():
-    site = feed()
+@pytest.mark.parametrize("media_type", ["application/rss+xml", "text/html", "application/octet-stream"])
+def test_the_recipe_for_a_feed(media_type):
+    site = feed('<!DOCTYPE rss SYSTEM "rss-0.91.dtd">', media_type)
     done = finish(start_recipe("Read a feed", site.url))
     assert done.returncode == 0 and "warning" not in done.stderr, done.stderr
     assert [(row["title"], row["link"], row["date"], row["text"]) for row in table("posts.csv")] == [
@@ -39,9 +40,22 @@ def test_the_recipe_for_a_feed():
 
 
 def test_a_feed_that_is_left_to_the_html_parser_warns():
-    done = ignareo("run", feed("<!DOCTYPE rss>").url, "--each", "item", "--extract", "date=pubDate")
+    done = ignareo("run", feed("<unclosed>").url, "--each", "item", "--extract", "date=pubDate")
     assert (done.returncode, [json.loads(line)["date"] for line in done.stdout.splitlines()]) == (0, ["Monday", None])
-    assert "was parsed as HTML" in done.stderr and "DTD" in done.stderr
+    assert "was parsed as HTML" in done.stderr and "not valid" in done.stderr
+
+
+def test_a_flow_reads_a_feed_with_its_base():
+    atom = '<feed xml:base="/blog/"><entry xml:base="2026/"><link href="tea"/><id><![CDATA[7]]></id></entry></feed>'
+    site = Site(lambda _: (200, atom, {"Content-Type": "text/html"}))
+    steps = [
+        {"get": site.url, "as": "feed"},
+        {"extract": {"link": {"from": "feed.body", "css": "link::url(href)"}}},
+        {"extract": {"id": {"from": "feed.body", "css": "id"}}},
+    ]
+    task = {"task": "flow", "args": {"steps": steps, "return": ["{{link}}", "{{id}}"]}}
+    done = ignareo("run", write("flow.ndjson", [json.dumps(task)]))
+    assert [result["value"] for result in results(done.stdout)] == [[site.url + "/blog/2026/tea", "7"]]
 
 
 def test_the_recipes_for_json():

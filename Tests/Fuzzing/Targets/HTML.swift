@@ -39,14 +39,16 @@ private func checkXML(_ text: String, on page: [UInt8]) {
   var (trees, work) = (PageTrees(xml: document, source: page), 1_000_000)
   guard let selector = try? Selector(text), selector.values(in: HTMLDocument(page), limit: 1, work: &work)?.count == 1
   else { return }
-  require(trees.values(of: selector, limit: 1, work: &work) { $0 } != [], "a selector has lost its match")
+  require(trees.values(of: selector, limit: 1, work: &work) { url, _ in url } != [], "a selector has lost its match")
 }
 
 /// Choosing the content never loses all of the text, and the steps bound the size.
 private func checkMarkdown(of page: [UInt8], isXML: Bool) {
   let (document, steps) = (HTMLDocument(page, isXML: isXML), 10_000_000)
   var work = steps
-  guard let content = MainContent(of: document, work: &work)?.markdown(work: &work, resolve: { $0 }) else { return }
+  guard let content = MainContent(of: document, work: &work)?.markdown(work: &work, resolve: { url, _ in url }) else {
+    return
+  }
   require(content.utf8.count <= 16 * (steps - work), "\(steps - work) steps wrote \(content.utf8.count) bytes")
   let whole = (try? Selector("body::markdown"))?.values(in: document, limit: 1, work: &work)?.first ?? ""
   let hasText = !whole.utf8.contains(UInt8(ascii: "!")) && whole.contains { $0.isASCII && $0.isLetter }

@@ -5,12 +5,14 @@ import XML
 func fuzzXML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let (whole, urls) = (events([bytes]), sitemap([bytes]))
+  let afterDoctype = events([bytes], skipsDoctype: true)
   for cut in [Cut.uneven, .single] {
     require(events(cut.pieces(bytes)) == whole, "pieces give other events")
+    require(events(cut.pieces(bytes), skipsDoctype: true) == afterDoctype, "pieces give another end of the DOCTYPE")
     require(sitemap(cut.pieces(bytes)) == urls, "pieces give other URLs")
   }
   var size = 0
-  for event in (try? whole.get()) ?? [] {
+  for event in (try? afterDoctype.get()) ?? [] {
     if case .text(let text) = event { size += text.count }
     if case .start(let tag) = event { size += (try? tag.attribute("r"))?.unicodeScalars.count ?? 0 }
   }
@@ -18,9 +20,9 @@ func fuzzXML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   return 0
 }
 
-private func events(_ pieces: [[UInt8]]) -> Result<[XMLScanner.Event], XMLError> {
+private func events(_ pieces: [[UInt8]], skipsDoctype: Bool = false) -> Result<[XMLScanner.Event], XMLError> {
   Result { () throws(XMLError) in
-    var (scanner, events) = (XMLScanner(), [XMLScanner.Event]())
+    var (scanner, events) = (XMLScanner(skipsDoctype: skipsDoctype), [XMLScanner.Event]())
     for piece in pieces {
       scanner.append(piece)
       while let event = try scanner.next() { events.append(event) }

@@ -9,7 +9,7 @@ private let links = "<a href=a>Extra one</a> <a href=b>Extra two</a>"
 private func content(_ page: String) throws -> String {
   var work = Int.max
   let content = MainContent(of: HTMLDocument(Array(page.utf8)), work: &work)
-  let markdown = content?.markdown(work: &work) { $0 }
+  let markdown = content?.markdown(work: &work) { url, _ in url }
   return try #require(markdown)
 }
 
@@ -151,10 +151,10 @@ private func content(_ page: String) throws -> String {
       """
     let (document, expected) = (HTMLDocument(Array(page.utf8)), "# Tea\n\nOne two three\n\nEnd")
     var work = Int.max
-    #expect(MainContent(of: document, work: &work)?.markdown(work: &work) { $0 } == expected)
+    #expect(MainContent(of: document, work: &work)?.markdown(work: &work) { url, _ in url } == expected)
     for selector in ["main", "main, div"] {
       let items = try #require(try Selector(selector).items(in: document, work: &work))
-      #expect(MainContent(items, work: &work)?.markdown(work: &work) { $0 } == expected)
+      #expect(MainContent(items, work: &work)?.markdown(work: &work) { url, _ in url } == expected)
     }
     #expect(try Selector("main").values(in: document, limit: 1, work: &work) == ["Tea Loading… End"])
   }

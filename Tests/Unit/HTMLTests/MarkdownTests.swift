@@ -4,8 +4,8 @@ import Testing
 private func markdown(_ page: String, selector: String = "body", work: Int = .max) throws -> String? {
   var work = work
   let document = HTMLDocument(Array("<!doctype html><body>\(page)".utf8))
-  return try Selector("\(selector)::markdown").values(in: document, limit: 1, work: &work) {
-    $0.contains(":") ? $0 : "http://h/\($0)"
+  return try Selector("\(selector)::markdown").values(in: document, limit: 1, work: &work) { url, _ in
+    url.contains(":") ? url : "http://h/\(url)"
   }?.first
 }
 
@@ -125,6 +125,6 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     let page = Array("<html><head><title/><script src='a'/></head><body><a href='b'/>c<br/><![CDATA[d]]></body>".utf8)
     var work = Int.max
     let content = MainContent(of: HTMLDocument(page, isXML: true), work: &work)
-    #expect(content?.markdown(work: &work) { $0 } == "c  \nd")
+    #expect(content?.markdown(work: &work) { url, _ in url } == "c  \nd")
   }
 }

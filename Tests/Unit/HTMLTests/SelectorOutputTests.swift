@@ -5,7 +5,7 @@ import Testing
 private func select(_ selector: String, _ page: String) throws -> [String] {
   var work = Int.max
   let document = HTMLDocument(Array(page.utf8))
-  return try #require(try Selector(selector).values(in: document, limit: .max, work: &work) { "<\($0)>" })
+  return try #require(try Selector(selector).values(in: document, limit: .max, work: &work) { url, _ in "<\(url)>" })
 }
 
 @Suite struct SelectorOutputTests {

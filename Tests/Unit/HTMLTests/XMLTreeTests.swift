@@ -20,11 +20,12 @@ private func trees(_ text: String) throws -> PageTrees {
 /// For each item, the first value of each field.
 private func rows(_ each: String, _ fields: [String], in text: String) throws -> [[String?]] {
   var (trees, work) = (try trees(text), Int.max)
-  let selectors = try fields.map(ItemSelector.init)
-  let found = try #require(trees.items(try Selector(each), for: selectors, work: &work))
-  var searches = zip(selectors, found).map { ItemSearch($0, in: $1, limit: 1) }
-  return found[0].elements.indices.map { item in
-    searches.indices.map { searches[$0].values(of: found[$0].elements[item], work: &work)?.first }
+  let columns = try fields.map { ItemRows.Field(try ItemSelector($0), limit: 1) }
+  var rows = try #require(trees.rows(try Selector(each), fields: columns, work: &work))
+  return (0..<rows.count).map { row in
+    fields.indices.map { field in
+      rows.values(field: field, row: row, work: &work) { ($1 + [$0]).joined(separator: "+") }?.first
+    }
   }
 }
 
@@ -40,7 +41,7 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
   ])
   func selectors(selector: String, expected: [String]) throws {
     var (trees, work) = (try trees(feed), Int.max)
-    #expect(trees.values(of: try Selector(selector), limit: .max, work: &work) { $0 } == expected)
+    #expect(trees.values(of: try Selector(selector), limit: .max, work: &work) { url, _ in url } == expected)
   }
 
   @Test func eachFieldOfAnItemUsesTheTreeInWhichItMatches() throws {
@@ -55,10 +56,69 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
 
   @Test func itemsOfDifferentTreesAreNotMixed() throws {
     let text = "<r><e><n>1</n><![CDATA[<p><b>x</b>]]><title/></e><e><n>2</n></e></r>"
-    #expect(try rows("e", ["n", "b"], in: text) == [["1", nil], ["2", nil]])
+    #expect(try rows("e", ["n", "b"], in: text) == [["1", "x"], ["2", nil]])
+  }
+
+  @Test(arguments: [("b", false), ("tbody", true)])
+  func aFieldThatOnlyOtherItemsHaveIsReported(field: String, isLost: Bool) throws {
+    let text = "<r><e><![CDATA[<p><b>x</b>]]></e><e><table><tr/></table><title/></e><e/></r>"
     var (trees, work) = (try trees(text), Int.max)
-    _ = trees.items(try Selector("e"), for: [try ItemSelector("b")], work: &work)
-    #expect(trees.hasLostField)
+    _ = trees.rows(try Selector("e"), fields: [ItemRows.Field(try ItemSelector(field), limit: 1)], work: &work)
+    #expect(trees.hasLostField == isLost)
+  }
+
+  @Test func anItemWithoutAMatchIsSearchedAsHTML() throws {
+    let items = [
+      "<media:thumbnail url='a'/><d><![CDATA[<p><img src=no>]]></d>", "<d><![CDATA[<p><div>Open]]></d>",
+      "<d><![CDATA[<p><img src=b></p>]]></d>", "<d><![CDATA[<img src=c>]]></d>", "<d>&lt;img src=text&gt;</d>",
+    ]
+    let text = "<rss>\(items.map { "<item>\($0)</item>" }.joined())</rss>"
+    let found = try rows("item", [#"media\:thumbnail::attr(url), img::attr(src)"#], in: text)
+    #expect(found == [["a"], [nil], ["b"], ["c"], [nil]])
+  }
+
+  @Test func anEmptyElementTakesNoValueFromItsSiblingInAnItemWithCDATA() throws {
+    let text = "<f><e><by><n>Ann</n></by></e><e><by/><with><n>Bob</n></with><d><![CDATA[<p>]]></d></e></f>"
+    #expect(try rows("e", ["by n"], in: text) == [["Ann"], [nil]])
+  }
+
+  @Test func htmlInCDATADoesNotStandInForAnElementOfTheFeed() throws {
+    let html = "<![CDATA[<svg><title>Icon</title></svg><details><summary>More</summary></details><img src=a>]]>"
+    let text =
+      "<f><e><title>A</title><summary>B</summary></e><e><d>\(html)</d></e><e><summary>\(html)</summary></e></f>"
+    let found = try rows("e", ["title", "summary::own-text", "summary img::attr(src)"], in: text)
+    #expect(found.map { $0[0] } == ["A", nil, nil] && found[1][1] == nil && found[2][2] == "a")
+  }
+
+  @Test func theBaseOfAnEmptyElementEndsWithIt() throws {
+    let text = "<f xml:base='f'><e><summary xml:base='no'/><d><![CDATA[<p><img src=a>]]></d></e></f>"
+    #expect(try rows("e", ["img::url(src)"], in: text) == [["f+a"]])
+  }
+
+  @Test func urlsHaveTheBasesAroundThem() throws {
+    let text = """
+      <feed xml:base="f"><entry xml:base="e"><link xml:base="l" href="1"/><id href="2"/>
+      <summary xml:base="s">&lt;a href="3">a&lt;/a></summary><body><p xml:base="p"><a href="4">a</a></p></body>
+      <content xml:base="c"><![CDATA[<p><img src=5>]]></content></entry>
+      <entry><link href="6"/><content><![CDATA[<img src=7>]]></content></entry></feed>
+      """
+    let fields = ["link::url(href)", "id::url(href)", "summary::markdown", "body::markdown", "img::url(src)"]
+    let found = try rows("entry", fields, in: text)
+    #expect(
+      found == [["f+e+l+1", "f+e+2", "[a](f+e+s+3)", "[a](f+e+p+4)", "f+e+c+5"], ["f+6", nil, nil, nil, "f+7"]])
+  }
+
+  @Test func aPageHasNoXMLBase() throws {
+    var (trees, work) = (PageTrees(html: HTMLDocument(Array("<p xml:base=b><a href=1>".utf8))), Int.max)
+    #expect(trees.values(of: try Selector("a::url(href)"), limit: 1, work: &work) { $1.joined() + $0 } == ["1"])
+  }
+
+  @Test(arguments: [
+    "<!DOCTYPE a>", #"<!DOCTYPE a PUBLIC "-//A>//EN" 'file:///a.dtd'>"#,
+    #"<!DOCTYPE a [<!-- it's > --><?p "> ?><!ENTITY e "]><b>'"><!ENTITY f SYSTEM "file:///f"> %g; ]>"#,
+  ])
+  func aDoctypeIsSkippedAndExpandsNothing(doctype: String) throws {
+    #expect(try rows("a", ["link"], in: doctype + "<a><link>&e;&f;&amp;</link></a>") == [["&e;&f;&"]])
   }
 
   @Test(arguments: [
@@ -68,14 +128,29 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
     #expect(try rows("a", ["::markdown"], in: "<a>\(text)</a>") == [[expected]])
   }
 
-  @Test(arguments: ["<!DOCTYPE a><a/>", "<a><b></a>", "<a>", "<a b=c/>", "<a b/>", "<a b c='d'/>", "<a ='b'/>", ""])
+  @Test(arguments: [
+    "<!DOCTYPE a [<a/>", "<a><!DOCTYPE a></a>", "<a><b></a>", "<a>", "<a b=c/>", "<a b/>", "<a b c='d'/>", "<a ='b'/>",
+    "",
+  ])
   func whatIsNotXMLIsRefused(text: String) {
     #expect(throws: XMLError.self) { try HTMLDocument(xml: Array(text.utf8)) }
   }
 
   @Test func xhtmlIsLeftToTheHTMLParser() throws {
-    #expect(try HTMLDocument(xml: Array("<html><body/></html>".utf8)) == nil)
-    let types = ["text/xml", "application/atom+xml", "application/xhtml+xml", "text/html"]
-    #expect(types.map(PageTrees.isXML) == [true, true, false, false])
+    #expect(try HTMLDocument(xml: Array("<!DOCTYPE html><html><body/></html>".utf8)) == nil)
+  }
+
+  @Test(arguments: [
+    ("<rss>", true, true), ("\u{FEFF}\n<?xml?><!-- <a> --><!DOCTYPE feed [<!ENTITY a 'b'>]><feed>", true, true),
+    ("<rdf:RDF xmlns:rdf='r'>", true, true), ("<?xml version='1.0'?><rows>", true, false), ("<rows>", false, false),
+    ("<!DOCTYPE html><html><rss>", false, false), ("Use <rss>.", false, false), ("<feedback>", false, false),
+  ])
+  func theStartAndTheTypeChooseTheParser(start: String, underOtherTypes: Bool, underHTML: Bool) {
+    func verdicts(_ types: String?...) -> Set<Bool> {
+      Set(types.map { PageTrees.isXML(Array(start.utf8), mediaType: $0) })
+    }
+    #expect(verdicts("text/xml", "application/atom+xml") == [true])
+    #expect(verdicts("text/plain", "application/octet-stream", nil) == [underOtherTypes])
+    #expect(verdicts("text/html", "application/xhtml+xml") == [underHTML])
   }
 }

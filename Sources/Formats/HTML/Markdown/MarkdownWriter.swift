@@ -108,7 +108,8 @@ struct MarkdownWriter {
     case .superscript: return begin(.superscript)
     case .subscript: return begin(.subscript)
     case .code: return begin(.code)
-    case .link: return url(document.attribute(.href, of: node), resolve).map { begin(.link($0)) } ?? .nothing
+    case .link:
+      return url(document.attribute(.href, of: node), of: node, resolve).map { begin(.link($0)) } ?? .nothing
     case .image:
       guard let url = imageURL(of: node, resolve) else { return nil }
       let description = document.attribute(.alt, of: node) ?? []
@@ -156,14 +157,14 @@ struct MarkdownWriter {
         if reference.last == UInt8(ascii: ",") { reference.removeLast() }
       }
       // An empty link leads to its page, whereas an empty image is none.
-      if !reference.isEmpty, let url = url(reference, resolve) { return url }
+      if !reference.isEmpty, let url = url(reference, of: node, resolve) { return url }
     }
     return nil
   }
 
-  private mutating func url(_ reference: ArraySlice<UInt8>?, _ resolve: URLResolver) -> String? {
+  private mutating func url(_ reference: ArraySlice<UInt8>?, of node: Node, _ resolve: URLResolver) -> String? {
     guard let reference, reference.isLinkable else { return nil }
-    let url = resolve(String(decoding: reference, as: UTF8.self))
+    let url = resolve(String(decoding: reference, as: UTF8.self), document.bases(of: node, work: &work))
     work -= SelectorOutput.urlSteps + reference.count + url.utf8.count
     return url.utf8.isLinkable ? url : nil
   }

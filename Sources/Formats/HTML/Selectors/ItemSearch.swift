@@ -64,8 +64,9 @@ package struct ItemSearch {
   }
 
   /// In document order. Subtracts its steps from `work`, and returns nil when that is used up.
-  package mutating func values(of item: HTMLDocument.Node, work: inout Int, resolve: URLResolver = { $0 }) -> [String]?
-  {
+  package mutating func values(
+    of item: HTMLDocument.Node, work: inout Int, resolve: URLResolver = { reference, _ in reference }
+  ) -> [String]? {
     let values = values(of: item, from: selector.firstSteps, work: &work, resolve)
     guard values?.isEmpty == true, selector.fallbackSteps != 0 else { return values }
     return self.values(of: item, from: selector.fallbackSteps, work: &work, resolve)

@@ -1,8 +1,13 @@
+import XML
+
 /// The trees of a response in which selectors look.
 ///
 /// XML has two. A selector that matches nothing in its own tree is tried in the one that the HTML parser builds, which
 /// has a `body`, and the elements inside CDATA.
 package struct PageTrees {
+  /// The root element of a feed starts within so many bytes.
+  private static let prologBytes = 4 << 10
+
   package let primary: HTMLDocument
   /// Nil unless `primary` is the tree of this XML.
   private let source: [UInt8]?
@@ -15,9 +20,20 @@ package struct PageTrees {
 
   package init(xml: HTMLDocument, source: [UInt8]) { (primary, self.source) = (xml, source) }
 
+  /// Whether selectors try the XML parser for this text. Many servers send feeds as `text/html` or `text/plain`, and
+  /// many HTML pages begin with an XML declaration.
+  ///
   /// - Parameter mediaType: in lower case, without parameters.
-  package static func isXML(mediaType: String) -> Bool {
-    (mediaType.hasSuffix("/xml") || mediaType.hasSuffix("+xml")) && mediaType != "application/xhtml+xml"
+  package static func isXML(_ text: [UInt8], mediaType: String?) -> Bool {
+    let isHTML = mediaType == "text/html" || mediaType == "application/xhtml+xml"
+    if !isHTML, let mediaType, mediaType.hasSuffix("/xml") || mediaType.hasSuffix("+xml") { return true }
+    let prolog = text.prefix(prologBytes).trimmingPrefix("\u{FEFF}".utf8).drop(while: \.isSpace)
+    guard prolog.first == UInt8(ascii: "<") else { return false }
+    if !isHTML, prolog.starts(with: "<?xml".utf8) { return true }
+    var scanner = XMLScanner(skipsDoctype: true)
+    scanner.append(Array(prolog))
+    guard case .start(let root)? = try? scanner.next() else { return false }
+    return root.name.equals("rss") || root.name.equals("feed") || root.name.equals("rdf:rdf")
   }
 
   /// Whether XML has text that the HTML parser would lose. It reads most other XML as it is meant.
@@ -28,30 +44,33 @@ package struct PageTrees {
   /// As `Selector.values`.
   package mutating func values(of selector: Selector, limit: Int, work: inout Int, resolve: URLResolver) -> [String]? {
     let values = selector.values(in: primary, limit: limit, work: &work, resolve: resolve)
-    guard source != nil, let values, !selector.groups.map(\.output).match(values), let html = fallback() else {
-      return values
-    }
+    guard source != nil, let values, !selector.groups.map(\.output).match(values), let html = fallback(work: &work)
+    else { return values }
     return selector.values(in: html, limit: limit, work: &work, resolve: resolve).map { $0.isEmpty ? values : $0 }
   }
 
-  /// For each field, the items in which to search it. All have as many elements. Nil when `work` is used up.
-  package mutating func items(_ selector: Selector, for fields: [ItemSelector], work: inout Int) -> [PageItems]? {
+  /// Nil when `work` is used up.
+  package mutating func rows(_ selector: Selector, fields: [ItemRows.Field], work: inout Int) -> ItemRows? {
     guard let items = selector.items(in: primary, work: &work) else { return nil }
-    var chosen = fields.map { _ in items }
-    guard source != nil else { return chosen }
-    let unmatched = fields.indices.filter { !Self.matches(fields[$0], in: items, work: &work) }
-    guard !unmatched.isEmpty, let html = fallback() else { return chosen }
+    var rows = ItemRows(items, fields: fields, source: source)
+    guard source != nil else { return rows }
+    let unmatched = fields.indices.filter { !Self.matches(fields[$0].selector, in: items, work: &work) }
+    guard !unmatched.isEmpty, let html = fallback(work: &work) else { return rows }
     guard let others = selector.items(in: html, work: &work) else { return nil }
-    guard !items.elements.isEmpty else { return fields.map { _ in others } }
-    for index in unmatched where Self.matches(fields[index], in: others, work: &work) {
+    guard !items.elements.isEmpty else { return ItemRows(others, fields: fields, source: nil) }
+    for index in unmatched where Self.matches(fields[index].selector, in: others, work: &work) {
       // Otherwise a row could get the field of another item.
-      if others.elements.count == items.elements.count { chosen[index] = others } else { hasLostField = true }
+      if others.elements.count == items.elements.count {
+        rows.search(field: index, in: others)
+      } else if !(0..<rows.count).contains(where: { rows.hasMatchInCDATA(field: index, row: $0, work: &work) }) {
+        hasLostField = true
+      }
     }
-    return chosen
+    return rows
   }
 
-  private mutating func fallback() -> HTMLDocument? {
-    if html == nil, let source { html = HTMLDocument(source) }
+  private mutating func fallback(work: inout Int) -> HTMLDocument? {
+    if html == nil, let source { html = HTMLDocument(source, inside: 0, of: primary, work: &work) }
     return html
   }
 

@@ -35,9 +35,9 @@ package struct Selector: Sendable {
 
   /// In document order, at most `limit`. Subtracts its steps from `work`, and returns nil when that is used up, or at
   /// the content of an element that is still open.
-  package func values(in document: HTMLDocument, limit: Int, work: inout Int, resolve: URLResolver = { $0 })
-    -> [String]?
-  {
+  package func values(
+    in document: HTMLDocument, limit: Int, work: inout Int, resolve: URLResolver = { reference, _ in reference }
+  ) -> [String]? {
     let values = values(of: groups, in: document, limit: limit, work: &work, resolve)
     // After the start of a page, a descendant may still follow.
     guard values?.isEmpty == true, !fallback.isEmpty, document.openElement == nil else { return values }

@@ -1,7 +1,9 @@
 import JSON
 
 /// Makes a URL of a page absolute. The caller provides it, because it depends on the page's own URL and charset.
-package typealias URLResolver = (_ reference: String) -> String
+///
+/// `bases` are the `xml:base` attributes around the reference. Each is relative to the one before it.
+package typealias URLResolver = (_ reference: String, _ bases: [String]) -> String
 
 /// A selector's pseudo-element, which chooses the value of a matching element.
 enum SelectorOutput: Equatable, Sendable {
@@ -50,7 +52,7 @@ enum SelectorOutput: Equatable, Sendable {
       matcher.work -= bytes.count
       let text = String(decoding: bytes, as: UTF8.self)
       guard isURL else { return text }
-      let url = resolve(text)
+      let url = resolve(text, matcher.document.bases(of: element, work: &matcher.work))
       matcher.work -= Self.urlSteps + url.utf8.count
       return url
     }

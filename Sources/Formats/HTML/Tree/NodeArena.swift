@@ -55,6 +55,9 @@ struct NodeArena: Sendable {
     return nil
   }
 
+  /// No selector with a name matches it afterwards.
+  mutating func removeName(of element: Node) { records[Int(element)].name = NameID(index: -1) }
+
   mutating func makeElement(_ name: NameID, attributes: Range<Int>) -> Node {
     add(Record(name: name, content: Extent(attributes), kind: .element))
   }

@@ -4,33 +4,41 @@ import XML
 ///
 /// References are decoded by HTML's rules, because feeds use `&nbsp;` and `&#146;` without declaring them.
 struct XMLTreeBuilder {
-  private var tree = NodeArena()
+  private(set) var tree = NodeArena()
+  /// Where the elements that contain a CDATA section, at any depth, are in the source.
+  private(set) var rangesWithCDATA: [Node: Range<Int>] = [:]
   private var current: Node = 0
+  /// The offsets of the open elements' start tags.
+  private var openOffsets: [Int] = []
+  private var lastCDATAOffset = -1
   /// The attributes that the latest start tag has had so far, to drop duplicates.
   private var attributeNames: Set<NameID> = []
 
   /// Nil for XHTML.
-  static func build(_ source: [UInt8]) throws(XMLError) -> NodeArena? {
+  static func build(_ source: [UInt8]) throws(XMLError) -> XMLTreeBuilder? {
     var builder = XMLTreeBuilder()
-    var scanner = XMLScanner { text in
+    var scanner = XMLScanner(skipsDoctype: true) { text in
       var decoded: [UInt8] = []
       _ = text.withUnsafeBufferPointer { TextDecoder.attribute.decode($0, into: &decoded) }
       return decoded
     }
     scanner.append(source.count > Limits.inputBytes ? Array(source[..<Limits.inputBytes]) : source)
     while let event = try scanner.next() {
+      let token = scanner.tokenRange
       switch event {
       case .start(let tag) where builder.current == 0 && tag.name.equals("html"): return nil
-      case .start(let tag): try builder.open(tag)
-      case .end: builder.current = builder.tree[builder.current].parent
-      case .text(let text): builder.append(text)
+      case .start(let tag): try builder.open(tag, at: token.lowerBound)
+      case .end: builder.close(at: token.upperBound)
+      case .text(let text):
+        if "<" ~= source[token.lowerBound] { builder.lastCDATAOffset = token.lowerBound }
+        builder.append(text)
       }
     }
     try scanner.end()
-    return builder.tree
+    return builder
   }
 
-  private mutating func open(_ tag: XMLTag) throws(XMLError) {
+  private mutating func open(_ tag: XMLTag, at offset: Int) throws(XMLError) {
     let first = tree.attributes.count
     attributeNames.removeAll()
     try tag.forEachAttribute { name, value in
@@ -43,6 +51,13 @@ struct XMLTreeBuilder {
     let element = tree.makeElement(name, attributes: first..<tree.attributes.count)
     tree.insert(element, at: .init(parent: current))
     current = element
+    openOffsets.append(offset)
+  }
+
+  private mutating func close(at end: Int) {
+    let start = openOffsets.removeLast()
+    if lastCDATAOffset > start { rangesWithCDATA[current] = start..<end }
+    current = tree[current].parent
   }
 
   private mutating func append(_ text: [UInt8]) {

@@ -34,15 +34,15 @@ package struct ItemSelectors: Sendable {
     from trees: inout PageTrees, into object: inout JSONWriter, bytes: Int, work: Int, resolve: URLResolver
   ) throws(SelectionTooLarge) {
     var (bytesLeft, work) = (bytes, work)
-    guard let found = trees.items(items, for: fields.map(\.selector), work: &work) else {
+    let columns = fields.map { ItemRows.Field($0.selector, limit: $0.limit) }
+    guard var rows = trees.rows(items, fields: columns, work: &work) else {
       throw SelectionTooLarge(outOfStepsAt: FetchArgument.each.pointer)
     }
-    var searches = zip(fields, found).map { ItemSearch($0.selector, in: $1, limit: $0.limit) }
     try object.array(Self.field) { list throws(SelectionTooLarge) in
-      for item in found[0].elements.indices {
+      for item in 0..<rows.count {
         try list.item { row throws(SelectionTooLarge) in
           for (index, field) in fields.enumerated() {
-            let values = searches[index].values(of: found[index].elements[item], work: &work, resolve: resolve)
+            let values = rows.values(field: index, row: item, work: &work, resolve: resolve)
             try field.write(values, areJSON: field.selector.yieldsJSON, into: &row, bytesLeft: &bytesLeft)
           }
         }

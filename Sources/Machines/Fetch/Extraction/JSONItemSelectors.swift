@@ -25,7 +25,7 @@ package struct JSONItemSelectors: Sendable {
     throws(SelectionTooLarge)
   {
     var (bytesLeft, work) = (bytes, work)
-    guard let found = trees.values(of: items, limit: 1, work: &work, resolve: { $0 }) else {
+    guard let found = trees.values(of: items, limit: 1, work: &work, resolve: { reference, _ in reference }) else {
       throw SelectionTooLarge(outOfStepsAt: FetchArgument.each.pointer)
     }
     let array = found.first.map { JSONValue(trusted: ArraySlice($0.utf8)) } ?? .null

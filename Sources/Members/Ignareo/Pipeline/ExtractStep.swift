@@ -12,8 +12,8 @@ struct ExtractStep: PageStep {
   func apply(to page: Page, _ output: inout PageOutput) throws {
     if extraction.hasItems, page.response.head.isPage { try page.refuseTruncated(losing: "items") }
     var trees = try xmlTrees(of: page, &output) ?? PageTrees(html: page.document(for: extraction.fields))
-    let resolve = extraction.hasURLs ? try page.resolver(for: trees.primary) : { $0 }
-    let size = try page.text()?.count ?? 0
+    let resolve = extraction.hasURLs ? try page.resolver(for: trees.primary) : { reference, _ in reference }
+    let size = try page.text()?.count ?? page.response.body.count
     let fields = try page.select(steps: extraction.steps) { work throws(SelectionTooLarge) in
       try extraction.select(from: &trees, pageBytes: size, work: work, resolve: resolve)
     }
@@ -31,7 +31,9 @@ struct ExtractStep: PageStep {
 
   /// Nil for a page that is left to the HTML parser.
   private func xmlTrees(of page: Page, _ output: inout PageOutput) throws -> PageTrees? {
-    guard page.response.head.mediaType.map(PageTrees.isXML) == true, let text = try page.text() else { return nil }
+    guard let text = try page.xmlText(), PageTrees.isXML(text, mediaType: page.response.head.mediaType) else {
+      return nil
+    }
     // XML takes longer than HTML, and may be parsed as both.
     if text.count > Limits.answerReadAtOnce / 4 { try page.leaveLoop() }
     do { return try HTMLDocument(xml: text).map { PageTrees(xml: $0, source: text) } } catch {

@@ -38,7 +38,7 @@ struct MarkdownStep: PageStep {
   private func resolver(for document: HTMLDocument, of page: Page) throws -> URLResolver {
     let resolve = try page.resolver(for: document)
     let masks = page.masks.filter { $0.matches(page.response.url) }
-    return masks.isEmpty ? resolve : { masks.reduce(resolve($0)) { $1.text($0) } }
+    return masks.isEmpty ? resolve : { masks.reduce(resolve($0, $1)) { $1.text($0) } }
   }
 
   /// Markdown stays as it is, and other text becomes a code block.

@@ -105,6 +105,15 @@ final class Page: @unchecked Sendable {
     }
   }
 
+  /// `text()`, unless that is not UTF-8 and its type names no charset, but an XML declaration does.
+  func xmlText() throws -> [UInt8]? {
+    let (text, type) = (try text(), response.headers.firstValue("content-type") ?? [])
+    guard response.body.starts(with: "<?xml".utf8), response.head.mediaType?.hasSuffix("xml") == false,
+      CharsetName.value(of: "charset", in: type) == nil, text != response.body
+    else { return text }
+    return try decode(BodyText.of(response.body, type: ArraySlice("application/xml".utf8)))
+  }
+
   /// `text()` by the charset rules of JSON.
   func jsonText() throws -> [UInt8]? {
     if let cachedJSONText { return cachedJSONText }
@@ -137,7 +146,7 @@ final class Page: @unchecked Sendable {
   func resolver(for document: HTMLDocument) throws -> URLResolver {
     let base = BaseURL(page: response.url, declared: document.baseReference)
     guard let encodingQuery = try QueryCharset(of: self)?.encoder else { return base.resolve }
-    return { base.resolve(encodingQuery($0)) }
+    return { base.resolve(encodingQuery($0), under: $1) }
   }
 
   /// For a step whose result would look complete without the end of the page.
@@ -154,7 +163,10 @@ final class Page: @unchecked Sendable {
   private var isXHTML: Bool { response.head.mediaType == "application/xhtml+xml" }
 
   private func decode(isJSON: Bool) throws -> [UInt8]? {
-    let text = BodyText.of(response.body, type: response.headers.firstValue("content-type"), isJSON: isJSON)
+    try decode(BodyText.of(response.body, type: response.headers.firstValue("content-type"), isJSON: isJSON))
+  }
+
+  private func decode(_ text: BodyText) throws -> [UInt8]? {
     if text.needsTable { try leaveLoop() }
     return text.decode(response.body)
   }

@@ -17,5 +17,10 @@ package struct BaseURL: Sendable {
   package func url(of reference: String) -> ParsedURL? { ParsedURL(reference, base: url) }
 
   /// As in a browser, an invalid reference stays as it is.
-  package func resolve(_ reference: String) -> String { self.url(of: reference)?.text ?? reference }
+  ///
+  /// - Parameter bases: the `xml:base` attributes around it, from the outermost. An invalid one is ignored.
+  package func resolve(_ reference: String, under bases: [String] = []) -> String {
+    let base = bases.reduce(url) { ParsedURL($1, base: $0) ?? $0 }
+    return ParsedURL(reference, base: base)?.text ?? reference
+  }
 }

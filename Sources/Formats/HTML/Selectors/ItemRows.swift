@@ -1,0 +1,97 @@
+/// The fields of a page's items.
+///
+/// If an item of XML has no match for a field, its CDATA sections are searched as HTML. Each item is parsed by itself,
+/// because a tag that one of them leaves open would otherwise enclose the later items, and take their values.
+package struct ItemRows {
+  package struct Field {
+    let selector: ItemSelector
+    let limit: Int
+
+    /// - Parameter limit: the most values of one item.
+    package init(_ selector: ItemSelector, limit: Int) {
+      self.selector = selector
+      self.limit = limit
+    }
+  }
+
+  /// Both feeds and HTML have these elements. An icon's `title` in an item's text is not the title of the item.
+  private static let sharedNames = ["link", "source", "summary", "title"]
+  private static let cdataStart = Array("<![CDATA[".utf8)
+  private static let cdataEnd = Array("]]>".utf8)
+
+  private let items: PageItems
+  private let fields: [Field]
+  /// Nil unless the items are in the tree of this XML.
+  private let source: [UInt8]?
+  /// For each field, its search and the items in the tree that it uses.
+  private var columns: [(search: ItemSearch, elements: [HTMLDocument.Node])]
+  /// The last item that was parsed by itself. The fields of a row share it.
+  private var parsed: (row: Int, item: PageItems?)?
+
+  init(_ items: PageItems, fields: [Field], source: [UInt8]?) {
+    self.items = items
+    self.fields = fields
+    self.source = source
+    columns = fields.map { (ItemSearch($0.selector, in: items, limit: $0.limit), items.elements) }
+  }
+
+  package var count: Int { items.elements.count }
+
+  /// - Parameter others: the same items in another tree.
+  mutating func search(field: Int, in others: PageItems) {
+    columns[field] = (ItemSearch(fields[field].selector, in: others, limit: fields[field].limit), others.elements)
+  }
+
+  /// As `ItemSearch.values`.
+  package mutating func values(field: Int, row: Int, work: inout Int, resolve: URLResolver) -> [String]? {
+    let item = columns[field].elements[row]
+    let values = columns[field].search.values(of: item, work: &work, resolve: resolve)
+    guard values?.isEmpty == true else { return values }
+    return valuesInCDATA(field: field, row: row, work: &work, resolve)
+  }
+
+  mutating func hasMatchInCDATA(field: Int, row: Int, work: inout Int) -> Bool {
+    valuesInCDATA(field: field, row: row, work: &work) { reference, _ in reference } != []
+  }
+
+  private mutating func valuesInCDATA(field: Int, row: Int, work: inout Int, _ resolve: URLResolver) -> [String]? {
+    guard let source, let range = items.document.rangesWithCDATA[items.elements[row]] else { return [] }
+    if parsed?.row != row {
+      work -= range.count
+      guard work >= 0 else { return nil }
+      parsed = (row, parse(source[range], of: items.elements[row], work: &work))
+    }
+    guard let item = parsed?.item else { return [] }
+    var search = ItemSearch(fields[field].selector, in: item, limit: fields[field].limit)
+    return search.values(of: item.elements[0], work: &work, resolve: resolve)
+  }
+
+  /// Nil if HTML has no place for an element of that name, such as `tr`.
+  private func parse(_ markup: ArraySlice<UInt8>, of element: HTMLDocument.Node, work: inout Int) -> PageItems? {
+    let xml = items.document
+    let html = HTMLDocument(
+      Self.removingCDATADelimiters(markup), isXML: true, inside: xml.parent(of: element) ?? 0, of: xml, work: &work)
+    let name = html.nameID(xml.text(of: xml.name(of: element)))
+    let nodes = 0..<HTMLDocument.Node(html.nodeCount)
+    guard let root = nodes.first(where: { html.name(of: $0) == name }) else { return nil }
+    let shared = Self.sharedNames.compactMap(html.nameID)
+    let namesakes = nodes.filter { shared.contains(html.name(of: $0)) && $0 != root && html.parent(of: $0) != root }
+    return PageItems([root], in: html.edited { tree in for node in namesakes { tree.removeName(of: node) } })
+  }
+
+  private static func removingCDATADelimiters(_ markup: ArraySlice<UInt8>) -> [UInt8] {
+    var result: [UInt8] = []
+    var rest = markup
+    var isInside = false
+    while let byte = rest.first {
+      let delimiter = isInside ? cdataEnd : cdataStart
+      if byte == delimiter[0], rest.starts(with: delimiter) {
+        rest.removeFirst(delimiter.count)
+        isInside.toggle()
+      } else {
+        result.append(rest.removeFirst())
+      }
+    }
+    return result
+  }
+}
