@@ -81,15 +81,17 @@ package struct CrawlChildren: Sendable {
       + "with --max-pages in case the site makes up such values"
   }
 
-  /// - Parameter meta: nil keeps the parent's.
-  mutating func add(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?) {
+  /// - Parameters:
+  ///   - meta: nil keeps the parent's.
+  ///   - waits: sets `mustWait`, unless the link is skipped.
+  mutating func add(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?, waits: Bool = false) {
     guard !isFull else { return skip(link, .tooManyLinks) }
     let siteQuota = siteQuota(for: link.url, step)
     let verdict = siteQuota.map { offers.offer(link.key, under: $0) }
     guard verdict != .surplus else { return skip(link, .maxPagesPerSite) }
     let isInOutput = step.kind != .sitemap && step.kind != .moved
     if isInOutput { recordOffer(of: link) }
-    mustWait = mustWait || step.kind == .moved
+    mustWait = mustWait || waits
     var step = step
     step.site = plan.row
     let json = task(for: link.url, step, meta: meta)

@@ -30,4 +30,8 @@ package struct CrawlOptions: Sendable {
   package var isAmended = false
 
   package init() {}
+
+  /// Whether tasks may have a `ChoiceMark`. Marked tasks wait for all others: with a depth that would put them on the
+  /// wrong level, and with separate sites one slow site would hold up the rest. A link check reads no values.
+  package var marksChoices: Bool { depth == nil && !checksLinks && !hasSeparateSites }
 }

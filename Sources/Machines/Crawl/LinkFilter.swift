@@ -8,6 +8,11 @@ package struct LinkFilter: Sendable {
   package private(set) var children: CrawlChildren
   /// Whether the response came from a public address. If so, its links to other sites may not lead to private ones.
   package var isAtPublicAddress = true
+  /// The cookies that the task has kept from the crawl's jar, and with which it may mark its children.
+  package var choices: [LocaleChoice] = []
+  /// Whether the task has a `ChoiceMark`, which its children inherit.
+  package var isMarked = false
+  private var childMark: ChoiceMark?
   private var plan: CrawlPlan
   private var resolver: LinkResolver
   private let url: CrawlURL
@@ -65,6 +70,11 @@ package struct LinkFilter: Sendable {
       let all =
         selection == nil && unknown.count == page.links.count ? links : resolver.resolve(page.links, against: base)
       return all.filter { $0.key != own.key && plan.isInScope($0.url) }
+    }
+    if !choices.isEmpty {
+      // The links that the batch has taken count too, or the mark would depend on the order of the pages.
+      let all = unknown.count == page.links.count ? links : resolver.resolve(page.links, against: base)
+      markChildren(unlessSpelledBy: all.lazy.filter { $0.key != own.key }.map(\.url))
     }
     var (chains, meta) = (ChainRules(plan, at: url, step: step, itemsHash: selection?.itemsHash), JSONValue?.none)
     for link in links where link.exactKey != own.exactKey && !isTaken(link.exactKey) {
@@ -162,11 +172,12 @@ package struct LinkFilter: Sendable {
       } else if step.kind == .page, step.depth == 0, plan.row == nil, objection == nil, link.url.excess == nil {
         // A sitemap's pages run at the same time as the start URLs, unless the sites are separate.
         (next.kind, link.key) = (.moved, OnceKey(Array("moved ".utf8) + target.bytes))
-        children.add(link, next, meta: nil)
+        children.add(link, next, meta: nil, waits: true)
         return nil
       }
     }
     if step.kind == .external { next.kind = .page }
+    markChildren(unlessSpelledBy: [target])
     // Redirects that only change a session id lead back to a key of their own chain, and the page would be lost.
     if link.key == own.key || short(link.key) == next.firstKey {
       link.key = OnceKey(Array("exactly ".utf8) + target.bytes)
@@ -201,6 +212,23 @@ package struct LinkFilter: Sendable {
 
   // MARK: Deciding
 
+  /// A site whose URLs carry the code needs no cookie for it.
+  private mutating func markChildren(unlessSpelledBy urls: some Collection<CrawlURL>) {
+    let unspelled = choices.filter { choice in
+      !urls.contains { plan.siteIndex(of: $0) != nil && choice.isSpelled(by: $0) }
+    }
+    childMark = ChoiceMark(unspelled)
+  }
+
+  /// Marked children wait, so that a link from a page without a choice wins. A cookie stays on its site.
+  private mutating func addChild(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?) {
+    guard isMarked || childMark != nil else { return children.add(link, step, meta: meta) }
+    if let site = plan.site(of: link.url), site.key != plan.site(of: url)?.key {
+      return children.add(link, step, meta: isMarked ? ChoiceMark.removing(from: meta) : meta)
+    }
+    children.add(link, step, meta: childMark?.adding(to: meta) ?? meta, waits: childMark != nil)
+  }
+
   @discardableResult
   private mutating func add(page link: FoundLink, _ step: CrawlStep, meta: JSONValue?, objection: SkipReason?)
     -> SkipReason?
@@ -227,7 +255,7 @@ package struct LinkFilter: Sendable {
     if plan.options.checksLinks, reason != nil, !isUnwanted, reason != .excluded, isExcluded(link) {
       reason = .excluded
     }
-    if let reason { children.skip(link, reason) } else { children.add(link, step, meta: meta) }
+    if let reason { children.skip(link, reason) } else { addChild(link, step, meta: meta) }
     return reason
   }
 

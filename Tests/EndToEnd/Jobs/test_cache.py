@@ -212,6 +212,16 @@ def test_a_page_gets_the_cookie_that_the_304_of_the_start_url_lacks(refusal, wor
     assert not words or [path.read_text() for path in pathlib.Path("copy").glob("a-*")] == [page("a")]
 
 
+def test_a_page_gets_the_choice_that_the_304_of_its_link_lacks():
+    chooser = 200, page("Canada", "/tea"), {**HTML, "Set-Cookie": "store=ca; Path=/"}
+    site = WatchedSite({"/": page("home", "/stores/ca"), "/stores/ca": chooser})
+    site.pages["/tea"] = lambda request: page(request.headers.get("cookie", "no price"))
+    site.job("crawl", "/")
+    assert site.changes("crawl", "/") == {}
+    assert "/stores/ca" not in site.bodies()
+    assert site.job("crawl", "/", "--offline")["/tea"]["meta"]["choice"] == "store=ca"
+
+
 def test_a_crawl_and_a_run_keep_their_own_views_of_a_redirect():
     site = small_site()
     for expected in ["new", "same"]:

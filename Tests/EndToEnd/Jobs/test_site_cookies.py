@@ -152,9 +152,87 @@ def cookies_of_items(site):
 
 
 @pytest.mark.parametrize(("switch", "cookie"), [("/?lang=fr", "lang=fr"), ("/currency/EUR", "prices=EUR")])
-def test_the_language_or_currency_of_a_link_reaches_no_other_page(switch, cookie):
+def test_a_page_that_only_a_choice_leads_to_gets_its_cookie(switch, cookie):
     site = bilingual(switch, cookie)
-    assert crawl(site.url, "--fail-if", "warnings>0").returncode == 0
+    done = crawl(site.url, "--fail-if", "warnings>0")
+    assert (done.returncode, cookies_of_items(site)) == (0, {f"visit=1; {cookie}"})
+    assert [result["meta"].get("choice") for result in results(done.stdout)] == [None, None, cookie, cookie, cookie]
+
+
+@pytest.mark.parametrize("words", ["{} --depth 5", "{} --check-links", "sites.txt"])
+def test_a_choice_marks_no_page_in_other_kinds_of_crawl(words):
+    site = bilingual("/?lang=fr")
+    write("sites.txt", [site.url])
+    assert ignareo("crawl", *words.format(site.url).split()).returncode == 0
+    assert cookies_of_items(site) == {"visit=1"}
+
+
+def stores(pages, refusal=None):
+    """`/stores/CODE` sets a cookie, which every page repeats. Without it, the items respond with `refusal`."""
+
+    def respond(request):
+        cookie = request.headers.get("cookie")
+        if request.path.startswith("/stores/"):
+            cookie = "store=" + request.path.removeprefix("/stores/")
+        if request.path in ITEMS and refusal and not cookie:
+            return refusal
+        if request.path not in ITEMS and request.path not in pages:
+            return 404
+        fields = HTML | ({"Set-Cookie": f"{cookie}; Path=/"} if cookie else {})
+        return 200, "<h1>Tea</h1>" * (request.path in ITEMS) + links(pages.get(request.path, [])), fields
+
+    return respond
+
+
+def test_a_plain_link_wins_although_the_choice_responds_first():
+    pages = {"/": ["/stores/ca", "/list"], "/stores/ca": ITEMS[:2], "/list": ["/more"], "/more": ITEMS[:1]}
+    site = Site(stores(pages))
+    assert crawl(site.url, "--limit", "1", "--fail-if", "warnings>0").returncode == 0
+    sent = [(request.path, request.headers.get("cookie")) for request in site.requests if request.path in ITEMS]
+    assert sent == [(ITEMS[0], None), (ITEMS[1], "store=ca")]
+
+
+@pytest.mark.parametrize("nodes", [0, 3])
+def test_descendants_keep_the_first_choice_on_every_node(cluster, nodes):
+    pages = {"/": ["/stores/ca"], "/stores/ca": ["/list"], "/list": ["/stores/us"], "/stores/us": ITEMS}
+    site = Site(stores(pages))
+    assert teas(crawl(site.url, "--limit", "none", "--fail-if", "warnings>0", *where(cluster, nodes))) == len(ITEMS)
+    assert cookies_of_items(site) == {"store=ca"}
+
+
+def test_a_page_warns_if_several_values_were_offered():
+    site = Site(stores({"/": ["/stores/ca", "/stores/us"], "/stores/ca": ITEMS[:3], "/stores/us": []}))
+    done = crawl(site.url)
+    assert (teas(done), cookies_of_items(site)) == (3, {None})
+    assert "without the cookie store=ca" in done.stderr and "start the crawl at" in " ".join(done.stderr.split())
+
+
+@pytest.mark.parametrize("codes", [["ca"], ["ca", "us"]])
+def test_dead_links_do_not_use_up_the_probes_of_the_pages_behind_a_choice(codes):
+    choosers, dead = [f"/stores/{code}" for code in codes], [f"/dead/{number}" for number in range(12)]
+    site = Site(stores({"/": choosers + dead} | dict.fromkeys(choosers, ITEMS[:3]), refusal=403))
+    assert teas(crawl(site.url, "--limit", "1", "--fail-if", "warnings>0")) == 3
+
+
+def test_a_page_that_gets_its_choice_from_the_jar_does_not_warn():
+    respond = stores({"/": ["/stores/ca", "/stores/us"], "/stores/ca": ITEMS[:1], "/stores/us": []})
+    home = 200, links(["/stores/ca", "/stores/us"]), HTML | {"Set-Cookie": "store=ca"}
+    site = Site(lambda request: home if request.path == "/" else respond(request))
+    assert (teas(crawl(site.url, "--fail-if", "warnings>0")), cookies_of_items(site)) == (1, {"store=ca"})
+
+
+def test_a_choice_stays_on_its_site():
+    other = Site(stores({"/": []}))
+    url = other.url.replace("127.0.0.1", "localhost")
+    site = Site(stores({"/": ["/stores/ca"], "/stores/ca": [url + ITEMS[0], "/list"], "/list": [url + ITEMS[1]]}))
+    assert (teas(crawl(site.url, url)), cookies_of_items(other)) == (2, {None})
+
+
+def test_a_meta_of_the_users_named_choice_stays_theirs():
+    site = bilingual("/?lang=fr")
+    task = {"task": "http", "meta": {"choice": "A"}, "args": {"url": site.url, "crawl": {}}}
+    done = ignareo("run", write("crawl.ndjson", [json.dumps(task)]))
+    assert {result["meta"]["choice"] for result in results(done.stdout)} == {"A"}
     assert cookies_of_items(site) == {"visit=1"}
 
 
@@ -189,12 +267,12 @@ def test_the_pages_behind_a_choice_of_country_are_read(refusal):
 
     site = Site(respond)
     assert teas(crawl(site.url, "--fail-if", "warnings>0")) == len(ITEMS)
-    assert site.paths().count(ITEMS[-1]) == 2
+    assert site.paths().count(ITEMS[-1]) == 1
 
 
 def test_dead_links_cost_few_requests_and_do_not_spread_a_language():
     dead = [f"/dead/{number}" for number in range(30)]
-    pages = {"/": ["/?lang=fr"], "/?lang=fr": [*dead, "/last"], "/last": ITEMS[:3]}
+    pages = {"/": ["/?lang=fr", *dead, "/last"], "/last": ITEMS[:3]}
 
     def respond(request):
         cookie = "lang=fr" if "lang" in request.path else request.headers.get("cookie")

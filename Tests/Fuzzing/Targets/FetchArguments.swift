@@ -36,5 +36,9 @@ func fuzzFetchArguments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   if let url = CrawlURL(cold.request.url) {
     _ = CookieField.partition(cold.request.headers) { LocaleChoice.isMade(by: url, name: $0, value: $1) }
   }
+  if let mark = ChoiceMark(meta: arguments) {
+    precondition(mark.text.utf8.allSatisfy((0x20...0x7e).contains), "a mark is not safe in a header")
+    precondition(ChoiceMark(meta: .object { $0.member("choice", mark.text) }) == mark, "a mark changed its cookies")
+  }
   return 0
 }

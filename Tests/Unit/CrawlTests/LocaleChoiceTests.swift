@@ -1,4 +1,7 @@
 import Crawl
+import HTML
+import JSON
+import Messages
 import Testing
 
 @Suite struct LocaleChoiceTests {
@@ -22,4 +25,48 @@ import Testing
     ("/shop/tea", "category=tea"), ("/?sid=a1", "sid=a1"), ("/?lang=", "lang="), ("/?lang=-", "lang=-"),
   ])
   func otherCookies(path: String, cookie: String) throws { #expect(try !isChoice(path, cookie)) }
+
+  /// The filter of a page that has set `store=ca` and `lang=fr`.
+  private func filter() throws -> LinkFilter {
+    let crawl = ModelCrawl()
+    let plan = CrawlPlan(
+      id: 1, options: crawl.options, sites: crawl.sites, pace: CrawlPlan.Pace(), year: 2026, revision: .second)
+    let url = try #require(CrawlURL(ModelCrawl.origin + "/stores/ca?lang=fr"))
+    let step = CrawlStep(json: try JSONValue.parse(#"[2,"page",1,1]"#))
+    var filter = LinkFilter(plan, at: url, step: step, masks: [], steps: .max)
+    filter.choices = try #require(ChoiceMark(meta: .object { $0.member("choice", "store=ca; lang=fr") })).choices
+    return filter
+  }
+
+  private func marks(of children: CrawlChildren) -> Set<String?> {
+    Set(children.tasks.map { $0.json["meta"]?["choice"]?.string })
+  }
+
+  @Test(arguments: [
+    ("/b", "store=ca; lang=fr"), ("?lang=fr#top", "store=ca; lang=fr"), ("//b.example/ca/fr", "store=ca; lang=fr"),
+    ("/stores/us?lang=en", "store=ca; lang=fr"), ("/b?l=FR", "store=ca"), ("/ca/b", "lang=fr"), ("/ca/fr/", nil),
+  ])
+  func childrenWaitWithTheChoicesThatNoOtherPageSpells(link: String, mark: String?) throws {
+    let page = PageLinks(Array("<a href=/a><a href='\(link)'>".utf8))
+    var first = try filter()
+    first.follow(page, isNofollow: false) { _ in false }
+    let plain = first.children.tasks[0].once
+    for areOthersTaken in [false, true] {
+      var filter = try filter()
+      filter.follow(page, isNofollow: false) { areOthersTaken && $0 != plain }
+      #expect(marks(of: filter.children) == [mark] && filter.children.mustWait == (mark != nil))
+    }
+  }
+
+  @Test(arguments: [("/home", "store=ca; lang=fr"), ("/fr/ca/home", nil)])
+  func soDoesTheTargetOfARedirect(path: String, mark: String?) throws {
+    var filter = try filter()
+    filter.redirect(to: try #require(CrawlURL(ModelCrawl.origin + path)))
+    #expect(marks(of: filter.children) == [mark] && filter.children.mustWait == (mark != nil))
+  }
+
+  @Test(arguments: ["", "A", "=fr", "size=large", "lang=fr; x", "a\r\nHost: b=fr", "lang=fr\n"])
+  func aMetaOfTheUsersIsNoMark(text: String) {
+    #expect(ChoiceMark(meta: .object { $0.member("choice", text) }) == nil)
+  }
 }

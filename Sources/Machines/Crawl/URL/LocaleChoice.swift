@@ -1,8 +1,8 @@
 import HTTP
 
-/// Recognizes the cookie with which a site remembers that a visitor has followed a link such as `?lang=fr` or
-/// `/currency/EUR`.
-package enum LocaleChoice {
+/// The cookie with which a site remembers that a visitor has followed a link such as `?lang=fr` or `/currency/EUR`.
+package struct LocaleChoice: Equatable, Sendable {
+  private static let longestName = 64
   private static let longestCode = "zh-hans-cn".utf8.count
   /// ISO 639-1 and ISO 3166-1.
   private static let languagesAndCountries = words(
@@ -32,21 +32,46 @@ package enum LocaleChoice {
   /// Codes that a consent link may have as its answer.
   private static let answers = words("all da ja ne no si")
   private static let switches = words("off ok on yes")
-  private static let labels = ["lang", "lng", "locale", "i18n", "culture", "country", "region", "curr"]
+  private static let labelParts = ["lang", "lng", "locale", "i18n", "culture", "country", "region", "curr"]
+
+  package let name: ArraySlice<UInt8>
+  package let value: ArraySlice<UInt8>
+
+  /// Nil unless the value has the form of a code, and the cookie is safe to write into a header.
+  package init?(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) {
+    guard (1...Self.longestName).contains(name.count), value.count <= Self.longestCode + 2,
+      name.allSatisfy({ (0x21...0x7e).contains($0) && !";=".utf8.contains($0) }),
+      Self.isCode(Self.code(in: value), isLabeled: true)
+    else { return nil }
+    self.name = name
+    self.value = value
+  }
+
+  /// `name=value`
+  package var pair: String { String(decoding: name + [.equals] + value, as: UTF8.self) }
+
+  /// The same for all spellings of the value.
+  package var code: String { Self.code(in: value) }
+
+  /// Whether that URL makes the choice without a cookie.
+  func isSpelled(by url: CrawlURL) -> Bool { !Self.labels(of: code, in: url).isEmpty }
 
   /// Whether the cookie's value is a language, country or currency code that the URL has as a query value or a path
   /// segment.
   package static func isMade(by url: CrawlURL, name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
     guard value.count <= longestCode + 2 else { return false }
-    let code = normalized(value.filter { $0 != UInt8(ascii: "\"") }[...])
+    let code = code(in: value)
+    return labels(of: code, in: url).contains { isCode(code, isLabeled: isLabel($0) || isLabel(name)) }
+  }
+
+  /// For each place where the URL has the code, the parameter's name or the segment before it.
+  private static func labels(of code: String, in url: CrawlURL) -> [ArraySlice<UInt8>] {
     let segments = url.path.split(separator: .slash)
     let parameters = url.query.split(separator: UInt8(ascii: "&")).map {
       (label: $0.prefix { $0 != .equals }, value: $0.drop { $0 != .equals }.dropFirst())
     }
     let spellings = parameters + zip([[]] + segments, segments).map { (label: $0, value: $1) }
-    return spellings.contains {
-      normalized($0.value) == code && isCode(code, isLabeled: isLabel($0.label) || isLabel(name))
-    }
+    return spellings.filter { normalized($0.value) == code }.map(\.label)
   }
 
   /// - Parameter isLabeled: a name says that it is a code, so it may be an answer too, or one such as `deu` or `USA`.
@@ -67,7 +92,11 @@ package enum LocaleChoice {
 
   private static func isLabel(_ name: ArraySlice<UInt8>) -> Bool {
     let name = name.lowercased
-    return name == "hl" || labels.contains { name.contains($0) }
+    return name == "hl" || labelParts.contains { name.contains($0) }
+  }
+
+  private static func code(in value: ArraySlice<UInt8>) -> String {
+    normalized(value.filter { $0 != UInt8(ascii: "\"") }[...])
   }
 
   /// Sites convert between `pt_BR` and `pt-br`.

@@ -49,6 +49,8 @@ package struct CacheEntry: Equatable, Sendable {
     var (new, body) = (received.response, received.body)
     let old = current.response
     new.since = old.since
+    // A job that is no crawl recognizes no choice.
+    if new.setsCookies { new.choice = new.choice ?? old.choice }
     if body.count < current.body.count { body = current.body }
     if new.sha256 == nil {
       new.sha256 = old.sha256
@@ -56,7 +58,7 @@ package struct CacheEntry: Equatable, Sendable {
     }
     let isUseful =
       new.validators != old.validators || new.finalURL != old.finalURL || new.sha256 != old.sha256
-      || new.setsCookies != old.setsCookies || body.count > current.body.count
+      || new.setsCookies != old.setsCookies || new.choice != old.choice || body.count > current.body.count
     // Validators may agree although the bodies do not, and then the stored bytes are those of another version.
     if body.count > new.bodyBytes { body = received.body }
     return isUseful ? Version(new, body: body) : nil

@@ -54,6 +54,7 @@ package enum CacheFormat {
     object.member("http_version", response.httpVersion)
     object.member("final_url", ifPresent: response.finalURL)
     object.member("sets_cookies", response.setsCookies)
+    object.member("choice", ifPresent: response.choice)
     object.member("bytes", response.bodyBytes)
     object.member("stored_bytes", response.storedBytes)
     object.member("sha256", ifPresent: response.sha256)
@@ -75,6 +76,7 @@ package enum CacheFormat {
       since: Timestamp(milliseconds: Int64(since)), status: status, httpVersion: version, headers: headers)
     response.finalURL = fields["final_url"]?.string
     response.setsCookies = fields["sets_cookies"]?.bool == true
+    response.choice = fields["choice"]?.string
     response.bodyBytes = bytes
     response.sha256 = fields["sha256"]?.string
     return response

@@ -18,6 +18,8 @@ package struct CachedResponse: Equatable, Sendable {
   /// Nil unless redirects were followed.
   package var finalURL: String?
   package var setsCookies = false
+  /// The `ChoiceMark.text` of those cookies that a crawl passes on to the page's links. A 304 may omit them.
+  package var choice: String?
   /// How much of the body was received.
   package var bodyBytes = 0
   /// How much of its start is stored.

@@ -16,6 +16,7 @@ struct CacheLayer: FetchLayer {
   let fetch: CachedFetch
   let model: FetchRequest
   let refill: CookieLayer.Refill?
+  let cookies: CrawlCookies?
   let context: TaskContext
   let next: any FetchLayer
 
@@ -65,7 +66,8 @@ struct CacheLayer: FetchLayer {
       let body = response.body
       sha256 = Page.isSmall(response) ? Digest.sha256(body) : try await context.offLoop { Digest.sha256(body) }
     }
-    fetch.didReceive(response, keeping: recorder.storedBody(of: response), sha256: sha256)
+    let choice = ChoiceMark(cookies?.choicesForChildren ?? [])
+    fetch.didReceive(response, keeping: recorder.storedBody(of: response), sha256: sha256, choice: choice?.text)
     if mayLackCookies, fetch.isUnfamiliar { throw MissingCookies() }
     if fetch.needsComparison { try await fetch.acquireSlot() }
     return try cut(response, to: model.expected.contains(response.status) ? recorder.wantedUse : .sampled)
@@ -99,6 +101,7 @@ struct CacheLayer: FetchLayer {
     response.share = share
     if let confirmation { response.update(by: confirmation) }
     fetch.didReplay(body, after: confirmation)
+    if let choice = stored.choice.flatMap(ChoiceMark.init(text:)) { cookies?.restore(choice) }
     guard model.expected.contains(response.status) else { return try cut(response, to: .sampled) }
     guard try await sink.replay(response, isWhole: stored.hasWholeBody) else { return nil }
     return try cut(response, to: sink.use(of: response.head))

@@ -120,7 +120,7 @@ final class CachedFetch {
   }
 
   /// - Parameter sha256: nil unless the whole body was received.
-  func didReceive(_ response: HTTPClientResponse, keeping body: [UInt8], sha256: String?) {
+  func didReceive(_ response: HTTPClientResponse, keeping body: [UInt8], sha256: String?, choice: String? = nil) {
     var headers = redactor.headers(response.headers)
     // The last response of a resumed download describes only its own part.
     if headers.contains("content-range") { ["content-range", "content-length"].forEach { headers.remove($0) } }
@@ -128,6 +128,7 @@ final class CachedFetch {
       since: since, status: response.status, httpVersion: response.httpVersion, headers: headers)
     version.finalURL = finalURL(of: response)
     version.setsCookies = response.headers.contains("set-cookie")
+    version.choice = choice
     version.bodyBytes = response.bodyBytes
     version.sha256 = sha256
     received = CacheEntry.Version(version, body: body[...])

@@ -11,8 +11,10 @@ struct CrawlPosition: Sendable {
   private(set) var url: CrawlURL
   private(set) var crawl: CrawlPlan
   let takenKeys: TakenKeys.Scope?
-  /// Set while a redirect loop may still be a `CrawlVisit.CookieTest`.
+  /// Nil for a request without the crawl's jar.
   var cookies: CrawlCookies?
+  /// Whether a redirect loop may still be a `CrawlVisit.CookieTest`.
+  private var mayTestCookies = true
   /// Set for a start URL that adds the sitemaps of its row's site.
   private var robots: RobotsFetch?
   private let hasCredentials: Bool
@@ -57,6 +59,7 @@ struct CrawlPosition: Sendable {
   func returning(to target: CrawlURL) -> CrawlPosition {
     var next = self
     (next.step, next.url) = (step.redirected(from: url), target)
+    next.mayTestCookies = false
     return next
   }
 
@@ -153,6 +156,8 @@ struct CrawlPosition: Sendable {
   func filter(for page: Page, steps: Int) -> LinkFilter {
     var filter = LinkFilter(crawl, at: url, step: step, masks: page.masks, steps: steps)
     filter.isAtPublicAddress = addresses?.isPrivate != true
+    filter.choices = cookies?.choicesForChildren ?? []
+    filter.isMarked = cookies?.isMarked == true
     return filter
   }
 
@@ -185,7 +190,7 @@ struct CrawlPosition: Sendable {
     }
     // A loop is a dead link, whereas a long chain is a trap.
     let isLoop = reason == .redirects && step.redirects < CrawlLimits.redirects
-    if isLoop, let target, cookies?.hasAny == true, crawl.site(of: target) != nil {
+    if isLoop, let target, mayTestCookies, cookies?.hasAny == true, crawl.site(of: target) != nil {
       throw CrawlVisit.CookieTest(target: target)
     }
     // Where a dead link is an error, so is one whose redirects have no end that could be checked.

@@ -41,6 +41,12 @@ final class CrawlVisit {
   /// Whether it is a start URL, a link of `follow`, or where one of them redirects to.
   private var isChosen: Bool { position.step.kind == .start || selectors != nil && position.step.depth > 0 }
 
+  private var role: CrawlCookies.Role {
+    guard position.crawl.options.marksChoices else { return .neutral }
+    if ChoiceMark.isAbsent(in: context.run.meta) { return .unmarked }
+    return ChoiceMark(meta: context.run.meta).map { .marked($0) } ?? .neutral
+  }
+
   /// Most sites of a file have no sitemap, so only one that robots.txt names has to exist.
   private var isGuessedSitemap: Bool { position.step.kind == .sitemap && position.crawl.row != nil && referrer == nil }
 
@@ -66,7 +72,7 @@ final class CrawlVisit {
     let jars = batch.caches.cookieJars
     return try await jars.withJar(site: position.crawl.row == nil ? nil : site.key, login: template.plan.request.login)
     { jar in
-      let cookies = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosen)
+      let cookies = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosen, role: role)
       var pipeline = try firstPipeline(cookies, jar, site: site, batch)
       // No pipeline throws the error that it was made for, and the one after a cookie test throws neither.
       while true {
@@ -137,10 +143,10 @@ final class CrawlVisit {
   @inline(never)
   private func pipeline(after test: CookieTest, _ cookies: CrawlCookies, _ jar: SharedCookieJar) throws -> FetchPipeline
   {
-    let second = position.returning(to: test.target)
-    return try pipeline(
-      at: second, Visit(cookies: cookies.continuing(at: second), referrer: referrer, traversal: .crawl(jar.openedPages))
-    )
+    var second = position.returning(to: test.target)
+    let cookies = cookies.continuing(at: second)
+    second.cookies = cookies
+    return try pipeline(at: second, Visit(cookies: cookies, referrer: referrer, traversal: .crawl(jar.openedPages)))
   }
 
   @inline(never)

@@ -24,6 +24,12 @@ struct LinkStep: PageStep {
       try followLinks(of: page, only: selected?.flatMap(\.self), checking: references, &output)
     }
     if location == nil { position.addSitemaps(after: page, to: &output) }
+    if response.head.isPage, let missing = position.cookies?.missingChoice {
+      let cause = "\(URLTarget.forPeople(response.url)) was read without the cookie \(missing.text)"
+      let reason = "although only the link that sets it leads there, because other links set other values"
+      let fix = "if the page depends on that choice, start the crawl at one of these links"
+      output.warnings.append((.missingCookies, "\(cause), \(reason); \(fix)"))
+    }
     let isTruncated = !response.body.isEmpty && response.bodyBytes > response.body.count
     if let references { try recordIDs(references, of: page, &output) }
     if isTruncated, position.followsLinks {
@@ -87,7 +93,7 @@ struct LinkStep: PageStep {
     }
     if filter.isOutOfSteps { try page.leaveLoop() }
     output.add(filter.children)
-    output.isBreadthFirst = position.crawl.options.depth != nil
+    if position.crawl.options.depth != nil { output.isBreadthFirst = true }
     if let references {
       let base = BaseURL(page: position.url.text, declared: links.base)
       output.evidence?.setLinks(links.links.map(\.href) + references.assets, base: base.text)

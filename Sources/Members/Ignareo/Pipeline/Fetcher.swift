@@ -83,15 +83,17 @@ struct Fetcher {
     if let login = request.login {
       layer = LoginLayer(login: login, model: request, visit: visit, context: context, next: layer)
     }
-    if let cookies = visit?.cookies as? CrawlCookies {
-      layer = LocaleLayer(cookies: cookies, context: context, next: layer)
+    let crawlCookies = visit?.cookies as? CrawlCookies
+    if let crawlCookies {
+      layer = LocaleLayer(cookies: crawlCookies, context: context, next: layer)
     }
     if let cookies = visit?.cookies ?? request.login.map(CookieJar.init) {
       layer = CookieLayer(cookies: cookies, refill: visit?.refill, context: context, next: layer)
     }
     if let page = visit?.referrer { layer = ReferrerLayer(page: page, masks: context.run.shared.masks, next: layer) }
     if let cache {
-      layer = CacheLayer(fetch: cache, model: request, refill: visit?.refill, context: context, next: layer)
+      layer = CacheLayer(
+        fetch: cache, model: request, refill: visit?.refill, cookies: crawlCookies, context: context, next: layer)
     }
     return layer
   }

@@ -18,17 +18,17 @@ struct LocaleLayer: FetchLayer {
   private func retry(_ request: inout HTTPClientRequest, after response: HTTPClientResponse, into sink: any BodySink)
     async throws -> HTTPClientResponse
   {
-    guard let reserved = cookies.reserved, case let need = reserved.need, need != .unlikely else { return response }
-    var retry = request
-    retry.cookies = cookies.adding(reserved.cookies)
+    guard case let need = cookies.reservedNeed, need != .unlikely else { return response }
     // Most such responses are dead links and ordinary redirects, which must not depend on a language.
     if need == .possible {
-      let probe = try await next.sendAside(
-        retry.sideRequest(for: retry.url), into: BufferSink(reading: .headsOnly), context)
+      var side = request.sideRequest(for: request.url)
+      side.cookies = cookies.withReserved()
+      let probe = try await next.sendAside(side, into: BufferSink(reading: .headsOnly), context)
       let helped = probe.response.map { $0.status / 100 == 2 } ?? false
-      reserved.recordProbe(helped: helped)
+      cookies.recordProbe(helped: helped)
       guard helped else { return response }
     }
-    return try await next.send(&retry, into: sink)
+    cookies.addReserved()
+    return try await next.send(&request, into: sink)
   }
 }

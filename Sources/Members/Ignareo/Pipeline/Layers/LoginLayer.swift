@@ -70,7 +70,7 @@ struct LoginLayer: FetchLayer {
       return nil
     }
     // `LocaleLayer` is about to repeat it with cookies that the referrer may need too.
-    return (cookies as? CrawlCookies)?.reserved?.need == .proven ? nil : .notFound
+    return (cookies as? CrawlCookies)?.reservedNeed == .proven ? nil : .notFound
   }
 
   private var openedPages: OpenedPages? { if case .crawl(let pages) = visit?.traversal { pages } else { nil } }
