@@ -6,7 +6,12 @@ import os
 import harness
 import pytest
 
-VARIABLES = {"bcc77c34": "RELEASED_IGNAREO", "6bb1acf2": "ROW_STATE_IGNAREO", "6cf447fa": "VERSION_0_5_IGNAREO"}
+VARIABLES = {
+    "bcc77c34": "RELEASED_IGNAREO",
+    "6bb1acf2": "ROW_STATE_IGNAREO",
+    "6cf447fa": "VERSION_0_5_IGNAREO",
+    "8da6f79b": "VERSION_0_6_IGNAREO",
+}
 
 
 def release(commit):
