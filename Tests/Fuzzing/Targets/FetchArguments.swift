@@ -37,7 +37,7 @@ func fuzzFetchArguments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     _ = CookieField.partition(cold.request.headers) { LocaleChoice.isMade(by: url, name: $0, value: $1) }
   }
   if let mark = ChoiceMark(meta: arguments) {
-    precondition(mark.text.utf8.allSatisfy((0x20...0x7e).contains), "a mark is not safe in a header")
+    precondition(mark.text.utf8.allSatisfy { $0 >= 0x20 && $0 < 0x7f }, "a mark is not safe in a header")
     precondition(ChoiceMark(meta: .object { $0.member("choice", mark.text) }) == mark, "a mark changed its cookies")
   }
   return 0
