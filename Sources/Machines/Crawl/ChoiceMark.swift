@@ -5,6 +5,8 @@ package import JSON
 /// It is in `meta`, which added tasks inherit and which a node that does not know it ignores.
 package struct ChoiceMark: Equatable, Sendable {
   private static let name = "choice"
+  /// Follows a cookie that is not for the whole site, as in RFC 2109: `lang=fr; $Path=/shop`.
+  private static let pathPrefix = "$Path="
   private static let choiceLimit = 8
 
   /// Never empty.
@@ -22,20 +24,32 @@ package struct ChoiceMark: Equatable, Sendable {
   }
 
   package init?(text: String) {
-    let pairs = Array(text.utf8).split(separator: UInt8(ascii: ";"), maxSplits: Self.choiceLimit - 1)
-    let choices = pairs.compactMap { pair -> LocaleChoice? in
-      guard let equals = pair.firstIndex(of: .equals) else { return nil }
-      return LocaleChoice(name: pair[..<equals].drop(while: \.isSpace), value: pair[(equals + 1)...])
+    var pairs = Array(text.utf8).split(separator: UInt8(ascii: ";"), maxSplits: 2 * Self.choiceLimit - 1)
+      .map { $0.drop(while: \.isSpace) }[...]
+    var choices: [LocaleChoice] = []
+    while let pair = pairs.popFirst() {
+      let hasPath = pairs.first?.starts(with: Self.pathPrefix.utf8) == true
+      let path = hasPath ? pairs.removeFirst().dropFirst(Self.pathPrefix.utf8.count) : [.slash]
+      guard let equals = pair.firstIndex(of: .equals),
+        let choice = LocaleChoice(name: pair[..<equals], value: pair[(equals + 1)...], path: path)
+      else { return nil }
+      choices.append(choice)
     }
-    guard choices.count == pairs.count else { return nil }
     self.init(choices)
   }
 
   /// Whether the children of a task with this `meta` can get a mark without losing what they would inherit.
   package static func isAbsent(in meta: JSONValue?) -> Bool { meta?[name]?.isNull != false }
 
-  /// As in a `Cookie` header.
-  package var text: String { choices.map(\.pair).joined(separator: "; ") }
+  package var text: String {
+    let texts = choices.map {
+      $0.path == [.slash] ? $0.pair : "\($0.pair); \(Self.pathPrefix)\(String(decoding: $0.path, as: UTF8.self))"
+    }
+    return texts.joined(separator: "; ")
+  }
+
+  /// The value of a `Cookie` header.
+  package var header: String { choices.map(\.pair).joined(separator: "; ") }
 
   func adding(to meta: JSONValue?) -> JSONValue { (meta ?? .null).setting(Self.name, to: .string(text)) }
 

@@ -221,6 +221,19 @@ def test_a_page_that_gets_its_choice_from_the_jar_does_not_warn():
     assert (teas(crawl(site.url, "--fail-if", "warnings>0")), cookies_of_items(site)) == (1, {"store=ca"})
 
 
+def test_a_choice_stays_in_its_path():
+    pages = {"/": ["/?lang=fr"], "/?lang=fr": ["/shop/tea", "/about"], "/shop/tea": ["/terms"]}
+
+    def respond(request):
+        cookie = {"Set-Cookie": "lang=fr; Path=/shop"} if "lang" in request.path else {}
+        return 200, "<h1>Tea</h1>" + links(pages.get(request.path, [])), HTML | cookie
+
+    site = Site(respond)
+    assert crawl(site.url, "--fail-if", "warnings>0").returncode == 0
+    sent = {request.path: request.headers.get("cookie") for request in site.requests}
+    assert (sent["/shop/tea"], sent["/about"], sent["/terms"]) == ("lang=fr", None, None)
+
+
 def test_a_choice_stays_on_its_site():
     other = Site(stores({"/": []}))
     url = other.url.replace("127.0.0.1", "localhost")

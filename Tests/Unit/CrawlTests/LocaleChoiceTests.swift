@@ -65,6 +65,14 @@ import Testing
     #expect(marks(of: filter.children) == [mark] && filter.children.mustWait == (mark != nil))
   }
 
+  @Test(arguments: [("/shop", "a=fr; b=ca"), ("/shop/tea", "a=fr; b=ca"), ("/shops", "b=ca"), ("/", "b=ca")])
+  func aChoiceKeepsItsPath(path: String, header: String) throws {
+    let text = "a=fr; $Path=/shop; b=ca"
+    let mark = try #require(ChoiceMark(text: text))
+    let url = try #require(CrawlURL("http://h" + path))
+    #expect(mark.text == text && ChoiceMark(mark.choices.filter { $0.applies(to: url) })?.header == header)
+  }
+
   @Test(arguments: ["", "A", "=fr", "size=large", "lang=fr; x", "a\r\nHost: b=fr", "lang=fr\n"])
   func aMetaOfTheUsersIsNoMark(text: String) {
     #expect(ChoiceMark(meta: .object { $0.member("choice", text) }) == nil)

@@ -3,6 +3,7 @@ import HTTP
 /// The cookie with which a site remembers that a visitor has followed a link such as `?lang=fr` or `/currency/EUR`.
 package struct LocaleChoice: Equatable, Sendable {
   private static let longestName = 64
+  private static let longestPath = 256
   private static let longestCode = "zh-hans-cn".utf8.count
   /// ISO 639-1 and ISO 3166-1.
   private static let languagesAndCountries = words(
@@ -36,15 +37,18 @@ package struct LocaleChoice: Equatable, Sendable {
 
   package let name: ArraySlice<UInt8>
   package let value: ArraySlice<UInt8>
+  let path: ArraySlice<UInt8>
 
   /// Nil unless the value has the form of a code, and the cookie is safe to write into a header.
-  package init?(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) {
+  package init?(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>, path: ArraySlice<UInt8>) {
     guard (1...Self.longestName).contains(name.count), value.count <= Self.longestCode + 2,
-      name.allSatisfy({ (0x21...0x7e).contains($0) && !";=".utf8.contains($0) }),
-      Self.isCode(Self.code(in: value), isLabeled: true)
+      name.first != UInt8(ascii: "$"), name.allSatisfy({ (0x21...0x7e).contains($0) && !";=".utf8.contains($0) }),
+      Self.isCode(Self.code(in: value), isLabeled: true), path.first == .slash, path.count <= Self.longestPath,
+      path.allSatisfy({ (0x21...0x7e).contains($0) && $0 != UInt8(ascii: ";") })
     else { return nil }
     self.name = name
     self.value = value
+    self.path = path
   }
 
   /// `name=value`
@@ -52,6 +56,11 @@ package struct LocaleChoice: Equatable, Sendable {
 
   /// The same for all spellings of the value.
   package var code: String { Self.code(in: value) }
+
+  /// Whether the cookie's path matches (RFC 6265, section 5.1.4).
+  package func applies(to url: CrawlURL) -> Bool {
+    url.path.starts(with: path) && (path.last == .slash || url.path.dropFirst(path.count).first ?? .slash == .slash)
+  }
 
   /// Whether that URL makes the choice without a cookie.
   func isSpelled(by url: CrawlURL) -> Bool { !Self.labels(of: code, in: url).isEmpty }

@@ -40,7 +40,9 @@ final class ReservedCookies: Sendable {
     state.withLock { state in
       if state.isEmpty { return .unlikely }
       if let sent = mark?.choices,
-        state.jar.cookies.allSatisfy({ LocaleChoice(name: $0.name, value: $0.value).map(sent.contains) == true })
+        state.jar.cookies.allSatisfy({
+          LocaleChoice(name: $0.name, value: $0.value, path: $0.path[...]).map(sent.contains) == true
+        })
       {
         return .unlikely
       }

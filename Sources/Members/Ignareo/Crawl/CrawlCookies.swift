@@ -18,7 +18,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     case neutral
   }
 
-  /// What a task sends in place of the jar's cookies of the same names.
+  /// What a task sends instead of the jar's cookies of the same names.
   private struct Overrides {
     /// The part of its mark for which the site has offered no other value.
     var mark: ChoiceMark?
@@ -49,7 +49,8 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     self.sharesLocale = sharesLocale
     self.role = role
     guard case .marked(let mark) = role else { return }
-    overrides.mark = ChoiceMark(mark.choices.filter { !jar.reserved.hasSeveralValues(of: $0.name, at: url.cookieHost) })
+    let choices = mark.choices.filter { $0.applies(to: url) }
+    overrides.mark = ChoiceMark(choices.filter { !jar.reserved.hasSeveralValues(of: $0.name, at: url.cookieHost) })
     overrides.names = Set(overrides.mark?.choices.map(\.name) ?? [])
   }
 
@@ -62,7 +63,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
   var missingChoice: ChoiceMark? {
     guard case .marked(let mark) = role else { return nil }
     let names = overrides.names.union(overrides.jar?.cookies.map(\.name) ?? [])
-    let missing = mark.choices.filter { !names.contains($0.name) }
+    let missing = mark.choices.filter { $0.applies(to: url) && !names.contains($0.name) }
     guard !missing.isEmpty else { return nil }
     let place = CookiePlace(url: url.text, host: url.cookieHost, isTLS: url.text.hasPrefix("https:"))
     let sent = String(decoding: jar.field(for: place) ?? [], as: UTF8.self).split(separator: "; ")
@@ -128,7 +129,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
 
   func field(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
     var field = jar.field(for: place())
-    if let mark = overrides.mark { field = CookieField.value(Array(mark.text.utf8), jar: field) }
+    if let mark = overrides.mark { field = CookieField.value(Array(mark.header.utf8), jar: field) }
     if let locale = overrides.jar?.field(for: place()) { field = CookieField.value(locale, jar: field) }
     return field.flatMap { isWithheld ? nil : $0 }
   }
@@ -142,7 +143,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     let accepted = CookieJar()
     accepted.take(headers, from: place)
     for cookie in accepted.cookies where isChoice(name: cookie.name, value: cookie.value) {
-      guard let choice = LocaleChoice(name: cookie.name, value: cookie.value) else { continue }
+      guard let choice = LocaleChoice(name: cookie.name, value: cookie.value, path: cookie.path[...]) else { continue }
       jar.reserved.recordOffer(of: choice, domain: cookie.domain)
       choicesForChildren.removeAll { $0.name == choice.name }
       choicesForChildren.append(choice)

@@ -25,7 +25,7 @@ struct LinkStep: PageStep {
     }
     if location == nil { position.addSitemaps(after: page, to: &output) }
     if response.head.isPage, let missing = position.cookies?.missingChoice {
-      let cause = "\(URLTarget.forPeople(response.url)) was read without the cookie \(missing.text)"
+      let cause = "\(URLTarget.forPeople(response.url)) was read without the cookie \(missing.header)"
       let reason = "although only the link that sets it leads there, because other links set other values"
       let fix = "if the page depends on that choice, start the crawl at one of these links"
       output.warnings.append((.missingCookies, "\(cause), \(reason); \(fix)"))
