@@ -164,7 +164,7 @@ let package = Package(
       "Job",
       [
         "Clockwork", "JSON", "HTTP", "Messages", "Fetch", "Flow", "Pagination", "Batch", "Tables", "Loop", "Charsets",
-        "Net",
+        "Net", "Crawl",
       ]),
     .executableTarget(
       name: "Main",

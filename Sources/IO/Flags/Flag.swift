@@ -21,9 +21,14 @@ package struct Flag: Sendable {
   /// `o` for `-o`; only for flags that take a value.
   package let short: Character?
 
+  /// A flag of `K=V` pairs that also gets this one's value: `--url V` is then `--arg url=V`, in the same position.
+  let pairFlag: String?
+
   package init(
-    _ name: String, _ form: Form, _ summary: String, short: Character? = nil, isFromEnvironment: Bool = true
+    _ name: String, _ form: Form, _ summary: String, short: Character? = nil, isFromEnvironment: Bool = true,
+    pairOf pairFlag: String? = nil
   ) {
+    self.pairFlag = pairFlag
     (self.name, self.form, self.summary) = (name, form, summary)
     (self.short, self.isFromEnvironment) = (short, isFromEnvironment)
   }

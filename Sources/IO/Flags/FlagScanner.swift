@@ -85,6 +85,9 @@ package struct FlagScanner {
       }
     case .value:
       result.add(text, of: flag, from: origin)
+      if let pairs = flag.pairFlag.flatMap({ flags[$0] }) {
+        result.add("\(flag.name)=\(text)", of: pairs, from: origin)
+      }
     case .list:
       for part in text.split(separator: ",") { result.add(String(part), of: flag, from: origin) }
     case .repeated:

@@ -70,6 +70,20 @@ package struct ScannedFlags {
     return .nanoseconds(Int64(value * 1e9))
   }
 
+  private static let timeUnits: [(suffix: String, seconds: Double)] = [
+    ("ms", 0.001), ("s", 1), ("min", 60), ("m", 60), ("h", 3_600),
+  ]
+
+  /// Like `seconds`, but the number may have a unit: `30s`, `2m`.
+  package func duration(_ name: String) throws(UsageError) -> Duration? {
+    guard let text = text(name) else { return nil }
+    let unit = Self.timeUnits.first { text.hasSuffix($0.suffix) } ?? ("", 1)
+    guard let number = Double(text.dropLast(unit.suffix.count)), (0...1e9).contains(number * unit.seconds) else {
+      throw error(name, "'\(text)' is not a number of seconds, such as 30 or 0.5, nor a duration such as 30s or 2m")
+    }
+    return .nanoseconds(Int64(number * unit.seconds * 1e9))
+  }
+
   private static let units = [
     "MB": 1_000_000, "GB": 1_000_000_000, "MiB": 1 << 20, "GiB": 1 << 30, "M": 1 << 20, "G": 1 << 30,
   ]

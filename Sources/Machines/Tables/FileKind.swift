@@ -63,7 +63,7 @@ enum FileKind: Equatable {
     let isTable = isSheet(name) || template?.places.contains { $0.column == "1" } == true
     if let list = URLList.kind(text, isWhole, isTable: isTable) { return list }
     // A list whose first lines are invalid is still a list, so that they are reported and not taken for headings.
-    guard !isTable, !order.makesItems, let shape = try? TableShape(of: text, isWhole: isWhole, names: []) else {
+    guard !isTable, !order.makesItems, let shape = try? TableShape(of: text, isWhole: isWhole) else {
       return table
     }
     return shape.separator == nil && shape.hasURLs && template?.hasPlaces != true ? .list(separator: nil) : table
@@ -71,7 +71,7 @@ enum FileKind: Equatable {
 
   private static func sheet(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ template: RowTemplate?) -> FileKind {
     let comma = UInt8(ascii: ",")
-    guard let columns = (try? TableShape(ofSheet: text, isWhole: isWhole, names: []))?.columns,
+    guard let columns = (try? TableShape(ofSheet: text, isWhole: isWhole))?.columns,
       columns.headings.count == 1, fitsList(template), URLList.begins(text, isWhole, comma)
     else { return .table(separators: [comma]) }
     return .list(separator: comma)
@@ -91,7 +91,7 @@ enum FileKind: Equatable {
   }
 
   private static func hasLineColumn(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ name: String) -> Bool {
-    guard let columns = (try? TableShape(of: text, isWhole: isWhole, names: []))?.columns else { return isSheet(name) }
+    guard let columns = (try? TableShape(of: text, isWhole: isWhole))?.columns else { return isSheet(name) }
     return columns.areNamed && columns.headings.contains("line")
   }
 
@@ -112,7 +112,7 @@ enum URLList {
   /// - Parameter isTable: the file's name says so, and then what parts its rows does not belong to the URLs.
   static func kind(_ text: ArraySlice<UInt8>, _ isWhole: Bool, isTable: Bool) -> FileKind? {
     if isTable {
-      guard let shape = try? TableShape(of: text, isWhole: isWhole, names: []) else { return nil }
+      guard let shape = try? TableShape(of: text, isWhole: isWhole) else { return nil }
       guard shape.columns.headings.count <= 1 else { return nil }
       return begins(text, isWhole, shape.separator) ? .list(separator: shape.separator) : nil
     }

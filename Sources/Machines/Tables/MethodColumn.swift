@@ -24,7 +24,7 @@ struct MethodColumn: Sendable {
     guard !text.isEmpty, Self.methods.contains(text.uppercased()) else { return }
     throw TableError(
       .content,
-      "the row's method \(text) would be ignored: to use it, pass --task http --arg 'url={{\(urlColumn)}}' --arg "
+      "the row's method \(text) would be ignored: to use it, pass --url '{{\(urlColumn)}}' --arg "
         + "'method={{method}}' and an --arg for any body or headers; to only fetch the URL, pass -X GET")
   }
 }

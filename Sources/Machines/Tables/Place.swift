@@ -11,6 +11,10 @@ struct Place: Hashable, Sendable {
   let functions: [TextFunction]
   /// `|json`, which applies after the functions. It is not one of them, because nodes never evaluate it.
   private(set) var parsesJSON = false
+  /// `|null`, which nodes never evaluate either.
+  private(set) var isNullable = false
+  /// It has `|null`, but is only a part of a string, which cannot become null.
+  private(set) var isMisplaced = false
   /// It is a request's URL, or begins it: only there does `example.com` get `http://`.
   private(set) var isAddress = false
   /// It is in a name or value of a request's query, so its cell is percent-encoded.
@@ -25,6 +29,8 @@ struct Place: Hashable, Sendable {
         functions.insert(function, at: 0)
       } else if name == "json" {
         parsesJSON = true
+      } else if name == "null" {
+        isNullable = true
       } else {
         break
       }
@@ -44,7 +50,10 @@ struct Place: Hashable, Sendable {
   var isRaw: Bool { functions.contains(.raw) }
 
   /// Without the braces.
-  var text: String { ([column] + functions.map(\.rawValue) + (parsesJSON ? ["json"] : [])).joined(separator: "|") }
+  var text: String {
+    let conversions = (parsesJSON ? ["json"] : []) + (isNullable ? ["null"] : [])
+    return ([column] + functions.map(\.rawValue) + conversions).joined(separator: "|")
+  }
 
   var makesNumber: Bool { functions.contains(.number) }
 
@@ -151,6 +160,7 @@ struct Place: Hashable, Sendable {
       literal += text[next..<(start - 2)]
       var place = Place(String(decoding: text[start..<(end - 2)], as: UTF8.self))
       place.isAddress = isURL && start == 2 && place.functions.allSatisfy { $0 == .trim || $0 == .raw }
+      place.isMisplaced = place.isNullable && (start > 2 || end < text.count)
       place.isInQuery =
         isURL && !place.isRaw
         && isInQuery(after: literal, before: text[end...], baseIsCell: text.starts(with: "{{".utf8))

@@ -4,7 +4,7 @@ import Messages
 /// Hashes a row's content: the sum over its filled cells, each mixed with its column's name.
 ///
 /// Jobs store these digests, so a change here would send their rows again.
-struct RowDigest: Sendable {
+struct RowDigest: Equatable, Sendable {
   private let seeds: [UInt64]
 
   /// A single column has no name, because the template decides whether its file is a list or a table.

@@ -24,6 +24,10 @@ final class RowFiller: Sendable {
     let value = try Place.replaced(in: template.value, idIsURL: template.idIsURL) {
       place throws(TableError) in
       guard !template.isFlow || isColumn(place) else { return nil }
+      guard !place.isMisplaced else {
+        let example = #"{"due":"{{\#(place.column)|null}}"}"#
+        throw TableError(.usage, "|null needs a whole string of a JSON body, as in \(example); elsewhere, leave it out")
+      }
       let number = places.firstIndex(of: place) ?? places.count
       if number == places.count { places.append(place) }
       return "\(Self.source)/\(number)\(place.isRaw ? "|raw" : "")"
@@ -69,6 +73,7 @@ final class RowFiller: Sendable {
   static func write(
     _ cell: ArraySlice<UInt8>, for place: Place, _ decimals: DecimalMark, into writer: inout JSONWriter
   ) throws(TableError) {
+    if place.isNullable, Blank.isAll(cell) { return writer.value(JSONValue.null) }
     if place.isAddress, case .url(let url) = URLLine(cell) {
       return writer.string(String(decoding: url, as: UTF8.self))
     }
@@ -82,6 +87,9 @@ final class RowFiller: Sendable {
   static func write(
     _ value: JSONValue, for place: Place, _ decimals: DecimalMark, into writer: inout JSONWriter
   ) throws(TableError) {
+    if place.isNullable, value.isNull || value.string.map({ Blank.isAll(ArraySlice($0.utf8)) }) == true {
+      return writer.value(JSONValue.null)
+    }
     if !place.isAddress, place.functions.isEmpty, !place.convertsCell { return writer.value(value) }
     let text = value.string.map { Array($0.utf8) } ?? Array(value.bytes)
     if place.isAddress, value.isNull { return writer.string("") }
@@ -103,7 +111,7 @@ final class RowFiller: Sendable {
           (text, isNumber) = (try decimals.number(of: text), true)
         }
       } catch {
-        let wayOut = text.isEmpty ? ": fill the cell, or send the column as text, without |number" : ""
+        let wayOut = text.isEmpty ? ": fill the cell, add |null, or send the column as text, without |number" : ""
         throw TableError(.content, "column '\(place.column)': \(cause(error))\(wayOut)")
       }
     }

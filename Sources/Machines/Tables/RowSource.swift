@@ -38,8 +38,9 @@ struct RowSource: Sendable {
   /// - Parameter isNamedTable: the file's name says that it is a table, so a list's heading names its column.
   init(
     _ kind: FileKind, _ coding: TextCoding, _ origin: TextOrigin, _ text: ArraySlice<UInt8>, _ isWhole: Bool,
-    names: [Place], hasNoHeadings: Bool, isNamedTable: Bool
+    template: RowTemplate?, hasNoHeadings: Bool, isNamedTable: Bool
   ) throws(TableError) {
+    let names = template?.needed ?? []
     (self.kind, self.coding, self.origin, reader) = (kind, coding, origin, TextReader(coding))
     lines = kind == .rows ? JSONRows(text, width: names.compactMap(\.number).max() ?? 0) : JSONRows()
     decimals = DecimalMark(isPoint: origin == .sheet)
@@ -54,8 +55,8 @@ struct RowSource: Sendable {
     case .table(let separators):
       let found =
         origin == .sheet
-        ? try TableShape(ofSheet: text, isWhole: isWhole, names: names, hasNoHeadings)
-        : try TableShape(of: text, isWhole: isWhole, separators: separators, names: names, hasNoHeadings)
+        ? try TableShape(ofSheet: text, isWhole: isWhole, template: template, hasNoHeadings)
+        : try TableShape(of: text, isWhole: isWhole, separators: separators, template: template, hasNoHeadings)
       (shape, separator, columns) = (found, found.separator, found.columns)
     }
     self.shape = shape
@@ -69,6 +70,8 @@ struct RowSource: Sendable {
 
   var isRecoded: Bool { coding.name != nil }
   var hasHeading: Bool { shape?.columns.areNamed ?? (listHeading != nil) }
+  var formerColumns: Columns? { shape?.formerColumns }
+  var doubtfulHeading: ArraySlice<UInt8>? { shape?.doubtfulHeading }
 
   private(set) var remarks = RowRemarks()
 
@@ -308,59 +311,30 @@ extension RowSource {
     }
   }
 
-  /// The first row of JSON, for the names that it has.
-  func firstValue(_ text: ArraySlice<UInt8>, _ isWhole: Bool) throws(TableError) -> JSONValue? {
+  /// The first valid rows of JSON.
+  func firstValues(_ count: Int, in text: ArraySlice<UInt8>, _ isWhole: Bool) throws(TableError) -> [JSONValue] {
     var (lines, next) = (lines, text.startIndex)
-    while let row = try lines.next(in: text, at: &next) { if lines.problem == nil { return row } }
-    let last = isWhole || lines.isDocument ? try lines.end() : nil
-    return lines.problem == nil ? last : nil
+    var values: [JSONValue] = []
+    do throws(TableError) {
+      while values.count < count, let row = try lines.next(in: text, at: &next) {
+        if lines.problem == nil { values.append(row) }
+      }
+      while values.count < count, isWhole || lines.isDocument, let row = try lines.end() {
+        if lines.problem == nil { values.append(row) }
+      }
+    } catch {
+      // The text may end within a document, and a real error is reported when its row is read.
+      if values.isEmpty { throw error }
+    }
+    return values
   }
 
-  /// The placeholder for the column that holds the URLs, where no template names it.
-  ///
-  /// - Parameters:
-  ///   - first: the first row, if it is JSON.
-  ///   - example: the flag with which the user would name this column.
-  func urlColumn(_ text: ArraySlice<UInt8>, _ first: JSONValue?, example: (String) -> String) throws(TableError)
-    -> String
-  {
-    if kind == .rows { return try Self.urlColumn(of: first, example: example) }
-    guard let shape else { return "1" }
-    let named = columns.headings.indices.filter { Columns.namesURL(columns.headings[$0]) }
-    let isOnly = columns.headings.count == 1 && shape.hasURLs
-    let found = isOnly ? [0] : named.isEmpty ? shape.urlColumns : named
-    func placeholder(_ index: Int) -> String {
-      let heading = index < columns.headings.count ? columns.headings[index] : ""
-      let isUsable = !heading.contains { "{}|$".contains($0) } && (try? columns.index(of: Place(heading))) == index
-      return isUsable ? heading : "\(index + 1)"
-    }
-    if found.count == 1 { return placeholder(found[0]) }
-    if columns.headings.count < 2 {
-      let line = text.drop { Blank.isPlain($0) }.prefix { $0 != 0x0a && $0 != 0x0d }
-      throw TableError(
-        .content,
-        "\(TableError.quoted(line)) is neither a URL, such as http://example.com/a, nor a task in JSON. To use each "
-          + "line as a string, write {{line}}: --task TYPE --arg 'word={{line}}'")
-    }
-    let cause =
-      found.isEmpty
-      ? "no column holds URLs" : "several columns may hold the URL (\(found.map(placeholder).joined(separator: ", ")))"
-    throw TableError(
-      .usage,
-      "the file is \(description.table(shape)), and \(cause): name one, as in "
-        + "\(example(placeholder(found.first ?? 0))). If each whole line is a URL, pass --format urls")
-  }
-
-  private static func urlColumn(of row: JSONValue?, example: (String) -> String) throws(TableError) -> String {
-    guard let row, row.kind == .object || row.kind == .array else { return "1" }
-    let cells =
-      row.members?.map { ($0.key.string, $0.value) } ?? (row.elements ?? []).enumerated().map { ("\($0 + 1)", $1) }
-    var found = cells.filter { cells.count == 1 || Columns.namesURL($0.0) }
-    if found.isEmpty { found = cells.filter { $0.1.string?.lowercased().hasPrefix("http") == true } }
-    guard found.count == 1 else {
-      throw TableError(.usage, "name the field that holds each row's URL, as in \(example(found.first?.0 ?? "url"))")
-    }
-    return found[0].0
+  /// Nil if the file has no columns to choose from.
+  func urlColumn(_ text: ArraySlice<UInt8>, _ isWhole: Bool) throws(TableError) -> URLColumn? {
+    if kind == .rows { return try URLColumn(ofJSON: firstValues(TableLimits.sampledRows, in: text, isWhole)) }
+    guard let shape else { return nil }
+    let line = text.drop { Blank.isPlain($0) }.prefix { $0 != 0x0a && $0 != 0x0d }
+    return try URLColumn(of: shape, table: description.table(shape), firstLine: line)
   }
 
   private var description: FileDescription { FileDescription(kind: kind, shape: shape, coding: coding, origin: origin) }

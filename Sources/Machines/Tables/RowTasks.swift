@@ -4,10 +4,13 @@ import Messages
 
 /// Makes the task of each row: the template, merged once with the defaults and overrides, and filled with its cells.
 struct RowTasks: Sendable {
+  /// Nil if the template has the URL, or the file has no columns.
+  private(set) var urlColumn: URLColumn?
   private let filler: RowFiller
   /// Fills the `id` alone, for a row whose task cannot be made.
   private let idFiller: RowFiller?
   private let keepsColumns: Bool
+  private let listsSites: Bool
   private let isHeading: @Sendable (Place) -> Bool
   private var methodColumn: MethodColumn?
   private var stamp: URLStamp?
@@ -20,18 +23,23 @@ struct RowTasks: Sendable {
     _ template: RowTemplate, _ order: TaskMaker.Order, _ source: inout RowSource, _ text: ArraySlice<UInt8>,
     _ isWhole: Bool
   ) throws(TableError) {
-    let first = source.kind == .rows ? try source.firstValue(text, isWhole) : nil
+    let first = source.kind == .rows ? try source.firstValues(1, in: text, isWhole).first : nil
     var template = template
     if order.listsSites {
-      template = try template.crawling(Self.urlOfSite(in: template, source, text, first))
+      let url = template.value["args"]?["url"]?.string
+      if url == nil { urlColumn = try source.urlColumn(text, isWhole) }
+      // A crawl of the wrong column would put the load of all rows on one site.
+      if let doubt = urlColumn?.doubt { throw TableError(.usage, doubt) }
+      template = try template.crawling(url ?? "{{\(urlColumn?.placeholder ?? "1")}}")
     } else if template.lacksURL, order.template?.hasPlaces != true {
-      let column = try source.urlColumn(text, first) { #"--template '{"task":"http","args":{"url":"{{\#($0)}}"}}'"# }
+      urlColumn = try source.urlColumn(text, isWhole)
+      let column = urlColumn?.placeholder ?? "1"
       if template.value["args"]?["method"] == nil { methodColumn = MethodColumn(source, urlColumn: column) }
       template = try template.fetching(column, isList: source.isList)
     } else {
       template = try template.namedByURL()
     }
-    guard !order.keepsColumns || template.value["meta"] == nil else {
+    guard !order.keepsColumns || order.listsSites || template.value["meta"] == nil else {
       throw TableError(.usage, "--keep-columns sets each task's meta, and the template has one: remove one of them")
     }
     let (columns, isJSON) = (source.columns, source.kind == .rows)
@@ -51,6 +59,7 @@ struct RowTasks: Sendable {
         try RowFiller(id, mayBeConstant: true, isColumn: isColumn)
       } : nil
     keepsColumns = order.keepsColumns
+    listsSites = order.listsSites
     try source.find(filler.places + (idFiller?.places ?? []))
     source.learnDecimals(text, filler.places)
     if source.isList, filler.copiesURL {
@@ -63,14 +72,6 @@ struct RowTasks: Sendable {
     }
   }
 
-  private static func urlOfSite(
-    in template: RowTemplate, _ source: borrowing RowSource, _ text: ArraySlice<UInt8>, _ first: JSONValue?
-  ) throws(TableError) -> String {
-    if let url = template.value["args"]?["url"]?.string { return url }
-    let column = try source.urlColumn(text, first) { "--arg 'url={{\($0)}}'" }
-    return "{{\(column)}}"
-  }
-
   func write(_ source: borrowing RowSource, to writer: inout JSONWriter) throws(TableError) {
     try methodColumn?.check(source)
     if let stamp, let url = source.plainURL { return stamp.write(url, to: &writer.bytes) }
@@ -78,7 +79,10 @@ struct RowTasks: Sendable {
       if let stamped = rowStamp?.task(of: source) { stamped } else {
         try filler.task(of: try source.values(for: filler.places))
       }
-    let task = Self.task(filled, meta: meta(source))
+    let task =
+      keepsColumns && listsSites
+      ? filled.setting("meta", to: SiteCells.meta(filled["meta"], with: source.allCells))
+      : Self.task(filled, meta: meta(source))
     guard task.bytes.count <= TaskLimits.bytes else {
       throw TableError(.content, "the task has \(task.bytes.count) bytes; the limit is 1 MiB")
     }
@@ -97,7 +101,10 @@ struct RowTasks: Sendable {
     return column
   }
 
-  func meta(_ source: borrowing RowSource) -> JSONValue? { keepsColumns ? source.allCells : nil }
+  func meta(_ source: borrowing RowSource) -> JSONValue? {
+    guard keepsColumns else { return nil }
+    return listsSites ? SiteCells.meta(nil, with: source.allCells) : source.allCells
+  }
 
   func id(_ source: borrowing RowSource) -> JSONValue? {
     guard let idFiller, let values = try? source.values(for: idFiller.places, from: filler.places.count) else {

@@ -28,7 +28,7 @@ package struct RowTemplate: Sendable {
     }
   }
 
-  /// One task without rows: `--task http --arg url=…`.
+  /// One task without rows: `--url …`.
   package var task: JSONValue { value }
 
   /// Whether it needs rows: a flow fills places itself.
@@ -120,4 +120,6 @@ package struct RowTemplate: Sendable {
 
   /// The columns without which no row makes a task.
   var needed: [Place] { isFlow ? [] : places }
+
+  var neededHeadings: [Place] { needed.filter { $0.number == nil } }
 }

@@ -6,10 +6,15 @@ struct TableShape: Sendable {
   let columns: Columns
   /// Of a row with more cells, one was cut in two.
   let mostCells: Int
-  /// The columns whose first cell is a URL, from 0. Bare hosts count only if no cell has a scheme.
-  let urlColumns: [Int]
+  /// The first rows of data, without empty ones.
+  let sample: [TableRow]
   /// Whether any of the first rows begins with a URL.
   let hasURLs: Bool
+  /// Set if an earlier run may have taken the first row for these headings: one of 0.6.0, or one without
+  /// `--no-headings`.
+  private(set) var formerColumns: Columns?
+  /// A heading that resembles the cells below it, and so may be data.
+  private(set) var doubtfulHeading: ArraySlice<UInt8>?
 
   static let separators: [UInt8] = [UInt8(ascii: "\t"), UInt8(ascii: ";"), UInt8(ascii: "|"), UInt8(ascii: ",")]
 
@@ -17,21 +22,21 @@ struct TableShape: Sendable {
   ///   - text: the file's beginning, in UTF-8.
   ///   - isWhole: nothing follows it.
   ///   - separators: those that come into question.
-  ///   - names: the columns that must be there.
+  ///   - template: names the columns that must be there.
   ///   - hasNoHeadings: the first row is one, whatever it looks like.
   /// - Throws: when none of the first rows has these columns.
   init(
-    of text: ArraySlice<UInt8>, isWhole: Bool, separators: [UInt8] = Self.separators, names: [Place],
+    of text: ArraySlice<UInt8>, isWhole: Bool, separators: [UInt8] = Self.separators, template: RowTemplate? = nil,
     _ hasNoHeadings: Bool = false
   ) throws(TableError) {
     if let (separator, length) = Self.told(text) {
       let sample = Sample(text.dropFirst(length), isWhole, separator)
-      self = try Self.shape(sample, names, above: 1, hasNoHeadings)
+      self = try Self.shape(sample, template, above: 1, hasNoHeadings)
       return
     }
     let samples = separators.map { Sample(text, isWhole, $0) }
     let alone = Sample(text, isWhole, nil)
-    let named = names.filter { $0.number == nil }
+    let named = template?.neededHeadings ?? []
     // Nothing tells a separator as surely as the headings that somebody expects.
     let fitting =
       named.isEmpty
@@ -42,22 +47,20 @@ struct TableShape: Sendable {
       }
     let best = (fitting.isEmpty ? samples : fitting).max { $0.regularity < $1.regularity }
     let isParted = !fitting.isEmpty || alone.headings(named) == nil && (best?.regularity ?? 0) > 0
-    self = try Self.shape(isParted ? best ?? alone : alone, names, above: 0, hasNoHeadings)
+    self = try Self.shape(isParted ? best ?? alone : alone, template, above: 0, hasNoHeadings)
   }
 
   /// For the CSV that a sheet was converted to: see `TextOrigin`.
-  init(ofSheet text: ArraySlice<UInt8>, isWhole: Bool, names: [Place], _ hasNoHeadings: Bool = false) throws(TableError)
-  {
-    self = try Self.shape(Sample(text, isWhole, UInt8(ascii: ","), isSheet: true), names, above: 0, hasNoHeadings)
+  init(
+    ofSheet text: ArraySlice<UInt8>, isWhole: Bool, template: RowTemplate? = nil, _ hasNoHeadings: Bool = false
+  ) throws(TableError) {
+    self = try Self.shape(Sample(text, isWhole, UInt8(ascii: ","), isSheet: true), template, above: 0, hasNoHeadings)
   }
 
   private init(_ sample: Sample, above: Int, _ row: Int, _ columns: Columns) {
     (separator, rowsAbove, self.columns) = (sample.separator, above + row, columns)
     mostCells = columns.areNamed && !sample.isSheet ? sample.rows[row].count : TableLimits.columns
-    let cells = sample.rows.dropFirst(columns.areNamed ? row + 1 : row).first { $0.filledCount > 0 }?.cells ?? []
-    let meant = cells.indices.filter { URLLine.isMeant(cells[$0]) }
-    let complete = meant.filter { cells[$0].offset(after: "://") != nil }
-    urlColumns = complete.isEmpty ? meant : complete
+    self.sample = sample.rows.dropFirst(columns.areNamed ? row + 1 : row).filter { $0.filledCount > 0 }
     hasURLs = sample.rows.contains { URLLine.isMeant($0[0]) }
   }
 
@@ -71,29 +74,31 @@ struct TableShape: Sendable {
   }
 
   private static func shape(
-    _ sample: Sample, _ names: [Place], above: Int, _ hasNoHeadings: Bool
+    _ sample: Sample, _ template: RowTemplate?, above: Int, _ hasNoHeadings: Bool
   ) throws(TableError) -> TableShape {
-    let named = names.filter { $0.number == nil }
+    let named = template?.neededHeadings ?? []
     let start = sample.start
     guard sample.rows.indices.contains(start) else { throw TableError(.content, "it contains no rows") }
-    var row = hasNoHeadings ? start : sample.headings(named) ?? start
-    let isData =
-      hasNoHeadings || named.isEmpty && (sample.isData(row) || sample.isLikeOthers(row) || sample.hasHost(row))
-    // Without headings there are no titles either: a row with fewer cells is a row.
-    if isData {
-      row =
-        (0..<row).first {
-          sample.rows[$0].filledCount > 0 && (hasNoHeadings || sample.isData($0) || sample.hasHost($0))
-        } ?? row
+    let row = hasNoHeadings ? start : sample.headings(named) ?? start
+    let isData = named.isEmpty && (sample.isData(row) || sample.isLikeOthers(row) || sample.hasHost(row))
+    let countsColumns = named.isEmpty && sample.isReadByNumber(row, with: template?.places ?? [])
+    func hasID(_ row: Int) -> Bool { countsColumns && sample.idColumns(row).contains(where: \.beginsWithID) }
+    guard hasNoHeadings || isData || hasID(row) else {
+      var shape = TableShape(sample, above: above, row, sample.columns(namedBy: row))
+      for place in named { _ = try shape.columns.index(of: place) }
+      if countsColumns { shape.doubtfulHeading = sample.idColumns(row).lazy.compactMap(\.doubtfulCell).first }
+      return shape
     }
-    // More cells than headings are a mistake of that row.
-    let widest = sample.rows[row...].map(\.filledCount).max() ?? 0
-    let width = isData || sample.isSheet ? widest : min(widest, sample.rows[row].count)
-    // Cells without a heading count as columns where anything stands in them.
-    let headings = (0..<width).map { isData ? "" : Heading.normal(sample.rows[row][$0]) }
-    let columns = Columns(headings: headings, areNamed: !isData)
+    // Without headings there are no titles either: a row with fewer cells is a row.
+    let first =
+      (0..<row).first {
+        sample.rows[$0].filledCount > 0 && (hasNoHeadings || sample.isData($0) || sample.hasHost($0) || hasID($0))
+      } ?? row
+    let columns = Columns(headings: Array(repeating: "", count: sample.width(from: first)), areNamed: false)
     for place in named { _ = try columns.index(of: place) }
-    return TableShape(sample, above: above, row, columns)
+    var shape = TableShape(sample, above: above, first, columns)
+    if !isData, countsColumns { shape.formerColumns = sample.columns(namedBy: row) }
+    return shape
   }
 }
 
@@ -152,6 +157,24 @@ private struct Sample {
     }
     return first ?? rows.firstIndex { $0.filledCount > 0 } ?? 0
   }
+
+  /// Up to the last filled cell of any row.
+  func width(from row: Int) -> Int { rows[row...].map(\.filledCount).max() ?? 0 }
+
+  /// More cells than headings are a mistake of that row. In a sheet, they are columns without a heading.
+  func columns(namedBy row: Int) -> Columns {
+    let count = isSheet ? width(from: row) : min(width(from: row), rows[row].count)
+    return Columns(headings: (0..<count).map { Heading.normal(rows[row][$0]) }, areNamed: true)
+  }
+
+  /// Whether only numbered placeholders read the table. A flow's other ones are variables, unless the row has them.
+  func isReadByNumber(_ row: Int, with places: [Place]) -> Bool {
+    let headings = rows[row].cells.map { Heading.normal($0) }
+    return places.contains { $0.number != nil } && !places.contains { $0.number == nil && headings.contains($0.column) }
+      && !headings.contains(where: Columns.namesURL)
+  }
+
+  func idColumns(_ row: Int) -> [IDColumn] { IDColumn.all(first: rows[row], below: rows[(row + 1)...]) }
 
   /// No heading is a mail address; and where cells have digits, those below a heading look otherwise.
   func isLikeOthers(_ row: Int) -> Bool {

@@ -19,7 +19,7 @@ package struct TaskMaker: Sendable {
 
     /// An invalid line becomes a task that fails with `bad_arguments`, and the file is not refused.
     package var skipsInvalid = false
-    /// Each task's `meta` is an object of all cells of its row.
+    /// Each task's `meta` has all cells of its row. For sites, see `SiteCells`.
     package var keepsColumns = false
     /// Each row is a site to crawl: its `id` is its URL, and `meta.site` the cell as it was written.
     package var listsSites = false
@@ -61,6 +61,15 @@ package struct TaskMaker: Sendable {
   /// Whether it skips a heading that no placeholder names.
   package var guessesHeading: Bool { source.hasHeading && rowTasks?.countsColumns == true }
 
+  /// A cell of the skipped first row that resembles those below it, quoted.
+  package var doubtfulHeading: String? { source.doubtfulHeading.map { TableError.quoted($0) } }
+
+  /// Why the URLs may be in another column than the one that is fetched, with the fix.
+  package var urlColumnDoubt: String? { rowTasks?.urlColumn?.doubt }
+
+  /// Whether an earlier run may have taken the first row for headings.
+  package var hasFormerHeading: Bool { source.formerColumns != nil }
+
   /// The text's beginning in UTF-8.
   package let head: [UInt8]
 
@@ -75,12 +84,15 @@ package struct TaskMaker: Sendable {
   package private(set) var rowDigests: [OnceKey] = []
   /// Like `rowDigests`, but empty if the tasks only read.
   package private(set) var normalizedRows: [NormalizedRow] = []
+  /// Both of these under a former heading; empty if they are the same.
+  package private(set) var formerRows: [(content: OnceKey, normalized: NormalizedRow)] = []
   /// Of the normalized rows so far.
   package private(set) var dateOrder = DateOrder()
 
   private var normalizesRows = false
   private var mayWrite = false
   private var digest: RowDigest?
+  private var formerDigest: RowDigest?
   private let pieceBytes: Int
   private var source: RowSource
   /// nil for items and task files.
@@ -108,7 +120,7 @@ package struct TaskMaker: Sendable {
     (skipsInvalid, self.head) = (order.skipsInvalid && !order.makesItems, kind == .json ? Array(text) : [])
     let isNamedTable = origin == .sheet || FileKind.isSheet(name)
     var source = try RowSource(
-      kind, coding, origin, text, isWhole, names: template?.needed ?? [], hasNoHeadings: order.hasNoHeadings,
+      kind, coding, origin, text, isWhole, template: template, hasNoHeadings: order.hasNoHeadings,
       isNamedTable: isNamedTable)
     if kind == .json || kind == .tasks {
       if order.rewritesTasks, !isWhole || !Blank.isAll(text) { taskFile = try TaskFile(layers) }
@@ -117,7 +129,11 @@ package struct TaskMaker: Sendable {
       }
     } else if let template {
       rowTasks = try RowTasks(template, order, &source, text, isWhole)
-      if order.digestsRows { digest = RowDigest(columns: source.columns.headings) }
+      if order.digestsRows {
+        digest = RowDigest(columns: source.columns.headings)
+        formerDigest = source.formerColumns.map { RowDigest(columns: $0.headings) }
+        if formerDigest == digest { formerDigest = nil }
+      }
       mayWrite = !template.onlyReads
       normalizesRows = mayWrite
     } else if case .table = kind {
@@ -129,7 +145,9 @@ package struct TaskMaker: Sendable {
             + "line is a heading")
       }
     }
-    (self.source, note) = (source, source.note)
+    self.source = source
+    let choice = rowTasks?.urlColumn.map { "; the URLs are in \($0.label)" } ?? ""
+    note = source.note.map { $0 + choice }
   }
 
   /// Only when `next` has given nil.
@@ -150,12 +168,17 @@ package struct TaskMaker: Sendable {
     var writer = JSONWriter()
     rowDigests.removeAll(keepingCapacity: true)
     normalizedRows.removeAll(keepingCapacity: true)
+    formerRows.removeAll(keepingCapacity: true)
     while writer.bytes.count < pieceBytes, try nextRow() {
       write(&writer)
       writer.endLine()
       count += 1
       if let digest { rowDigests.append(source.content(digest)) }
       if normalizesRows, !isRefused, let digest { normalizedRows.append(source.normalized(digest, &dateOrder)) }
+      if !isRefused, let formerDigest {
+        let normalized = normalizesRows ? source.normalized(formerDigest, &dateOrder) : NormalizedRow()
+        formerRows.append((source.content(formerDigest), normalized))
+      }
       guard isRefused else { continue }
       writer.bytes.removeAll(keepingCapacity: true)
       rowDigests.removeAll(keepingCapacity: true)

@@ -62,6 +62,10 @@ package struct JobDescription: Sendable {
   package var showsResponses = false
   /// The output has one line for each element of a JSON response.
   package var splitsResponses = false
+  /// Each row is a site to crawl, whose pages name it in `meta.site`.
+  package var listsSites = false
+  /// Those pages also have their row's cells in `meta`.
+  package var keepsSiteCells = false
   /// The task with placeholders that turns a row into a request, and the flags' overrides of it.
   package var templates: [JSONValue] = []
   /// In lower case, the headers that the template fills from cells.

@@ -57,6 +57,8 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var postponed = 0
   /// Rows with a result that have left the input since the last run.
   package internal(set) var removed = 0
+  /// Pages that have left with their row, although other rows of their site may link to them.
+  package internal(set) var sharedPages = 0
   /// `--repeatable` is new, and the job does not start over.
   package internal(set) var becomesRepeatable = false
   package internal(set) var wasFinished = false

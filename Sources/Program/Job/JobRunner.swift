@@ -44,6 +44,7 @@ package final class JobRunner {
       !RerunPlan.startsOver(ledger, input) || RerunPlan.onlyWaivesWrites(ledger, input)
     else { return nil }
     try ReleasedIdentity.adopt(&ledger, by: &input, results: store.results)
+    input.reconcileHeading(with: &ledger)
     let isReplaced = RerunPlan.replacesWrites(ledger, input) || Repeatability.isOnlyChange(ledger, input)
     return ledger.rows.isEmpty || isReplaced ? nil : ledger
   }
@@ -255,7 +256,7 @@ package final class JobRunner {
   }
 
   private func export(_ ledger: JobLedger, committed: inout JobLedger, to output: any JobOutput) throws -> JobTotals {
-    var export = ResultExport(input, results: try store.results())
+    var export = try ResultExport(input, results: store.results())
     try output.begin()
     let totals = try export.write(ledger, to: output)
     let isComplete = totals.isComplete && ledger.record.round == nil

@@ -12,7 +12,7 @@ struct FlagGroup {
   )
   private static let links = FlagGroup("Checking links", "check-links report internal-only")
   private static let topics = [
-    FlagGroup("Input", "template curl task arg format sheet no-headings encoding skip-invalid"),
+    FlagGroup("Input", "url template curl task arg format sheet no-headings encoding skip-invalid"),
     FlagGroup("Requests", "method data data-binary form upload-file read-store sha256 proxy at"),
     FlagGroup("Credentials", "secret login user cookie oauth2"),
     FlagGroup("Pagination", "next next-while next-total max-pages rows"),

@@ -45,7 +45,11 @@ import Loop
   }
 
   private static func scan(_ arguments: [String], for command: Command) throws(UsageError) -> ScannedFlags {
-    let (flags, name) = (try FlagScanner(command.flags).scan(arguments), FlagDocument.flag.name)
+    let flags: ScannedFlags
+    do { flags = try FlagScanner(command.flags).scan(arguments) } catch {
+      throw CurlHabit.explaining(error, of: command)
+    }
+    let name = FlagDocument.flag.name
     guard flags.isDeclared(name), let path = flags.text(name) else { return flags }
     let bytes: [UInt8]
     do { bytes = try File.contents(at: path, limit: FlagDocument.byteLimit) } catch {

@@ -389,7 +389,7 @@ def test_files_get_a_directory_for_each_host_and_items_their_site():
 def test_a_table_with_several_urls_names_the_flag_that_chooses_one():
     web, lines = Web(lambda *_: page()), ["shop,blog", "a.test,b.test"]
     done = ignareo("crawl", write("sites.csv", lines))
-    assert done.returncode != 0 and "--arg 'url={{shop}}'" in done.stderr
+    assert done.returncode != 0 and "--url '{{shop}}'" in done.stderr
     rows, _, _ = crawl(web, lines, "--arg", "url={{blog}}", name="sites.csv")
     assert [(row["id"], row["meta"]["site"]) for row in rows] == [("http://b.test/", "b.test")]
 

@@ -93,10 +93,10 @@ import Testing
     #expect(try first("# hosts\na.example\nb.example\n") == #"{"task":"echo","args":"a.example"}"#)
   }
 
-  @Test("a table whose URL column is ambiguous is refused with a template that fits")
+  @Test("a table whose URL column is ambiguous is refused with a flag that fits")
   func table() {
     let why = refusal { () throws(TableError) in _ = try made(Array("link,url\nhttp://b/,http://a/\n".utf8)) }
-    #expect(why.contains(#"--template '{"task":"http","args":{"url":"{{link}}"}}'"#), "\(why)")
+    #expect(why.contains("--url '{{link}}'"), "\(why)")
     #expect(why.contains("--format urls"))
     let word = refusal { () throws(TableError) in _ = try made(Array("hello\nworld\n".utf8)) }
     #expect(word.hasPrefix("'hello' is neither a URL"), "\(word)")

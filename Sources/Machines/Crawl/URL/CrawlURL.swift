@@ -1,4 +1,5 @@
 package import HTTP
+package import JSON
 
 /// An `http` or `https` URL as a crawl requests it: without fragment, user and password.
 package struct CrawlURL: Equatable, Sendable {
@@ -20,11 +21,18 @@ package struct CrawlURL: Equatable, Sendable {
     self.init(url)
   }
 
+  /// The start URL of the row that a task or a result of `crawl FILE` belongs to.
+  package init?(siteOf meta: JSONValue?) {
+    guard let text = meta?["site"]?.string, let url = Self(text) ?? Self("http://" + text.drop(while: \.isWhitespace))
+    else { return nil }
+    self = url
+  }
+
   package var text: String { String(decoding: bytes, as: UTF8.self) }
   package var origin: String { String(decoding: originBytes, as: UTF8.self) }
 
   var originBytes: ArraySlice<UInt8> { bytes[..<pathStart] }
-  var path: ArraySlice<UInt8> { bytes[pathStart..<pathEnd] }
+  package var path: ArraySlice<UInt8> { bytes[pathStart..<pathEnd] }
   /// Without its `?`.
   var query: ArraySlice<UInt8> { bytes[pathEnd...].dropFirst() }
   var pathAndQuery: ArraySlice<UInt8> { bytes[pathStart...] }

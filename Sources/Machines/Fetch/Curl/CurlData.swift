@@ -89,7 +89,8 @@ struct CurlData {
     var (json, isInString, isEscaped, stringHasPlaceholder) = ("", false, false, false)
     for token in text.tokens {
       guard case .scalar(let scalar) = token else {
-        let quoted = JSONValue.string(isInString ? token.text : token.applying("json", unless: "number")).bytes
+        let placeholder = isInString ? token.text : token.applying("json", unless: "number", "null")
+        let quoted = JSONValue.string(placeholder).bytes
         json += String(decoding: isInString ? quoted.dropFirst().dropLast() : quoted, as: UTF8.self)
         stringHasPlaceholder = true
         continue

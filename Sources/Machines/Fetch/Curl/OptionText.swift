@@ -19,11 +19,11 @@ package struct OptionText {
       }
     }
 
-    /// Adds a function to a placeholder that does not end with it or with `alternative`.
-    func applying(_ function: String, unless alternative: String) -> String {
+    /// Adds a function to a placeholder that does not end with it or with one of the `alternatives`.
+    func applying(_ function: String, unless alternatives: String...) -> String {
       guard case .placeholder(let inside) = self else { return text }
       let last = inside.split(separator: "|").dropFirst().last?.filter { $0 != " " }
-      return last == function || last == alternative ? text : "{{\(inside)|\(function)}}"
+      return last.map((alternatives + [function]).contains) == true ? text : "{{\(inside)|\(function)}}"
     }
   }
 

@@ -3,7 +3,7 @@ package import Fetch
 import Flow
 import HTTP
 package import JSON
-import Messages
+package import Messages
 package import Tables
 
 /// All tasks of a job, read before any is sent: what to do with one depends on the others.
@@ -23,6 +23,8 @@ package struct JobInput: Sendable {
   private(set) var rows: [InputRow] = []
   /// Of all requests and their credentials, in order.
   private(set) var requests = Digest()
+  /// The same without the first row.
+  private var laterRequests = Digest()
   /// The first task's method and origin.
   private(set) var target = Digest()
   /// For each role in which all tasks agree, their parts.
@@ -53,7 +55,10 @@ package struct JobInput: Sendable {
   package var marksSharedNames = false
   /// Of the rows' file.
   package var dateOrder = DateOrder()
+  /// Whether an earlier run may have taken the first row for headings.
+  package var hasFormerHeading = false
 
+  private var formerHeading = FormerHeading()
   private let defaults: JobDefaults
   private var parts: TaskParts
   private var variants = URLVariants()
@@ -84,6 +89,11 @@ package struct JobInput: Sendable {
     return digest
   }
 
+  /// Whether an earlier input had the same requests, apart from a first row that it took for headings.
+  func hasRequests(of record: JobRecord) -> Bool {
+    requests == record.requests || hasFormerHeading && laterRequests == record.requests
+  }
+
   var attempts: Int { sharedParts[.attempts]?["attempts"]?.int ?? JobDescription.defaultAttempts }
 
   /// Equal for two runs that would submit the same tasks, but for their limit.
@@ -94,8 +104,13 @@ package struct JobInput: Sendable {
     return job.resend.changedFiles ? digest.appending(Digest("changed")) : digest
   }
 
-  /// - Parameter content: the digest of its row's cells; nil in a file of tasks.
-  package mutating func add(_ json: JSONValue, content: UInt64?, normalized: NormalizedRow? = nil) throws(JobError) {
+  /// - Parameters:
+  ///   - content: the digest of its row's cells; nil in a file of tasks.
+  ///   - former: see `FormerHeading`. Either all rows have it, or none.
+  package mutating func add(
+    _ json: JSONValue, content: UInt64?, normalized: NormalizedRow? = nil,
+    former: (content: OnceKey, normalized: NormalizedRow)? = nil
+  ) throws(JobError) {
     let task = outline(of: json)
     // The coordinator would drop it too, and then results would not match the rows by index.
     if let once = task.once, !onceKeys.insert(OnceKey(once.utf8)).inserted { return duplicates += 1 }
@@ -126,6 +141,7 @@ package struct JobInput: Sendable {
     if let normalized, task.isWrite || !job.emitsResults { row.normalized = normalized }
     hasUploads = hasUploads || task.mayUpload && !task.uploads.isEmpty
     rows.append(row)
+    if let former { formerHeading.append((Digest(bits: former.content.hash), former.normalized)) }
   }
 
   private mutating func outline(of json: JSONValue) -> TaskOutline {
@@ -208,6 +224,7 @@ package struct JobInput: Sendable {
       row.isChosen = true
     }
     (isTaskFile, requests) = (content == nil, requests.appending(authorized))
+    if count > 1 { laterRequests = laterRequests.appending(authorized) }
     everything = digests[...Role.other.rawValue].reduce(everything) { $0.appending($1) }
       .appending(row.content).appending(row.id).appending(task.echo).appending(task.scheduling)
     return row
@@ -250,6 +267,11 @@ package struct JobInput: Sendable {
       if isTaskFile { rows[position].content = authorized.appending(task.echo) }
       requests = requests.appending(authorized)
     }
+  }
+
+  mutating func reconcileHeading(with ledger: inout JobLedger) {
+    let heading = formerHeading
+    heading.reconcile(&ledger, with: &rows, dateOrder: dateOrder)
   }
 
   /// Reads all tasks before it.

@@ -23,18 +23,12 @@ package final class TaskSource: @unchecked Sendable {
     package init() {}
   }
 
-  /// A finding about the input that the user should know.
-  package enum Event: Sendable {
-    /// The first line is treated as a heading, but may name a file to upload.
-    case doubtfulHeading(path: String)
-    /// All rows are read.
-    case ended(RowRemarks)
-  }
-
   /// The name in messages.
   package let name: String
+  /// Guesses about the file that may be wrong, each with its fix.
+  package private(set) var doubts: [(code: String, text: String)] = []
   private let loop: EventLoop
-  private let emit: (Event) -> Void
+  private let onEnd: (RowRemarks) -> Void
   private var options: Options
   private var buffer: InputBuffer
   /// Nil if the file's own text can be sent.
@@ -43,12 +37,14 @@ package final class TaskSource: @unchecked Sendable {
   private var hasEnded = false
 
   /// Reads only as much as it needs to detect the format.
-  package init(_ input: InputFile, _ options: Options, on loop: EventLoop, emit: @escaping (Event) -> Void)
+  ///
+  /// - Parameter onEnd: called once all rows are read.
+  package init(_ input: InputFile, _ options: Options, on loop: EventLoop, onEnd: @escaping (RowRemarks) -> Void)
     async throws(JobError)
   {
     self.options = options
     self.loop = loop
-    self.emit = emit
+    self.onEnd = onEnd
     name = input.name
     buffer = InputBuffer(input)
     try await buffer.read(on: loop, until: InputForm.isDecided)
@@ -63,6 +59,7 @@ package final class TaskSource: @unchecked Sendable {
     if InputForm.isPlainJSON(buffer.text), self.options.order.passesThrough(buffer.text[...]) { return }
     try await buffer.read(on: loop) { $0.count >= TableLimits.headBytes }
     maker = try chooseMaker()
+    if let text = maker?.urlColumnDoubt { doubts.append(("url_column", text)) }
   }
 
   // MARK: Properties
@@ -82,6 +79,8 @@ package final class TaskSource: @unchecked Sendable {
   /// Under `digestsRows`, one for each line that `nextLines` has just returned. Empty for a file of tasks.
   package var rowDigests: [OnceKey] { maker?.rowDigests ?? [] }
   package var normalizedRows: [NormalizedRow] { maker?.normalizedRows ?? [] }
+  package var formerRows: [(content: OnceKey, normalized: NormalizedRow)] { maker?.formerRows ?? [] }
+  package var hasFormerHeading: Bool { maker?.hasFormerHeading ?? false }
   package var dateOrder: DateOrder { maker?.dateOrder ?? DateOrder() }
 
   package func firstColumn(namedIn text: String) -> String? { maker?.firstColumn(namedIn: text) }
@@ -123,7 +122,7 @@ package final class TaskSource: @unchecked Sendable {
       if hasReadAll { maker?.end() } else { maker?.take(piece) }
     }
     guard let maker else { return nil }
-    if !exchange(&hasEnded, with: true) { emit(.ended(maker.remarks)) }
+    if !exchange(&hasEnded, with: true) { onEnd(maker.remarks) }
     guard maker.count == 0, !maker.isText, !options.order.makesItems, !options.allowsEmpty else { return nil }
     throw JobError(
       "\(name.printable) contains no tasks: all of its rows are empty, skipped, or treated as headings "
@@ -177,10 +176,18 @@ package final class TaskSource: @unchecked Sendable {
       maker?.take(Array(head) + (isWhole ? [0x0a] : []))
       return maker
     }
-    if case .doubtful(let path) = heading { emit(.doubtfulHeading(path: path)) }
-    guard case .data = heading else { return maker }
-    options.order.hasNoHeadings = true
-    return try start(options.order)
+    switch heading {
+    case .data:
+      options.order.hasNoHeadings = true
+      return try start(options.order)
+    case .doubtful(let path): doubtHeading("so '\(path)' is not uploaded")
+    case .heading: if let cell = maker.doubtfulHeading { doubtHeading("although \(cell) resembles the cells below") }
+    }
+    return maker
+  }
+
+  private func doubtHeading(_ clause: String) {
+    doubts.append(("first_line", "the first line is taken for a heading, \(clause); otherwise use --no-headings"))
   }
 
   private func failure(_ error: TableError) -> JobError {

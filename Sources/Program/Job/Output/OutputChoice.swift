@@ -32,7 +32,7 @@ package struct OutputChoice: Equatable, Sendable {
   }
 
   /// Rows keep the order of the input, so that repeating a job gives the same file.
-  package var needsInputOrder: Bool { keepsColumns || split != nil && path ?? "-" != "-" }
+  package var needsInputOrder: Bool { keepsColumns && !hasSites || split != nil && path ?? "-" != "-" }
 
   /// A spreadsheet needs the mark in a file. A program that reads a pipe would treat it as part of the first heading.
   package var hasByteOrderMark: Bool { [.csv, .semicolons].contains(format) && path ?? "-" != "-" }
@@ -43,5 +43,7 @@ package struct OutputChoice: Equatable, Sendable {
     return "\(path.printable) gets JSON Lines (NDJSON), one result per line; `jq -s` makes one array of them"
   }
 
-  var rows: ResultRows { ResultRows(format, columns: columns, hasMark: hasByteOrderMark, keepsColumns: keepsColumns) }
+  var rows: ResultRows {
+    ResultRows(format, columns: columns, hasMark: hasByteOrderMark, keepsColumns: keepsColumns, hasSites: hasSites)
+  }
 }

@@ -7,6 +7,7 @@ extension RerunPlan.Findings {
   init(_ ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile) throws(JobError) {
     self.init()
     respelledIDs = try RespelledIDs(ledger, input, results: results)
+    orphans = try Self.orphans(in: ledger, input, results: results)
     if !ledger.rows.isEmpty, input.rows.contains(where: { !$0.waived.isEmpty }) {
       let reader = LineFile.Reader(try results())
       for (number, row) in ledger.rows.enumerated() where row.resultOffset >= 0 && row.outcome != .ok {
@@ -34,5 +35,27 @@ extension RerunPlan.Findings {
     // Results of the open round are not stored yet.
     guard let id = unmatched.min(), ledger.record.round == nil || !input.mayGrow else { return }
     throw .refusal("--resend: no row has the id \(id); list one id per line, as in the output or the --id-column")
+  }
+
+  private static func orphans(in ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile)
+    throws(JobError) -> [Int: SiteRows.Fate]?
+  {
+    guard input.job.listsSites, ledger.rows.contains(where: { $0.flags[.added] }) else { return nil }
+    let requests = Set(input.rows.lazy.map(\.request))
+    guard ledger.rows.contains(where: { !$0.flags[.added] && !requests.contains($0.request) }) else { return [:] }
+    let file = try results()
+    // The pages of another kind of job do not name their rows, and a new query makes the crawl start over.
+    guard ledger.rows.contains(where: { $0.describedRequest(in: file)?["crawl"]?["separate_sites"] != nil }),
+      try Restart.urlChange(ledger, input, results: file) != .query
+    else { return nil }
+    let (sites, reader) = (try SiteRows(input), LineFile.Reader(file))
+    var orphans: [Int: SiteRows.Fate] = [:]
+    for (number, row) in ledger.rows.enumerated() where row.flags[.added] {
+      let offset = row.resultOffset >= 0 ? row.resultOffset : row.requestOffset
+      guard offset >= 0, let page = try? JSONValue.parse(reader.line(at: offset), depthLimit: 2 * JSONLimits.depth)
+      else { continue }
+      if case let fate = sites.fate(of: page), fate != .kept { orphans[number] = fate }
+    }
+    return orphans
   }
 }

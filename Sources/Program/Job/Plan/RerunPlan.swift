@@ -27,6 +27,8 @@ struct RerunPlan {
     var chosenAddedTasks: Set<Int> = []
     var failedChecks: [Int: CheckSet] = [:]
     var respelledIDs = RespelledIDs()
+    /// The pages whose rows have left the input; nil unless pages can leave with their row.
+    var orphans: [Int: SiteRows.Fate]?
   }
 
   private let input: JobInput
@@ -100,7 +102,8 @@ struct RerunPlan {
         throw .anotherJob
       }
       // The added tasks of the old rows would end up in the new output.
-      if hasGrown, input.target != old.target || !input.job.sendsOnlyNew { throw .anotherJob }
+      let isContinued = input.job.sendsOnlyNew && (input.target == old.target || findings.orphans != nil)
+      if hasGrown, !isContinued { throw .anotherJob }
     }
     if let (number, position) = matching.ambiguity { throw .ambiguous(number: number, position: position) }
     if let match = findings.respelledIDs.match(besides: matching) { throw .respelledID(match) }
@@ -116,7 +119,7 @@ struct RerunPlan {
     if let changed, !input.job.sendsOnlyNew {
       throw .changed(number: changed.number, position: changed.position, count: changed.count)
     }
-    if hasGrown, input.hasPages {
+    if hasGrown, input.hasPages, findings.orphans == nil {
       let count = rows.indices.count { !matching.isMatched($0) && rows[$0].position >= 0 && rows[$0].outcome == .ok }
       guard count == 0 else { throw .lostFirstPage(count: count) }
     }
@@ -245,6 +248,11 @@ struct RerunPlan {
       repeatability.update(&stored, hasSideEffects: input.hasSideEffects)
     }
     if stored.flags[.added] {
+      if let orphans = findings.orphans {
+        if orphans[number] == .orphanedOnListedSite, stored.isInOutput { summary.sharedPages += 1 }
+        stored.flags[.orphaned] = orphans[number] != nil
+      }
+      guard stored.isInOutput else { return }
       waive(parents.waived, for: &stored, number, &summary)
       guard stored.outcome != .invalid else { return }
       let isChosen = findings.chosenAddedTasks.contains(number)

@@ -7,24 +7,32 @@ package enum Restart: Error, Sendable {
   case urlChanged
   case batchMissing
 
+  enum URLChange { case query, resource }
+
   static func isHarmless(_ ledger: JobLedger, _ input: JobInput) -> Bool { !ledger.hasSideEffects && !input.hasWrites }
 
   /// Whether a refusal is due to a new URL, such as one with another `?since=`, that leaves the job nothing to resume.
   static func resolves(_ refusal: RerunPlan.Refusal, _ ledger: JobLedger, _ input: JobInput, results: LineFile)
     throws(JobError) -> Bool
   {
-    guard isHarmless(ledger, input), input.job.resend.ids.isEmpty else { return false }
+    guard let change = try urlChange(ledger, input, results: results) else { return false }
+    return change == .query || refusal == .anotherJob && !input.job.sendsOnlyNew
+  }
+
+  /// How the first new row differs from the first one that has vanished; nil if starting over is no option.
+  static func urlChange(_ ledger: JobLedger, _ input: JobInput, results: LineFile) throws(JobError) -> URLChange? {
+    guard isHarmless(ledger, input), input.job.resend.ids.isEmpty else { return nil }
     let (stored, current) = (Set(ledger.rows.lazy.map(\.request)), Set(input.rows.lazy.map(\.request)))
     // One edited row must not discard the results of a long list; `--only-new` continues such a job.
     guard input.hasPages || stored.isDisjoint(with: current),
       let position = input.rows.firstIndex(where: { !stored.contains($0.request) }),
       let old = ledger.rows.first(where: { $0.position >= 0 && !current.contains($0.request) })?.describedRequest(
         in: results)
-    else { return false }
+    else { return nil }
     var parts = TaskParts(input.job)
     let new = parts.object(.request, of: TaskOutline(try input.task(at: position)))
-    guard location(of: old) != location(of: new) else { return false }
-    return resource(of: old) == resource(of: new) || refusal == .anotherJob && !input.job.sendsOnlyNew
+    guard location(of: old) != location(of: new) else { return nil }
+    return resource(of: old) == resource(of: new) ? .query : .resource
   }
 
   /// The parts that say what is fetched. A flow has its URLs in its steps and variables.

@@ -47,7 +47,7 @@ struct RowMatching {
   /// the same as before, or if the user asks for what has not succeeded yet.
   private mutating func matchByRequest(_ ledger: JobLedger, _ input: JobInput, hasID: (Int) -> Bool) {
     let (stored, rows) = (ledger.rows, input.rows)
-    let isUnchanged = input.requests == ledger.record.requests
+    let isUnchanged = input.hasRequests(of: ledger.record)
     guard isUnchanged || input.job.sendsOnlyNew || input.job.resend.safeFailures else { return }
     let candidates = stored.indices.filter { !isTaken[$0] && !hasID($0) && stored[$0].position >= 0 }
     guard !candidates.isEmpty else { return }

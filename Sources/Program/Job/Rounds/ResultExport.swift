@@ -12,12 +12,15 @@ struct ResultExport {
   private let tasks: LineFile.Reader
   /// Only the pages of a listing or a crawl inherit `want`.
   private let shownByAdded: Wants
+  /// Nil unless pages have their row's cells.
+  private let sites: SiteRows?
   private var tasksRead = 0
   private var totals = JobTotals()
 
-  init(_ input: JobInput, results: LineFile) {
+  init(_ input: JobInput, results: LineFile) throws(JobError) {
     (self.input, self.results, tasks) = (input, LineFile.Reader(results), LineFile.Reader(input.lines))
     shownByAdded = input.rows.first(where: \.mayAddTasks)?.shown ?? []
+    sites = input.job.keepsSiteCells ? try SiteRows(input) : nil
   }
 
   mutating func write(_ ledger: JobLedger, to output: any JobOutput) throws(JobError) -> JobTotals {
@@ -36,6 +39,7 @@ struct ResultExport {
       throw JobError("the stored result of row \(index + 1) is unreadable; --resend @FILE with its id sends it again")
     }
     if row.flags[.staleEcho], !row.flags[.added] { result = Self.echoing(try task(at: index), in: result) }
+    result = try withCells(result, of: row)
     if row.outcome != .unknown {
       result = Reassessment.applied(to: result, isOK: row.outcome == .ok, wants: row.fetched)
     }
@@ -58,6 +62,12 @@ struct ResultExport {
       totals.worthRetrying += 1
     }
     return result.bytes
+  }
+
+  /// A page has inherited the cells that its row had when its site began, if any.
+  func withCells(_ result: JSONValue, of row: StoredRow) throws(JobError) -> JSONValue {
+    guard row.flags[.added], let sites else { return result }
+    return try sites.withCells(result)
   }
 
   /// Gives a result its index in the output, and the parts of the response that the output shows.

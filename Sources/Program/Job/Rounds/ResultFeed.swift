@@ -32,7 +32,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
 
   /// Emits what the ledger has, except for the rows whose results may still change.
   func replay(_ ledger: JobLedger, _ input: JobInput) async throws {
-    var (export, bytes) = (ResultExport(input, results: try store.results()), 0)
+    var (export, bytes) = (try ResultExport(input, results: store.results()), 0)
     for (index, number) in ledger.outputOrder.enumerated() {
       let row = ledger.rows[number]
       // Another client may have retried a failure, which the job finds out only when no round is open.
@@ -58,7 +58,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
     for (index, number) in order.enumerated() { indexes[number] = index }
     round = Round(
       members: members.map { (ledger.rows[$0], indexes[$0]) }, addedRow: ledger.addedRow(after: members),
-      firstAdded: order.count, export: ResultExport(input, results: try store.results()), received: received,
+      firstAdded: order.count, export: try ResultExport(input, results: store.results()), received: received,
       mayBeRetried: retries?.isEmpty != true)
   }
 
@@ -70,6 +70,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
     // As in `RoundFold`: a coordinator that was restored from a backup knows less than the job does.
     if result["status"]?.isString("ok") != true { result = (try? round.received?.result(at: task)) ?? result }
     guard index >= 0, Self.isFinal(result, for: row, in: round), claim(index) else { return }
+    result = (try? round.export.withCells(result, of: row)) ?? result
     round.export.adapt(&result, of: row, at: index)
     emit(.result(result.bytes))
   }

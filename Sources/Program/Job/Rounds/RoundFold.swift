@@ -39,7 +39,8 @@ final class RoundFold {
     guard !exchange(&hasResult[index], with: true) else { return }
     // A coordinator that was restored from a backup knows less than the job does.
     if let received, result["status"]?.isString("ok") != true { result = try received.result(at: index) ?? result }
-    if let result = try corrected(result, at: index) { try record(result, at: index) }
+    guard let final = try corrected(result, at: index) else { return try describe(withdrawn: result, at: index) }
+    try record(final, at: index)
   }
 
   /// Closes the round of a batch that the coordinator lacks. A write without a received result becomes `unknown`.
@@ -108,6 +109,15 @@ final class RoundFold {
     }
     ledger.rows[number].take(result, at: offset, of: round.changedRequests[number], files: round.changedFiles[number])
     try results?.append(result.bytes)
+  }
+
+  /// Only the batch has an added task, but a rerun must know whether it belongs to a site that has left the input.
+  private func describe(withdrawn result: JSONValue, at index: Int) throws(JobError) {
+    let row = ledger.rows[members[index]]
+    guard let results, row.flags[.added], row.requestOffset < 0, let page = SiteRows.description(of: result)
+    else { return }
+    ledger.rows[members[index]].requestOffset = results.byteCount
+    try results.append(page.bytes)
   }
 
   /// - Returns: nil if the task is still to run.

@@ -17,7 +17,7 @@ struct JobLedger: Equatable, Sendable {
   }
 
   /// The input's rows, and then the tasks that results added.
-  var outputOrder: [Int] { inputOrder + rows.indices.filter { rows[$0].flags[.added] } }
+  var outputOrder: [Int] { inputOrder + rows.indices.filter { rows[$0].flags[.added] && rows[$0].isInOutput } }
 
   /// The indexes that these rows have in the output.
   func outputIndexes(of numbers: [Int]) -> [Int32] {

@@ -34,14 +34,12 @@ struct ReleasedState {
   func ledger(for input: JobInput, results: LineFile?) throws(JobError) -> JobLedger {
     var ledger = JobLedger(record: record)
     if record.isFinished, isRepeatable, !input.job.continuesFinishedJob { return ledger }
-    var matched = try matchingPrefix(of: input)
-    if matched == nil { matched = try correctedCount(of: input, results) }
-    guard let count = matched else {
+    guard let positions = try matchingRows(of: input, results) else {
       throw .refusal(
         "an older version started this job at \(record.startedAt) with other tasks. Repeat that command once with "
           + "--first 0, which sends nothing; after that, rows and credentials may change. \(JobError.freshAdvice)")
     }
-    for (position, row) in input.rows.prefix(count).enumerated() {
+    for (position, row) in input.rows[positions].enumerated() {
       var stored = StoredRow(
         content: row.content, request: row.request, position: Int32(position), echo: row.echo, flags: .staleEcho)
       (stored.flags[.sideEffects], stored.flags[.nonRepeatable]) = (row.hasSideEffects, row.isNonRepeatable)
@@ -54,7 +52,7 @@ struct ReleasedState {
     (ledger.record.settings, ledger.record.target) = (settings, input.target)
     ledger.record.round?.settings = settings
     for index in ledger.record.origins.indices { ledger.record.origins[index].settings = settings }
-    if count == input.count { ledger.record.requests = input.requests }
+    if positions.count == input.count { ledger.record.requests = input.requests }
     return ledger
   }
 
@@ -80,10 +78,23 @@ struct ReleasedState {
     guard number == ledger.rows.count else { throw corruption }
   }
 
-  private func matchingPrefix(of input: JobInput) throws(JobError) -> Int? {
-    let tasks = LineFile.Reader(input.lines)
+  /// The positions of the input's rows that the job has.
+  private func matchingRows(of input: JobInput, _ results: LineFile?) throws(JobError) -> Range<Int>? {
+    for start in 0...(input.hasFormerHeading ? 1 : 0) {
+      func tasks() throws(JobError) -> LineFile.Reader {
+        let reader = LineFile.Reader(input.lines)
+        for _ in 0..<start { _ = try reader.nextLine() }
+        return reader
+      }
+      if let count = try matchingPrefix(of: tasks(), input.job) { return start..<start + count }
+      if input.job.resend.safeFailures, try isCorrection(tasks(), of: results) { return start..<input.count }
+    }
+    return nil
+  }
+
+  private func matchingPrefix(of tasks: LineFile.Reader, _ job: JobDescription) throws(JobError) -> Int? {
     var (sum, count) = (BodyDigest(), 0)
-    sum.update(ArraySlice((input.job.saveLocation ?? "").utf8))
+    sum.update(ArraySlice((job.saveLocation ?? "").utf8))
     while let task = try tasks.nextLine() {
       Self.add(JSONValue(trusted: task), to: &sum)
       count += 1
@@ -93,15 +104,15 @@ struct ReleasedState {
   }
 
   /// `--retry-failed` allowed changes to the rows that had failed.
-  private func correctedCount(of input: JobInput, _ results: LineFile?) throws(JobError) -> Int? {
-    guard input.job.resend.safeFailures, let succeeded, let results else { return nil }
-    let (tasks, reader) = (LineFile.Reader(input.lines), LineFile.Reader(results))
+  private func isCorrection(_ tasks: LineFile.Reader, of results: LineFile?) throws(JobError) -> Bool {
+    guard let succeeded, let results else { return false }
+    let reader = LineFile.Reader(results)
     var sum = BodyDigest()
     while let task = try tasks.nextLine() {
-      guard let result = try reader.nextLine().flatMap({ try? JSONValue.parse($0) }) else { return nil }
+      guard let result = try reader.nextLine().flatMap({ try? JSONValue.parse($0) }) else { return false }
       if result["status"]?.isString("ok") == true { Self.add(JSONValue(trusted: task), to: &sum) }
     }
-    return try reader.nextLine() == nil && sum.text == succeeded ? input.count : nil
+    return try reader.nextLine() == nil && sum.text == succeeded
   }
 
   private static func add(_ task: JSONValue, to sum: inout BodyDigest) {

@@ -33,6 +33,8 @@ struct StoredRow: Equatable, Sendable {
     static var awaitsBatch: Flags { Flags(rawValue: 256) }
     /// It counts as sent only because that batch may have sent it.
     static var presumedSent: Flags { Flags(rawValue: 512) }
+    /// An added page whose row has left the input. It is neither sent nor written, until the row returns.
+    static var orphaned: Flags { Flags(rawValue: 1_024) }
 
     subscript(flag: Flags) -> Bool {
       get { contains(flag) }
@@ -51,7 +53,7 @@ struct StoredRow: Equatable, Sendable {
   var normalized = NormalizedRow()
   /// How often its idempotency key was replaced.
   var keyGeneration: UInt16 = 0
-  /// Of lines in the results file.
+  /// Of lines in the results file. The request of a site's page that has no result is its `SiteRows.description`.
   var resultOffset = Self.absent
   var requestOffset = Self.absent
   /// In the latest input.
@@ -71,7 +73,7 @@ struct StoredRow: Equatable, Sendable {
   /// Which of the record's `idColumns` gave its id, from 1.
   var idColumn: UInt8 = 0
 
-  var isInOutput: Bool { position >= 0 || flags[.added] }
+  var isInOutput: Bool { position >= 0 || flags[.added] && !flags[.orphaned] }
   /// It succeeded or may have taken effect, so only an explicit choice sends another request for it.
   var isBoundToRequest: Bool { outcome == .ok || flags[.mayHaveActed] }
   var isUnfinished: Bool { isInOutput && (outcome == .pending || flags[.queued]) }

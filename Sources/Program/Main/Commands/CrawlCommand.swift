@@ -18,7 +18,8 @@ extension Command {
       It is `ignareo run`, following links: the same defaults, output files and state, with or without a cluster.
       Each result has id (the URL), value.status, meta.depth and meta.referrer. A redirect is a result of its own.
       URLs share one scope. FILE is a list of URLs or a table, as for `ignareo run`, and each row is a site with its \
-      own scope and cookies; meta.site names the row. A site that is dead, forbidden or moved gets one failed result.
+      own scope and cookies; meta.site names the row, and --keep-columns adds its cells. \
+      A site that is dead, forbidden or moved gets one failed result.
       It obeys robots.txt, Crawl-delay and nofollow, and avoids calendars and other traps; the summary counts the \
       skipped URLs by reason, and --skipped lists them. The scope follows a start URL that redirects to https or www.
       Headers and credentials go only to the origins of the start URLs, and from http to https on their hosts.
@@ -33,8 +34,7 @@ extension Command {
     let start = try CrawlStart(given)
     let flags = try CrawlFlags.forRun(given, from: start)
     var plan = try RunPlan(flags, isCrawl: true, writesResults: !LinkCheckFlags.replaceResults(given))
-    if start.isFile { plan.submit.source.listSites() }
-    plan.submit.output.hasSites = start.isFile
+    if start.isFile { plan.listSites() }
     if given.has("check-links") { plan.newestFeature = ("--check-links", MessageVersion.linkChecks) }
     if start.isFile || given.has("max-pages-per-site") {
       plan.newestFeature = (start.isFile ? "a FILE of sites" : "--max-pages-per-site", MessageVersion.sites)

@@ -12,6 +12,7 @@ extension Command {
       "ignareo run urls.txt -o out.csv", "ignareo run urls.txt --save img/ -o saved.csv",
       "ignareo run urls.txt --extract 'title=h1::text' -o titles.csv",
       "ignareo run https://api.example/items --next link --rows /data -o items.csv",
+      "ignareo run ids.txt --url 'https://api.example/items/{{1}}' -X DELETE -o deleted.csv",
       "ignareo run rows.csv --template task.json --secret API_KEY --keep-columns -o out.csv",
     ],
     details: """
@@ -28,6 +29,7 @@ extension Command {
       Coming from curl, with a list of URLs:
         -k           --task http --arg verify_tls=false
         --json DATA  -H 'Content-Type: application/json' -d DATA
+        --rate 5/s   --limit 5/s
         -O           --save ./
       A CSV file gets no response bodies of GET requests unless --columns names value.body or value.json.
       Exit status: 0 every task is ok, 1 a task failed or the job was stopped, 130 interrupted.

@@ -10,7 +10,7 @@ extension Command {
     examples: [
       "ignareo submit urls.txt -o results.csv",
       "ignareo submit rows.csv --template '{\"task\":\"http\",\"args\":{\"url\":\"{{url}}\"}}'",
-      "ignareo submit --task http --arg url=http://example.com/",
+      "ignareo submit --url http://example.com/",
     ],
     details: """
       FILE is in UTF-8 or an encoding that Windows and spreadsheets use, optionally gzip-compressed; - is standard \

@@ -30,14 +30,15 @@ enum CrawlFlags {
     Flag(
       "follow-actions", .toggle, "with credentials: also follow links that may log out or DELETE DATA",
       isFromEnvironment: false),
-    Flag(
-      "arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false, or for a FILE url={{Column}}"),
+    Flag("arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false"),
+    SourcePlan.urlFlag("with a FILE: each site's start URL, such as '{{Website}}'"),
+    Flag("keep-columns", .toggle, "with a FILE: put the cells of each page's row first", isFromEnvironment: false),
   ]
 
   /// The flags of `run` that concern templates, or requests other than a page's.
   private static let withheld = Set(
     CurlFlags.bodyNames + [
-      "template", "task", "arg", "method", "keep-columns", "open", "results-to", "rows", "next", "next-while",
+      "template", "task", "arg", "url", "method", "keep-columns", "open", "results-to", "rows", "next", "next-while",
       "max-pages",
       "next-total", "curl", "read-store", "sha256", "ok-if", "repeatable",
     ])
@@ -68,7 +69,7 @@ enum CrawlFlags {
     }
     try ReportFile.check("skipped", in: flags)
     try LinkCheckFlags.check(flags)
-    for name in ["arg", "max-pages"] { run.set(name, []) }
+    for name in ["arg", "url", "max-pages"] { run.set(name, []) }
     if !run.has("summary-by"), !run.has("detach") { run.set("summary-by", ["value.status"]) }
     if !run.has("columns"), !run.has("each"), try OutputChoice(run).format != .lines {
       run.set("columns", columns(flags, arguments, hasSites: start.isFile))

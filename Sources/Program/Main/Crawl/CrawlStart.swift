@@ -10,7 +10,8 @@ enum CrawlStart {
   case file(String)
 
   /// The flags of `run` that say how to read a file.
-  static let fileFlags = SourcePlan.fileFlags.map(\.name).filter { $0 != "dry-run" } + ["skip-invalid"]
+  static let fileFlags =
+    SourcePlan.fileFlags.map(\.name).filter { $0 != "dry-run" } + ["skip-invalid", "keep-columns", "url"]
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     guard let first = flags.operands.first else { throw UsageError(origin: "URL", why: "is missing") }

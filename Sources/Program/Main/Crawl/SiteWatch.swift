@@ -11,18 +11,14 @@ struct SiteWatch {
   private var hasOnePage: [OnceKey: Bool] = [:]
 
   mutating func observe(seed result: JSONValue) {
-    if let url = Self.startURL(of: result) { starts.insert(url.key(.second)) }
+    if let url = CrawlURL(siteOf: result["meta"]) { starts.insert(url.key(.second)) }
   }
 
   mutating func observe(page result: JSONValue, isRedirect: Bool) {
     guard let url = result["id"]?.string.flatMap({ CrawlURL($0) }) else { return }
     requested.insert(url.key(.second))
-    guard !isRedirect, let site = Self.startURL(of: result)?.siteKey else { return }
+    guard !isRedirect, let site = CrawlURL(siteOf: result["meta"])?.siteKey else { return }
     hasOnePage[site] = hasOnePage[site] == nil && result["status"]?.isString("ok") == true
-  }
-
-  private static func startURL(of result: JSONValue) -> CrawlURL? {
-    result["meta"]?["site"]?.string.flatMap { CrawlURL($0) ?? CrawlURL("http://" + $0.drop(while: \.isWhitespace)) }
   }
 
   /// Nil if each row's start URL has a result.

@@ -74,7 +74,7 @@ struct RequestFlags: Sendable {
   let ignoredChecks: CheckSet
 
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
-    let (attempts, timeout) = (try flags.integer("attempts", in: 1...1_000), try flags.seconds("timeout"))
+    let (attempts, timeout) = (try flags.integer("attempts", in: 1...1_000), try flags.duration("timeout"))
     if timeout == .zero { throw flags.error("timeout", "must be more than 0") }
     ignoredChecks = try Self.ignoredChecks(flags)
     let (headers, ignored) = (try Self.headers(flags), ignoredChecks.subtracting(Check.preflight))

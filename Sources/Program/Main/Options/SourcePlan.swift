@@ -30,11 +30,17 @@ struct SourcePlan: Sendable {
     [
       Flag(
         "template", .value("JSON|FILE"), "the task for each row of FILE, with placeholders like {{Heading}} or {{3}}"),
+      urlFlag("short for --task http --arg url=TEMPLATE: 'https://api.example/items/{{id}}'"),
       Flag("task", .value("TYPE"), "instead of a template: the task's type; without FILE, one task is sent"),
       Flag(
         "arg", .repeated("K=V"),
-        "with --task or --format tasks: an argument; numbers, true, false, {…} and […] are JSON"),
+        "with --url, --task or --format tasks: an argument; numbers, true, false, {…} and […] are JSON"),
     ] + fileFlags
+
+  /// `IGNAREO_URL` is a likely name for the address of a cluster.
+  static func urlFlag(_ summary: String) -> Flag {
+    Flag("url", .value("TEMPLATE"), summary, isFromEnvironment: false, pairOf: "arg")
+  }
 
   /// - Parameters:
   ///   - file: the operand, if there is one.
@@ -47,13 +53,15 @@ struct SourcePlan: Sendable {
     order.hasNoHeadings = flags.has("no-headings")
     order.makesItems = makesItems
     order.template = makesItems ? nil : try Self.template(flags, curl: curl)
-    guard file != nil || flags.has("task") || curl != nil else { throw UsageError(origin: "FILE", why: "is missing") }
+    guard file != nil || order.template != nil && !flags.has("template") else {
+      throw UsageError(origin: "FILE", why: "is missing")
+    }
     if file == nil, order.template?.hasPlaces == true {
-      throw flags.error(
-        curl == nil ? "arg" : "curl", "has a {{placeholder}}, but there is no FILE with rows to fill it")
+      let flag = curl != nil ? "curl" : flags.text("url")?.contains("{{") == true ? "url" : "arg"
+      throw flags.error(flag, "has a {{placeholder}}, but there is no FILE with rows to fill it")
     }
     if order.format == .tasks, order.template != nil {
-      throw flags.error("format", "tasks cannot be used with --template or --task: they are already complete")
+      throw flags.error("format", "tasks cannot be used with --template, --url or --task: they are already complete")
     }
     // Without rows, nothing else removes the escapes of literal braces.
     task = order.template.map {
@@ -66,7 +74,11 @@ struct SourcePlan: Sendable {
 
   /// For `submit` and `run`, whose operands are one file or any number of URLs.
   init(_ flags: ScannedFlags, request: RequestFlags, isEmbedded: Bool) throws(UsageError) {
-    let areURLs = !flags.operands.isEmpty && flags.operands.allSatisfy { $0.contains("://") && !Directory.exists($0) }
+    try CurlHabit.checkJSON(flags)
+    let areURLs = !flags.operands.isEmpty && flags.operands.allSatisfy(Self.isURL)
+    if flags.operands.count == 2, !areURLs, let url = flags.operands.first(where: Self.isURL).map(Table.printable) {
+      throw UsageError(origin: "'\(url)'", why: "one operand too many; to request it for each row, pass --url '\(url)'")
+    }
     if !areURLs { try flags.expectOperands(atMost: 1) }
     try self.init(flags, file: flags.operands.first.flatMap { $0.isEmpty ? nil : $0 }, curl: request.template)
     (order.overrides, order.keepsColumns) = (request.overrides, flags.has("keep-columns"))
@@ -80,6 +92,8 @@ struct SourcePlan: Sendable {
     }
     if areURLs { (urls, order.format) = (flags.operands, .urls) }
   }
+
+  private static func isURL(_ operand: String) -> Bool { operand.contains("://") && !Directory.exists(operand) }
 
   /// Gives every `http` task this argument.
   mutating func override(_ name: String, with value: JSONValue) {
@@ -119,17 +133,17 @@ struct SourcePlan: Sendable {
       return try template(curl.setting("args", to: arguments), "curl", flags)
     }
     if let text = flags.text("template") {
-      for flag in ["task", "arg"] where flags.has(flag) {
+      for flag in ["url", "task", "arg"] where flags.has(flag) {
         throw flags.error(flag, "cannot be used with --template, which defines the whole task")
       }
       return try template(try value(text, flags), "template", flags)
     }
     let arguments = try flags.pairs("arg")
-    guard let type = flags.text("task") else {
+    guard let type = try type(flags, hasURL: arguments.contains { $0.key == "url" }) else {
       // For complete tasks, the commands that have request flags take them as defaults.
       let areDefaults = flags.text("format") == "tasks" && flags.isDeclared("header")
       guard arguments.isEmpty || areDefaults else {
-        throw flags.error("arg", "needs --task: the type of the task, such as http")
+        throw flags.error("arg", "needs --task with the type of the task, such as http, or else --url")
       }
       return nil
     }
@@ -139,7 +153,18 @@ struct SourcePlan: Sendable {
         for (key, text) in arguments { args.member(key, type == "http" ? httpArgument(key, text) : argument(text)) }
       }
     }
-    return try template(value, "task", flags)
+    return try template(value, flags.has("task") ? "task" : flags.has("url") ? "url" : "arg", flags)
+  }
+
+  /// Nil if the flags define no task.
+  private static func type(_ flags: ScannedFlags, hasURL: Bool) throws(UsageError) -> String? {
+    guard flags.has("url") else {
+      return flags.text("task") ?? (hasURL && flags.text("format") != "tasks" ? "http" : nil)
+    }
+    if flags.isOnCommandLine("task"), flags.text("task") != "http" {
+      throw flags.error("url", "makes http tasks; for another type, write --arg url=TEMPLATE")
+    }
+    return "http"
   }
 
   private static func template(
@@ -181,7 +206,7 @@ extension InputFile {
   /// Opens the operand FILE.
   convenience init(_ path: String, decoder: CharsetStream? = nil) throws(UsageError) {
     do { try self.init(path: path, decoder: decoder) } catch {
-      let hint = path.contains("://") ? ". For one URL: --task http --arg url=\(Table.printable(path))" : ""
+      let hint = path.contains("://") ? ". For one URL: --url \(Table.printable(path))" : ""
       throw UsageError(origin: "FILE", why: "'\(Table.printable(path))' cannot be read: \(error.systemMessage)\(hint)")
     }
   }

@@ -117,6 +117,12 @@ struct JobMessages: Sendable {
         + "--resend changed sends such rows again, which may repeat their effects"
       warnings.append(("file_changed", text))
     }
+    if summary.sharedPages > 0 {
+      let text =
+        "\(Quantity.counted(summary.sharedPages, "page")) left the output with a row whose site has other rows. Those "
+        + "will not get these pages even if they link to them; --fresh crawls all sites again"
+      warnings.append(("shared_site", text))
+    }
     // A terminal shows the changed settings, and a program would not.
     if summary.hasNewFilters, job.emitsResults {
       let text =

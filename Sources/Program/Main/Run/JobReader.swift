@@ -43,6 +43,7 @@ struct JobReader {
     } else {
       while let piece = try await source.nextLines() { try add(lines: piece, from: source) }
       tasks.dateOrder = source.dateOrder
+      tasks.hasFormerHeading = source.hasFormerHeading
     }
     try add(lines: [0x0a])
     try finish()
@@ -80,9 +81,10 @@ struct JobReader {
     try? splitter.take(piece) { lines.append(($0, $1)) }
     var contents = (source?.rowDigests ?? []).makeIterator()
     var normalized = (source?.normalizedRows ?? []).makeIterator()
+    var former = (source?.formerRows ?? []).makeIterator()
     for (text, number) in lines {
       if let content = contents.next() {
-        try add(JSONValue(trusted: text), content: content.hash, normalized.next())
+        try add(JSONValue(trusted: text), content: content.hash, normalized.next(), former: former.next())
       } else if let task = try? JSONValue.parse(text), task.kind == .object {
         try add(task)
       } else if text.contains(where: { $0 > 0x20 }) {
@@ -105,15 +107,18 @@ struct JobReader {
     }
   }
 
-  private mutating func add(_ task: JSONValue, content: UInt64? = nil, _ normalized: NormalizedRow? = nil)
-    throws(Failure)
-  {
+  private mutating func add(
+    _ task: JSONValue, content: UInt64? = nil, _ normalized: NormalizedRow? = nil,
+    former: (content: OnceKey, normalized: NormalizedRow)? = nil
+  ) throws(Failure) {
     if Secrets.areUsed(in: task.bytes), let args = task["args"] {
       usedSecrets.formUnion(try SecretFlag.check(args.bytes, against: submit.secrets))
     }
     let before = tasks.count
     try cache?.check(task, row: before + 1)
-    do { try tasks.add(task, content: content, normalized: normalized) } catch { throw failure(error) }
+    do { try tasks.add(task, content: content, normalized: normalized, former: former) } catch {
+      throw failure(error)
+    }
     if tasks.hasWrites || tasks.hasPages, tasks.count > before { try preflight.check(task.bytes) }
     guard submit.source.isDryRun else { return }
     try submit.request.checkFiles(ofTask: task)

@@ -82,6 +82,14 @@ struct RunPlan: Sendable {
     try RerunFlags.read(flags, into: &job)
   }
 
+  /// For `crawl FILE`.
+  mutating func listSites() {
+    submit.source.listSites()
+    submit.output.hasSites = true
+    job.listsSites = true
+    job.keepsSiteCells = submit.output.keepsColumns
+  }
+
   private mutating func use(_ cache: CacheFlags) {
     submit.source.override(CacheArgument.name, with: cache.argument)
     submit.output.hasChanges = true

@@ -29,9 +29,10 @@ struct Submission: Sendable {
     options.idColumn = idColumn
     options.canUpload = preflight?.files?.has
     let source: TaskSource
-    do { source = try await TaskSource(input, options, on: loop, emit: show) } catch { throw Failure(error) }
+    do { source = try await TaskSource(input, options, on: loop, onEnd: show) } catch { throw Failure(error) }
     try preflight?.checkBodyFiles(against: source)
     if showsFormat, let note = source.note { Terminal.say("\(Table.printable(input.name)): \(note)") }
+    for (code, text) in source.doubts { warn(code, text) }
     return source
   }
 
@@ -51,24 +52,18 @@ struct Submission: Sendable {
     if let args = task["args"] { try SecretFlag.check(args.bytes, against: secrets) }
   }
 
-  private func show(_ event: TaskSource.Event) {
-    switch event {
-    case .doubtfulHeading(let path):
-      let fix = "otherwise use --no-headings"
-      warn("first_line", "the first line is taken for a heading, so '\(path)' is not uploaded; \(fix)")
-    case .ended(let remarks):
-      if case let lines = remarks.addedSchemes, lines.count > 0 {
-        let count = Quantity.counted(lines.count, "line")
-        Terminal.say("added http:// to \(count), such as \(Table.printable(lines.first))")
-      }
-      if case let rows = remarks.totals, rows.count > 0 {
-        let others = rows.count > 1 ? ", and \(Quantity.counted(rows.count - 1, "more such row"))" : ""
-        Terminal.say("skipped \(rows.first), which has a table's totals\(others)")
-      }
-      if case let rows = remarks.errorCells, rows.count > 0 {
-        let count = Quantity.counted(rows.count, "row")
-        warn("error_cell", "a formula's error is sent as text in \(count): \(rows.first); correct the formula")
-      }
+  private func show(_ remarks: RowRemarks) {
+    if case let lines = remarks.addedSchemes, lines.count > 0 {
+      let count = Quantity.counted(lines.count, "line")
+      Terminal.say("added http:// to \(count), such as \(Table.printable(lines.first))")
+    }
+    if case let rows = remarks.totals, rows.count > 0 {
+      let others = rows.count > 1 ? ", and \(Quantity.counted(rows.count - 1, "more such row"))" : ""
+      Terminal.say("skipped \(rows.first), which has a table's totals\(others)")
+    }
+    if case let rows = remarks.errorCells, rows.count > 0 {
+      let count = Quantity.counted(rows.count, "row")
+      warn("error_cell", "a formula's error is sent as text in \(count): \(rows.first); correct the formula")
     }
   }
 

@@ -37,9 +37,9 @@ struct ColumnSample {
     result["meta"]?.forEachMember { key, _ in if isInput.insert(key.string).inserted { input.append(key.string) } }
   }
 
-  /// The input's columns that only a later result has.
+  /// The members of `meta` that only a later result has.
   func missingInput(in result: JSONValue) -> [String] {
-    (result["meta"]?.members ?? []).map(\.key.string).filter { !isInput.contains($0) }.map { "meta.\($0)" }
+    (result["meta"]?.members ?? []).map(\.key.string).filter { !isInput.contains($0) }
   }
 
   /// Whether each member of the values has its own column.

@@ -12,8 +12,9 @@ struct ResultColumns: Equatable {
   private let inputCount: Int
 
   /// - Parameter input: the members of `meta` that come first, under their own headings.
-  init(_ names: [String], after input: [String] = []) {
-    fields = input.map(ResultField.init(inputColumn:)) + names.map { ResultField($0) }
+  init(_ names: [String], after input: [(key: String, heading: String)] = []) {
+    fields = input.map { ResultField(inputColumn: $0.key) } + names.map { ResultField($0) }
+    let input = input.map(\.heading)
     // Readers that go by headings would lose one of two equal ones.
     (headings, inputCount) = (input + names.map { input.contains($0) ? "result.\($0)" : $0 }, input.count)
     tree = FieldTree(fields)

@@ -1,5 +1,6 @@
 import Clockwork
 import JSON
+import Tables
 
 /// Turns results, one after the other, into the bytes of a file: as they are, or the chosen fields of each.
 package struct ResultRows {
@@ -23,6 +24,7 @@ package struct ResultRows {
   private let hasMark: Bool
   private let named: [String]?
   private let keepsColumns: Bool
+  private let hasSites: Bool
   private var state: State
   private var watch: FieldWatch?
   private var missing: [String] = []
@@ -31,7 +33,9 @@ package struct ResultRows {
   /// - Parameters:
   ///   - columns: the names of the fields, nil for all.
   ///   - hasMark: whether CSV begins with a byte order mark.
-  init(_ format: ResultFormat, columns: [String]?, hasMark: Bool, keepsColumns: Bool = false) {
+  ///   - hasSites: `meta` has the input's columns as `SiteCells`.
+  init(_ format: ResultFormat, columns: [String]?, hasMark: Bool, keepsColumns: Bool = false, hasSites: Bool = false) {
+    self.hasSites = hasSites
     (self.format, self.hasMark, named, self.keepsColumns) = (format, hasMark, columns, keepsColumns)
     watch = columns.map { FieldWatch($0) }
     if let columns, !keepsColumns {
@@ -63,7 +67,8 @@ package struct ResultRows {
       let result = JSONValue(trusted: line)
       let isCovered = write(result, columns, into: &bytes)
       let lacking = (named == nil ? sample?.missing(in: result, isCovered: isCovered) : nil) ?? []
-      for name in lacking + (keepsColumns ? sample?.missingInput(in: result) ?? [] : [])
+      let lackingInput = keepsColumns ? inputColumns(among: sample?.missingInput(in: result) ?? []) : []
+      for name in lacking + lackingInput.map({ "meta.\($0.key)" })
       where missing.count < Self.mostMissing && !missing.contains(name) {
         missing.append(name)
       }
@@ -91,9 +96,14 @@ package struct ResultRows {
 
   private mutating func decide(into bytes: inout [UInt8]) {
     guard case .sampling(let sample, let held, _) = state else { return }
-    let columns = ResultColumns(named ?? sample.columns.fields.map(\.name), after: keepsColumns ? sample.input : [])
+    let input = keepsColumns ? inputColumns(among: sample.input) : []
+    let columns = ResultColumns(named ?? sample.columns.fields.map(\.name), after: input)
     state = .writing(columns, sample)
     for line in held { write(JSONValue(trusted: line), columns, into: &bytes) }
+  }
+
+  private func inputColumns(among keys: [String]) -> [(key: String, heading: String)] {
+    keys.compactMap { key in (hasSites ? SiteCells.heading(ofKey: key) : key).map { (key, $0) } }
   }
 
   /// - Returns: false if the result's value may have members without a column.

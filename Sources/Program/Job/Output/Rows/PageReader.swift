@@ -9,7 +9,7 @@ package struct PageReader {
     package let rows: JSONValue
     /// An object with the members that a file adds to each row, or null.
     var shared: JSONValue
-    let meta: JSONValue?
+    var meta: JSONValue?
     /// Nil for a task without `next`.
     let listing: String?
     let isLast: Bool

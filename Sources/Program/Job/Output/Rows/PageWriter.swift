@@ -1,6 +1,7 @@
 import Clockwork
 import Fetch
 import JSON
+import Tables
 
 /// Writes the rows of `--rows` or `--each`.
 ///
@@ -37,7 +38,10 @@ final class PageWriter {
   /// - Parameter line: a result.
   func add(_ line: ArraySlice<UInt8>, write: ([UInt8]) -> Void) throws(JobError) {
     guard var page = reader.page(of: JSONValue(trusted: line)) else { return }
-    if choice.hasSites { page.shared = page.shared.setting(Self.siteColumn, to: page.meta?["site"]) }
+    if choice.hasSites {
+      page.shared = page.shared.setting(Self.siteColumn, to: page.meta?["site"])
+      page.meta = SiteCells.cells(in: page.meta)
+    }
     let before = rowCount
     page.rows.forEachElement { element in
       columns.observe(Self.row(element, page.shared), meta: page.meta)

@@ -1,0 +1,91 @@
+/// Compares a cell of a table's first row with the cells below it, to tell a list of ids from one under a heading.
+struct IDColumn {
+  /// Ids of one kind differ in length by at most this much.
+  private static let tolerance = 2
+  /// As in `sha256sum` and `md5hash`, which look like short hashes.
+  private static let checksums = ["md5", "sha1", "sha256", "sha512", "crc32"]
+  /// The usual reasons for a letter after a digit in a heading.
+  private static let terms =
+    checksums + ["s3", "ec2", "k8s", "oauth2", "auth0", "b2b", "b2c", "e2e", "i18n", "utf8", "base64", "ipv4", "ipv6"]
+  /// Without a separator, so many characters of a long cell count as its prefix, as in `recZq8WkPxLmNoAbC`.
+  private static let barePrefix = (length: 3, shortestCell: 12)
+  private static let shortestHash = 6
+  /// `auth0UserId` has three.
+  private static let mostWordsOfName = 4
+
+  private let first: ArraySlice<UInt8>
+  private let below: [ArraySlice<UInt8>]
+  /// Another cell of the first row has letters and no digit, as most headings do.
+  private let isNextToWord: Bool
+
+  /// One for each cell of the row.
+  static func all(first: TableRow, below: ArraySlice<TableRow>) -> [IDColumn] {
+    let hasWord = first.cells.contains { $0.contains(where: isLetter) && !$0.contains(where: isDigit) }
+    return (0..<first.count).map { column in
+      IDColumn(
+        first: Blank.trimmed(first[column]), below: below.map { Blank.trimmed($0[column]) }.filter { !$0.isEmpty },
+        isNextToWord: hasWord)
+    }
+  }
+
+  /// Whether the first cell is an id like the others, such as a UUID or a hash.
+  var beginsWithID: Bool { isLikeIDsBelow && (!mayBeHeading || sharesPrefix) }
+
+  /// The first cell, if it resembles the others too little to be data for certain.
+  var doubtfulCell: ArraySlice<UInt8>? {
+    !first.contains(0x20) && (isLikeIDsBelow || sharesSlash || sharesPrefix || mayBeRandomID) ? first : nil
+  }
+
+  private var isLikeIDsBelow: Bool { Self.isID(first) && !namesChecksum && hasIDsOfSimilarLength }
+
+  /// A name such as `s3Key` looks like an id too.
+  private var mayBeHeading: Bool {
+    Self.isName(first) && (isNextToWord || Self.terms.contains(where: Heading.normal(first).lowercased().contains))
+  }
+
+  private var hasIDsOfSimilarLength: Bool { holdsForMost { Self.isID($0) && hasSimilarLength($0) } }
+
+  private var sharesSlash: Bool { first.contains(UInt8(ascii: "/")) && holdsForMost { $0.contains(UInt8(ascii: "/")) } }
+
+  private var sharesPrefix: Bool {
+    let separator = first.dropFirst().firstIndex { "_-:".utf8.contains($0) }
+    guard separator != nil || first.count >= Self.barePrefix.shortestCell else { return false }
+    let prefix = separator.map { first[...$0] } ?? first.prefix(Self.barePrefix.length)
+    // `order_id` is the usual heading for `order_1001`.
+    guard Heading.normal(first[prefix.endIndex...]).lowercased() != "id" else { return false }
+    return holdsForMost { $0.starts(with: prefix) && hasSimilarLength($0) }
+  }
+
+  /// By chance, some random ids have no letter after a digit: one short hash in ten.
+  private var mayBeRandomID: Bool {
+    !Self.isName(first) && holdsForMost { $0.count == first.count } && (Self.isID(first) || hasIDsOfSimilarLength)
+  }
+
+  private var namesChecksum: Bool {
+    let name = Heading.normal(first).lowercased()
+    return Self.checksums.contains { name.hasPrefix($0) && name.utf8.dropFirst($0.count).allSatisfy(Self.isLetter) }
+  }
+
+  private func holdsForMost(_ predicate: (ArraySlice<UInt8>) -> Bool) -> Bool {
+    2 * below.count(where: predicate) > below.count
+  }
+
+  private func hasSimilarLength(_ cell: ArraySlice<UInt8>) -> Bool { abs(cell.count - first.count) <= Self.tolerance }
+
+  private static func isID(_ cell: ArraySlice<UInt8>) -> Bool {
+    !cell.contains(0x20) && zip(cell, cell.dropFirst()).contains { isDigit($0) && isLetter($1) }
+  }
+
+  /// A few words and at most one number, as in `EC2Type` or `customer_id`.
+  private static func isName(_ cell: ArraySlice<UInt8>) -> Bool {
+    guard cell.count < shortestHash || !cell.allSatisfy(isHexDigit) else { return false }
+    let pairs = zip([0] + cell, cell)
+    let words = pairs.count { isLetter($1) && (!isLetter($0) || isLowercase($0) && !isLowercase($1)) }
+    return words <= mostWordsOfName && pairs.count { !isDigit($0) && isDigit($1) } <= 1
+  }
+
+  private static func isDigit(_ byte: UInt8) -> Bool { byte &- 0x30 < 10 }
+  private static func isLowercase(_ byte: UInt8) -> Bool { byte &- 0x61 < 26 }
+  private static func isLetter(_ byte: UInt8) -> Bool { isLowercase(byte | 0x20) }
+  private static func isHexDigit(_ byte: UInt8) -> Bool { isDigit(byte) || (byte | 0x20) &- 0x61 < 6 }
+}

@@ -1,0 +1,123 @@
+import HTTP
+import JSON
+
+/// The column that holds each row's URL, where no template names one.
+struct URLColumn: Sendable {
+  private typealias Row = [ArraySlice<UInt8>]
+
+  private static let siteHeadings = ["website", "site", "domain", "homepage"]
+
+  /// Without its braces.
+  let placeholder: String
+  /// As a message names it: `'Website'`, or `column 2`.
+  let label: String
+  /// Why another column may be meant, with the fix.
+  private(set) var doubt: String?
+
+  /// - Parameters:
+  ///   - table: describes the file, for an error.
+  ///   - firstLine: the same, for a file with one column.
+  init(of shape: TableShape, table: String, firstLine: ArraySlice<UInt8>) throws(TableError) {
+    let (columns, rows) = (shape.columns, shape.sample.map(\.cells))
+    let headings = columns.headings
+    let named = headings.indices.filter { Columns.namesURL(headings[$0]) }
+    let isOnly = headings.count == 1 && shape.hasURLs
+    let found = isOnly ? [0] : named.isEmpty ? Self.candidates(in: rows, where: URLLine.isMeant) : named
+    func placeholder(_ index: Int) -> String {
+      let heading = index < headings.count ? headings[index] : ""
+      let isUsable = !heading.contains { "{}|$".contains($0) } && (try? columns.index(of: Place(heading))) == index
+      return isUsable ? heading : "\(index + 1)"
+    }
+    guard found.count != 1 else {
+      self.init(found[0], headings, rows, placeholder: placeholder)
+      return
+    }
+    guard headings.count > 1 else {
+      throw TableError(
+        .content,
+        "\(TableError.quoted(firstLine)) is neither a URL, such as http://example.com/a, nor a task in JSON. To use "
+          + "each line as a string, write {{line}}: --task TYPE --arg 'word={{line}}'")
+    }
+    let cause =
+      found.isEmpty
+      ? "no column holds URLs" : "several columns may hold the URL (\(found.map(placeholder).joined(separator: ", ")))"
+    throw TableError(
+      .usage,
+      "the file is \(table), and \(cause): name one, as in \(Self.flag(placeholder(found.first ?? 0))). If each whole "
+        + "line is a URL, pass --format urls")
+  }
+
+  /// Nil if the rows are plain values, and so have no columns.
+  ///
+  /// - Parameter values: the first rows of JSON. The first one has the names.
+  init?(ofJSON values: [JSONValue]) throws(TableError) {
+    guard let first = values.first, first.kind == .object || first.kind == .array else { return nil }
+    let names = first.members?.map(\.key.string) ?? (first.elements ?? []).indices.map { "\($0 + 1)" }
+    let rows = values.map { value -> Row in
+      let fields = value.fields
+      return (value.elements ?? names.map { fields[$0] ?? .null }).prefix(names.count).map {
+        ArraySlice(($0.string ?? "").utf8)
+      }
+    }
+    var found = names.indices.filter { names.count == 1 || Columns.namesURL(names[$0]) }
+    if found.isEmpty {
+      found = Self.candidates(in: rows) { $0.prefix(4).map { $0 | 0x20 }.elementsEqual("http".utf8) }
+    }
+    guard found.count == 1 else {
+      let example = Self.flag(found.first.map { names[$0] } ?? "url")
+      throw TableError(.usage, "name the field that holds each row's URL, as in \(example)")
+    }
+    self.init(found[0], names, rows) { names[$0] }
+  }
+
+  private init(_ index: Int, _ headings: [String], _ rows: [Row], placeholder: (Int) -> String) {
+    self.placeholder = placeholder(index)
+    label = Place(self.placeholder).number.map { "column \($0)" } ?? "'\(self.placeholder)'"
+    func isSiteColumn(_ other: Int) -> Bool {
+      Self.siteHeadings.contains(headings[other].lowercased())
+        && Set(Self.origins(in: other, of: rows).map(\.authority)).count > 1
+    }
+    guard !Columns.namesURL(self.placeholder), Self.origins(in: index, of: rows).count == 1,
+      let other = headings.indices.first(where: isSiteColumn)
+    else { return }
+    doubt =
+      "the URLs in \(label) are all on one site, and '\(headings[other])' names different ones: choose the column "
+      + "with \(Self.flag(placeholder(other))) or \(Self.flag(self.placeholder))"
+  }
+
+  private static func flag(_ placeholder: String) -> String {
+    "--url '{{\(placeholder.replacing("'", with: #"'\''"#))}}'"
+  }
+
+  /// The columns in which the first row has a URL, or else those in which the most rows have one. A bare host counts
+  /// only if no column has complete URLs, because `a.pdf` looks like one.
+  private static func candidates(in rows: [Row], where isURL: (ArraySlice<UInt8>) -> Bool) -> [Int] {
+    let deciding = rows.first?.contains(where: isURL) == true ? rows.prefix(1) : rows[...]
+    var counts: [Int: (all: Int, complete: Int)] = [:]
+    for row in deciding {
+      for (column, cell) in row.enumerated() where isURL(cell) {
+        counts[column, default: (0, 0)].all += 1
+        if cell.offset(after: "://") != nil { counts[column]?.complete += 1 }
+      }
+    }
+    let most = counts.values.map(\.all).max() ?? 0
+    let frequent = counts.filter { 2 * $0.value.all > most }
+    let complete = frequent.filter { $0.value.complete > 0 }
+    return (complete.isEmpty ? frequent : complete).keys.sorted()
+  }
+
+  private struct Origin: Hashable {
+    let isSecure: Bool
+    let authority: String
+  }
+
+  private static func origins(in column: Int, of rows: [Row]) -> Set<Origin> {
+    Set(
+      rows.compactMap { row in
+        guard column < row.count, case .url(let text) = URLLine(row[column]), let url = URLAuthority(ofURL: text[...])
+        else { return nil }
+        let authority = Heading.normal(text[url.host.startIndex..<url.endIndex]).lowercased()
+        return Origin(isSecure: text.firstIndex(of: UInt8(ascii: ":")) == "https".count, authority: authority)
+      })
+  }
+}

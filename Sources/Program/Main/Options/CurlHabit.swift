@@ -1,0 +1,35 @@
+import Flags
+import Loop
+
+/// Hints for the options of curl that are no flags here, or mean something else.
+enum CurlHabit {
+  private static let jsonHint =
+    "prints the summary as JSON; to send a JSON body, pass -H 'Content-Type: application/json' -d BODY"
+
+  /// The error of a command that sends requests, with the fix if it is about such an option.
+  static func explaining(_ error: UsageError, of command: Command) -> UsageError {
+    func has(_ name: String) -> Bool { command.flags.contains { $0.name == name } }
+    guard has("header") else { return error }
+    let fix =
+      has("task")
+      ? #"--task http --arg verify_tls=false, or put "verify_tls":false into the args of a --template"#
+      : "--arg verify_tls=false"
+    let insecure = "unknown; to accept any certificate, pass \(fix)"
+    let rate = "unknown; for a rate limit, pass --limit 5/s or --limit 100/m"
+    let hints = ["-k": insecure, "--insecure": insecure, "--rate": rate, "--json": has("data") ? jsonHint : nil]
+    for case (let flag, let hint?) in hints where error.text.hasPrefix("flag \(flag): ") {
+      return UsageError(origin: "flag \(flag)", why: hint)
+    }
+    return error
+  }
+
+  /// `--json` takes no value, so curl's body has become an operand.
+  static func checkJSON(_ flags: ScannedFlags) throws(UsageError) {
+    guard flags.isOnCommandLine("json"), flags.operands.contains(where: isBody) else { return }
+    throw flags.error("json", jsonHint)
+  }
+
+  private static func isBody(_ operand: String) -> Bool {
+    operand.first.map("{[@".contains) == true && !Directory.exists(operand)
+  }
+}

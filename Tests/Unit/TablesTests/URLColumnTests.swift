@@ -1,0 +1,42 @@
+import JSON
+import Testing
+
+@testable import Tables
+
+@Suite struct URLColumnTests {
+  private func maker(_ text: String, listsSites: Bool = false) throws(TableError) -> TaskMaker {
+    let order = order(#"{"task":"http","args":{}}"#) { $0.listsSites = listsSites }
+    return try TaskMaker(order, name: "file", head: ArraySlice(text.utf8), isWhole: true)
+  }
+
+  @Test(
+    "the note names the column, and only differing sites next to one origin raise a doubt",
+    arguments: [
+      ("source,article\na.test,http://a.test/1\nb.test,http://b.test/2", "'article'"),
+      ("file,from\na.pdf,http://a.test/1\nb.pdf,http://a.test/2", "'from'"),
+      ("Website,link\na.test,http://n.test/1\nb.test,http://n.test/2", "'link'"),
+      ("Website,page\na.test,http://n.test/1\nA.test,http://n.test/2", "'page'"),
+      ("site,page\na.test,http://a.test/1\nb.test,http://b.test/2", "'page'"),
+      ("1,http://a.test/\n2,http://b.test/", "column 2"),
+      ("name,notes,site\na,,\nb,http://n.test/,\nc,,c.test\nd,,d.test\ne,,e.test", "'site'"),
+      (#"[{"name":"a","page":null},{"name":"b","page":"http://b.test/"}]"#, "'page'"),
+    ])
+  func choice(text: String, label: String) throws {
+    let maker = try maker(text, listsSites: true)
+    #expect(maker.note?.hasSuffix("; the URLs are in \(label)") == true)
+    #expect(maker.urlColumnDoubt == nil)
+  }
+
+  @Test(
+    "a crawl refuses what a run only doubts",
+    arguments: [
+      "Domain,Profile\na.test,https://n.test/a\nb.test,https://n.test/b",
+      "Domain,Profile\n,https://n.test/a\nhttp://h:81,\nhttp://h:82,https://N.test/c",
+      #"[{"Domain":"a.test","Profile":"https://n.test/a"},{"Domain":"b.test","Profile":"https://n.test/b"}]"#,
+    ])
+  func doubt(text: String) throws {
+    let doubt = try #require(try maker(text).urlColumnDoubt)
+    #expect(doubt.hasSuffix("--url '{{Domain}}' or --url '{{Profile}}'"))
+    #expect(refusal { () throws(TableError) in _ = try maker(text, listsSites: true) } == doubt)
+  }
+}
