@@ -17,7 +17,7 @@ struct FlagGroup {
     FlagGroup("Credentials", "secret login user cookie oauth2"),
     FlagGroup("Pagination", "next next-while next-total max-pages rows"),
     FlagGroup("Output", "markdown markdown-from keep-columns csv semicolons summary-by json name"),
-    FlagGroup("Failures", "attempts outage-timeout stop-after fail-if ok-if ignore-check"),
+    FlagGroup("Failures", "attempts outage-timeout stop-after stop-after-failures fail-if ok-if ignore-check"),
     FlagGroup("Reruns", "retry-failed only-new repeatable id-column resend idempotency-header fresh"),
     FlagGroup("The response cache", "cache offline"),
     FlagGroup("For programs", "events resume flags-from"),

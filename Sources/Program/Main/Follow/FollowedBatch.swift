@@ -34,6 +34,8 @@ struct FollowedBatch: Sendable {
     return end
   }
 
+  func stop(because reason: String) { progress.stop(because: reason) }
+
   /// Without reading its results.
   ///
   /// - Parameter choice: how they will be written; its fields are checked against the first results.

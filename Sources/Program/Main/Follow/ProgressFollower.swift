@@ -17,7 +17,7 @@ final class ProgressFollower: @unchecked Sendable {
   /// A node that has just been started may have the type that a batch waits for.
   private static let typesMayCome = Duration.seconds(2)
 
-  /// The code of the `Failure` for a batch that the coordinator has paused.
+  /// The code of the `Failure` for a batch that the coordinator has paused, or that the command is to pause.
   static let stopped = "batch_stopped"
 
   private let client: ClusterClient
@@ -36,6 +36,7 @@ final class ProgressFollower: @unchecked Sendable {
   private var reportedWarnings: Set<String> = []
   private var sleeper: Task<Void, any Error>?
   private var isWoken = false
+  private var stopReason: String?
 
   /// - Parameter waitsForDisk: whether an embedded run waits on a full disk instead of ending.
   init(_ client: ClusterClient, _ id: String, _ view: any JobView, waitsForDisk: Bool = true) {
@@ -48,6 +49,12 @@ final class ProgressFollower: @unchecked Sendable {
   func wake() {
     isWoken = true
     sleeper?.cancel()
+  }
+
+  /// Ends `follow` as if the coordinator had paused the batch, unless that has ended.
+  func stop(because reason: String) {
+    stopReason = reason
+    wake()
   }
 
   /// - Parameter expectsWake: the caller calls `wake()` at the batch's end.
@@ -69,6 +76,7 @@ final class ProgressFollower: @unchecked Sendable {
       for warning in batch.warnings.entries where reportedWarnings.insert(warning.code).inserted {
         view.show(.warning(code: warning.code, Table.printable(warning.example)))
       }
+      if let stopReason { throw Failure(stopReason, code: Self.stopped) }
       // A job without a cluster has no node to speak of.
       if let reason = batch.stopReason?.replacing(" (on node \(EmbeddedNode.name))", with: "") {
         throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped)

@@ -31,6 +31,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private let client: ClusterClient
   private let interruption: Interruption
   private let view: any JobView
+  private let failures: FailureWatch?
   private let attemptLog = AttemptLog()
   private var cluster: EmbeddedCluster?
   private var isConnected = false
@@ -49,6 +50,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   ) {
     (self.plan, self.tasks, self.inputName) = (plan, tasks, inputName)
     (self.client, self.interruption, self.view) = (client, interruption, view)
+    failures = FailureWatch(plan, tasks, client, view)
   }
 
   private var drainTime: Duration { (tasks.longestTimeout ?? Self.defaultTimeout) + Self.drainMargin }
@@ -113,7 +115,9 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     if plan.node == nil { view.inform("batch \(batch.id): \(Quantity.counted(batch.total, "task"))") }
     submitted = (batch.id, start)
     if !isNew, request.key == plan.submit.idempotencyKey { view.inform("an earlier run with this key created it") }
-    if !isNew { try await resume(batch.id, isRetry: request.isRetry, changesLimit: false) }
+    guard !isNew else { return batch.id }
+    failures?.ignore(first: batch.done, of: batch.id)
+    try await resume(batch.id, isRetry: request.isRetry, changesLimit: false)
     return batch.id
   }
 
@@ -203,6 +207,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     let batch = try await status(of: id)
     guard !batch.hasEnded else { return }
     if submitted?.batch != id {
+      failures?.ignore(first: batch.done, of: id)
       let total = Quantity.counted(batch.total, "task") + (batch.isGrowing ? " so far" : "")
       view.inform("\(Quantity.count(batch.done)) of \(total) have their results")
     }
@@ -297,6 +302,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     do {
       let (document, status) = try await interruption.allowed { [self] in
         let followed = FollowedBatch(client, id, view, waitsForDisk: tasks.hasSideEffects || !isRemembered)
+        failures?.begin(id, stop: followed.stop)
+        defer { failures?.end() }
         guard let sink else { return try await followed.end(checking: plan.submit.output) }
         let isInOrder = plan.submit.output.needsInputOrder && !isRemembered
         guard tasks.hasSideEffects || plan.job.emitsResults else {

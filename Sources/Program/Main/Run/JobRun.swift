@@ -160,8 +160,10 @@ struct JobRun: Sendable {
       let resume = plan.job.isFresh ? "without --fresh to resume" : "to resume"
       let how = tasks.hasTimedFlows ? "with --fresh to start over, which sends every request again" : resume
       let progress = totals.map { messages.progress($0.omitting(omitted)) + " " } ?? ""
+      let keepsFailures = plan.failureLimit ?? 0 > 0 && totals?.failed ?? 0 > 0 && !plan.job.isFresh
+      let failures = keepsFailures ? " Failed rows keep their results; --retry-failed resends the safe ones." : ""
       let login = plan.login == nil ? "" : " It logs in again."
-      throw Self.failure(cause, "\(progress)\(fix) the command \(how).\(login)")
+      throw Self.failure(cause, "\(progress)\(fix) the command \(how).\(failures)\(login)")
     case .done(let all):
       let totals = all.omitting(omitted)
       var warnings = results.writer?.warnings ?? shownWarnings

@@ -17,7 +17,7 @@ struct RunPlan: Sendable {
       Flag(
         "resume", .value("DIR"), "the directory that remembers a job with --events; implies --only-new",
         isFromEnvironment: false),
-      LoginFlag.flag, FlagDocument.flag,
+      FailureWatch.flag, LoginFlag.flag, FlagDocument.flag,
     ]
 
   var submit: SubmitPlan
@@ -26,6 +26,8 @@ struct RunPlan: Sendable {
   let resumeDirectory: ResumeDirectory?
   let login: LoginFlag?
   let cache: CacheFlags?
+  /// Nil without `--stop-after-failures`.
+  let failureLimit: Int?
   var job = JobDescription()
   /// The warning before a crawl with credentials.
   var caution: String?
@@ -54,6 +56,7 @@ struct RunPlan: Sendable {
     node = isEmbedded ? try NodeConfiguration(tuning: flags) : nil
     login = try LoginFlag(flags, submit, isCrawl: isCrawl)
     cache = try CacheFlags(flags, submit, isEmbedded: isEmbedded)
+    failureLimit = try FailureWatch.limit(flags)
     submit.output.isCrawl = isCrawl
     resumeDirectory = flags.text("resume").map(ResumeDirectory.init)
     if let cache { use(cache) }

@@ -1,0 +1,41 @@
+import JSON
+
+/// Counts consecutive failed results, in the order of their arrival.
+struct FailureStreak {
+  enum Verdict: Equatable {
+    case stop(String)
+    /// The job continues.
+    case advise(String)
+  }
+
+  /// Without a limit, so many failures from the start are worth a message.
+  static let advisedAfter = 20
+
+  private let limit: Int?
+  private var count = 0
+  /// False once no result can lead to a verdict.
+  private(set) var isWatching = true
+
+  /// - Parameter limit: nil if the job does not stop for failures.
+  init(limit: Int?) { self.limit = limit }
+
+  mutating func observe(_ result: JSONValue) -> Verdict? {
+    let status = result["status"] ?? .null
+    guard isWatching, !status.isString("cancelled") else { return nil }
+    guard !status.isString("ok") else {
+      count = 0
+      isWatching = limit != nil
+      return nil
+    }
+    count += 1
+    guard count == limit ?? Self.advisedAfter else { return nil }
+    isWatching = false
+    let last = Table.printable(result["error"]?["message"]?.string ?? status.string ?? "")
+    guard limit != nil else {
+      return .advise(
+        "the first \(count) requests have all failed (the last: \(last)). Ctrl-C stops the job, and "
+          + "--stop-after-failures N would do so by itself")
+    }
+    return .stop("stopped after \(Quantity.counted(count, "consecutive failure")); the last: \(last)")
+  }
+}
