@@ -215,6 +215,17 @@ def test_one_row_for_each_product(is_killed):
     ]
 
 
+def test_a_list_and_then_the_page_of_each_item():
+    items = "".join(f"<li class=product><h3>tea {n}</h3><a href=/{n}></a>" for n in range(3))
+    site = Site(lambda request: (200, items if request.path == "/catalog" else f"<h1 class=product>{request.path}"))
+    for heading in "One row for each product", "A list, then each item's page":
+        done = finish(start(heading, site.url))
+        assert done.returncode == 0, done.stderr
+    assert [(row["name"], row["value.title"]) for row in table("details.csv")] == [
+        (f"tea {n}", f"/{n}") for n in range(3)
+    ]
+
+
 @with_and_without_kill
 def test_an_export_from_behind_a_login(is_killed):
     sessions = []

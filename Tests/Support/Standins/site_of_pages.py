@@ -51,7 +51,7 @@ class Page(http.server.BaseHTTPRequestHandler):
             return
         self.respond(*self.route(path))
 
-    do_POST = do_HEAD = do_GET
+    do_POST = do_DELETE = do_HEAD = do_GET
 
     def route(self, path: str) -> tuple[int, Body, dict[str, str]]:
         match path:
