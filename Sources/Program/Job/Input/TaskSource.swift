@@ -181,7 +181,8 @@ package final class TaskSource: @unchecked Sendable {
       options.order.hasNoHeadings = true
       return try start(options.order)
     case .doubtful(let path): doubtHeading("so '\(path)' is not uploaded")
-    case .heading: if let cell = maker.doubtfulHeading { doubtHeading("although \(cell) resembles the cells below") }
+    case .heading: break
+    case .unrelated: if let cell = maker.doubtfulHeading { doubtHeading("although \(cell) resembles the cells below") }
     }
     return maker
   }

@@ -5,6 +5,8 @@ import Tables
 /// Classifies an apparent heading in a job that uploads the files which its rows name. The output of `find` has no
 /// heading, and its paths look like any other words.
 enum UploadHeading {
+  /// No cell names a file to upload.
+  case unrelated
   case heading
   /// Its upload is a regular file.
   case data
@@ -22,7 +24,7 @@ enum UploadHeading {
     trial.hasNoHeadings = true
     trial.isOneByOne = true
     trial.skipsInvalid = true
-    self = .heading
+    self = .unrelated
     guard !patterns.isEmpty, var maker = maker(trial) else { return }
     func nextUploads() -> [StoredFile] {
       (try? maker.next()).flatMap { try? JSONValue.parse($0) }.map(StoredFile.all(inTask:)) ?? []
@@ -36,6 +38,8 @@ enum UploadHeading {
       Self.isPath(first[index].path, like: second[index].path, from: patterns[index].path)
     {
       self = .doubtful(path: first[index].path)
+    } else if !filled.isEmpty {
+      self = .heading
     }
   }
 
