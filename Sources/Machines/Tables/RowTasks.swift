@@ -29,7 +29,7 @@ struct RowTasks: Sendable {
       let url = template.value["args"]?["url"]?.string
       if url == nil { urlColumn = try source.urlColumn(text, isWhole) }
       // A crawl of the wrong column would put the load of all rows on one site.
-      if let doubt = urlColumn?.doubt { throw TableError(.usage, doubt) }
+      if let doubt = urlColumn?.doubt, urlColumn?.refersToSites == false { throw TableError(.usage, doubt) }
       template = try template.crawling(url ?? "{{\(urlColumn?.placeholder ?? "1")}}")
     } else if template.lacksURL, order.template?.hasPlaces != true {
       urlColumn = try source.urlColumn(text, isWhole)

@@ -13,6 +13,8 @@ struct URLColumn: Sendable {
   let label: String
   /// Why another column may be meant, with the fix.
   private(set) var doubt: String?
+  /// Its URLs name the sites of that other column, as those of an archive do, so they may well be meant.
+  private(set) var refersToSites = false
 
   /// - Parameters:
   ///   - table: describes the file, for an error.
@@ -77,9 +79,15 @@ struct URLColumn: Sendable {
       Self.siteHeadings.contains(headings[other].lowercased())
         && Set(Self.origins(in: other, of: rows).map(\.authority)).count > 1
     }
-    guard !Columns.namesURL(self.placeholder), Self.origins(in: index, of: rows).count == 1,
+    let isNamed = Columns.namesURL(self.placeholder) || Self.siteHeadings.contains(self.placeholder.lowercased())
+    guard !isNamed, Self.origins(in: index, of: rows).count == 1,
       let other = headings.indices.first(where: isSiteColumn)
     else { return }
+    let referring = rows.count { row in
+      guard index < row.count, let site = Self.origins(in: other, of: [row]).first else { return false }
+      return Heading.normal(row[index]).lowercased().contains(site.authority.trimmingPrefix("www."))
+    }
+    refersToSites = 2 * referring > rows.count
     doubt =
       "the URLs in \(label) are all on one site, and '\(headings[other])' names different ones: choose the column "
       + "with \(Self.flag(placeholder(other))) or \(Self.flag(self.placeholder))"

@@ -64,7 +64,7 @@ package struct JobDescription: Sendable {
   package var splitsResponses = false
   /// Each row is a site to crawl, whose pages name it in `meta.site`.
   package var listsSites = false
-  /// Those pages also have their row's cells in `meta`.
+  /// Each site's pages also have their row's cells in `meta`.
   package var keepsSiteCells = false
   /// The task with placeholders that turns a row into a request, and the flags' overrides of it.
   package var templates: [JSONValue] = []

@@ -17,6 +17,7 @@ import Testing
       ("Website,link\na.test,http://n.test/1\nb.test,http://n.test/2", "'link'"),
       ("Website,page\na.test,http://n.test/1\nA.test,http://n.test/2", "'page'"),
       ("site,page\na.test,http://a.test/1\nb.test,http://b.test/2", "'page'"),
+      ("domain,Website\na.test,http://n.test/1\nb.test,http://n.test/2", "'Website'"),
       ("1,http://a.test/\n2,http://b.test/", "column 2"),
       ("name,notes,site\na,,\nb,http://n.test/,\nc,,c.test\nd,,d.test\ne,,e.test", "'site'"),
       (#"[{"name":"a","page":null},{"name":"b","page":"http://b.test/"}]"#, "'page'"),
@@ -25,6 +26,12 @@ import Testing
     let maker = try maker(text, listsSites: true)
     #expect(maker.note?.hasSuffix("; the URLs are in \(label)") == true)
     #expect(maker.urlColumnDoubt == nil)
+  }
+
+  @Test("a crawl of URLs that name the sites only warns")
+  func archive() throws {
+    let text = "domain,copy\nwww.a.test,http://n.test/2020/a.test\nb.test,http://n.test/2021/b.test"
+    #expect(try maker(text, listsSites: true).urlColumnDoubt != nil)
   }
 
   @Test(

@@ -53,7 +53,7 @@ struct StoredRow: Equatable, Sendable {
   var normalized = NormalizedRow()
   /// How often its idempotency key was replaced.
   var keyGeneration: UInt16 = 0
-  /// Of lines in the results file. The request of a site's page that has no result is its `SiteRows.description`.
+  /// Offsets in the results file. For a site's page without a result, the request is its `SiteRows.description`.
   var resultOffset = Self.absent
   var requestOffset = Self.absent
   /// In the latest input.
