@@ -6,12 +6,15 @@ import pathlib
 import subprocess
 
 import pytest
-from harness import Site, ignareo, post, results, write
+from harness import PROGRAM, Site, ignareo, post, results, write
+from namespaces import Processes
 
 SHIM = r"""
 #define _GNU_SOURCE
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,6 +42,26 @@ int fsync(int file) {
   dprintf(log, "%s\n", path_of(file, path));
   close(log);
   return syscall(SYS_fsync, file);
+}
+
+int linkat(int from, const char *path, int to, const char *destination, int flags) {
+  if (!getenv("NO_LINKS")) return syscall(SYS_linkat, from, path, to, destination, flags);
+  errno = EPERM;
+  return -1;
+}
+
+long syscall(long number, ...) {
+  if (number == SYS_renameat2 && getenv("NO_LINKS")) {
+    errno = EINVAL;
+    return -1;
+  }
+  long words[6];
+  va_list arguments;
+  va_start(arguments, number);
+  for (int index = 0; index < 6; index++) words[index] = va_arg(arguments, long);
+  va_end(arguments);
+  long (*next)(long, ...) = dlsym(RTLD_NEXT, "syscall");
+  return next(number, words[0], words[1], words[2], words[3], words[4], words[5]);
 }
 
 ssize_t pwrite(int file, const void *bytes, size_t count, off_t offset) {
@@ -91,3 +114,22 @@ def test_a_download_whose_write_stores_nothing_reports_a_full_disk(shim):
     assert done.returncode == 1
     assert "no space left on device" in done.stderr + done.stdout
     assert list(pathlib.Path("saved").glob("*.txt")) == []
+
+
+def test_downloads_replace_no_other_file_without_exclusive_renames_and_links(shim):
+    site = Site(lambda request: (200, request.path))
+    os.mkdir("saved")
+    os.symlink("missing", "saved/b.txt")
+    urls = [site.url + path for path in ["/1/a.txt", "/2/a.txt", "/b.txt"]]
+    done = ignareo("run", *urls, "--save", "saved/", env={**shim, "NO_LINKS": "1"})
+    assert done.returncode == 0, done.stderr
+    saved = sorted(pathlib.Path("saved", row["value"]["path"]).read_text() for row in results(done.stdout))
+    assert (saved, os.path.islink("saved/b.txt")) == (["/1/a.txt", "/2/a.txt", "/b.txt"], True)
+
+
+def test_a_job_runs_on_a_file_system_without_a_size(request):
+    processes = Processes()
+    request.addfinalizer(processes.close)
+    job = f"{PROGRAM} run {Site().url} -o ram/out.ndjson >&2; cat ram/out.ndjson"
+    output = processes.machine().shell(f"mkdir ram; mount -t ramfs none ram; {job}")
+    assert [row["status"] for row in results(output)] == ["ok"]

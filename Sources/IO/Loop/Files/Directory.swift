@@ -95,13 +95,20 @@ package struct Directory: Sendable {
 
   /// - Returns: false if the destination exists.
   package static func move(_ path: String, toNew destination: String, in parent: Directory) throws(FileError) -> Bool {
-    var result = shim_rename_exclusive(AT_FDCWD, path, base(parent), destination)
-    // NFS has no exclusive rename, but a link never replaces a file either.
-    if result < 0, errno == EINVAL || errno == ENOSYS {
-      result = linkat(AT_FDCWD, path, base(parent), destination, 0)
-      if result == 0 { unlink(path) }
+    let result = shim_rename_exclusive(AT_FDCWD, path, base(parent), destination)
+    guard result < 0, errno == EINVAL || errno == ENOSYS || errno == EOPNOTSUPP else {
+      return try succeeded(result, unless: EEXIST, "move \(path)")
     }
-    return try succeeded(result, unless: EEXIST, "move \(path)")
+    // NFS has no exclusive rename, but a link never replaces a file either.
+    if linkat(AT_FDCWD, path, base(parent), destination, 0) == 0 {
+      unlink(path)
+      return true
+    }
+    // FUSE mounts such as rclone's have neither. There, another process may take the name after this check.
+    let check = faccessat(base(parent), destination, F_OK, AT_SYMLINK_NOFOLLOW)
+    guard try !succeeded(check, unless: ENOENT, "move \(path)") else { return false }
+    try move(path, to: destination, in: parent)
+    return true
   }
 
   /// A missing file is no error.

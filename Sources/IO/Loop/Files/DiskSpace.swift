@@ -2,8 +2,8 @@ import Glibc
 
 /// The space of a file system, as `df` shows it.
 package struct DiskSpace: Sendable {
-  /// Without the blocks that are reserved for root.
-  package let freeBytes: Int
+  /// Without the blocks that are reserved for root. Nil if the file system reports no size, as ramfs does.
+  package let freeBytes: Int?
   package let totalBytes: Int
 
   /// Blocks for as long as the mount hangs. After a failure, `errno` has the cause.
@@ -15,6 +15,7 @@ package struct DiskSpace: Sendable {
       let (product, overflows) = blocks.multipliedReportingOverflow(by: facts.f_frsize)
       return overflows ? .max : Int(clamping: product)
     }
-    (freeBytes, totalBytes) = (bytes(facts.f_bavail), bytes(facts.f_blocks))
+    totalBytes = bytes(facts.f_blocks)
+    freeBytes = totalBytes > 0 ? bytes(facts.f_bavail) : nil
   }
 }

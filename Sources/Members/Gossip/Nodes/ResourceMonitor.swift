@@ -15,9 +15,8 @@ package struct ResourceMonitor: Sendable {
     process = Sampler("resources", every: Self.period, state: ResourceMeter()) { $0.measure() }
     self.stores = stores.map { name, path in
       Sampler("store-space", every: Self.period, state: ()) { _ in
-        // A file system without a size has no known free space either.
-        guard let space = DiskSpace(at: path), space.totalBytes > 0 else { return nil }
-        return MemberResources.Store(name: name, freeBytes: space.freeBytes, totalBytes: space.totalBytes)
+        guard let space = DiskSpace(at: path), let free = space.freeBytes else { return nil }
+        return MemberResources.Store(name: name, freeBytes: free, totalBytes: space.totalBytes)
       }
     }
   }

@@ -55,7 +55,7 @@ enum LocalHealth {
       return .ill(
         "disk", "\(folder) cannot be read: \(String(cString: strerror(errno)))", "specify a directory with --data DIR")
     }
-    return disk(folder, free: space.freeBytes)
+    return space.freeBytes.map { disk(folder, free: $0) } ?? .well("disk", "the free space for \(folder) is unknown")
   }
 
   static func disk(_ folder: String, free: Int) -> Diagnosis {
