@@ -59,7 +59,7 @@ package struct ScriptShell {
   }
 
   /// Such as `application/ld+json`.
-  private static func isData(_ type: Bytes) -> Bool { type.count >= 4 && type.has(word: "json", at: type.count - 4) }
+  static func isData(_ type: Bytes) -> Bool { type.count >= 4 && type.has(word: "json", at: type.count - 4) }
 
   /// The ids in the project templates of React, Vue, Next.js, Nuxt and Gatsby.
   private static func isMountID(_ id: Bytes) -> Bool {

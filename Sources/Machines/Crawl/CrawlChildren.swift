@@ -14,6 +14,10 @@ package struct CrawlChildren: Sendable {
   package private(set) var mustWait = false
   /// These children alone exhaust the quota of a site.
   package private(set) var exhaustsQuota = false
+  /// Nil unless `isOmitted` has kept a site from pages for its quota.
+  package private(set) var omissions: OmittedLinks?
+  /// The links that must not use up one of the user's bounds. They count as skipped for that bound.
+  var isOmitted: (@Sendable (CrawlURL, CrawlStep.Kind) -> Bool)?
   /// The first link that would be crawled, but `isDoubtfulDuplicate`.
   private var doubtfulMerge: CrawlURL?
   /// The first few of the skipped action links.
@@ -50,9 +54,22 @@ package struct CrawlChildren: Sendable {
   var isFull: Bool { tasks.count >= CrawlLimits.links || byteCount >= CrawlLimits.childBytes }
 
   mutating func skip(_ link: FoundLink, _ reason: SkipReason) {
-    if skipped.count < TaskAdditions.countLimit - CrawlLimits.links { skipped.append((link.key, reason)) }
+    count(link, as: reason)
     report?.add(link.url, to: reason.rawValue)
     skipReport?.add(link.url, to: reason.rawValue)
+  }
+
+  private mutating func count(_ link: FoundLink, as reason: SkipReason) {
+    if skipped.count < TaskAdditions.countLimit - CrawlLimits.links { skipped.append((link.key, reason)) }
+  }
+
+  /// Reports the link like one that the batch has dropped at its bound.
+  private mutating func omit(_ link: FoundLink, isPage: Bool, hasSiteQuota: Bool) {
+    count(link, as: hasSiteQuota ? .maxPagesPerSite : .maxPages)
+    if isPage { recordOffer(of: link) }
+    guard hasSiteQuota, let site = plan.site(of: link.url) else { return }
+    omissions = omissions ?? OmittedLinks()
+    omissions?.add(site)
   }
 
   /// For a link with the key of the page that has it.
@@ -87,9 +104,14 @@ package struct CrawlChildren: Sendable {
   mutating func add(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?, waits: Bool = false) {
     guard !isFull else { return skip(link, .tooManyLinks) }
     let siteQuota = siteQuota(for: link.url, step)
+    let isInOutput = step.kind != .sitemap && step.kind != .moved
+    if siteQuota != nil || isInOutput && plan.options.hasMaxPages, step.kind != .start,
+      isOmitted?(link.url, step.kind) == true
+    {
+      return omit(link, isPage: isInOutput, hasSiteQuota: siteQuota != nil)
+    }
     let verdict = siteQuota.map { offers.offer(link.key, under: $0) }
     guard verdict != .surplus else { return skip(link, .maxPagesPerSite) }
-    let isInOutput = step.kind != .sitemap && step.kind != .moved
     if isInOutput { recordOffer(of: link) }
     mustWait = mustWait || waits
     var step = step

@@ -31,6 +31,9 @@ package struct CrawlOptions: Sendable {
 
   package init() {}
 
+  /// Whether `maxPages` is the user's bound, and not a default.
+  package var hasMaxPages: Bool { maxPages != CrawlLimits.defaultPages && maxPages != CrawlLimits.largestBound }
+
   /// Whether tasks may have a `ChoiceMark`. Marked tasks wait for all others: with a depth that would put them on the
   /// wrong level, and with separate sites one slow site would hold up the rest. A link check reads no values.
   package var marksChoices: Bool { depth == nil && !checksLinks && !hasSeparateSites }

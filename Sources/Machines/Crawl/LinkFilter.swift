@@ -30,6 +30,11 @@ package struct LinkFilter: Sendable {
 
   package var isOutOfSteps: Bool { resolver.stepsLeft <= 0 }
 
+  /// Keeps such links from the quotas of `max_pages` and `max_pages_per_site`. Start URLs are exempt.
+  package mutating func omit(where isOmitted: @escaping @Sendable (CrawlURL, CrawlStep.Kind) -> Bool) {
+    children.isOmitted = isOmitted
+  }
+
   // MARK: Starting
 
   /// A start URL gets a task whatever the rules are, so that a refusal shows in its result.
@@ -248,7 +253,7 @@ package struct LinkFilter: Sendable {
     } else if step.kind == .check {
       link.key = link.key.forCheck
     }
-    if plan.options.checksLinks { step.isOfPublicSite = isAtPublicAddress && plan.isAtOtherSite(link.url) }
+    if plan.guardsAddresses { step.isOfPublicSite = step.kind == .external && isChosenInPublic(link.url) }
     let isUnwanted = step.kind == .external && !plan.checks(external: link.url)
     var reason = isUnwanted ? .scope : objection ?? verdict(on: link, isPage: true, obeysRobots: true)
     // An excluded link is not reported, whatever else keeps it from being checked.
@@ -273,6 +278,12 @@ package struct LinkFilter: Sendable {
     let reason = isForeign ? .scope : objection ?? verdict(on: link, isPage: false, obeysRobots: obeysRobots)
     if let reason { children.skip(link, reason) } else { children.add(link, step, meta: meta) }
     return reason
+  }
+
+  private func isChosenInPublic(_ link: CrawlURL) -> Bool {
+    guard !plan.options.checksLinks else { return isAtPublicAddress && plan.isAtOtherSite(link) }
+    // A private site's link may lead back into its network through a public redirect.
+    return isAtPublicAddress && (step.kind != .external || step.isOfPublicSite)
   }
 
   private mutating func isExcluded(_ link: FoundLink) -> Bool {

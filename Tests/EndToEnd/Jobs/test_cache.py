@@ -6,6 +6,7 @@ import hashlib
 import json
 import os
 import pathlib
+import shutil
 import stat
 
 import pytest
@@ -300,3 +301,67 @@ def test_an_old_coordinator_is_refused():
     done = ignareo("run", "http://127.0.0.1:1/", "--cache", "c", "--store", "s", "--coordinator", coordinator.url)
     assert (done.returncode, "too old for --cache" in done.stderr) == (2, True), done.stderr
     assert {request.method for request in coordinator.requests} == {"GET"}
+
+
+@pytest.mark.parametrize("words", [[], ["--markdown"]])
+def test_a_copy_without_its_owner_is_updated_unless_it_was_edited(words):
+    site = WatchedSite({"/a.html": page("a"), "/b.html": page("b")})
+    run = ["run", *site.pages, "--save", "saved/", *words]
+    first = site.job(*run)
+    os.rename("saved", "archive")
+    shutil.copytree("archive", "saved", copy_function=shutil.copyfile)
+    edited = pathlib.Path("saved", first["/b.html"]["value"]["path"])
+    edited.write_text(edited.read_text().replace("b", "x"))
+    site.pages = {"/a.html": page("new a"), "/b.html": page("new b")}
+    second = site.job(*run)
+    assert second["/a.html"]["value"]["path"] == first["/a.html"]["value"]["path"]
+    assert "new a" in pathlib.Path("saved", first["/a.html"]["value"]["path"]).read_text()
+    assert "new" not in edited.read_text()
+
+
+def test_a_login_page_does_not_replace_a_copied_file():
+    site = WatchedSite({"/a.pdf": (200, b"%PDF-1.7\n\0", BINARY)})
+    site.job("run", "/a.pdf", "--save", "saved/")
+    os.rename("saved", "archive")
+    shutil.copytree("archive", "saved", copy_function=shutil.copyfile)
+    site.pages["/a.pdf"] = "<!DOCTYPE html><html>" + page("log in")
+    site.job("run", "/a.pdf", "--save", "saved/", status=1)
+    assert pathlib.Path("saved/a.pdf").read_bytes().startswith(b"%PDF")
+
+
+def sectioned_site():
+    """Only the pages of the last section are requested before a bound of 7 is reached."""
+
+    async def slow(request):
+        await site.gate.wait()
+        return page("slow", *(f"{request.path}/{n}" for n in range(9)))
+
+    def leaf(_):
+        site.gate.set()
+        return page("leaf")
+
+    leaves = [f"/c/{n}" for n in range(9)]
+    pages = {"/": page("home", "/a", "/b", "/c"), "/a": slow, "/b": slow, "/c": page("c", *leaves)}
+    site = WatchedSite(pages | dict.fromkeys(leaves, leaf))
+    return site
+
+
+@pytest.mark.parametrize("bound", ["--max-pages", "--max-pages-per-site"])
+def test_offline_a_bounded_crawl_reads_the_pages_that_were_taken(bound):
+    site, words = sectioned_site(), ["--limit", "8", "-H", "Authorization: Bearer token", "--skipped", "skipped.csv"]
+    first = site.job("crawl", "/", bound, "7", *words)
+    skipped = sorted(map(str, table("skipped.csv")))
+    assert sorted(first) == ["/", "/a", "/b", "/c", "/c/0", "/c/1", "/c/2"]
+    replayed = site.job("crawl", "/", bound, "7", *words, "--offline", "--fail-if", "warnings>0")
+    assert (replayed.keys(), sorted(map(str, table("skipped.csv")))) == (first.keys(), skipped)
+    assert all(replayed[path]["value"].keys() == first[path]["value"].keys() for path in first)
+    assert site.job("crawl", "/", bound, "8", *words, "--offline").keys() == first.keys()
+    assert "not in the cache" in site.done.stderr
+    assert site.changes("crawl", "/", *words, "--offline", status=1)["/a/0"] == "rejected"
+
+
+def test_offline_a_small_site_among_bounded_ones_is_no_warning():
+    large, small = sectioned_site(), WatchedSite({"/": page("home", "/a"), "/a": page("a")})
+    crawl = ["crawl", write("sites.txt", [large.url, small.url]), "--max-pages-per-site", "7", "--limit", "8"]
+    first = large.job(*crawl)
+    assert large.job(*crawl, "--offline", "--fail-if", "warnings>0").keys() == first.keys()

@@ -241,3 +241,51 @@ def test_a_lost_login_removes_nothing_and_offline_needs_none(command):
     assert (site.changes(*job, "--offline"), site.requests) == ({}, [])
     site.pages["/a"] = 404
     assert site.changes(*job) == {"/a": "removed"}
+
+
+@pytest.mark.parametrize(
+    ("response", "has_row"),
+    [
+        ((301, "", {"Location": "/"}), True),
+        (page("Sold out"), True),
+        ("<title>a</title><h1>Sold out</h1>", True),
+        (page("a", extra="<aside><h1>Recent</h1>other posts</aside>"), False),
+    ],
+)
+def test_an_unlinked_page_has_a_row_if_it_redirects_or_has_another_heading(response, has_row):
+    site = WatchedSite({"/": page("home", "/a"), "/a": page("a")})
+    site.job("crawl", "/")
+    site.pages = {"/": page("home"), "/a": response}
+    assert site.changes("crawl", "/") == ({"/a": "changed"} if has_row else {})
+    assert len(site.done.stdout.splitlines()) == 1 + has_row
+    assert list(site.job("crawl", "/")) == ["/"]
+
+
+@pytest.mark.parametrize("words", [["run"], ["crawl"], ["run", "--markdown"]])
+def test_new_data_in_a_page_that_scripts_build_warns(words):
+    def shell(price, version=1):
+        data = f'<script type="application/json">{{"props":{{"price":{price}}}}}</script>'
+        return f"<h1>Shop</h1><div id=app></div>{data}<script src=app-{version}.js></script>"
+
+    def job(source, *more):
+        site.pages["/"] = source
+        row = site.job(words[0], "/", *words[1:], *more)["/"]
+        return row["value"]["change"], any("::json(" in warning["message"] for warning in row.get("warnings", []))
+
+    site = WatchedSite({})
+    assert [job(shell(1)), job(shell(1, 2)), job(shell(2))] == [("new", False), ("same", False), ("same", True)]
+    assert job(shell(3), "--extract", "price=script::json(/props/price)") == ("changed", False)
+
+
+@pytest.mark.parametrize(
+    ("mark", "changes"),
+    [
+        ('<a rel=nofollow href="/a"></a>', {"/a": "removed"}),
+        ('<meta name=robots content=nofollow><a href="/a"></a>', {}),
+    ],
+)
+def test_a_link_that_has_become_nofollow_is_probed_unless_its_page_forbids_that(mark, changes):
+    site = WatchedSite({"/": page("home", "/a"), "/a": page("a")})
+    site.job("crawl", "/")
+    site.pages = {"/": page("home", extra=mark)}
+    assert (site.changes("crawl", "/"), "/a" in site.paths()) == (changes, bool(changes))

@@ -20,6 +20,8 @@ func fuzzCacheEntries(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     require(request.all.allSatisfy { HTTPHeaders.isValue($0.value) }, "a validator forges a header")
     let change = PageChange(of: version.response, since: entry.current.response, hasSameContent: nil)
     require(change != .removed || version.response.kind == .missing, "a removal without a 404 or 410")
+    require(version.sources.ids.count <= SourceList.capacity, "a version has too many sources")
+    if let confirmed = entry.confirming(version.response, by: "new") { checkRoundTrip(confirmed) }
     guard let updated = entry.adding(version) else { continue }
     checkRoundTrip(updated)
     let since = version.response.since

@@ -32,8 +32,11 @@ struct ElementText {
   ///
   /// - Parameters:
   ///   - isOwn: leaves out the text of child elements.
-  ///   - omitting: leaves out the text of the elements with this name.
-  func text(of element: HTMLDocument.Node, isOwn: Bool = false, omitting: NameID? = nil, work: inout Int) -> String {
+  ///   - includes: as the visitor of `walk`, for the elements that are not hidden.
+  func text(
+    of element: HTMLDocument.Node, isOwn: Bool = false, work: inout Int,
+    includes: (HTMLDocument.Node, HTMLDocument.Visit) -> Bool = { _, _ in true }
+  ) -> String {
     var text: [UInt8] = []
     document.walk(element) { node, visit in
       guard node != element else { return true }
@@ -44,7 +47,7 @@ struct ElementText {
         return false
       }
       if separatesWords(node) { Self.endLine(&text) }
-      return !isOwn && !isHidden(node) && document.name(of: node) != omitting
+      return !isOwn && !isHidden(node) && includes(node, visit)
     }
     let isVerbatim = role(of: element).map { $0 != .block } ?? false
     if !isVerbatim { Self.collapseWhitespace(&text) }
@@ -74,13 +77,5 @@ struct ElementText {
       isAfterWord = !isWhitespace
     }
     text.removeLast(text.count - (isAfterWord ? count : max(0, count - 1)))
-  }
-}
-
-extension HTMLDocument {
-  /// The page's text without its footers, where sites put the time of each response. Takes linear time.
-  package var textOutsideFooters: [UInt8] {
-    var work = Int.max
-    return Array(ElementText(self).text(of: 0, omitting: nameID("footer"), work: &work).utf8)
   }
 }

@@ -141,6 +141,7 @@ package final class HTTPClient: @unchecked Sendable {
       return "the built-in HTTP client cannot connect to this member's address"
     }
     if transfer.request.forbidsPrivateAddresses, PrivateAddresses.reach(of: route) != .public {
+      transfer.request.addressLog?.recordRefusal()
       return PrivateAddresses.denial
     }
     return transfer.request.isOfCluster ? nil : configuration.targets?.denial(of: route)
@@ -149,6 +150,7 @@ package final class HTTPClient: @unchecked Sendable {
   /// The same for one address of the host or the proxy. The addresses may have changed since the hop started.
   func denial(of host: String, at address: SocketAddress, for transfer: HTTPTransfer) -> String? {
     if transfer.request.forbidsPrivateAddresses, transfer.request.proxy == nil, PrivateAddresses.contain(address) {
+      transfer.request.addressLog?.recordRefusal()
       return PrivateAddresses.denial
     }
     return transfer.request.isOfCluster ? nil : configuration.targets?.denial(of: host, at: address)

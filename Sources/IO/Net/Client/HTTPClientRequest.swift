@@ -101,6 +101,8 @@ package struct HTTPClientRequest: Sendable {
   package var isOfCluster = false
   /// No hop may go to one of the `PrivateAddresses`, whatever the rules about targets allow.
   package var forbidsPrivateAddresses = false
+  /// The first hop that has only public addresses sets `forbidsPrivateAddresses`.
+  package var staysPublic = false
   package var addressLog: AddressLog?
   /// For servers that want to be told by `Digest` (RFC 7616), which takes a question first; other schemes are a field.
   package var digest: Credentials?

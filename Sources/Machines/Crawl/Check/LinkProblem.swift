@@ -20,9 +20,11 @@ extension LinkProblem {
     case .nofollow: self = .unchecked("it is nofollow; for your own site, use --ignore-robots")
     case .depth: self = .unchecked("it is beyond the limit for the depth")
     case .tooManyLinks: self = .unchecked("its page has too many links")
+    case .maxPages: self = .unchecked("--max-pages kept the crawl from it")
     case .maxPagesPerSite: self = .unchecked("--max-pages-per-site kept the crawl from it")
     case .action: self = .unchecked("it looks like an action link, which may log out or change data")
     case .secret: self = .unchecked("it would send a secret to another origin")
+    case .privateAddress: self = .unchecked("a public site may not lead to a private address")
     case .longURL, .deepPath, .repeatingPath, .calendar, .emptyPages:
       self = .unchecked("it looks like a crawler trap (\(reason.rawValue)); --include REGEX checks it")
     }

@@ -7,12 +7,14 @@ package import Clockwork
 package struct CacheEntry: Equatable, Sendable {
   package struct Version: Equatable, Sendable {
     package private(set) var response: CachedResponse
-    package let body: ArraySlice<UInt8>
+    package fileprivate(set) var body: ArraySlice<UInt8>
+    package fileprivate(set) var sources: SourceList
 
-    package init(_ response: CachedResponse, body: ArraySlice<UInt8>) {
+    package init(_ response: CachedResponse, body: ArraySlice<UInt8>, sources: SourceList = SourceList()) {
       self.response = response
       self.response.storedBytes = body.count
       self.body = body
+      self.sources = sources
     }
   }
 
@@ -27,24 +29,51 @@ package struct CacheEntry: Equatable, Sendable {
   /// From the newest.
   package var versions: [Version] { [current] + (previous.map { [$0] } ?? []) }
 
+  /// For a request that waits. It must not be stored, since its responses still count the bodies.
+  package var withoutBodies: CacheEntry {
+    var (current, previous) = (current, previous)
+    current.body = []
+    previous?.body = []
+    return CacheEntry(current: current, previous: previous)
+  }
+
   /// Whether the resource exists, or did before it was removed.
   package var hasExisted: Bool { versions.contains(where: \.response.exists) }
 
   /// The newest version from before a job began.
   package func baseline(forJobSince start: Timestamp) -> Version? { versions.first { $0.response.since < start } }
 
+  /// The version for an offline request, and whether it may be another source's although this one would get its own.
+  package func replay(for source: String) -> (version: Version, isDoubtful: Bool) {
+    if let own = versions.first(where: { $0.sources.ids.contains(source) }) { return (own, false) }
+    return (current, current.sources.isContested || previous?.sources.isDisjoint(with: current.sources) == true)
+  }
+
+  /// The entry after a 304 for one of its versions; nil if it stays as it is.
+  package func confirming(_ response: CachedResponse, by source: String) -> CacheEntry? {
+    var versions = versions
+    guard let index = versions.firstIndex(where: { $0.response == response }),
+      versions[index].sources.ids.last != source
+    else { return nil }
+    versions[index].sources = versions[index].sources.adding([source])
+    return CacheEntry(current: versions[0], previous: versions.dropFirst().first)
+  }
+
   /// The entry after a response; nil if it stays as it is.
   package func adding(_ received: Version) -> CacheEntry? {
     let (new, old) = (received.response, current.response)
-    if new.isSameVersion(as: old) { return refreshed(by: received).map { CacheEntry(current: $0, previous: previous) } }
+    if new.isSameVersion(as: old, trustsDates: !received.sources.isDisjoint(with: current.sources)) {
+      return refreshed(by: received).map { CacheEntry(current: $0, previous: previous) }
+    }
     if new.kind == .error, old.kind != .error { return nil }
     if old.since < new.since { return CacheEntry(current: received, previous: current) }
     var replacement = new
     replacement.since = old.since
-    return CacheEntry(current: Version(replacement, body: received.body), previous: previous)
+    let sources = received.sources.replacing(current.sources)
+    return CacheEntry(current: Version(replacement, body: received.body, sources: sources), previous: previous)
   }
 
-  /// The current version with new validators, or with more of its body; nil if the response adds nothing.
+  /// The current version with new validators, another source, or more of its body; nil if the response adds nothing.
   private func refreshed(by received: Version) -> Version? {
     var (new, body) = (received.response, received.body)
     let old = current.response
@@ -56,11 +85,13 @@ package struct CacheEntry: Equatable, Sendable {
       new.sha256 = old.sha256
       new.bodyBytes = old.sha256 == nil ? max(old.bodyBytes, new.bodyBytes) : old.bodyBytes
     }
+    let sources = current.sources.adding(received.sources.ids)
     let isUseful =
-      new.validators != old.validators || new.finalURL != old.finalURL || new.sha256 != old.sha256
+      sources != current.sources || new.validators != old.validators || new.finalURL != old.finalURL
+      || new.sha256 != old.sha256
       || new.setsCookies != old.setsCookies || new.choice != old.choice || body.count > current.body.count
     // Validators may agree although the bodies do not, and then the stored bytes are those of another version.
     if body.count > new.bodyBytes { body = received.body }
-    return isUseful ? Version(new, body: body) : nil
+    return isUseful ? Version(new, body: body, sources: sources) : nil
   }
 }

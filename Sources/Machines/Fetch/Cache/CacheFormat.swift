@@ -17,7 +17,7 @@ package enum CacheFormat {
   /// The pieces of the file, so that no body is copied.
   package static func encode(_ entry: CacheEntry) -> [ArraySlice<UInt8>] {
     var description = JSONWriter()
-    description.array { list in for version in entry.versions { list.object { write(version.response, into: &$0) } } }
+    description.array { list in for version in entry.versions { list.object { write(version, into: &$0) } } }
     description.endLine()
     let pieces = [description.bytes[...]] + entry.versions.map(\.body)
     return [firstLine(before: pieces)[...]] + pieces
@@ -35,7 +35,9 @@ package enum CacheFormat {
       guard let response = response(description), let count = description["stored_bytes"]?.int,
         (0...min(bodies.count, response.bodyBytes)).contains(count)
       else { return nil }
-      versions.append(CacheEntry.Version(response, body: bodies.prefix(count)))
+      let ids = (description["sources"]?.elements ?? []).compactMap(\.string)
+      let sources = SourceList(ids, isContested: description["contested"]?.bool == true)
+      versions.append(CacheEntry.Version(response, body: bodies.prefix(count), sources: sources))
       bodies = bodies.dropFirst(count)
     }
     return bodies.isEmpty ? CacheEntry(current: versions[0], previous: versions.dropFirst().first) : nil
@@ -48,7 +50,8 @@ package enum CacheFormat {
     return Array("\(signature) \(String(checksum, radix: 16))\n".utf8)
   }
 
-  private static func write(_ response: CachedResponse, into object: inout JSONWriter) {
+  private static func write(_ version: CacheEntry.Version, into object: inout JSONWriter) {
+    let response = version.response
     object.member("since_ms", Int(response.since.milliseconds))
     object.member("status", response.status)
     object.member("http_version", response.httpVersion)
@@ -58,6 +61,8 @@ package enum CacheFormat {
     object.member("bytes", response.bodyBytes)
     object.member("stored_bytes", response.storedBytes)
     object.member("sha256", ifPresent: response.sha256)
+    object.member("sources", version.sources.ids)
+    if version.sources.isContested { object.member("contested", true) }
     object.array("headers") { list in
       // A value may have any bytes, so each is written as one character of ISO 8859-1.
       response.headers.forEach { name, value in

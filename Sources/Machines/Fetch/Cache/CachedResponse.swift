@@ -7,6 +7,17 @@ package struct CachedResponse: Equatable, Sendable {
     case content, redirect, missing
     /// It says nothing about the resource, so it is no baseline, and replaces no other kind.
     case error
+
+    package init(status: Int, headers: HTTPHeaders) {
+      self =
+        switch status {
+        // A receipt and a range are not the resource.
+        case 202, 206: .error
+        case 200..<300: .content
+        case 301, 302, 303, 307, 308: headers.contains("location") ? .redirect : .error
+        default: isMissing(status: status) ? .missing : .error
+        }
+    }
   }
 
   /// The start of the job that first received this version.
@@ -36,22 +47,15 @@ package struct CachedResponse: Equatable, Sendable {
 
   package static func isMissing(status: Int) -> Bool { status == 404 || status == 410 }
 
-  package var kind: Kind {
-    switch status {
-    // A receipt and a range are not the resource.
-    case 202, 206: .error
-    case 200..<300: .content
-    case 301, 302, 303, 307, 308: headers.contains("location") ? .redirect : .error
-    default: Self.isMissing(status: status) ? .missing : .error
-    }
-  }
-
+  package var kind: Kind { Kind(status: status, headers: headers) }
   package var exists: Bool { kind == .content || kind == .redirect }
   package var hasWholeBody: Bool { sha256 != nil && storedBytes == bodyBytes }
   package var validators: Validators? { kind == .content ? Validators(headers) : nil }
 
   /// Whether both are known to be the same version. Without both hashes, only validators show that.
-  package func isSameVersion(as other: CachedResponse) -> Bool {
+  ///
+  /// - Parameter trustsDates: false for responses to different sources, which only a hash or an ETag shows to be equal.
+  package func isSameVersion(as other: CachedResponse, trustsDates: Bool = true) -> Bool {
     guard kind == other.kind else { return false }
     switch kind {
     case .missing: return true
@@ -59,6 +63,7 @@ package struct CachedResponse: Equatable, Sendable {
     case .redirect: return status == other.status && headers["location"] == other.headers["location"]
     case .content:
       if let sha256, let otherHash = other.sha256 { return sha256 == otherHash }
+      guard trustsDates else { return validators?.withoutDate?.agree(with: other.headers) == true }
       return self == other || validators?.agree(with: other.headers) == true
     }
   }

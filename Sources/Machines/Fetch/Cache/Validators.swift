@@ -8,15 +8,30 @@ package struct Validators: Equatable, Sendable {
     "if-none-match", "if-modified-since", "if-match", "if-unmodified-since", "if-range", "range",
   ]
 
+  /// 1991-01-01. Reproducible builds, as those of Nix, give every version of a file one earlier time.
+  private static let earliestModification: Int64 = 662_688_000
+
   private let tag: String?
   private let date: String?
 
-  /// Nil if there are none.
+  /// Nil if there are none that can tell two versions apart.
   package init?(_ headers: HTTPHeaders) {
-    tag = headers.values("etag").first
-    date = headers.values("last-modified").first
-    if tag == nil, date == nil { return nil }
+    let (tag, date) = (headers.values("etag").first, headers.values("last-modified").first)
+    guard let seconds = date.flatMap(HTTPDate.unixSeconds), seconds < Self.earliestModification else {
+      self.init(tag: tag, date: date)
+      return
+    }
+    self.init(tag: tag.flatMap { Self.isNginxTag($0, modifiedAt: seconds) ? nil : $0 }, date: nil)
   }
+
+  private init?(tag: String?, date: String?) {
+    guard tag != nil || date != nil else { return nil }
+    self.tag = tag
+    self.date = date
+  }
+
+  /// Nil without an ETag.
+  package var withoutDate: Validators? { Validators(tag: tag, date: nil) }
 
   /// Whether a request has conditions or a range of its own, so that its response is not the whole resource.
   package static func areUsed(in request: HTTPHeaders) -> Bool { conditions.contains(where: request.contains) }
@@ -40,6 +55,12 @@ package struct Validators: Equatable, Sendable {
 
   /// For the weak comparison: nginx sends `W/"x"` with a compressed body, and `"x"` with its 304.
   private static func opaque(_ tag: String) -> Substring { withoutCoding(tag).trimmingPrefix("W/") }
+
+  /// Whether it consists of only that time and a size, in hexadecimal.
+  private static func isNginxTag(_ tag: String, modifiedAt seconds: Int64) -> Bool {
+    let (text, time) = (opaque(tag), "\"\(String(seconds, radix: 16))-")
+    return text.hasPrefix(time) && UInt64(text.dropFirst(time.count).dropLast(), radix: 16) != nil
+  }
 
   private static func withoutCoding(_ tag: String) -> String {
     codingSuffixes.first(where: tag.hasSuffix).map { tag.dropLast($0.count) + "\"" } ?? tag

@@ -38,6 +38,8 @@ package struct FetchRequest: Sendable {
   package var hasStrictScope = false
   /// For a URL that a public site has chosen.
   package var forbidsPrivateAddresses = false
+  /// The same for the redirects that follow a public address.
+  package var staysPublic = false
   /// A page of a listing, which may advance a cursor at the server although it is a GET.
   package var isPage = false
   package var ignoredChecks = CheckSet()

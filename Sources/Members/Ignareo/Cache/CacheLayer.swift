@@ -29,10 +29,11 @@ struct CacheLayer: FetchLayer {
     if fetch.isOffline {
       try await fetch.acquireSlot()
       context.run.shared.begin()
-      guard let response = try await replay(after: nil, into: sink) else { throw miss }
-      return response
+      if let response = try await replay(after: nil, into: sink) { return response }
+      if let addresses = request.addressLog, try await fetch.wasRefused() { addresses.recordRefusal() }
+      throw miss
     }
-    if let stored = fetch.stored, let validators = stored.validators, suffices(stored, for: sink) {
+    if let stored = fetch.stored, let validators = fetch.validators, suffices(stored, for: sink) {
       var conditional = request
       validators.add(to: &conditional.headers)
       let response = try await record(conditional, into: sink)
@@ -59,7 +60,11 @@ struct CacheLayer: FetchLayer {
     request.maxBodyBytes = max(model.maxBodyBytes, CrawlLimits.pageBytes)
     let recorder = RecordingSink(sink, request, readsBody: fetch.purpose == .content)
     let mayLackCookies = refill.map { !$0.revalidatedURLs.allSatisfy($0.jar.isFilled) } == true
-    let response = try await next.send(&request, into: recorder)
+    let response: HTTPClientResponse
+    do { response = try await next.send(&request, into: recorder) } catch {
+      if request.addressLog?.hasRefusal == true { await fetch.saveRefusal() }
+      throw error
+    }
     guard response.status != 304 else { return response }
     var sha256 = recorder.finishDigest()
     if sha256 == nil, recorder.hasWholeBody(response) {

@@ -26,8 +26,10 @@ final class CachedFetch {
 
   let isOffline: Bool
   let purpose: Purpose
-  /// The latest version, which the request may revalidate.
+  /// The latest version, which the request may revalidate. Offline, the source's own has priority.
   private(set) var stored: CachedResponse?
+  /// The bodies of all stored versions.
+  private(set) var storedContents: [FileContent] = []
   /// Whether a 404 or 410 is a success, because the resource has existed.
   private(set) var acceptsRemoval = false
   /// Whether a 304 has omitted the cookies that the full response sets.
@@ -39,13 +41,20 @@ final class CachedFetch {
   private let cache: ResponseCache
   private let key: CacheKey
   private let context: TaskContext
+  private let source: String
+  private var storedSources = SourceList()
+  private var mayReplayOtherSource = false
   private var baseline: CachedResponse?
   private var received: CacheEntry.Version?
   private var isReplayed = false
   private var slot: FairSemaphore.Share?
 
   /// Nil for a request without `cache`.
-  init?(_ request: FetchRequest, for purpose: Purpose = .content, _ context: TaskContext) async throws {
+  ///
+  /// - Parameter isInCrawl: the request may have cookies that another one has obtained with a secret.
+  init?(_ request: FetchRequest, for purpose: Purpose = .content, isInCrawl: Bool = false, _ context: TaskContext)
+    async throws
+  {
     guard let argument = request.cache else { return nil }
     self.request = request
     self.purpose = purpose
@@ -53,15 +62,21 @@ final class CachedFetch {
     isOffline = argument.isOffline
     since = argument.since ?? WallClock.now
     store = try Self.store(named: argument.store, context)
-    cache = ResponseCache(root: ([store.root] + argument.directories).joined(separator: "/"))
-    key = CacheKey(request, isStatusOnly: purpose == .link, masks: context.run.shared.masks)
-    let (latest, earlier, hasExisted) = try await onCacheThread { [since] cache, key in
-      let entry = try cache.entry(for: key)
-      return (entry?.current.response, entry?.baseline(forJobSince: since)?.response, entry?.hasExisted == true)
-    }
-    stored = latest.flatMap(ifComparable)
-    baseline = earlier.flatMap(ifComparable)
-    acceptsRemoval = request.acceptsRemoval && hasExisted
+    cache = ResponseCache(argument, in: store)
+    let masks = context.run.shared.masks
+    key = CacheKey(request, isStatusOnly: purpose == .link, masks: masks)
+    source = CacheSource(context).hash(of: request, usesSecrets: isInCrawl || !masks.isEmpty || request.login != nil)
+    if let entry = try await onCacheThread({ cache, key in try cache.entry(for: key)?.withoutBodies }) { use(entry) }
+  }
+
+  private func use(_ entry: CacheEntry) {
+    let (version, isDoubtful) = isOffline ? entry.replay(for: source) : (entry.current, false)
+    stored = ifComparable(version.response)
+    storedSources = version.sources
+    mayReplayOtherSource = isDoubtful
+    baseline = entry.baseline(forJobSince: since).flatMap { ifComparable($0.response) }
+    acceptsRemoval = request.acceptsRemoval && entry.hasExisted
+    storedContents = entry.versions.map(\.response).filter { $0.kind == .content }.compactMap(FileContent.init)
   }
 
   private static func store(named name: String, _ context: TaskContext) throws(TaskFailure) -> DirectoryStore {
@@ -99,6 +114,9 @@ final class CachedFetch {
 
   // MARK: Receiving
 
+  /// For a conditional request. A date does not show that another source's body is this one's too.
+  var validators: Validators? { storedSources.admits(source) ? stored?.validators : stored?.validators?.withoutDate }
+
   /// Whether a 304 concerns the stored version. The validators also go to wherever a redirect leads now.
   func isConfirmed(by response: HTTPClientResponse) -> Bool {
     stored?.finalURL == finalURL(of: response) && stored?.validators?.agree(with: response.headers) != false
@@ -116,6 +134,11 @@ final class CachedFetch {
   func didReplay(_ body: [UInt8], after confirmation: HTTPClientResponse?) {
     received = stored.map { CacheEntry.Version($0, body: body[...]) }
     isReplayed = true
+    if mayReplayOtherSource {
+      let cause = "\(URLTarget.forPeople(request.url)) is stored in different versions for other secrets or proxies"
+      let fix = "pass the --secret values and --proxy of the job to replay, or its --output"
+      context.run.shared.warn(.otherSource, "\(cause), and the latest was read; \(fix)")
+    }
     lacksCookies = stored?.setsCookies == true && confirmation?.headers.contains("set-cookie") == false
   }
 
@@ -138,7 +161,7 @@ final class CachedFetch {
   /// Whether the response is one that no earlier request has got.
   var isUnfamiliar: Bool {
     guard let version = received?.response, !CookieLayer.isTransient(version.status) else { return false }
-    return stored.map(version.isSameVersion) != true
+    return stored.map { version.isSameVersion(as: $0) } != true
   }
 
   /// For a request that has bypassed the cache.
@@ -150,9 +173,13 @@ final class CachedFetch {
 
   /// The received body, if the cache has seen the same before, and a file may thus have it already.
   var knownContent: FileContent? {
-    guard let stored, let sha256 = stored.sha256, received?.response.sha256 == sha256 else { return nil }
-    return FileContent(bytes: stored.bodyBytes, sha256: sha256, firstSeen: stored.since)
+    stored.flatMap { $0.sha256 == received?.response.sha256 ? FileContent($0) : nil }
   }
+
+  /// For a request that was not sent to a private address. If this fails, it is only a miss for an offline job.
+  func saveRefusal() async { try? await onCacheThread { cache, key in try cache.addRefusal(for: key) } }
+
+  func wasRefused() async throws -> Bool { try await onCacheThread { cache, key in cache.hasRefusal(for: key) } }
 
   // MARK: Comparing
 
@@ -163,11 +190,14 @@ final class CachedFetch {
       && !version.isSameVersion(as: baseline)
   }
 
+  /// For the steps of the task.
+  var baselineReader: Baseline { Baseline(in: cache, for: key, since: since) }
+
   /// - Parameter steps: those of the task.
   func step(comparing response: HTTPClientResponse, by steps: [any PageStep], _ sink: BufferSink) -> ChangeStep? {
     if received == nil { didReceive(response, keeping: response.body, sha256: nil) }
     guard needsComparison, let received else { return nil }
-    return ChangeStep(cache: cache, key: key, since: since, received: received, steps: steps, sink: sink)
+    return ChangeStep(received: received, steps: steps, sink: sink)
   }
 
   /// Stores the response of a task that has succeeded, and adds the change and the probes to its output.
@@ -207,8 +237,24 @@ final class CachedFetch {
   }
 
   private func save(_ version: CacheEntry.Version) async throws {
+    guard !isReplayed else { return await saveConfirmation() }
     // An outage is no response to replay.
-    guard !isReplayed, !CookieLayer.isTransient(version.response.status) else { return }
-    try await onCacheThread { cache, key in try cache.add(version, for: key) }
+    guard !CookieLayer.isTransient(version.response.status) else { return }
+    let own = CacheEntry.Version(version.response, body: version.body, sources: SourceList([source]))
+    try await onCacheThread { cache, key in try cache.add(own, for: key) }
+  }
+
+  /// A failure costs only a later download, so a job that gets nothing but 304s also runs on a read-only cache.
+  private func saveConfirmation() async {
+    guard !isOffline, let stored, storedSources.ids.last != source else { return }
+    try? await onCacheThread { [source] cache, key in try cache.confirm(stored, by: source, for: key) }
+  }
+}
+
+extension FileContent {
+  /// Nil unless the whole body was received.
+  fileprivate init?(_ response: CachedResponse) {
+    guard let sha256 = response.sha256 else { return nil }
+    self.init(bytes: response.bodyBytes, sha256: sha256, firstSeen: response.since)
   }
 }

@@ -1,4 +1,3 @@
-internal import Clockwork
 internal import Crawl
 internal import Fetch
 internal import HTML
@@ -11,9 +10,6 @@ internal import Net
 ///
 /// It reads the baseline on the thread that compares it, so each loop has at most one in memory.
 struct ChangeStep: PageStep {
-  let cache: ResponseCache
-  let key: CacheKey
-  let since: Timestamp
   /// With all of the body that the cache keeps, even if the steps read none.
   let received: CacheEntry.Version
   let steps: [any PageStep]
@@ -21,22 +17,39 @@ struct ChangeStep: PageStep {
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     try page.leaveLoop()
-    guard let baseline = try cache.entry(for: key)?.baseline(forJobSince: since) else { return }
+    guard let baseline = try page.baseline?.version() else { return }
     let whole = HTTPClientResponse(baseline.response, to: page.request, body: Array(baseline.body))
     var read = whole
     read.keepBody(for: sink.use(of: whole.head), limit: page.request.maxBodyBytes)
     let before = page.other(read)
     let earlier = self.output(of: before)
     if let earlier { try addProbes(from: earlier, like: page, to: &output) }
+    output.baselineMarkdown = earlier?.markdown.flatMap { $0 == output.markdown ? nil : MarkdownFile.content(of: $0) }
     guard received.response.kind == .content, baseline.response.kind == .content, !received.body.isEmpty else { return }
     if Self.hasValues(output, of: page), !read.body.isEmpty {
       output.hasSameContent = earlier.map { $0.fields?.bytes == output.fields?.bytes && $0.markdown == output.markdown }
+      if output.hasSameContent == true, output.fields == nil, output.isConverted {
+        try Self.checkScripts(of: page, since: before, &output)
+      }
       return
     }
     guard whole.head.isHTML, page.response.head.isHTML else { return }
-    let latest = HTTPClientResponse(received.response, to: page.request, body: Array(received.body))
-    let text = try Self.text(of: page, whole: latest)
-    output.hasSameContent = try text == Self.text(of: before, whole: whole)
+    let latest = Self.page(
+      page, whole: HTTPClientResponse(received.response, to: page.request, body: Array(received.body)))
+    let former = Self.page(before, whole: whole)
+    output.hasSameContent = try latest.document(for: nil).watchedText == former.document(for: nil).watchedText
+    if output.hasSameContent == true { try Self.checkScripts(of: latest, since: former, &output) }
+  }
+
+  /// The data of a page that scripts build is not in its text. It may as well hold a token, so it only warns.
+  private static func checkScripts(of page: Page, since former: Page, _ output: inout PageOutput) throws {
+    guard try ScriptShell.matches(page.text() ?? [], links: page.links()),
+      try page.document(for: nil).jsonScripts != former.document(for: nil).jsonScripts
+    else { return }
+    let cause = "\(URLTarget.forPeople(page.response.url)) has the same text, but the JSON in its scripts has changed"
+    let fix = "to watch a value there, name it as in --extract 'price=script::json(/props/price)'"
+    // It takes priority over a crawl's general warning with this code.
+    output.warnings.insert((.scriptPage, "\(cause); \(fix)"), at: 0)
   }
 
   /// Nil if the steps reject the page.
@@ -56,15 +69,17 @@ struct ChangeStep: PageStep {
   }
 
   /// - Parameter whole: the page's response, with the body that its steps may not have needed.
-  private static func text(of page: Page, whole: HTTPClientResponse) throws -> [UInt8] {
-    try (page.response.body.count == whole.body.count ? page : page.other(whole)).document(for: nil).textOutsideFooters
+  private static func page(_ page: Page, whole: HTTPClientResponse) -> Page {
+    page.response.body.count == whole.body.count ? page : page.other(whole)
   }
 
   /// The baseline's links have passed the crawl's filters like any others. Of those that the page no longer has, only
   /// the ones that an earlier job found to exist are probed.
   private func addProbes(from earlier: PageOutput, like page: Page, to output: inout PageOutput) throws {
     guard !earlier.children.isEmpty else { return }
-    let linked = Set(output.children.compactMap(\.once) + output.skipped.map(\.key))
+    // A wiki keeps the link to a deleted page, and marks it `nofollow`.
+    let skipped = output.skipped.filter { output.isNofollow || $0.reason != SkipReason.nofollow.rawValue }
+    let linked = Set(output.children.compactMap(\.once) + skipped.map(\.key))
     var bytesLeft = TaskAdditions.byteLimit - output.children.reduce(0) { $0 + $1.json.bytes.count }
     for child in earlier.children where child.once.map(linked.contains) == false {
       guard let probe = Probe.task(for: child), probe.json.bytes.count <= bytesLeft, try hasExisted(child, like: page)
@@ -81,7 +96,6 @@ struct ChangeStep: PageStep {
     }
     var request = page.request
     request.target = target
-    let key = CacheKey(request, isStatusOnly: false, masks: page.masks)
-    return try cache.entry(for: key)?.baseline(forJobSince: since)?.response.exists == true
+    return try page.baseline?.hasExisted(request, masks: page.masks) == true
   }
 }

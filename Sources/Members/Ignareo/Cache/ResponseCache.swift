@@ -6,11 +6,22 @@ internal import Loop
 ///
 /// Nothing is synced: an entry that a power failure corrupts is a miss. Every call blocks.
 struct ResponseCache: Sendable {
+  private static let refusalSuffix = ".private"
+
   /// The absolute path, without a final slash.
-  let root: String
+  private let root: String
+
+  init(_ argument: CacheArgument, in store: DirectoryStore) {
+    root = ([store.root] + argument.directories).joined(separator: "/")
+  }
 
   /// Nil if there is none, or if it is corrupt. Any other error must not pass for a miss, which replaces the baseline.
   func entry(for key: CacheKey) throws(FileError) -> CacheEntry? { try find(key)?.entry }
+
+  /// Does not read the entry, which may thus be corrupt.
+  func hasEntry(for key: CacheKey) -> Bool {
+    [key.followed, key.hash].contains { $0.map { Directory.exists(path(of: $0)) } == true }
+  }
 
   func add(_ version: CacheEntry.Version, for key: CacheKey) throws(FileError) {
     let found = try find(key)
@@ -18,6 +29,20 @@ struct ResponseCache: Sendable {
     guard let found else { return try write(CacheEntry(current: version), as: hash) }
     if let entry = found.entry.adding(version) { try write(entry, as: hash) }
   }
+
+  /// Records a 304.
+  func confirm(_ response: CachedResponse, by source: String, for key: CacheKey) throws(FileError) {
+    guard let (hash, found) = try find(key), let entry = found.confirming(response, by: source) else { return }
+    try write(entry, as: hash)
+  }
+
+  /// Records that the request was not sent to a private address, so that an offline job has the same outcome.
+  func addRefusal(for key: CacheKey) throws(FileError) {
+    try Directory.createWithParents(directory(of: key.hash))
+    try AtomicFile.write([], to: path(of: key.hash) + Self.refusalSuffix)
+  }
+
+  func hasRefusal(for key: CacheKey) -> Bool { Directory.exists(path(of: key.hash) + Self.refusalSuffix) }
 
   private func find(_ key: CacheKey) throws(FileError) -> (hash: String, entry: CacheEntry)? {
     for case let hash? in [key.followed, key.hash] {

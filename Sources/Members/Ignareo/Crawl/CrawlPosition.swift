@@ -13,12 +13,14 @@ struct CrawlPosition: Sendable {
   let takenKeys: TakenKeys.Scope?
   /// Nil for a request without the crawl's jar.
   var cookies: CrawlCookies?
+  /// Set in a bounded crawl that is offline.
+  var storedPages: StoredPages?
   /// Whether a redirect loop may still be a `CrawlVisit.CookieTest`.
   private var mayTestCookies = true
   /// Set for a start URL that adds the sitemaps of its row's site.
   private var robots: RobotsFetch?
   private let hasCredentials: Bool
-  /// Nil unless the crawl checks links.
+  /// Nil unless the crawl `guardsAddresses`.
   private let addresses: AddressLog?
 
   /// Nil if the rules have changed since the task was added, and now forbid its URL.
@@ -38,7 +40,7 @@ struct CrawlPosition: Sendable {
     }
     var step = step
     step.kind = kind
-    addresses = crawl.options.checksLinks ? AddressLog() : nil
+    addresses = crawl.guardsAddresses ? AddressLog() : nil
     takenKeys = context.run.shared.batch?.caches.takenKeys
     (self.step, self.url, self.crawl, self.hasCredentials) = (step, url, crawl, hasCredentials)
   }
@@ -50,8 +52,10 @@ struct CrawlPosition: Sendable {
   /// Whether the task checks a link to another site.
   var isAtOtherSite: Bool { step.kind == .external && crawl.isAtOtherSite(url) }
 
-  /// A link check reads each page of the crawl's origins for its ids, even outside the scope.
-  var checksAnchors: Bool { crawl.options.checksLinks && !isAtOtherSite }
+  var checksAnchors: Bool { crawl.checksAnchors(at: url) }
+
+  /// Whether its request was not sent, because a public site has chosen a private address.
+  var wasRefused: Bool { addresses?.hasRefusal == true }
 
   var followsLinks: Bool { step.kind != .external && step.kind != .check }
 
@@ -111,8 +115,9 @@ struct CrawlPosition: Sendable {
 
   func pipeline(for plan: FetchPlan, following selectors: LinkSelectors?, _ context: TaskContext) -> FetchPipeline {
     var plan = plan
-    if crawl.site(of: url)?.isStart != true { plan.request.removeCredentials() }
-    if crawl.site(of: url) == nil { plan.request.login = nil }
+    plan.request.restrict(to: crawl.site(of: url))
+    // Only a sitemap and an external link have this flag.
+    plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
     switch step.kind {
     // A missing page is a finding, but without its start URL or a sitemap, a crawl has failed.
     case .start: if plan.request.expected == .crawled { plan.request.expected = .belowErrors }
@@ -120,27 +125,25 @@ struct CrawlPosition: Sendable {
       (plan.request.expected, plan.request.maxBodyBytes) = (.belowErrors, CrawlLimits.sitemapBytes)
       (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
       plan.request.headers.remove("accept-encoding")
-      plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
     case .external, .check:
       (plan.save, plan.markdown) = (nil, nil)
       if checksAnchors { plan.extraction = nil }
     case .probe:
       plan.request.expected = .definite
+      plan.wants = .status
       (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
     case .page, .moved: break
     }
     let accepted = plan.request.expected
-    if isAtOtherSite {
-      plan.request.expected = .all
-      plan.request.forbidsPrivateAddresses = step.isOfPublicSite
-    }
+    if isAtOtherSite { plan.request.expected = .all }
     let pipeline = FetchPipeline(plan, context)
     pipeline.fetcher.addressLog = addresses
     pipeline.placement.layout = crawl.row != nil || crawl.sites.count - crawl.aliasCount > 1 ? .hostTree : .tree
     switch step.kind {
     case .sitemap: pipeline.add(SitemapStep(position: self), reading: .everything)
     case .probe:
-      pipeline.add(ProbeStep(position: self), reading: .headsOnly)
+      pipeline.add(ProbeStep(position: self), reading: .pages)
+      pipeline.ignoresLinks = true
       pipeline.cachePurpose = .probe
     case .external where !checksAnchors:
       if isAtOtherSite { pipeline.add(OtherSiteStep(accepted: accepted), reading: .headsOnly) }
@@ -158,6 +161,9 @@ struct CrawlPosition: Sendable {
     filter.isAtPublicAddress = addresses?.isPrivate != true
     filter.choices = cookies?.choicesForChildren ?? []
     filter.isMarked = cookies?.isMarked == true
+    if let storedPages {
+      filter.omit { [crawl, masks = page.masks] in !storedPages.contains($0, as: $1, in: crawl, masks: masks) }
+    }
     return filter
   }
 
@@ -238,6 +244,14 @@ extension TaskContext {
 }
 
 extension FetchRequest {
+  /// Removes the credentials that a crawl does not send there.
+  ///
+  /// - Parameter site: nil outside the crawl's origins.
+  mutating func restrict(to site: CrawlSite?) {
+    if site?.isStart != true { removeCredentials() }
+    if site == nil { login = nil }
+  }
+
   /// The crawler's names in robots.txt and `X-Robots-Tag`, the most specific first.
   var robotsAgents: [String] { [RobotsFile.productToken(headers.firstValue("user-agent") ?? []), CrawlArgument.agent] }
 }

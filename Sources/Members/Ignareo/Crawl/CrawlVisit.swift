@@ -31,9 +31,10 @@ final class CrawlVisit {
       crawl = try await RowPlanner(crawl.options, like: template.plan.request, context).plan(for: row, from: crawl)
     }
     let isLoggedIn = hasCredentials || !context.run.shared.masks.isEmpty
-    guard let position = try CrawlPosition(step, at: url, in: crawl, hasCredentials: isLoggedIn, context) else {
+    guard var position = try CrawlPosition(step, at: url, in: crawl, hasCredentials: isLoggedIn, context) else {
       return nil
     }
+    position.storedPages = StoredPages(like: template.plan.request, crawl.options, context)
     (self.template, self.selectors, self.context, self.position) = (template, selectors, context, position)
     referrer = context.run.meta?["referrer"]?.string
   }
@@ -53,9 +54,22 @@ final class CrawlVisit {
   func value() async throws -> JSONValue {
     do { return try await fetch() } catch let failure as TaskFailure where position.crawl.row != nil {
       if position.step.kind == .start { throw failure.withoutLongWait }
+      if position.step.kind == .external, position.wasRefused { return skipPrivateLink() }
       let isFinal = !failure.withoutLongWait.isRetryable || context.run.shared.attemptsLeft == 0
       guard isGuessedSitemap, isFinal, [.httpStatus, .assertion].contains(failure.code) else { throw failure }
       return SitemapStep.value(urls: 0)
+    }
+  }
+
+  @inline(never)
+  private func skipPrivateLink() -> JSONValue {
+    context.run.shared.begin()
+    let link = "a public site links to \(URLTarget.forPeople(position.url.text))"
+    let fix = "to check such links, list them for ignareo run"
+    context.run.shared.warn(.privateAddress, "\(link), which was not requested because its address is private; \(fix)")
+    return .object {
+      $0.member("crawl", "skipped")
+      $0.member("reason", SkipReason.privateAddress.rawValue)
     }
   }
 

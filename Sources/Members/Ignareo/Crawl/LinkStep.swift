@@ -93,6 +93,7 @@ struct LinkStep: PageStep {
     }
     if filter.isOutOfSteps { try page.leaveLoop() }
     output.add(filter.children)
+    output.isNofollow = isNofollow
     if position.crawl.options.depth != nil { output.isBreadthFirst = true }
     if let references {
       let base = BaseURL(page: position.url.text, declared: links.base)

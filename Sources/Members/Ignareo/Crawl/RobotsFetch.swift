@@ -35,6 +35,7 @@ struct RobotsFetch: Sendable {
     request.headers.remove("accept-encoding")
     (request.expected, request.hasStrictScope, request.maxBodyBytes) = (.definite, true, CrawlLimits.robotsBytes)
     (request.followsRedirects, request.maxRedirects) = (true, CrawlLimits.robotsRedirects)
+    request.staysPublic = true
     request.timeout = request.timeout ?? Self.timeout
     let addresses = AddressLog()
     // A login page in place of the file says nothing about the login.
@@ -45,6 +46,9 @@ struct RobotsFetch: Sendable {
     let response: HTTPClientResponse
     do {
       response = try await fetcher.response(to: request, into: BufferSink(reading: .successes))
+    } catch is TaskFailure where addresses.hasRefusal {
+      // A public site cannot have its rules at a private address.
+      return
     } catch let failure as TaskFailure where failure.code == .httpStatus && failure.answer?.status ?? 0 < 400 {
       // Too many redirects (RFC 9309, section 2.3.1.2).
       isPublic = !addresses.isPrivate

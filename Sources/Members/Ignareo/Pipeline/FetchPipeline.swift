@@ -61,7 +61,7 @@ final class FetchPipeline {
   /// With a file, the cache, or both.
   @inline(never)
   private func storedValue() async throws -> JSONValue {
-    fetcher.cache = try await CachedFetch(plan.request, for: cachePurpose, context)
+    fetcher.cache = try await CachedFetch(plan.request, for: cachePurpose, isInCrawl: plan.follower != nil, context)
     if fetcher.cache?.acceptsRemoval == true { for status in [404, 410] { plan.request.expected.insert(status) } }
     guard plan.save == nil else { return try await retaining(run()) }
     return try await processedValue(fetcher.response(to: plan.request, into: buffer))
@@ -124,14 +124,17 @@ final class FetchPipeline {
     var (output, value) = try await makePage(response)
       .process(context, isInOrder: isInOrder, makeProcessor(for: response))
     let file = try await store?.finish(
-      response, publishes: output.hasBody, markdown: output.isConverted ? output.markdown : nil)
+      response, publishes: output.hasBody, markdown: output.isConverted ? output.markdown : nil,
+      replacing: output.baselineMarkdown)
     if let cache = fetcher.cache { try await cache.finish(response, file: file, &output) }
     return try Fetched(response: response, output: output, value: commit(output, response, value, file: file ?? .null))
   }
 
   @inline(never)
   private func makePage(_ response: HTTPClientResponse) -> Page {
-    Page(response, to: plan.request, masks: context.run.shared.masks, collectsLinks: reading == .pages && !ignoresLinks)
+    Page(
+      response, to: plan.request, masks: context.run.shared.masks, collectsLinks: reading == .pages && !ignoresLinks,
+      baseline: fetcher.cache?.baselineReader)
   }
 
   @inline(never)

@@ -120,6 +120,7 @@ extension HTTPClientRequest {
     (followsRedirects, maxRedirects) = (request.followsRedirects, request.maxRedirects)
     (proxy, verifiesTLS, hasStrictScope) = (request.proxy, request.verifiesTLS, request.hasStrictScope)
     forbidsPrivateAddresses = request.forbidsPrivateAddresses
+    staysPublic = request.staysPublic
     (authorities, clientCertificate) = (request.authorities, request.clientCertificate)
     if let wanted = request.version { version = wanted == .http1 ? .http1 : .http2 }
     let scheme = request.authorization

@@ -20,6 +20,8 @@ final class Page: @unchecked Sendable {
   let request: FetchRequest
   /// The secrets and tokens that the attempt has used, which the page may echo.
   let masks: [SecretMask]
+  /// Nil without a cache. Use it only off the event loop.
+  let baseline: Baseline?
   private let collectsLinks: Bool
   private var isOnLoop = false
   private var cachedText: [UInt8]??
@@ -28,8 +30,12 @@ final class Page: @unchecked Sendable {
   private var cachedDocument: HTMLDocument?
 
   /// - Parameter collectsLinks: whether `links()` may be called after `document(for:)`.
-  init(_ response: HTTPClientResponse, to request: FetchRequest, masks: [SecretMask], collectsLinks: Bool) {
+  init(
+    _ response: HTTPClientResponse, to request: FetchRequest, masks: [SecretMask], collectsLinks: Bool,
+    baseline: Baseline? = nil
+  ) {
     (self.response, self.request, self.masks, self.collectsLinks) = (response, request, masks, collectsLinks)
+    self.baseline = baseline
   }
 
   /// Another response to the same request, for use off the event loop.

@@ -20,16 +20,20 @@ struct PageOutput: Sendable {
   var itemsHash: UInt64?
   /// A crawl's `LinkReport`.
   private var linkReport: JSONValue?
+  private var omissions: OmittedLinks?
   var evidence: LinkEvidence?
   /// Set by a step whose value does not describe the response.
   var value: JSONValue?
   /// False if the body belongs neither in the value nor in a file, like the repetition of a listing's last page.
   var hasBody = true
   var children: [ChildTask] = []
-  /// These two are set by `ChangeStep`. The probes become children unless the page is in doubt.
+  /// These three are set by `ChangeStep`. The probes become children unless the page is in doubt.
   var hasSameContent: Bool?
+  var baselineMarkdown: FileContent?
   var probes: [ChildTask] = []
   var skipped: [(key: OnceKey, reason: String)] = []
+  /// Whether the page forbids following any of its links.
+  var isNofollow = false
   var isBreadthFirst = false
   /// As in `CrawlChildren`.
   private(set) var exhaustsQuota = false
@@ -51,10 +55,11 @@ struct PageOutput: Sendable {
 
   /// An object with the members that end a crawl's value, and that only the command reads.
   var reports: JSONValue? {
-    guard linkReport != nil || evidence != nil else { return nil }
+    guard linkReport != nil || evidence != nil || omissions != nil else { return nil }
     return .object {
       $0.member(LinkReport.field, ifPresent: linkReport)
       $0.member(LinkEvidence.field, ifPresent: evidence?.json)
+      $0.member(OmittedLinks.field, ifPresent: omissions?.json)
     }
   }
 
@@ -63,6 +68,7 @@ struct PageOutput: Sendable {
     isBreadthFirst = isBreadthFirst || found.mustWait
     exhaustsQuota = exhaustsQuota || found.exhaustsQuota
     skipped += found.skipped.map { ($0.key, $0.reason.rawValue) }
+    omissions = found.omissions ?? omissions
     if let warning = found.actionWarning { warnings.append((.actionLinks, warning)) }
     if let warning = found.mergeWarning { warnings.append((.mergedURLs, warning)) }
     if let skips = found.skipReport {

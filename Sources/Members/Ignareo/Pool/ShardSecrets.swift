@@ -1,3 +1,4 @@
+internal import Digests
 internal import JSON
 internal import Messages
 
@@ -5,8 +6,14 @@ internal import Messages
 struct ShardSecrets: Sendable {
   let secrets: Secrets
   let mask: SecretMask
+  /// A hash of their names and values.
+  let digest: String
 
-  init(_ secrets: Secrets) { (self.secrets, mask) = (secrets, secrets.mask) }
+  init(_ secrets: Secrets) {
+    self.secrets = secrets
+    mask = secrets.mask
+    digest = Digest.identifier(secrets.json.text)
+  }
 
   /// Prepares a task with its placeholders filled in, and masks the secrets in whatever comes of it.
   func prepare(

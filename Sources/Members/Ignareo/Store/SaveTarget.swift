@@ -8,6 +8,8 @@ struct SaveTarget: Sendable {
   let sha256: String?
   /// A name that it must not take, although it is free here: another node's directory may have it.
   let sharedName: String?
+  /// What the cache has stored for the download. A file with one of these is its own if it has no owner, as after a copy.
+  var cachedContents: [FileContent] = []
 
   init(_ save: SaveArgument, url: String, owner: FileOwner, layout: SavePath.Layout, isMarkdown: Bool = false)
     throws(TaskFailure)

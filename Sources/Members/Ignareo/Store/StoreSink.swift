@@ -69,7 +69,10 @@ final class StoreSink: ReplaySink {
     }
     let owner = placement.owner ?? FileOwner(request, job: save.job, masks: context.run.shared.masks)
     func target(isMarkdown: Bool) throws(TaskFailure) -> SaveTarget {
-      try SaveTarget(save, url: request.url, owner: owner, layout: placement.layout, isMarkdown: isMarkdown)
+      var target = try SaveTarget(
+        save, url: request.url, owner: owner, layout: placement.layout, isMarkdown: isMarkdown)
+      if !isMarkdown { target.cachedContents = fetcher.cache?.storedContents ?? [] }
+      return target
     }
     (self.request, self.buffer, self.fetcher) = (request, buffer, fetcher)
     maxBytes = save.maxBytes
@@ -122,16 +125,21 @@ final class StoreSink: ReplaySink {
     }
   }
 
-  /// - Parameter markdown: replaces the body, also one that has been streamed because only its content shows the HTML.
+  /// - Parameters:
+  ///   - markdown: replaces the body, also one that has been streamed because only its content shows the HTML.
+  ///   - earlier: the Markdown of the cache's baseline.
   /// - Returns: an object with the file's members of the value.
-  func finish(_ response: HTTPClientResponse, publishes: Bool, markdown: String?) async throws -> JSONValue {
+  func finish(_ response: HTTPClientResponse, publishes: Bool, markdown: String?, replacing earlier: FileContent?)
+    async throws -> JSONValue
+  {
     var file: SavedFile?
     if publishes, markdown == nil { file = try await publishBody(of: response.head) }
     if file == nil { await abandon(keepingPartial: false) }
     if publishes, let markdown,
       try await check.admits(response.head, start: Array(response.body.prefix(StoreLimits.sniffedBytes)))
     {
-      file = try await markdownFile?.publish(markdown, of: response.url, reusesFile: fetcher.cache != nil)
+      file = try await markdownFile?.publish(
+        markdown, of: response.url, reusesFile: fetcher.cache != nil, replacing: earlier)
     }
     guard let file else { return .object { $0.member("path", JSONValue.null) } }
     return .object {

@@ -7,6 +7,8 @@ package struct Stores: Sendable {
     "store", .repeated("NAME=DIR"), "where tasks may save files: a directory, or s3://bucket/prefix")
   package static let readFlag = Flag("read-store", .repeated("NAME=DIR"), "a directory whose files tasks may upload")
 
+  /// Set for an embedded node with a response cache, which runs only one job.
+  package var cacheSource: CacheSource?
   private var stores: [String: any Store] = [:]
   private(set) var readable: [String: ReadableStore] = [:]
 

@@ -1,5 +1,4 @@
 import Digests
-import Flags
 import JSON
 import Loop
 
@@ -14,19 +13,18 @@ struct CacheAccount: Sendable {
   /// Empty if no credential is written out in the command.
   private let id: String
   private let headers: [String]
-  private let directory: String
+  private let files: HashFiles
   private let credentials: String
   private let job: String?
 
-  init(in cache: String, _ submit: SubmitPlan, _ flags: ScannedFlags) {
-    let given = JobCredentials(submit.request.overrides, template: submit.source.task, flags)
-    let directory = "\(cache)/accounts"
-    self.directory = directory
+  init(in cache: String, _ given: JobCredentials) {
+    let files = HashFiles(directory: "\(cache)/accounts")
+    self.files = files
     headers = given.names
     credentials = Digest.identifier("credentials", given.text)
     job = given.jobID.map { Digest.identifier("job", $0) }
-    let known = headers.isEmpty ? "" : Self.read(credentials, in: directory)
-    let inherited = job.flatMap { Self.read($0, in: directory) }
+    let known = headers.isEmpty ? "" : files[credentials]
+    let inherited = job.flatMap { files[$0] }
     isRotated = known == nil && inherited != nil
     id = known ?? inherited ?? Digest.identifier("account", String(UInt64.random(in: 0 ... .max)))
   }
@@ -41,20 +39,10 @@ struct CacheAccount: Sendable {
 
   func record() throws(FileError) {
     guard !id.isEmpty else { return }
-    try Directory.create(directory)
     // The earlier credentials may be another account's after all, which must not get this one's responses.
-    if let earlier = Self.read(id, in: directory), earlier != credentials {
-      try Directory.removeFile("\(directory)/\(earlier)")
+    if let earlier = files[id], earlier != credentials { try files.remove(earlier) }
+    for case (let name?, let hash) in [(job, id), (id, credentials), (credentials, id)] {
+      try files.set(name, to: hash)
     }
-    for case (let name?, let hash) in [(job, id), (id, credentials), (credentials, id)]
-    where Self.read(name, in: directory) != hash {
-      try AtomicFile.write(Array(hash.utf8), to: "\(directory)/\(name)")
-    }
-  }
-
-  /// Nil unless the file holds a hash.
-  private static func read(_ name: String, in directory: String) -> String? {
-    let text = File.text(at: "\(directory)/\(name)")
-    return !text.isEmpty && text.allSatisfy(\.isHexDigit) ? text : nil
   }
 }

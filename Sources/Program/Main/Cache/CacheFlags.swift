@@ -1,5 +1,6 @@
 import Fetch
 import Flags
+import Ignareo
 import JSON
 import Job
 import Loop
@@ -15,13 +16,27 @@ struct CacheFlags: Sendable {
       isFromEnvironment: false),
   ]
 
+  /// The cache of an embedded job.
+  private struct Local {
+    let directory: String
+    let account: CacheAccount
+    let source: JobSource
+
+    init(_ directory: String, _ submit: SubmitPlan, _ flags: ScannedFlags) {
+      let given = JobCredentials(submit.request.overrides, template: submit.source.task, flags)
+      self.directory = directory
+      account = CacheAccount(in: directory, given)
+      source = JobSource(in: directory, given, submit.secrets)
+    }
+  }
+
   private static let embeddedStore = "ignareo-cache"
 
   let isOffline: Bool
   /// The argument `cache` of the tasks.
   let argument: JSONValue
   /// Nil on a cluster.
-  private let local: (directory: String, account: CacheAccount)?
+  private let local: Local?
 
   /// Nil without `--cache`.
   init?(_ flags: ScannedFlags, _ submit: SubmitPlan, isEmbedded: Bool) throws(UsageError) {
@@ -33,7 +48,7 @@ struct CacheFlags: Sendable {
     try Self.check(path, flags, submit)
     if isEmbedded { try Self.checkDirectory(path, flags) }
     let store = isEmbedded ? Self.embeddedStore : try Self.clusterStore(for: path, flags)
-    let local = isEmbedded ? (directory: path, account: CacheAccount(in: path, submit, flags)) : nil
+    let local = isEmbedded ? Local(path, submit, flags) : nil
     self.isOffline = isOffline
     self.local = local
     argument = .object {
@@ -43,11 +58,16 @@ struct CacheFlags: Sendable {
     }
   }
 
+  /// For the embedded node.
+  var source: CacheSource? { local?.source.source }
+
   /// For the user, who alone knows whether the credentials are those of the same account.
   var rotationNotice: String? {
-    guard let (directory, account) = local, account.isRotated else { return nil }
-    return "the credentials have changed, and keep this job's responses in \(Table.printable(directory)); "
-      + "if they belong to another account, use another --cache directory"
+    guard let local, local.account.isRotated || local.source.isRotated else { return nil }
+    let (changed, other) =
+      local.account.isRotated ? ("credentials", "account") : ("secrets or the proxy", "account or country")
+    return "the \(changed) have changed, and keep this job's responses in \(Table.printable(local.directory)); "
+      + "if they belong to another \(other), use another --cache directory"
   }
 
   private static func check(_ path: String, _ flags: ScannedFlags, _ submit: SubmitPlan) throws(UsageError) {
@@ -85,13 +105,15 @@ struct CacheFlags: Sendable {
   ///
   /// - Returns: the store that its node needs.
   func openStore() throws(Failure) -> (key: String, value: String)? {
-    guard let (directory, account) = local else { return nil }
+    guard let local, case let directory = local.directory else { return nil }
     do throws(FileError) {
       if !isOffline {
         try Directory.createWithParents(directory)
         // Other files may be there for others to read. The cache's own subdirectories are private in any case.
         if try Directory.names(in: directory).isEmpty { try Directory(directory).file.restrictToOwner() }
-        try account.record()
+        try local.account.record()
+        // Without its files, the source is new in each run, which only costs downloads.
+        try? local.source.record()
       }
     } catch { throw Failure(error, "--cache cannot use the directory \(Table.printable(directory))") }
     return (Self.embeddedStore, directory)

@@ -43,7 +43,9 @@ final class ChangeTally: ResultObserver, @unchecked Sendable {
       let advice = "if the site hides its pages from visitors, check the credentials"
       return ("all_removed", "\(share) have been removed; \(advice)")
     }
-    let advice = "if each shows the time or a token, name the parts that matter with --extract, and only those count"
+    let advice =
+      "if each shows the time or a token, name the parts that matter with --extract, and only those count; "
+      + "--markdown ignores sidebars"
     return Self.nearlyAll(changed, against: samePages).map { ("all_changed", "\($0) have changed; \(advice)") }
   }
 

@@ -7,7 +7,9 @@ import Job
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class CrawlCoverage: ResultObserver, @unchecked Sendable {
-  private static let reports = [LinkReport.field, LinkEvidence.field].map { (name: $0, sign: Array("\"\($0)\":".utf8)) }
+  private static let reports = [LinkReport.field, LinkEvidence.field, OmittedLinks.field].map {
+    (name: $0, sign: Array("\"\($0)\":".utf8))
+  }
 
   private var skipped: SkippedList?
   /// The user has asked for no more than the start URLs.
@@ -19,6 +21,7 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
   private var hasBegun = false
   /// Nil unless the sites come from a file.
   private var sites: SiteWatch?
+  private var replay: ReplayWatch?
   /// The user's counts omit these results.
   private(set) var setups = CrawlSetup.Counts()
 
@@ -27,6 +30,7 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     skipped = try SkippedList(flags)
     isBounded = flags.text("depth") == "0" || ["max-pages", "max-pages-per-site"].contains { flags.text($0) == "1" }
     follow = FollowWatch(flags)
+    replay = try ReplayWatch(flags)
   }
 
   func begin() {
@@ -34,16 +38,19 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     setups = CrawlSetup.Counts()
     if sites != nil { sites = SiteWatch() }
     follow.reset()
+    replay?.reset()
     skipped?.removeAll()
   }
 
   func add(_ line: ArraySlice<UInt8>) {
     let setup = CrawlSetup(line)
     if let setup { setups.add(setup) }
-    guard skipped != nil || sites != nil || pageCount < 2 || follow.isWatching, let result = try? JSONValue.parse(line)
+    guard skipped != nil || sites != nil || replay != nil || pageCount < 2 || follow.isWatching,
+      let result = try? JSONValue.parse(line)
     else { return }
     follow.observe(result)
     skipped?.add(result)
+    replay?.observe(result, isPage: setup == nil)
     if setup?.isSeed == true { sites?.observe(seed: result) }
     guard setup == nil else { return }
     let isRedirect = result["value"]?["location"]?.isNull == false
@@ -53,7 +60,7 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     hasFailure = hasFailure || result["status"]?.isString("ok") != true
   }
 
-  /// A result without the members that it has if the crawl began with `--skipped` or `--check-links`.
+  /// A result without the members that only the command reads.
   func shown(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     Self.reports.reduce(line) { line, report in
       guard line.firstMatch(of: report.sign) != nil, let result = try? JSONValue.parse(line),
@@ -73,7 +80,7 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     var notices: [Notice] = []
     let traps = counts.reduce(0) { SkipReason(rawValue: $1.reason)?.isTrap == true ? $0 + $1.count : $0 }
     let listing = skipped == nil ? "--skipped FILE lists them" : "the file of --skipped lists them"
-    let hasReachedLimit = counts.contains { $0.reason == "max_pages" }
+    let hasReachedLimit = counts.contains { $0.reason == SkipReason.maxPages.rawValue }
     if let count = try skipped?.write(isComplete: isComplete, hasReachedLimit: hasReachedLimit) {
       let cause = "the file of --skipped is incomplete, because this crawl began without it; --fresh crawls all again"
       notices.append(
@@ -86,6 +93,7 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
       notices.append(.warning(code: "traps", "\(Quantity.counted(traps, "URL")) looked like a trap; \(advice)"))
     }
     if isComplete, let warning = sites?.missingRows { notices.append(warning) }
+    if isComplete, let warning = replay?.warning(skipped: counts) { notices.append(warning) }
     if follow.searchedPages > 0 {
       return notices + follow.warnings(isComplete: isComplete, skipped: counts, listing: listing)
     }

@@ -24,6 +24,8 @@ struct SkippedList {
   /// The URLs with a result, as they were requested and as the duplicate rules see them. `max_pages` bounds both.
   private var requested: Set<OnceKey> = []
   private var requestedKeys: Set<OnceKey> = []
+  /// The URLs that the batch has taken, but whose tasks have skipped them.
+  private var unsent: Set<OnceKey> = []
 
   /// Nil without the flag.
   init?(_ flags: ScannedFlags) throws(UsageError) {
@@ -32,13 +34,22 @@ struct SkippedList {
     hasSiteQuota = flags.has("max-pages-per-site")
   }
 
-  mutating func removeAll() { (spool, reported, requested, requestedKeys) = (LineFile(), [], [], []) }
+  mutating func removeAll() {
+    spool = LineFile()
+    reported = []
+    requested = []
+    requestedKeys = []
+    unsent = []
+  }
 
   mutating func add(_ result: JSONValue) {
     guard let id = result["id"], let url = id.string else { return }
     let (value, role) = (result["value"], result["value"]?["crawl"]?.string)
-    // The filters had changed when its task began.
-    guard role != "skipped" else { return append(id, SkipReason.excluded.rawValue, result["meta"]?["referrer"]) }
+    guard role != "skipped" else {
+      unsent.insert(OnceKey(url.utf8))
+      // Without a reason, the filters had changed when its task began.
+      return append(id, value?["reason"]?.string ?? SkipReason.excluded.rawValue, result["meta"]?["referrer"])
+    }
     if role == nil {
       requested.insert(OnceKey(url.utf8))
       if let key = CrawlURL(url)?.key(.second) { requestedKeys.insert(key) }
@@ -55,7 +66,7 @@ struct SkippedList {
   ///   - hasReachedLimit: the batch has skipped URLs for `max_pages`.
   /// - Returns: how many URLs it has listed.
   func write(isComplete: Bool, hasReachedLimit: Bool) throws(Failure) -> Int {
-    let limit = hasSiteQuota && !hasReachedLimit ? SiteQuota.reason : "max_pages"
+    let limit = hasSiteQuota && !hasReachedLimit ? SiteQuota.reason : SkipReason.maxPages.rawValue
     if let failure { throw Failure(failure) }
     return try file.write { add throws(Failure) in
       let reader = LineFile.Reader(spool)
@@ -74,6 +85,7 @@ struct SkippedList {
   private func reason(of url: String, in group: String, ifOffered limit: String?) -> String? {
     guard !requested.contains(OnceKey(url.utf8)) else { return nil }
     guard group == LinkReport.offered || group == LinkReport.included else { return group }
+    guard !unsent.contains(OnceKey(url.utf8)) else { return nil }
     if group == LinkReport.offered, let key = CrawlURL(url)?.key(.second), requestedKeys.contains(key) {
       return "duplicate"
     }

@@ -71,6 +71,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     }
     if !plan.submit.source.isDryRun {
       node.stores = try plan.submit.request.embeddedStores(adding: plan.cache?.openStore())
+      node.stores.cacheSource = plan.cache?.source
     }
     if plan.job.stateDirectory != nil { node.attemptLog = attemptLog }
     cluster = try await EmbeddedCluster(node, journal: journal ?? scratch)

@@ -14,6 +14,8 @@ package struct TaskWarnings: Equatable, Sendable {
     package static let missingCookies = Code(rawValue: "missing_cookies")
     package static let nothingSaved = Code(rawValue: "nothing_saved")
     package static let notExtracted = Code(rawValue: "not_extracted")
+    package static let otherSource = Code(rawValue: "other_source")
+    package static let privateAddress = Code(rawValue: "private_address")
     package static let redirectLoop = Code(rawValue: "redirect_loop")
     package static let repeatedPage = Code(rawValue: "repeated_page")
     package static let savedCompressed = Code(rawValue: "saved_compressed")

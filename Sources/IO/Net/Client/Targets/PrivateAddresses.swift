@@ -32,9 +32,13 @@ enum PrivateAddresses {
 package final class AddressLog: @unchecked Sendable {
   /// False before the first hop.
   package private(set) var isPrivate = false
+  /// Whether a hop was refused because its address is private.
+  package private(set) var hasRefusal = false
   private var hasPublicHop = false
 
   package init() {}
+
+  package func recordRefusal() { hasRefusal = true }
 
   func record(_ route: Route) {
     hasPublicHop = hasPublicHop || PrivateAddresses.reach(of: route) != .private

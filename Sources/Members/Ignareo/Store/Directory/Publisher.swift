@@ -76,8 +76,9 @@ struct Publisher {
       guard let directory, let (file, size) = Self.regularFile(name, in: directory) else { continue }
       let isOwn =
         Self.owner(of: file).map(target.owner.owns)
-        ?? (Directory.exists(Self.markers, in: root)
-          && !markers(of: name, target, sha256: Self.sha256(of: file, size: size) ?? "").isEmpty)
+        ?? (Self.isCopy(file, size: size, of: target)
+          || Directory.exists(Self.markers, in: root)
+            && !markers(of: name, target, sha256: Self.sha256(of: file, size: size) ?? "").isEmpty)
       guard isOwn else { continue }
       return (try? file.read(StoreLimits.sniffedBytes, at: 0)) ?? []
     }
@@ -125,10 +126,19 @@ struct Publisher {
       if complete.target.owner.owns(owner) { return .own(markers: []) }
       // The other URL may replace its file later, so a download that can choose its name does not share one.
       if complete.target.path.isDerived { return .foreign }
+    } else if isTagged, Self.isCopy(file, size: size, of: complete.target) {
+      // Without attributes, this cannot be told from a file that another URL with the same content has a marker for.
+      return .own(markers: [])
     }
     guard size == complete.size || !isTagged, let sha256 = Self.sha256(of: file, size: size) else { return .foreign }
     let markers = isTagged ? [] : markers(of: name, complete.target, sha256: sha256)
     return !markers.isEmpty ? .own(markers: markers) : sha256 == complete.sha256 ? .identical : .foreign
+  }
+
+  /// Whether a file has a content that the cache has stored for this download.
+  private static func isCopy(_ file: File, size: Int, of target: SaveTarget) -> Bool {
+    let hashes = target.cachedContents.filter { $0.bytes == size }.map(\.sha256)
+    return !hashes.isEmpty && sha256(of: file, size: size).map(hashes.contains) == true
   }
 
   private static func regularFile(_ name: String, in directory: Directory) -> (file: File, size: Int)? {
