@@ -319,6 +319,16 @@ def test_a_copy_without_its_owner_is_updated_unless_it_was_edited(words):
     assert "new" not in edited.read_text()
 
 
+def test_a_copy_that_two_urls_share_is_not_updated():
+    site = WatchedSite({"/a/terms.html": page("terms"), "/b/terms.html": page("terms")})
+    site.job("run", "/a/terms.html", "--save", "archive/")
+    shutil.copytree("archive", "saved", copy_function=shutil.copyfile)
+    site.job("run", *site.pages, "--save", "saved/")
+    site.pages["/b/terms.html"] = page("new terms")
+    for path, row in site.job("run", *site.pages, "--save", "saved/").items():
+        assert pathlib.Path("saved", row["value"]["path"]).read_text() == site.pages[path]
+
+
 def test_a_login_page_does_not_replace_a_copied_file():
     site = WatchedSite({"/a.pdf": (200, b"%PDF-1.7\n\0", BINARY)})
     site.job("run", "/a.pdf", "--save", "saved/")

@@ -289,3 +289,24 @@ def test_a_link_that_has_become_nofollow_is_probed_unless_its_page_forbids_that(
     site.job("crawl", "/")
     site.pages = {"/": page("home", extra=mark)}
     assert (site.changes("crawl", "/"), "/a" in site.paths()) == (changes, bool(changes))
+
+
+def test_a_page_of_another_account_that_is_denied_with_a_redirect_has_no_row():
+    def name(request):
+        return request.headers["authorization"].split()[1][:3]
+
+    def order(request):
+        return page("order") if request.path.endswith(name(request)) else (302, "", {"Location": "/"})
+
+    site = WatchedSite({"/": lambda request: page("home", f"/{name(request)}"), "/ann": order, "/bob": order})
+    for user in ["ann", "bob", "ann"]:
+        words = ["-H", "Authorization: Bearer {{$secret.TOKEN}}", "--secret", "TOKEN", "-o", f"{user}.ndjson"]
+        assert sorted(site.job("crawl", "/", *words, env={"TOKEN": f"{user}-token"})) == ["/", f"/{user}"]
+    assert "other_source" in site.done.stdout + site.done.stderr
+
+
+def test_an_unlinked_page_whose_body_stalls_fails_nothing():
+    site = WatchedSite({"/": page("home", "/a"), "/a": page("a")}, validators=False)
+    site.job("crawl", "/")
+    site.pages = {"/": page("home"), "/a": (200, page("a"), {**HTML, "Content-Length": 500_000})}
+    assert list(site.job("crawl", "/", "--timeout", "2", "--attempts", "1")) == ["/"]

@@ -10,7 +10,8 @@ from namespaces import Processes
 
 SERVER = """
 import http.server
-LINKS = "".join(f"<a href={url}></a>" for url in ["/2", "http://10.1.2.3/link", "http://cdn.test/", "http://cdn.test/in"])
+URLS = ["/2", "http://10.1.2.3/link", "http://cdn.test/", "http://cdn.test/in"]
+LINKS = "".join(f"<a href={url}></a>" for url in URLS)
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         host = self.headers["Host"]

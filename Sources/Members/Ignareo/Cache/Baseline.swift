@@ -5,11 +5,14 @@ internal import Net
 
 /// Reads what the cache held for a request before its job began. Every call blocks.
 final class Baseline: Sendable {
+  /// That of the request, as `SourceList` has it.
+  let source: String
   private let cache: ResponseCache
   private let key: CacheKey
   private let since: Timestamp
 
-  init(in cache: ResponseCache, for key: CacheKey, since: Timestamp) {
+  init(in cache: ResponseCache, for key: CacheKey, since: Timestamp, source: String) {
+    self.source = source
     self.cache = cache
     self.key = key
     self.since = since
@@ -19,7 +22,7 @@ final class Baseline: Sendable {
 
   /// Whether the resource of another request existed then.
   func hasExisted(_ request: FetchRequest, masks: [SecretMask]) throws -> Bool {
-    let other = Baseline(in: cache, for: CacheKey(request, isStatusOnly: false, masks: masks), since: since)
-    return try other.version()?.response.exists == true
+    let key = CacheKey(request, isStatusOnly: false, masks: masks)
+    return try cache.entry(for: key)?.baseline(forJobSince: since)?.response.exists == true
   }
 }

@@ -136,7 +136,7 @@ final class CachedFetch {
     isReplayed = true
     if mayReplayOtherSource {
       let cause = "\(URLTarget.forPeople(request.url)) is stored in different versions for other secrets or proxies"
-      let fix = "pass the --secret values and --proxy of the job to replay, or its --output"
+      let fix = "pass the same --secret values and --proxy as the job that is replayed"
       context.run.shared.warn(.otherSource, "\(cause), and the latest was read; \(fix)")
     }
     lacksCookies = stored?.setsCookies == true && confirmation?.headers.contains("set-cookie") == false
@@ -191,7 +191,7 @@ final class CachedFetch {
   }
 
   /// For the steps of the task.
-  var baselineReader: Baseline { Baseline(in: cache, for: key, since: since) }
+  var baselineReader: Baseline { Baseline(in: cache, for: key, since: since, source: source) }
 
   /// - Parameter steps: those of the task.
   func step(comparing response: HTTPClientResponse, by steps: [any PageStep], _ sink: BufferSink) -> ChangeStep? {

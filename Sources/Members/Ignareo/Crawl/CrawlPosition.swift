@@ -131,6 +131,8 @@ struct CrawlPosition: Sendable {
     case .probe:
       plan.request.expected = .definite
       plan.wants = .status
+      // The attempt's own timeout would fail the task, even after a response that shows that the page exists.
+      plan.request.timeout = [plan.request.timeout, context.run.timeout.map { $0 * 0.9 }].compactMap(\.self).min()
       (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
     case .page, .moved: break
     }

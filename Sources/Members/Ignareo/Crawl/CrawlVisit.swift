@@ -52,13 +52,21 @@ final class CrawlVisit {
   private var isGuessedSitemap: Bool { position.step.kind == .sitemap && position.crawl.row != nil && referrer == nil }
 
   func value() async throws -> JSONValue {
-    do { return try await fetch() } catch let failure as TaskFailure where position.crawl.row != nil {
+    do { return try await fetch() } catch let failure as TaskFailure where isBrokenProbe(failure) {
+      return ProbeStep.value
+    } catch let failure as TaskFailure where position.crawl.row != nil {
       if position.step.kind == .start { throw failure.withoutLongWait }
       if position.step.kind == .external, position.wasRefused { return skipPrivateLink() }
       let isFinal = !failure.withoutLongWait.isRetryable || context.run.shared.attemptsLeft == 0
       guard isGuessedSitemap, isFinal, [.httpStatus, .assertion].contains(failure.code) else { throw failure }
       return SitemapStep.value(urls: 0)
     }
+  }
+
+  /// A page whose body breaks off still exists, and no link asks for it.
+  private func isBrokenProbe(_ failure: TaskFailure) -> Bool {
+    position.step.kind == .probe && [.timeout, .lost].contains(failure.code)
+      && failure.answer.map { $0.status / 100 } == 2
   }
 
   @inline(never)

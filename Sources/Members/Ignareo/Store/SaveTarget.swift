@@ -8,7 +8,7 @@ struct SaveTarget: Sendable {
   let sha256: String?
   /// A name that it must not take, although it is free here: another node's directory may have it.
   let sharedName: String?
-  /// What the cache has stored for the download. A file with one of these is its own if it has no owner, as after a copy.
+  /// The contents in its cache entry. A file without an owner, as after a copy, is its own if it has one of them.
   var cachedContents: [FileContent] = []
 
   init(_ save: SaveArgument, url: String, owner: FileOwner, layout: SavePath.Layout, isMarkdown: Bool = false)

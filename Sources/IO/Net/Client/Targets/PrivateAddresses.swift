@@ -45,3 +45,11 @@ package final class AddressLog: @unchecked Sendable {
     isPrivate = !hasPublicHop
   }
 }
+
+extension HTTPClientRequest {
+  /// Call it for each hop that is allowed.
+  mutating func recordAddresses(of route: Route) {
+    addressLog?.record(route)
+    if staysPublic, PrivateAddresses.reach(of: route) == .public { forbidsPrivateAddresses = true }
+  }
+}

@@ -271,8 +271,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   private func requestAdmission(_ hop: Hop) {
     if let denial = client.denial(of: hop.route, for: self) { return failSoon(.forbidden, denial) }
-    request.addressLog?.record(hop.route)
-    if request.staysPublic, PrivateAddresses.reach(of: hop.route) == .public { request.forbidsPrivateAddresses = true }
+    request.recordAddresses(of: hop.route)
     hop.enter(request.gate)
     handle(!hop.isGated || hop.admit { self.handle(.admitted) } ? .admitted : .blocked)
   }

@@ -92,7 +92,9 @@ struct Publisher {
       guard let found = Self.regularFile(name, in: directory),
         Self.owner(of: found.file).map(target.owner.owns) != false
       else { continue }
-      return found.size == size ? (found.file, target.path.path(of: name)) : nil
+      guard found.size == size else { return nil }
+      if Self.owner(of: found.file) == nil { FileClaim(on: found.file).add(target.owner) }
+      return (found.file, target.path.path(of: name))
     }
     return nil
   }
@@ -132,13 +134,17 @@ struct Publisher {
     }
     guard size == complete.size || !isTagged, let sha256 = Self.sha256(of: file, size: size) else { return .foreign }
     let markers = isTagged ? [] : markers(of: name, complete.target, sha256: sha256)
-    return !markers.isEmpty ? .own(markers: markers) : sha256 == complete.sha256 ? .identical : .foreign
+    guard markers.isEmpty else { return .own(markers: markers) }
+    guard sha256 == complete.sha256 else { return .foreign }
+    FileClaim(on: file).add(complete.target.owner)
+    return .identical
   }
 
-  /// Whether a file has a content that the cache has stored for this download.
+  /// Whether a file has a content that the cache has stored for this download, and no other has claimed it.
   private static func isCopy(_ file: File, size: Int, of target: SaveTarget) -> Bool {
     let hashes = target.cachedContents.filter { $0.bytes == size }.map(\.sha256)
-    return !hashes.isEmpty && sha256(of: file, size: size).map(hashes.contains) == true
+    return !hashes.isEmpty && FileClaim(on: file).isOpen(to: target.owner)
+      && sha256(of: file, size: size).map(hashes.contains) == true
   }
 
   private static func regularFile(_ name: String, in directory: Directory) -> (file: File, size: Int)? {
@@ -148,11 +154,7 @@ struct Publisher {
     return (file, status.size)
   }
 
-  private static func owner(of file: File) -> String? {
-    var owner = [UInt8](repeating: 0, count: FileOwner.idBytes)
-    let count = fgetxattr(file.descriptor, attribute, &owner, owner.count)
-    return count > 0 ? String(decoding: owner[..<count], as: UTF8.self) : nil
-  }
+  private static func owner(of file: File) -> String? { file.text(ofAttribute: attribute) }
 
   private static func sha256(of file: File, size: Int) -> String? {
     let digest = Digest()
