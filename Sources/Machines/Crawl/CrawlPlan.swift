@@ -173,9 +173,6 @@ package final class CrawlPlan: Sendable {
   /// Whether the crawl checks links, and this one leaves its origins.
   package func isAtOtherSite(_ url: CrawlURL) -> Bool { options.checksLinks && siteIndex(of: url) == nil }
 
-  /// A link check reads each page of the crawl's origins for its ids, even outside the scope.
-  package func checksAnchors(at url: CrawlURL) -> Bool { options.checksLinks && siteIndex(of: url) != nil }
-
   /// Whether a public page's links to other sites may not lead to private addresses. A crawl of URLs that only checks
   /// external links requests them, as released.
   package var guardsAddresses: Bool { options.checksLinks || options.checksExternal && options.hasSeparateSites }

@@ -375,3 +375,9 @@ def test_offline_a_small_site_among_bounded_ones_is_no_warning():
     crawl = ["crawl", write("sites.txt", [large.url, small.url]), "--max-pages-per-site", "7", "--limit", "8"]
     first = large.job(*crawl)
     assert large.job(*crawl, "--offline", "--fail-if", "warnings>0").keys() == first.keys()
+
+
+def test_offline_a_bounded_link_check_still_fails_on_a_broken_link():
+    site = WatchedSite({"/": page("home", "/broken"), "/broken": 500})
+    check = ["crawl", site.url + "/", "--check-links", "--max-pages", "50", "--attempts", "1", "--cache", "cache"]
+    assert [ignareo(*check, *mode).returncode for mode in ([], ["--offline"])] == [1, 1]

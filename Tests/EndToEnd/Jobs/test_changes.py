@@ -278,17 +278,16 @@ def test_new_data_in_a_page_that_scripts_build_warns(words):
 
 
 @pytest.mark.parametrize(
-    ("mark", "changes"),
-    [
-        ('<a rel=nofollow href="/a"></a>', {"/a": "removed"}),
-        ('<meta name=robots content=nofollow><a href="/a"></a>', {}),
-    ],
+    ("mark", "warns"),
+    [('<a rel=nofollow href="/a"></a>', True), ('<meta name=robots content=nofollow><a href="/a"></a>', False)],
 )
-def test_a_link_that_has_become_nofollow_is_probed_unless_its_page_forbids_that(mark, changes):
+def test_a_link_that_has_become_nofollow_is_not_requested_and_warns(mark, warns):
     site = WatchedSite({"/": page("home", "/a"), "/a": page("a")})
     site.job("crawl", "/")
     site.pages = {"/": page("home", extra=mark)}
-    assert (site.changes("crawl", "/"), "/a" in site.paths()) == (changes, bool(changes))
+    codes = [warning["code"] for warning in site.job("crawl", "/")["/"].get("warnings", [])]
+    assert (codes, "/a" in site.paths()) == (["nofollow_link"] * warns, False)
+    assert site.changes("crawl", "/", "--ignore-robots") == {"/a": "removed"}
 
 
 def test_a_page_of_another_account_that_is_denied_with_a_redirect_has_no_row():

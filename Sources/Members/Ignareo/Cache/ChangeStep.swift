@@ -23,7 +23,10 @@ struct ChangeStep: PageStep {
     read.keepBody(for: sink.use(of: whole.head), limit: page.request.maxBodyBytes)
     let before = page.other(read)
     let earlier = self.output(of: before)
-    if let earlier { try addProbes(from: earlier, like: page, to: &output) }
+    if let earlier {
+      try addProbes(from: earlier, like: page, to: &output)
+      try warnOfNofollow(since: earlier, like: page, &output)
+    }
     output.baselineMarkdown = earlier?.markdown.flatMap { $0 == output.markdown ? nil : MarkdownFile.content(of: $0) }
     guard received.response.kind == .content, baseline.response.kind == .content, !received.body.isEmpty else { return }
     if Self.hasValues(output, of: page), !read.body.isEmpty {
@@ -77,9 +80,7 @@ struct ChangeStep: PageStep {
   /// the ones that an earlier job found to exist are probed.
   private func addProbes(from earlier: PageOutput, like page: Page, to output: inout PageOutput) throws {
     guard !earlier.children.isEmpty else { return }
-    // A wiki keeps the link to a deleted page, and marks it `nofollow`.
-    let skipped = output.skipped.filter { output.isNofollow || $0.reason != SkipReason.nofollow.rawValue }
-    let linked = Set(output.children.compactMap(\.once) + skipped.map(\.key))
+    let linked = Set(output.children.compactMap(\.once) + output.skipped.map(\.key))
     var bytesLeft = TaskAdditions.byteLimit - output.children.reduce(0) { $0 + $1.json.bytes.count }
     for child in earlier.children where child.once.map(linked.contains) == false {
       guard let probe = Probe.task(for: child), probe.json.bytes.count <= bytesLeft, try hasExisted(child, like: page)
@@ -88,6 +89,19 @@ struct ChangeStep: PageStep {
       output.probes.append(probe)
       output.isBreadthFirst = output.isBreadthFirst || earlier.isBreadthFirst
     }
+  }
+
+  /// A wiki keeps the link to a deleted page, and marks it `nofollow`, which the crawl obeys.
+  private func warnOfNofollow(since earlier: PageOutput, like page: Page, _ output: inout PageOutput) throws {
+    guard !output.isNofollow else { return }
+    let marked = Set(output.skipped.filter { $0.reason == SkipReason.nofollow.rawValue }.map(\.key))
+      .subtracting(output.children.compactMap(\.once))
+    let child = try earlier.children.first {
+      try $0.once.map(marked.contains) == true && hasExisted($0, like: page)
+    }
+    guard let url = child?.json["args"]?["url"]?.string else { return }
+    let cause = "the link to \(URLTarget.forPeople(url)) has become nofollow, as a wiki marks a deleted page"
+    output.warnings.append((.nofollowLink, "\(cause), and was not followed; for your own site, use --ignore-robots"))
   }
 
   private func hasExisted(_ child: ChildTask, like page: Page) throws -> Bool {

@@ -52,7 +52,8 @@ struct CrawlPosition: Sendable {
   /// Whether the task checks a link to another site.
   var isAtOtherSite: Bool { step.kind == .external && crawl.isAtOtherSite(url) }
 
-  var checksAnchors: Bool { crawl.checksAnchors(at: url) }
+  /// A link check reads each page of the crawl's origins for its ids, even outside the scope.
+  var checksAnchors: Bool { crawl.options.checksLinks && !isAtOtherSite }
 
   /// Whether its request was not sent, because a public site has chosen a private address.
   var wasRefused: Bool { addresses?.hasRefusal == true }

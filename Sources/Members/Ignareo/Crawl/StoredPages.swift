@@ -11,12 +11,13 @@ final class StoredPages: Sendable {
   private let cache: ResponseCache
   private let model: FetchRequest
 
-  /// Nil unless the crawl is offline and has a bound.
+  /// Nil unless the crawl is offline and has a bound. A link check omits nothing: a link that has failed is not stored,
+  /// and must fail again.
   ///
   /// - Parameter request: with all of the crawl's credentials.
   init?(like request: borrowing FetchRequest, _ options: CrawlOptions, _ context: TaskContext) {
     guard let argument = request.cache, argument.isOffline, options.hasMaxPages || options.maxPagesPerSite != nil,
-      let store = context.runner.stores[argument.store] as? DirectoryStore
+      !options.checksLinks, let store = context.runner.stores[argument.store] as? DirectoryStore
     else { return nil }
     cache = ResponseCache(argument, in: store)
     model = copy request
@@ -29,7 +30,6 @@ final class StoredPages: Sendable {
     var request = model
     request.target = target
     request.restrict(to: crawl.site(of: url))
-    let isStatusOnly = kind == .external && !crawl.checksAnchors(at: url)
-    return cache.hasEntry(for: CacheKey(request, isStatusOnly: isStatusOnly, masks: masks))
+    return cache.hasEntry(for: CacheKey(request, isStatusOnly: kind == .external, masks: masks))
   }
 }

@@ -12,6 +12,7 @@ package struct TaskWarnings: Equatable, Sendable {
     package static let listingChanged = Code(rawValue: "listing_changed")
     package static let mergedURLs = Code(rawValue: "merged_urls")
     package static let missingCookies = Code(rawValue: "missing_cookies")
+    package static let nofollowLink = Code(rawValue: "nofollow_link")
     package static let nothingSaved = Code(rawValue: "nothing_saved")
     package static let notExtracted = Code(rawValue: "not_extracted")
     package static let otherSource = Code(rawValue: "other_source")
