@@ -89,6 +89,34 @@ def test_a_streamed_response_holds_its_slot_until_it_is_closed_or_dropped(librar
     assert gate.story[4:] == [HOST, 201] and gate.messages[0]["limit"] == {"concurrency": 1}
 
 
+@pytest.mark.parametrize("limit, is_held", [("auto", False), (None, False), ("auto,20/s", False), ("auto,2", True)])
+def test_an_adaptive_limit_counts_open_streams_only_with_a_number(library, gate, site, limit, is_held):
+    expected = [HOST] if is_held else [HOST, 200]
+    with library.Client(transport=Transport(limit)) as client, client.stream("GET", f"{site.url}/200") as response:
+        assert gate.story == expected and response.read() == b"1"
+
+    async def stream():
+        client = library.AsyncClient(transport=AsyncTransport(limit))
+        async with client, client.stream("GET", f"{site.url}/200") as response:
+            assert gate.story[2:] == expected and await response.aread() == b"2"
+
+    asyncio.run(stream())
+
+
+@pytest.mark.parametrize("alias", ["", "import httpx2; httpx2.alias_httpx()"])
+def test_transports_have_the_base_classes_of_libraries_that_are_imported_later(tmp_path, alias):
+    script = f"""
+        from ignareo import AsyncTransport, Transport
+        {alias}
+        transports = Transport(), AsyncTransport()
+        import httpx, httpx2
+        for library in (httpx, httpx2):
+            for base in (library.BaseTransport, library.AsyncBaseTransport):
+                print(*(isinstance(transport, base) for transport in transports))
+    """
+    assert run(tmp_path, script).stdout == "True False\nFalse True\n" * 2
+
+
 def test_wrong_arguments_raise_at_once(library):
     with pytest.raises(TypeError, match="verfy"):
         Transport(verfy=False)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import functools
 import importlib
 import inspect
 import sys
@@ -13,6 +15,19 @@ from typing import Any
 
 LIBRARIES = ("httpx", "httpx2")
 IDLE_CONNECTIONS = 100
+
+
+def imported_libraries() -> list[ModuleType]:
+    """Without one whose import is still under way."""
+    return [library for library in map(sys.modules.get, LIBRARIES) if library and hasattr(library, "HTTPTransport")]
+
+
+@functools.cache
+def installed_libraries() -> list[ModuleType]:
+    for name in LIBRARIES:
+        with contextlib.suppress(Exception):  # A broken library does not concern the clients of the other one.
+            importlib.import_module(name)
+    return imported_libraries()
 
 
 def library_of(request: object) -> ModuleType:
@@ -37,8 +52,9 @@ class Pools:
         self._pools: dict[tuple[ModuleType, str | None], Any] = {}
         self._routes: dict[ModuleType, list[tuple[Any, str | None]]] = {}
         # A misspelled keyword raises here, and not in the first request.
-        if library := next(filter(None, map(sys.modules.get, LIBRARIES)), None):
-            inspect.signature(getattr(library, class_name)).bind(**options)
+        signatures = [inspect.signature(getattr(library, class_name)) for library in imported_libraries()]
+        if signatures and not any(options.keys() <= signature.parameters.keys() for signature in signatures):
+            signatures[0].bind(**options)
 
     def get(self, library: ModuleType, url: Any) -> Any:
         key = (library, self._proxy(library, url))

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import ssl
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterable, Iterator
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -12,7 +13,7 @@ from ignareo import limits
 from ignareo.gate.mailbox import current_task
 from ignareo.gate.ownership import Ownership
 from ignareo.gate.permit import Permit, limit_field
-from ignareo.gate.pools import Pools, library_of
+from ignareo.gate.pools import Pools, imported_libraries, installed_libraries, library_of
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -36,7 +37,11 @@ class _GatedTransport(AnyTransport):  # type: ignore[misc]
         """
         self._arguments = limit, options
         self._limit_field = limit_field(limit)
+        fields = limits.parse("auto" if limit is None else limit) or {}
+        # The program cannot know an adaptive number of slots, and would deadlock if its open streams took them all.
+        self._counts_streams = not fields.get("auto") or fields.get("concurrency") is not None
         self._pools = Pools(self._pool_class, options)
+        _derive_from(installed_libraries())
         self._ownership = Ownership(current_task.get())
 
     def __getstate__(self) -> tuple[limits.Limit, dict[str, Any]]:
@@ -53,6 +58,15 @@ class _GatedTransport(AnyTransport):  # type: ignore[misc]
             return None
         timeout = request.extensions.get("timeout", {}).get("read")
         return Permit(url.raw_host.decode(), url.raw_path, self._limit_field, timeout, self._ownership.task())
+
+    def _with_permit(self, response: Any, permit: Permit, library: ModuleType) -> Any:
+        permit.record_response(response.status_code, response.headers.items())
+        # An error's `Retry-After` has to hold other requests before the caller has read the body.
+        if self._counts_streams and response.status_code < 400:
+            response.stream = _body_class(library)(response.stream, permit)
+        else:
+            permit.release()
+        return response
 
 
 class Transport(_GatedTransport):
@@ -72,7 +86,7 @@ class Transport(_GatedTransport):
             return pool.handle_request(request)
         try:
             permit.acquire()
-            return _with_permit(pool.handle_request(request), permit, library)
+            return self._with_permit(pool.handle_request(request), permit, library)
         except BaseException as error:
             permit.record_failure(_failure(error, library))
             permit.release()
@@ -102,7 +116,7 @@ class AsyncTransport(_GatedTransport):
             return await pool.handle_async_request(request)
         try:
             await permit.acquire_async()
-            return _with_permit(await pool.handle_async_request(request), permit, library)
+            return self._with_permit(await pool.handle_async_request(request), permit, library)
         except BaseException as error:
             permit.record_failure(_failure(error, library))
             permit.release()
@@ -120,14 +134,20 @@ class AsyncTransport(_GatedTransport):
         await self.aclose()
 
 
-def _with_permit(response: Any, permit: Permit, library: ModuleType) -> Any:
-    permit.record_response(response.status_code, response.headers.items())
-    if response.status_code >= 400:
-        # Its `Retry-After` has to hold other requests before the caller has read the body.
-        permit.release()
-    else:
-        response.stream = _body_class(library)(response.stream, permit)
-    return response
+def _derive_from(libraries: Iterable[ModuleType]) -> None:
+    """Wrappers such as httpx-retries check the base class.
+
+    The class statements cannot name it, because `httpx2.alias_httpx` fails once `httpx` is imported, and a program may
+    import this module before it calls that.
+    """
+    for library in libraries:
+        for kind, base in ((Transport, library.BaseTransport), (AsyncTransport, library.AsyncBaseTransport)):
+            if not issubclass(kind, base):
+                with contextlib.suppress(TypeError):  # A subclass of the program's has them in another order.
+                    kind.__bases__ += (base,)
+
+
+_derive_from(imported_libraries())
 
 
 def _failure(error: BaseException, library: ModuleType) -> Literal["timeout", "connect"] | None:
