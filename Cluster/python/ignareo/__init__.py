@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ignareo.futures import AddedResult
     from ignareo.gate.session import Session as Session  # Not in `__all__`: `import *` must work without requests.
     from ignareo.gate.transport import AsyncTransport, Transport
-    from ignareo.handles import Handle, joinall
+    from ignareo.handles import Handle, joinall, killall
     from ignareo.jobs.commands import crawl, fetch
     from ignareo.jobs.result import Result
     from ignareo.jobs.results import Results
@@ -42,6 +42,7 @@ __all__ = [
     "crawl",
     "fetch",
     "joinall",
+    "killall",
     "task",
 ]
 __version__ = "0.6.0"
@@ -58,6 +59,7 @@ _CLIENT = {
     "crawl": "jobs.commands",
     "fetch": "jobs.commands",
     "joinall": "handles",
+    "killall": "handles",
 }
 
 

@@ -11,6 +11,7 @@ from ignareo.backlog import Backlog
 from ignareo.control import TaskControl
 from ignareo.futures import TaskFuture, counted, log
 from ignareo.inprocess.invocations import Invocation
+from ignareo.resume.termination import termination
 from ignareo.sender import CANCEL_S, Sender
 from ignareo.settings import Settings
 from ignareo.tasks import Kind
@@ -99,6 +100,19 @@ class Chain:
             self._backlog.keep(future)
         return state == "cancelled"
 
+    def interrupt(self, futures: list[TaskFuture]) -> bool:
+        """Cancels tasks, running or not, and lets their results show it. False if that takes a `withdraw` for each."""
+        sent = []
+        for future in futures:
+            if self._backlog.withdraw(future):
+                future.set_cancelled()
+            else:
+                sent.append(future)
+        # At most one request is under way, and it has all tasks without an index.
+        if undelivered := next((future for future in sent if future.index is None), None):
+            self._backlog.index_of(undelivered, CANCEL_S)
+        return self._control.interrupt(sent)
+
     def withdraw_later(self, future: TaskFuture) -> None:
         self._backlog.withdraw_later(future)
 
@@ -143,7 +157,9 @@ class Chain:
 
     def wait(self, timeout: float | None = None) -> None:
         """Returns when every future is settled."""
-        self._backlog.over.wait(timeout)
+        if self._backlog.over.wait(timeout) and self.recorder:
+            # In this thread, which may be the one that can restore the signals' default action.
+            self.recorder.finish()
 
     def check(self) -> None:
         """Raises what has kept results from coming, because the program may not have looked at the futures."""
@@ -155,6 +171,9 @@ class Chain:
 
     def cancel(self, *, reports: bool = False) -> None:
         """`reports` logs the running tasks that `unfinished` omits, because the program has withdrawn them too late."""
+        if self.recorder and termination.has_begun:
+            # The signal's `SystemExit` may have interrupted the wait for its calls.
+            self.recorder.drain()
         is_doubtful = reports and any(one.is_sent and one.cancel_requests and not one.done() for one in self.futures())
         positions = self._sender.positions if is_doubtful and not self.is_lost else {}
         self._sender.cancel()

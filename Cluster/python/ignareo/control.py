@@ -47,17 +47,25 @@ class TaskControl:
         return state
 
     def cancel_queued(self, futures: list[TaskFuture]) -> None:
-        accepted = sorted((future.batch, future.index) for future in futures if future.index is not None)
-        for batch, tasks in itertools.groupby(accepted, lambda task: task[0]):
-            self.cancel_queued_indexes(batch, [index for _, index in tasks])
+        for batch, indexes in _by_batch(futures):
+            self.cancel_queued_indexes(batch, indexes)
 
     def cancel_queued_indexes(self, batch: str, indexes: Sequence[int]) -> None:
-        for start in range(0, len(indexes), TASKS_PER_REQUEST):
-            ranges = list(_ranges(indexes[start : start + TASKS_PER_REQUEST]))
-            for first in range(0, len(ranges), RANGES_PER_REQUEST):
-                listed = ",".join(ranges[first : first + RANGES_PER_REQUEST])
-                if not self._call("DELETE", f"/batches/{batch}/tasks?if=queued&index={listed}"):
-                    return
+        for listed in _lists(indexes):
+            if not self._call("DELETE", f"/batches/{batch}/tasks?if=queued&index={listed}"):
+                return
+
+    def interrupt(self, futures: list[TaskFuture]) -> bool:
+        """Cancels running tasks too, without waiting. Returns False if the coordinator has no route for many tasks."""
+        for batch, indexes in _by_batch(futures):
+            # The last ones first, or they would start in the slots that the others free.
+            for listed in reversed(list(_lists(indexes))):
+                try:
+                    with self._lock:
+                        self._line.call("DELETE", f"/batches/{batch}/tasks?index={listed}", patience=PATIENCE_S)
+                except ClusterError as error:
+                    return not (isinstance(error, Refusal) and error.status in (404, 405))
+        return True
 
     def has_queued(self, batch: str) -> bool:
         return bool(self._call("GET", f"/batches/{batch}").get("queued"))
@@ -97,6 +105,20 @@ class TaskControl:
                 return self._line.call(method, path, patience=PATIENCE_S)
             except ClusterError as error:
                 return {"state": "started"} if isinstance(error, Refusal) and error.code == "task_started" else {}
+
+
+def _by_batch(futures: list[TaskFuture]) -> Iterator[tuple[str, list[int]]]:
+    accepted = sorted((future.batch, future.index) for future in futures if future.index is not None)
+    for batch, tasks in itertools.groupby(accepted, lambda task: task[0]):
+        yield batch, [index for _, index in tasks]
+
+
+def _lists(indexes: Sequence[int]) -> Iterator[str]:
+    """The values of `index`, one for each request."""
+    for start in range(0, len(indexes), TASKS_PER_REQUEST):
+        ranges = list(_ranges(indexes[start : start + TASKS_PER_REQUEST]))
+        for first in range(0, len(ranges), RANGES_PER_REQUEST):
+            yield ",".join(ranges[first : first + RANGES_PER_REQUEST])
 
 
 def _ranges(indexes: Sequence[int]) -> Iterator[str]:

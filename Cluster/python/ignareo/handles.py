@@ -1,10 +1,13 @@
-"""gevent's vocabulary for tasks: `Cluster.spawn` gives a `Handle`, and `joinall` waits for many."""
+"""gevent's vocabulary for tasks: `Cluster.spawn` gives a `Handle`, and `joinall` and `killall` take many."""
 
 from __future__ import annotations
 
+import collections
 import concurrent.futures
 import contextlib
 import functools
+import math
+import time
 import weakref
 from collections.abc import Callable, Iterable
 from typing import Any, Generic, TypeVar
@@ -14,6 +17,8 @@ from ignareo.futures import TaskFuture, log
 from ignareo.links import Links
 
 T = TypeVar("T")
+REPEAT_S = 2.0
+"""A coordinator that restarts forgets a cancellation, so `killall` repeats it while it waits."""
 
 
 class Handle(Generic[T]):
@@ -98,3 +103,25 @@ def joinall(
         if raise_error and not future.cancelled():
             future.result()
     return ended
+
+
+def killall(handles: Iterable[Handle[Any]], block: bool = True, timeout: float | None = None) -> None:
+    """Cancels all tasks at once, also those that are running. With `block`, it waits for them, or until the timeout."""
+    deadline = math.inf if timeout is None else time.monotonic() + timeout
+    alive = list(handles)
+    while alive := [handle for handle in alive if not handle.ready()]:
+        _interrupt(alive)
+        if block:
+            concurrent.futures.wait([handle.future for handle in alive], min(REPEAT_S, deadline - time.monotonic()))
+        if not block or time.monotonic() >= deadline:
+            return
+
+
+def _interrupt(handles: list[Handle[Any]]) -> None:
+    by_chain = collections.defaultdict(list)
+    for handle in handles:
+        by_chain[handle.future.owner].append(handle)
+    for chain, members in by_chain.items():
+        if not chain.interrupt([handle.future for handle in members]):
+            for handle in members:
+                handle.kill(block=False)

@@ -1,4 +1,4 @@
-"""`spawn` and `joinall`, and the cancellation of tasks that the coordinator already has."""
+"""`spawn`, `joinall` and `killall`, and the cancellation of tasks that the coordinator already has."""
 
 import queue
 from concurrent.futures import CancelledError, ThreadPoolExecutor, wait
@@ -7,7 +7,8 @@ import calls
 import pytest
 from conftest import WAIT_S, until
 
-from ignareo import joinall
+from ignareo import Cluster, joinall, killall
+from ignareo.connection import Line, Refusal
 
 
 def test_joinall_returns_while_other_tasks_run(shipping, tmp_path, caplog):
@@ -70,6 +71,32 @@ def test_threads_that_cancel_and_kill_at_once_leave_other_tasks_alone(shipping, 
             handle.get(0)
     (tmp_path / "go").touch()
     assert other.get(timeout=WAIT_S) == "0"
+
+
+@pytest.mark.parametrize("is_older", [False, True])
+def test_killall_cancels_running_queued_and_unsent_tasks_with_one_request(local, tmp_path, monkeypatch, is_older):
+    call, deletions = Line.call, []
+
+    def record(line, method, path, *args, **options):
+        if method == "DELETE":
+            deletions.append(path)
+            if is_older and "index=" in path:
+                raise Refusal(405, {})
+        return call(line, method, path, *args, **options)
+
+    monkeypatch.setattr(Line, "call", record)
+    with Cluster(local.url, token=local.token, ship=True, max_workers=7) as cluster:
+        ended = cluster.spawn(calls.multiply, 2)
+        ended.join(WAIT_S)
+        handles = [cluster.options(delay_s=3600).spawn(calls.touch, tmp_path / "queued")]
+        other = cluster.spawn(calls.hold, tmp_path, "other")
+        handles += [cluster.spawn(calls.hold, tmp_path, str(number)) for number in range(10)]
+        until(lambda: len(list(tmp_path.iterdir())) == 6)
+        killall(iter([ended, *handles]), timeout=WAIT_S)
+        assert all(isinstance(handle.exception, CancelledError) for handle in handles)
+        assert (len(list(tmp_path.iterdir())), len(set(deletions))) == (6, 7 if is_older else 1)
+        (tmp_path / "go").touch()
+        assert (other.get(timeout=WAIT_S), ended.value) == ("other", 4)
 
 
 def test_a_link_may_spawn_and_wait_and_the_shutdown_waits_for_it(shipping):

@@ -1,16 +1,26 @@
-"""Ctrl-C under gevent, which would raise `KeyboardInterrupt` in whichever greenlet runs, and so cut off its call."""
+"""Signals under gevent, whose handlers would raise in whichever greenlet runs, and so cut off its call."""
 
 from __future__ import annotations
 
 import contextlib
 import importlib
 import signal
+import sys
 from collections.abc import Callable
 from typing import Any
 
 
+def raise_in_main_greenlet(error: BaseException) -> None:
+    """For a signal handler. Without gevent, it raises at once."""
+    gevent = sys.modules.get("gevent")
+    if gevent is None or gevent.getcurrent().parent is None:
+        raise error
+    hub = gevent.get_hub()
+    hub.loop.run_callback(hub.handle_system_error, type(error), error)
+
+
 class MainGreenletInterrupts:
-    """Raises it in the main greenlet instead, unless the program has a handler of its own.
+    """Raises `KeyboardInterrupt` in the main greenlet, unless the program has a handler of its own.
 
     Guarded by: the main thread.
     """
