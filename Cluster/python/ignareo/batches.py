@@ -23,6 +23,7 @@ from ignareo.inprocess.calls import Calls
 from ignareo.inprocess.invocations import Invocation
 from ignareo.links import Links
 from ignareo.mapping import Inputs, Results
+from ignareo.resume.termination import termination
 from ignareo.settings import Settings
 from ignareo.tasks import Kind
 
@@ -280,10 +281,13 @@ def _finish_calls() -> None:
 
 @atexit.register
 def _end_with_program() -> None:
-    for batches in list(_open):
-        batches.report_unsubmitted()
-    for chain in list(open_chains):
-        chain.end_with_program()
-    for cluster in list(local.running):
-        cluster.stop()
-    unread.failures.report()
+    try:
+        for batches in list(_open):
+            batches.report_unsubmitted()
+        for chain in list(open_chains):
+            chain.end_with_program()
+        for cluster in list(local.running):
+            cluster.stop()
+        unread.failures.report()
+    finally:
+        termination.end()

@@ -24,12 +24,14 @@ from ignareo.inert import InertCluster
 from ignareo.inprocess.calls import Calls
 from ignareo.inprocess.host import Host
 from ignareo.local import LocalCluster
-from ignareo.mapping import Inputs, MapOptions, PlainTasks, Results, Tasks
+from ignareo.mapping import Inputs, MapOptions, PlainTasks, Results
 from ignareo.settings import Settings
 from ignareo.tasks import Callee, Prepared, checked_fields, program_name
 
 if TYPE_CHECKING:
     from typing_extensions import ParamSpec, Self, Unpack
+
+    from ignareo.resume.rows import Rows
 
     P = ParamSpec("P")
 
@@ -237,7 +239,8 @@ class Cluster(Executor):
             resume: a directory that remembers the job. A later run yields its stored results, and calls `fn` only for
                 rows whose call has not started.
             id: takes the arguments of `fn`, and returns the row's id. By default, its content identifies a row.
-            resend: repeat the calls that are "unknown", "failed" or both, although they may have taken effect.
+            resend: repeat the failed calls whose last request was "refused"; or all that are "failed" or "unknown",
+                although they may have taken effect. It also takes a tuple of these.
         """
         if buffersize is not None and buffersize < 1:
             raise ValueError(f"buffersize must be at least 1, not {buffersize}")
@@ -254,6 +257,8 @@ class Cluster(Executor):
         try:
             if resume is not None:
                 rows = self._resume(fn, count, deadline, {"resume": resume, "id": id, "resend": resend})
+                if all(isinstance(one, (list, tuple, range)) for one in iterables):
+                    rows.preview(zip(*iterables))
             runner = rows or PlainTasks(self._submitter(fn, count))
             inputs = Inputs(calls, runner, is_sized=is_sized, runs_unread=runs_unread)
             if count <= EAGER_INPUTS and buffersize is None:
@@ -268,7 +273,7 @@ class Cluster(Executor):
             raise
         return results
 
-    def _resume(self, fn: Callee, count: int, deadline: float | None, options: dict[str, Any]) -> Tasks:
+    def _resume(self, fn: Callee, count: int, deadline: float | None, options: dict[str, Any]) -> Rows:
         # Other programs start sooner without SQLite.
         from ignareo.resume.rows import Job, Rows  # noqa: PLC0415
 

@@ -40,13 +40,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         ledger = self.server
         with ledger.changed:
-            ledger.writes[self.path[1:]] += 1
+            is_refused = self.path[1:] in ledger.refused
+            ledger.writes.update([] if is_refused else [self.path[1:]])
             is_held = ledger.free <= 0
             ledger.free -= 1
             ledger.held += is_held
             ledger.changed.notify_all()
             ledger.changed.wait_for(lambda: not is_held or not ledger.held, WAIT_S)
-        self.send_response(500 if self.path.startswith("/bad") else 200)
+        self.send_response(429 if is_refused else 500 if self.path.startswith("/bad") else 200)
         self.end_headers()
         self.wfile.write(b"done")
 
@@ -61,7 +62,7 @@ class Ledger(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.writes, self.changed = collections.Counter(), threading.Condition()
-        self.free, self.held = float("inf"), 0
+        self.free, self.held, self.refused = float("inf"), 0, set()
 
     def handle_error(self, *_):
         pass

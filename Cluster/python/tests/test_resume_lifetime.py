@@ -56,12 +56,13 @@ def test_each_write_arrives_once_or_its_row_is_unknown(job):
     chance, writes = random.Random(MODES.index(job.mode)), job.ledger.writes
     rows, seen, kills = [], {}, 4
     for run in range(kills):
-        rows += [{"sku": f"sku{run}-{number}", "count": 1} for number in range(25)]
+        rows += [{"sku": f"{'sku' if number else 'bad'}{run}-{number}", "count": 1} for number in range(25)]
+        job.ledger.refused = {row["sku"] for row in chance.sample(rows, 6)}
         chance.shuffle(rows)
         given = [dict(reversed(row.items()), count=1.0) if chance.random() < 0.5 else row for row in rows[3:]]
         job.edit(f"return {run}")
         job.ledger.hold_after(chance.randrange(15))
-        process = job.start(given)
+        process = job.start(given, resend=chance.choice([None, "refused"]))
         job.ledger.wait_for_held(1)
         if run % 2:
             # The kill now hits calls, responses and commits at any stage.
@@ -70,10 +71,21 @@ def test_each_write_arrives_once_or_its_row_is_unknown(job):
             if line == done(row["sku"]):
                 seen[row["sku"]] = line
         job.ledger.release()
-    lines, errors = job.run(rows)
+    lines, _ = job.run(rows)
+    job.ledger.refused = set()
+    for count in (1, chance.randint(2, 5)):
+        notes = dict.fromkeys("abcd"[: count - 1], "")
+        # The cell has a part of the result, or the name of the error.
+        cells = ["done" if line == done(row["sku"]) else line for row, line in zip(rows, lines)]
+        written = [{**row, "result": cell, **notes} for row, cell in zip(rows, cells)]
+        chance.shuffle(written)
+        assert "JobError" in job.start(written, resend="refused").communicate(timeout=WAIT_S)[1]
+    assert any(line == "HTTPError" and row["sku"].startswith("sku") for row, line in zip(rows, lines))
+    lines, errors = job.run(rows, resend="refused")
     outcomes = dict(zip((row["sku"] for row in rows), lines))
     assert len(lines) == len(rows) and max(writes.values()) == 1, errors
-    assert all(line == "UnknownOutcome" or (line == done(sku) and writes[sku]) for sku, line in outcomes.items())
+    for sku, line in outcomes.items():
+        assert line == "UnknownOutcome" or (writes[sku] and line == ("HTTPError" if "bad" in sku else done(sku)))
     assert seen.items() <= outcomes.items()
     # A kill hits four running calls, and four results on their way to the disk. A remote cluster has them all.
     assert lines.count("UnknownOutcome") <= (0 if job.mode == "remote" else 8 * kills)
@@ -93,12 +105,14 @@ def test_after_a_kill_only_running_calls_are_unknown_and_only_they_are_resent(tm
     assert {sku for sku in SKUS if ledger.writes[sku] == 2} == unknown
 
 
-def test_the_first_ctrl_c_cancels_waiting_calls_and_stores_running_ones(job):
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_the_first_signal_cancels_waiting_calls_and_stores_running_ones(job, number):
     process = start_until_held(job, SKUS)
-    process.send_signal(signal.SIGINT)
+    process.send_signal(number)
     assert "Ctrl-C would cut them off" in process.stderr.readline()
     job.ledger.release()
-    assert "KeyboardInterrupt" in process.communicate(timeout=WAIT_S)[1]
+    assert ("KeyboardInterrupt" in process.communicate(timeout=WAIT_S)[1]) == (number == signal.SIGINT)
+    assert process.returncode == -number
     assert len(job.ledger.writes) == 14
     assert job.run(SKUS) == (list(map(done, SKUS)), "")
     assert job.ledger.writes == dict.fromkeys(SKUS, 1)

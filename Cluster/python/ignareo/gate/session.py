@@ -19,19 +19,13 @@ from ignareo import limits
 from ignareo.gate import environment, sharing
 from ignareo.gate.adapter import LATENCY, GatedAdapter
 from ignareo.gate.client import source
+from ignareo.gate.credentials import CREDENTIAL_HEADER, CREDENTIAL_PARAMETER
 from ignareo.gate.mailbox import current_task
 from ignareo.gate.ownership import Ownership
 from ignareo.gate.permit import limit_field
 
 PLAIN_TYPES = frozenset({type(None), bool, str, tuple, dict})
 SHAREABLE = frozenset({"params", "headers", "timeout", "allow_redirects", "proxies", "verify", "hooks"})
-CREDENTIAL_PARAMETER = re.compile(
-    r"(password|passwd|secret|(api|app|access)[-_]?key|(access|api|auth|private|session)[-_]?token)$", re.IGNORECASE
-)
-"""Only unambiguous names: without its `key` or `page_token`, a URL would name another resource."""
-CREDENTIAL_HEADER = re.compile(
-    r"auth|cookie|credential|[cx]srf|key|password|secret|session|signature|token", re.IGNORECASE
-)
 OPTIONS = (
     *("params", "data", "headers", "cookies", "files", "auth", "timeout"),
     *("allow_redirects", "proxies", "hooks", "stream", "verify", "cert", "json"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import sqlite3
 from collections.abc import Iterator
 from pathlib import Path
@@ -16,13 +17,34 @@ SCHEMA = (
     "CREATE INDEX submitted ON rows (batch, task) WHERE batch IS NOT NULL",
     f"PRAGMA user_version = {FORMAT}",
 )
+SETTINGS = "CREATE TABLE IF NOT EXISTS settings (name TEXT PRIMARY KEY, hash TEXT)"
+"""A directory of 0.6.0 lacks this table, and that release ignores it."""
 STARTED, OK, FAILED = "started", "ok", "failed"
 """The states of a row. One without a state has only waited."""
 
 
-def connect(directory: str) -> sqlite3.Connection:
+def create(directory: str) -> None:
+    """The file gets its name only when it is whole, so one without a format is corrupt. It needs the lock."""
+    draft = Path(directory, f"{FILE}.new")
+    # SQLite would apply the log of a deleted database to the new one.
+    for name in (draft.name, f"{draft.name}-journal", f"{FILE}-wal", f"{FILE}-shm", f"{FILE}-journal"):
+        Path(directory, name).unlink(missing_ok=True)
+    draft.touch(0o600)
+    with contextlib.closing(connect(directory, draft.name)) as connection, transaction(connection):
+        for statement in SCHEMA:
+            connection.execute(statement)
+    draft.rename(Path(directory, FILE))
+    descriptor = os.open(directory, os.O_RDONLY)
+    try:
+        with contextlib.suppress(OSError):  # Some file systems cannot sync a directory.
+            os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def connect(directory: str, file: str = FILE) -> sqlite3.Connection:
     """It creates no file, so a worker cannot revive a directory that was deleted."""
-    uri = f"{Path(directory, FILE).as_uri()}?mode=rw"
+    uri = f"{Path(directory, file).as_uri()}?mode=rw"
     return sqlite3.connect(uri, timeout=BUSY_S, isolation_level=None, check_same_thread=False, uri=True)
 
 

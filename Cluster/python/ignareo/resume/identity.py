@@ -14,13 +14,14 @@ import sqlite3
 import sys
 import uuid
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from json.encoder import encode_basestring_ascii as quoted
 from types import SimpleNamespace
 from typing import Any
 
 EMPTY = "null"
 DIGEST_BYTES = 16
+ADDED_FIELDS = 5
 SEEN_CACHE_KIB = 32 << 10
 AS_TEXT = (uuid.UUID, fractions.Fraction, complex)
 
@@ -43,7 +44,7 @@ class Keys:
     def next(self, args: tuple[Any, ...]) -> bytes:
         """Raises TypeError or ValueError for a row that cannot be identified."""
         if self._identify is None:
-            digest = _digest(_content(args))
+            digest = content_digest(args)
             occurrence = self._count(digest)
             return b"%b%d" % (digest, occurrence) if occurrence else digest
         name = self._identify(*args)
@@ -61,6 +62,35 @@ class Keys:
 
     def close(self) -> None:
         self._seen.close()
+
+
+def content_digest(args: tuple[Any, ...]) -> bytes:
+    """Without `id`, the key of the row's first occurrence, and the start of the later ones' keys."""
+    return _digest(_content(args))
+
+
+def shortened(args: tuple[Any, ...]) -> Iterator[tuple[bytes, list[Any]]]:
+    """The row's `content_digest` without the last fields of one argument, and the values of those fields."""
+    texts = list(map(canonical, args))
+    for index, argument in enumerate(args):
+        for text, added in _without_last_fields(argument):
+            yield _digest(f"[{','.join([*texts[:index], text, *texts[index + 1 :]])}]"), added
+
+
+def _without_last_fields(row: Any) -> Iterator[tuple[str, list[Any]]]:
+    """Its `canonical` text without one field, without two, and so on."""
+    fields = dict(row) if isinstance(row, (Mapping, sqlite3.Row)) else fields_of(row)
+    if fields is not None:
+        name = "" if isinstance(row, (Mapping, sqlite3.Row)) else type(row).__name__
+        entries, cells = _entries(fields), list(fields.values())
+        for count in range(1, min(ADDED_FIELDS + 1, len(cells))):
+            yield f"{name}{{{','.join(sorted(entries[:-count]))}}}", cells[-count:]
+    elif isinstance(row, (tuple, list)):
+        for count in range(1, min(ADDED_FIELDS + 1, len(row))):
+            # A list that grows by records, such as the messages of a conversation, is no row of a table.
+            if _scalar(row[-count]) is None:
+                return
+            yield _sequence(row[:-count]), list(row[-count:])
 
 
 def _digest(text: str) -> bytes:
@@ -143,14 +173,15 @@ def _collection(value: Any) -> str:
         return _mapping(dict(value))
     if isinstance(value, (set, frozenset)):
         return f"set({','.join(sorted(map(canonical, value)))})"
-    if (fields := _fields(value)) is not None:
+    if (fields := fields_of(value)) is not None:
         return f"{kind.__name__}{_mapping(fields)}"
     if isinstance(value, (tuple, list, deque, range)):
         return _sequence(value)
     raise TypeError(f"it has an object of the type {kind.__name__}")
 
 
-def _fields(value: Any) -> dict[str, Any] | None:
+def fields_of(value: Any) -> dict[str, Any] | None:
+    """Those of a named tuple, a dataclass or a model."""
     kind = type(value)
     if isinstance(value, tuple) and hasattr(kind, "_fields"):
         if kind.__name__ == "Pandas" and kind._fields[:1] == ("Index",):
@@ -164,7 +195,11 @@ def _fields(value: Any) -> dict[str, Any] | None:
 
 
 def _mapping(value: dict[Any, Any]) -> str:
-    return f"{{{','.join(sorted([f'{canonical(key)}:{canonical(item)}' for key, item in value.items()]))}}}"
+    return f"{{{','.join(sorted(_entries(value)))}}}"
+
+
+def _entries(value: dict[Any, Any]) -> list[str]:
+    return [f"{canonical(key)}:{canonical(item)}" for key, item in value.items()]
 
 
 def _sequence(value: Any) -> str:

@@ -18,6 +18,7 @@ from ignareo.resume import claims, records
 from ignareo.resume.database import STARTED
 from ignareo.resume.records import Record
 from ignareo.resume.store import Store
+from ignareo.resume.termination import termination
 from ignareo.tasks import Kind
 
 if TYPE_CHECKING:
@@ -61,7 +62,7 @@ class Recorder:
         self._directory = directory
         self._origin = origin
         self._unfinished: dict[RowFuture, None] = {}
-        self._is_finished = self._is_stopped = False
+        self._is_finished = self._is_stopped = self._is_wait_explained = False
         self._releases = itertools.count()
         self._ended = threading.Event()
         self.failure: JobError | None = None
@@ -81,6 +82,7 @@ class Recorder:
     def open(self, open_chain: Callable[[Recorder], Chain]) -> None:
         """Call it before `add`."""
         self._chain = open_chain(self)
+        termination.watch(self)
 
     # For the thread that reads the inputs.
 
@@ -120,23 +122,32 @@ class Recorder:
     def drain(self) -> None:
         """Stops it, and returns when the results of the running calls are stored."""
         self.stop()
-        is_explained = False
         while not self._ended.wait(SILENT_S):
-            if not self._chain.cancel_retries() and not is_explained:
+            if not self._chain.cancel_retries() and not self._is_wait_explained:
+                self._is_wait_explained = True
                 log.warning("waiting for the running calls of map, to store their results; Ctrl-C would cut them off")
-                is_explained = True
+        self._release_if_idle()
+
+    def abort(self, error: JobError) -> None:
+        """Stops it. The cancelled calls raise the error."""
+        self._fail(error)
+        self.stop()
 
     def _remove(self, future: RowFuture) -> None:
         self._unfinished.pop(future, None)
         self._release_if_idle()
 
     def _release_if_idle(self) -> None:
-        if self._is_finished and not self._unfinished and next(self._releases) == 0:
+        if not self._is_finished or self._unfinished:
+            return
+        if next(self._releases) == 0:
             try:
                 self.store.close()
             finally:
                 _holders.pop(self._directory, None)
                 self._ended.set()
+        # Each time, because only the main thread can restore the signals' default action.
+        termination.forget(self)
 
     # For the chain's threads.
 

@@ -15,12 +15,16 @@ from ignareo.errors import TaskError, UnknownOutcome
 from ignareo.futures import error_of
 from ignareo.pickled_values import ModelPickler
 from ignareo.resume.database import FAILED, OK, STARTED
+from ignareo.worker import failures
 
 LOCAL, SHIPPED, PREINSTALLED, TASK_TYPE = "local", "shipped", "preinstalled", "type"
 """Where a result came from, which decides how it is decoded. Only this program's own values are unpickled."""
 PICKLE_PROTOCOL = 5
 INTERRUPTIONS = {exceptions.INTERRUPTION, "asyncio.exceptions:CancelledError"}
 CUT_OFF_CODES = ("timeout", "lost", "worker_crashed")
+REFUSAL_CODES = ("connect", "dns")
+REFUSAL_STATUSES = (400, 401, 402, 403, 413, 415, 422, 429)
+"""Those that `Cluster/docs/reference/tasks.md` lists as without effect."""
 CONTAINERS_AND_TIMES = (dict, list, datetime.date, datetime.timedelta)
 EXACT_TYPES = {*CONTAINERS_AND_TIMES, datetime.datetime, collections.Counter, collections.OrderedDict}
 UNKNOWN_ADVICE = (
@@ -53,6 +57,25 @@ def _was_cut_off(error: dict[str, Any]) -> bool:
     return error["code"] in CUT_OFF_CODES and bool(classes & INTERRUPTIONS) and error.get("may_have_executed", True)
 
 
+def stored_error(record: Record) -> dict[str, Any]:
+    """The `error` of its task's result, or nothing."""
+    error: dict[str, Any] = json.loads(record.outcome or "{}").get("error", {})
+    return error
+
+
+def is_refused(record: Record) -> bool:
+    """Whether the call has failed, with evidence that its last request had no effect."""
+    if record.state != FAILED:
+        return False
+    error = stored_error(record)
+    if error.get("may_have_executed") is False:
+        return True
+    # The node has seen all requests of a built-in task, such as the one before a redirect.
+    if record.origin == TASK_TYPE and error.get("may_have_executed") and "exception" not in error:
+        return False
+    return error["code"] in REFUSAL_CODES or error.get("exception", {}).get("status") in REFUSAL_STATUSES
+
+
 def of_error(message: str, origin: str) -> Record:
     return Record(FAILED, origin, _dump({"error": {"code": "internal", "message": message, "retryable": False}}))
 
@@ -67,7 +90,7 @@ def with_own_error(result: dict[str, Any], error: BaseException) -> dict[str, An
     details = {name: value for name, value in result["error"].items() if name != "exception"}
     if type(error) is not TaskError:
         with contextlib.suppress(Exception):  # The error is an object of the user's.
-            details["exception"] = exceptions.describe(error)
+            details["exception"] = failures.describe_exception(error)
     return {**result, "error": details}
 
 

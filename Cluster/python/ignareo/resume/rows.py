@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import json
 import os
-import sqlite3
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
@@ -16,28 +14,15 @@ from ignareo.errors import JobError
 from ignareo.futures import Add, Submit, TaskFuture, log
 from ignareo.inprocess.invocations import Invocation
 from ignareo.mapping import Pending
-from ignareo.resume import database, records
-from ignareo.resume.database import FAILED, OK, STARTED
+from ignareo.resume import records, resending, variables
+from ignareo.resume.columns import NewColumns
+from ignareo.resume.database import OK, STARTED
 from ignareo.resume.identity import Keys
+from ignareo.resume.outcomes import StoredOutcomes, StoredRow
 from ignareo.resume.recorder import Recorder
-from ignareo.resume.records import Record
 from ignareo.resume.recovery import recover
 from ignareo.resume.signature import Signature
 from ignareo.tasks import Callee, Kind
-
-RESENDABLE = {"unknown": STARTED, "failed": FAILED}
-INLINE_CHARACTERS = 200
-"""A longer value is read only when it is yielded, so that a map's lookahead takes little memory."""
-LOOKUP = (
-    f"SELECT batch, state, origin, CASE WHEN state != '{OK}' OR length(outcome) <= {INLINE_CHARACTERS} "
-    "THEN outcome END FROM rows WHERE key = ?"
-)
-NOTICES = {
-    STARTED: "some calls of an earlier run have no result, and raise UnknownOutcome. They may have taken effect, so "
-    'they are repeated only with resend="unknown", or with repeatable=True if that is harmless',
-    FAILED: "some calls have failed in an earlier run, and raise their errors again. They may have taken effect, so "
-    'they are repeated only with resend="failed", or with repeatable=True if that is harmless',
-}
 
 
 class Job(NamedTuple):
@@ -47,7 +32,8 @@ class Job(NamedTuple):
     directory: str
     identify: Callable[..., object] | None
     resends: frozenset[str]
-    """The states of the rows that run again."""
+    """Which calls run again, as in `resending`."""
+    is_repeatable: bool
     origin: str
 
     @classmethod
@@ -62,16 +48,11 @@ class Job(NamedTuple):
             raise TypeError(f"id= takes a function of the row, such as `lambda row: row[{identify!r}]`")
         if isinstance(fn, str) and is_local:
             raise ValueError(f"a local cluster resumes only functions, not {fn!r}; for requests, use ignareo.fetch")
-        resends = _resends(options["resend"]) | (set(RESENDABLE.values()) if _is_repeatable(fn, fields) else set())
+        is_repeatable = _is_repeatable(fn, fields)
+        resends = resending.parse(options["resend"]) | (resending.EVERYTHING if is_repeatable else set())
         remote = records.TASK_TYPE if isinstance(fn, str) else records.SHIPPED if ships else records.PREINSTALLED
-        return cls(fn, os.path.realpath(directory), identify, resends, records.LOCAL if is_local else remote)
-
-
-def _resends(given: str | Iterable[str] | None) -> frozenset[str]:
-    names = given.replace(",", " ").split() if isinstance(given, str) else given or ()
-    with contextlib.suppress(KeyError, TypeError):
-        return frozenset(RESENDABLE[name] for name in names)
-    raise ValueError(f'resend= takes "unknown", "failed" or ("unknown", "failed"), not {given!r}')
+        origin = records.LOCAL if is_local else remote
+        return cls(fn, os.path.realpath(directory), identify, resends, is_repeatable, origin)
 
 
 def _is_repeatable(fn: Callee, fields: Mapping[str, Any]) -> bool:
@@ -97,7 +78,7 @@ class Rows:
         self._explained: set[str] = set()
         self._recorder = recorder = Recorder(job.directory, job.origin)
         try:
-            for warning in recorder.store.begin(Signature.of(job.fn, job.identify)):
+            for warning in recorder.store.begin(Signature.of(job.fn, job.identify), variables.hashes(job.fn)):
                 log.warning("%s", warning)
             recover(recorder.store, batches.settings, job.origin, deadline)
             if STARTED in job.resends:
@@ -105,10 +86,16 @@ class Rows:
             self._claim = b',"claim":[%b,"%b","' % (json.dumps(job.directory).encode(), recorder.store.run.encode())
             self._keys = Keys(job.identify)
             self._outcomes = StoredOutcomes(job.directory)
+            self._columns = NewColumns(
+                self._outcomes, job.directory, has_ids=job.identify is not None, may_repeat=job.is_repeatable
+            )
             recorder.open(batches.open_chain)
         except BaseException:
             recorder.finish()
             raise
+
+    def preview(self, calls: Iterable[tuple[Any, ...]]) -> None:
+        self._columns.preview(calls)
 
     def submit(self, args: tuple[Any, ...]) -> Pending:
         if failure := self._recorder.failure:
@@ -116,12 +103,23 @@ class Rows:
         self._position += 1
         self._key = self._keys.next(args)
         record = self._outcomes.find(self._key)
-        if record is None or record.state in self._job.resends:
+        try:
+            self._columns.check(args, self._position)
+        except JobError as error:
+            self._recorder.abort(error)
+            raise
+        if record is None or resending.covers(self._job.resends, record):
+            self._columns.warn()
             return self._submit(args, {})
         if record.state != OK and record.state not in self._explained:
             self._explained.add(record.state)
-            log.warning("%s: %s", self._job.directory, NOTICES[record.state])
+            log.warning("%s: %s", self._job.directory, self._notice(record.state))
         return StoredRow(self._outcomes, self._key, record, self._position)
+
+    def _notice(self, state: str) -> str:
+        if state == STARTED:
+            return resending.UNKNOWN_NOTICE
+        return resending.failure_notice(self._outcomes.failures(), self._job.resends)
 
     def _add(self, task: bytes, kind: Kind, invocation: Invocation | None = None) -> TaskFuture:
         if kind.is_crawl:
@@ -138,67 +136,3 @@ class Rows:
         self._recorder.is_failure_seen = True
         self._recorder.stop()
         self._outcomes.close()
-
-
-class StoredOutcomes:
-    """It has its own connection, because results may be read after the job has released its directory.
-
-    Guarded by: as `Rows`.
-    """
-
-    def __init__(self, directory: str) -> None:
-        self._directory = directory
-        self._connection = database.connect(directory)
-
-    def find(self, key: bytes) -> Record | None:
-        """None if its call has never started. A long value is left out."""
-        batch, *fields = self._select(LOOKUP, key) or (None, None)
-        return Record(STARTED, None, None) if batch else Record(*fields) if fields[0] else None
-
-    def value(self, key: bytes) -> str:
-        return str(self._select("SELECT outcome FROM rows WHERE key = ?", key)[0])
-
-    def _select(self, query: str, key: bytes) -> Any:
-        try:
-            return self._connection.execute(query, (key,)).fetchone()
-        except sqlite3.Error as error:
-            raise JobError(f"the job's state in {self._directory} cannot be read: {error}") from error
-
-    def close(self) -> None:
-        self._connection.close()
-
-    def __del__(self) -> None:
-        if hasattr(self, "_connection"):
-            self.close()
-
-
-class StoredRow:
-    """A `Pending` result that an earlier run has stored.
-
-    Guarded by: as `Rows`.
-    """
-
-    __slots__ = ("_key", "_outcomes", "_position", "_record", "is_breakdown")
-
-    def __init__(self, outcomes: StoredOutcomes, key: bytes, record: Record, position: int) -> None:
-        self._outcomes = outcomes
-        self._key = key
-        self._record = record
-        self._position = position
-        self.is_breakdown = False
-
-    def done(self) -> bool:
-        return True
-
-    def exception(self, timeout: float | None = None) -> None:
-        """Only `result` decodes the outcome."""
-
-    def result(self, timeout: float | None = None) -> Any:
-        record = self._record
-        if record.state == OK and record.outcome is None:
-            try:
-                record = record._replace(outcome=self._outcomes.value(self._key))
-            except JobError:
-                self.is_breakdown = True
-                raise
-        return records.load(record, self._position)

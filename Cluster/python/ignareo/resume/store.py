@@ -8,7 +8,7 @@ import os
 import sqlite3
 import threading
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 from ignareo.errors import JobError
 from ignareo.resume import database
@@ -39,8 +39,11 @@ class Store:
             resources.callback(os.close, descriptor)
             self._acquire(descriptor)
             # Not `open`: closing a descriptor would release SQLite's locks for an earlier map's unread results.
-            with contextlib.suppress(FileExistsError):
-                os.close(os.open(os.path.join(directory, database.FILE), os.O_CREAT | os.O_EXCL, 0o600))
+            if not os.path.lexists(path := os.path.join(directory, database.FILE)):
+                database.create(directory)
+            elif not os.path.getsize(path):
+                # SQLite would delete its log.
+                raise self._corruption("is empty")
             self._connection = resources.enter_context(contextlib.closing(database.connect(directory)))
             self._prepare()
             self._resources = resources.pop_all()
@@ -56,22 +59,42 @@ class Store:
             time.sleep(LOCK_S / 40)
 
     def _prepare(self) -> None:
+        # Not from the file's header: after a kill of 0.6.0, only the log may have it.
         version = self._connection.execute("PRAGMA user_version").fetchone()[0]
+        if version <= 0:
+            raise self._corruption("has no format")
         if version > database.FORMAT:
             raise JobError(f"{self.directory} has format {version}, from a newer version of ignareo; upgrade this one")
         self._connection.execute("PRAGMA journal_mode = WAL")
         with self._transaction() as connection:
-            for statement in () if version else database.SCHEMA:
-                connection.execute(statement)
+            connection.execute(database.SETTINGS)
 
-    def begin(self, signature: Signature) -> list[str]:
-        """From now on, the workers of earlier runs start no call. Returns warnings."""
+    def _corruption(self, symptom: str) -> JobError:
+        return JobError(
+            f"the job's state in {self.directory} is corrupt: {database.FILE} {symptom}, as after a copy to a full "
+            "disk. Restore the whole directory; if you delete it instead, all rows run again"
+        )
+
+    def begin(self, signature: Signature, settings: Mapping[str, str]) -> list[str]:
+        """From now on, the workers of earlier runs start no call. Returns warnings.
+
+        A setting keeps its first hash, so that every run with another value warns.
+        """
         with self._transaction() as connection:
             stored = connection.execute("SELECT name, python, code, id_code FROM job").fetchone()
             has_rows = connection.execute("SELECT 1 FROM rows LIMIT 1").fetchone()
             warnings = signature.check(Signature(*stored), self.directory) if has_rows else []
             connection.execute("DELETE FROM job")
             connection.execute("INSERT INTO job VALUES (?, ?, ?, ?, ?)", (self.run, *signature))
+            if not has_rows:
+                connection.execute("DELETE FROM settings")
+            connection.executemany("INSERT OR IGNORE INTO settings VALUES (?, ?)", settings.items())
+            first = dict(connection.execute("SELECT name, hash FROM settings"))
+        if changed := sorted(name for name in settings if settings[name] != first[name]):
+            warnings.append(
+                f"{signature.name} reads {', '.join(changed)}, which had another value in an earlier run; rows keep "
+                f"their results in {self.directory}. For new results, give the job another directory"
+            )
         return warnings
 
     def record_tasks(self, batch: str, tasks: list[tuple[str, bytes]]) -> None:

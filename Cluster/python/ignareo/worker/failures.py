@@ -52,8 +52,18 @@ def describe(error: BaseException, *, has_exception: bool = True) -> dict[str, A
         entry if len(entry) <= ENTRY_CHARACTERS else f"{entry[:ENTRY_CHARACTERS]}…\n" for entry in entries
     )
     if has_exception and type(error) is not TaskError:
-        described["exception"] = exceptions.describe(error)
+        described["exception"] = describe_exception(error)
     return described
+
+
+def describe_exception(error: BaseException) -> dict[str, Any]:
+    """With the `status` of the response that has caused it, from which a resumable `map` learns of a refusal."""
+    description = exceptions.describe(error)
+    # Not an error that was only being handled: its request is an earlier one.
+    for link in _chain(error, is_explicit=True):
+        if response := _response(link):
+            return description if _was_redirected(link) else {**description, "status": response["status"]}
+    return description
 
 
 def readable(lines: Iterable[str]) -> str:
@@ -111,11 +121,21 @@ def _response(error: BaseException) -> dict[str, Any] | None:
     return None
 
 
-def _chain(error: BaseException) -> Iterator[BaseException]:
+def _was_redirected(error: BaseException) -> bool:
+    """Whether the failed request was another one, so that its status says nothing about the first."""
+    with contextlib.suppress(Exception):  # Any object may be here, with any `__getattr__`.
+        history = vars(error).get("response", error).history
+        return any((getattr(hop, "status_code", None) or hop.status) in (301, 302, 303) for hop in history)
+    return False
+
+
+def _chain(error: BaseException, *, is_explicit: bool = False) -> Iterator[BaseException]:
     """The error and what it wraps. An error that merely happened while another was handled does not wrap that one."""
     for _ in range(CHAIN_LIMIT):
         yield error
-        implicit = [vars(error).get("reason"), *error.args, error.__context__] if _is_wrapper(error) else []
+        # The server has closed the connection without a response, which httpcore notices without an inner error.
+        wraps = not is_explicit and _is_wrapper(error) and type(error).__name__ != "RemoteProtocolError"
+        implicit = [vars(error).get("reason"), *error.args, error.__context__] if wraps else []
         cause = next((one for one in (error.__cause__, *implicit) if isinstance(one, BaseException)), None)
         if cause is None:
             return
