@@ -275,6 +275,10 @@ def _finish_calls() -> None:
                     batches.close(wait=True)
             for chain in unfinished():
                 chain.end_with_program()
+    except SystemExit:
+        # Python would print a signal's as an error.
+        if not termination.has_begun:
+            raise
     finally:
         _cancel(unfinished(), reports=True)
 

@@ -101,7 +101,7 @@ class Chain:
         return state == "cancelled"
 
     def interrupt(self, futures: list[TaskFuture]) -> bool:
-        """Cancels tasks, running or not, and lets their results show it. False if that takes a `withdraw` for each."""
+        """Cancels tasks, running or not, without waiting. Returns False if the coordinator takes only one at a time."""
         sent = []
         for future in futures:
             if self._backlog.withdraw(future):

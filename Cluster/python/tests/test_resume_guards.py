@@ -88,7 +88,7 @@ def test_a_result_in_one_of_five_added_fields_stops_the_job(run, shape, wrap):
 def test_a_cell_is_compared_as_text_with_the_values_inside_the_result(run, result, cell):
     run.function = lambda row: result
     run([{"sku": "a"}])
-    with pytest.raises(JobError, match="whose result is now in the row"):
+    with pytest.raises(JobError, match="its result seems to be in the row"):
         run([{"sku": "a", "number": cell}])
 
 
@@ -112,16 +112,33 @@ def test_a_list_stops_before_any_call_whatever_rows_come_first(run):
         (TaskError("no language", retryable=False, effect=False), "de", False),
     ],
 )
-def test_a_failed_row_is_called_again_only_with_a_field_that_it_may_have_lacked(run, error, cell, stops):
+@pytest.mark.parametrize("wrap", [list, iter])
+def test_a_failed_row_is_called_again_only_with_a_field_that_it_may_have_lacked(run, wrap, error, cell, stops):
     run.function = lambda row: fail(error)
     run([{"text": "a"}])
     with pytest.raises(JobError, match="has no result") if stops else contextlib.nullcontext():
-        run([{"text": "a", "language": cell}], resend="failed")
+        run(wrap([{"text": "a", "language": cell}]), resend="failed")
     assert len(run.calls) == (not stops)
 
 
+@pytest.mark.parametrize("wrap", [list, iter])
+def test_marks_of_many_refused_rows_do_not_hide_the_results_after_them(run, wrap):
+    run.function = lambda row: f"A-{row['sku']}" if row["sku"] == 120 else fail(SDKError(429))
+    results = run([{"sku": sku} for sku in range(121)])
+    with pytest.raises(JobError):
+        run(wrap([{"sku": sku, "order": one if sku == 120 else "failed"} for sku, one in enumerate(results)]))
+    assert not run.calls
+
+
+@pytest.mark.parametrize("heading", ["", "Unnamed: 0"])
+def test_the_index_that_pandas_writes_does_not_hide_a_result(run, heading):
+    run([{"sku": "a"}])
+    with pytest.raises(JobError):
+        run([{heading: 0, "sku": "a", "order": "receipt"}])
+
+
 def test_a_new_parameter_warns_once_also_if_few_rows_equal_their_results(run, caplog):
-    run.function = lambda row: {"price": 7, "note": None} if row["sku"] != 5 else fail(TimeoutError())
+    run.function = lambda row: {"price": 7, "note": None} if row["sku"] % 5 else fail(TimeoutError())
     run([{"sku": sku} for sku in range(10)])
     for expected in (10, 0):
         run([{"sku": sku, "count": sku, "note": ""} for sku in range(10)])
@@ -232,20 +249,24 @@ def test_the_settings_are_the_strings_integers_and_booleans_that_the_code_names(
 
     class Translator:
         def __init__(self):
-            self.style, self.session_token = "plain", "z"
+            self.keyword, self.session_token, self.calls = "plain", "z", 0
 
         def __call__(self, text, lazy=None):
             global COUNT
+            nonlocal done
             COUNT += 1
-            named = options.model, options.password, is_formal, self.style, self.session_token, proxy.model
+            done += 1
+            self.calls += 1
+            lazy.model = options.model
+            named = options.model, options.password, is_formal, self.keyword, self.session_token, proxy.model
             return [(named, LANGUAGE, API_KEY, MAX_TOKENS, TEMPERATURE, __file__) for _ in text]
 
-    proxy = Lazy()
+    proxy, done = Lazy(), 0
     for function in (Translator(), Translator().__call__, functools.partial(Translator().__call__, lazy=1)):
         assert variables.hashes(function).keys() == {
             "options.model",
             "is_formal",
-            "self.style",
+            "self.keyword",
             "LANGUAGE",
             "MAX_TOKENS",
         }

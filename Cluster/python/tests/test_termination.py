@@ -124,7 +124,7 @@ def test_the_two_signals_of_timeout_count_as_one(start, tmp_path):
         ("signal.signal(signal.SIGTERM, lambda *_: None)", ""),
         ("signal.signal(signal.SIGTERM, signal.SIG_IGN)", ""),
         ("import faulthandler; faulthandler.register(signal.SIGTERM)", ""),
-        ("", "old = signal.signal(signal.SIGTERM, lambda *args: old(*args))"),
+        ("", "old = signal.signal(signal.SIGTERM, lambda *args: callable(old) and old(*args))"),
     ],
 )
 def test_the_programs_own_handler_stays(start, before, after):
@@ -135,17 +135,22 @@ def test_the_programs_own_handler_stays(start, before, after):
 
 def test_a_forked_child_and_a_finished_map_leave_the_default_action(start):
     script = """
+        def is_default():
+            with open("/proc/self/status") as status:
+                caught = next(int(line.split()[1], 16) for line in status if line.startswith("SigCgt"))
+            return not caught & (1 << signal.SIGTERM - 1 | 1 << signal.SIGHUP - 1)
         results = start()
+        assert not is_default() and signal.getsignal(signal.SIGTERM) is signal.SIG_DFL
         for _ in range(20):
             if not (child := os.fork()):
                 time.sleep(600)
             os.kill(child, signal.SIGTERM)
             assert os.waitpid(child, 0)[1] == signal.SIGTERM
         os.mkdir("go")
-        print(sum(results), signal.getsignal(signal.SIGTERM) is signal.SIG_DFL)
+        print(sum(results), is_default())
         with ignareo.Cluster.local(processes=0) as cluster:
             cluster.map(time.sleep, [0.01], resume="unread")
-        print(signal.getsignal(signal.SIGHUP) is signal.SIG_DFL, flush=True)
+        print(is_default(), flush=True)
         thread = threading.Thread(target=lambda: print(sum(start()), flush=True))
         thread.start(); thread.join()
         signal.raise_signal(signal.SIGTERM)

@@ -103,7 +103,7 @@ def test_an_adaptive_limit_counts_open_streams_only_with_a_number(library, gate,
     asyncio.run(stream())
 
 
-@pytest.mark.parametrize("alias", ["", "import httpx2; httpx2.alias_httpx()"])
+@pytest.mark.parametrize("alias", ["", "import httpx2; Transport(); httpx2.alias_httpx()"])
 def test_transports_have_the_base_classes_of_libraries_that_are_imported_later(tmp_path, alias):
     script = f"""
         from ignareo import AsyncTransport, Transport

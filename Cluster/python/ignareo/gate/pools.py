@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import functools
 import importlib
 import inspect
 import sys
@@ -22,9 +21,9 @@ def imported_libraries() -> list[ModuleType]:
     return [library for library in map(sys.modules.get, LIBRARIES) if library and hasattr(library, "HTTPTransport")]
 
 
-@functools.cache
 def installed_libraries() -> list[ModuleType]:
-    for name in LIBRARIES:
+    """A program that has imported only httpx2 may yet call `alias_httpx`, which fails once httpx is imported."""
+    for name in () if sys.modules.get("httpx2") else LIBRARIES:
         with contextlib.suppress(Exception):  # A broken library does not concern the clients of the other one.
             importlib.import_module(name)
     return imported_libraries()

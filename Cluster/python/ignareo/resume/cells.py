@@ -13,7 +13,7 @@ from typing import Any
 
 from ignareo.errors import TaskError
 from ignareo.resume import records
-from ignareo.resume.database import OK
+from ignareo.resume.database import FAILED, OK
 from ignareo.resume.identity import EMPTY, canonical
 from ignareo.resume.records import Record
 
@@ -22,17 +22,24 @@ VALUES = 2_000
 MISSING_FIELD = {"builtins:LookupError", "builtins:AttributeError", "builtins:TypeError"}
 
 
-class Evidence(enum.Enum):
-    RESULT = enum.auto()
-    """The cells were written after the call, or nothing shows that they were not."""
-    PARAMETER = enum.auto()
+class Evidence(enum.IntEnum):
+    """In the order of their weight, for a row that matches several earlier ones."""
+
     NONE = enum.auto()
+    PARAMETER = enum.auto()
+    """The call has a result, and the cells are something else."""
+    CORRECTION = enum.auto()
+    """The call was refused or has missed a field, so the cells may be what it lacked."""
+    DOUBT = enum.auto()
+    """The call has failed otherwise, and the cells may be a mark such as "failed"."""
+    RESULT = enum.auto()
+    """The cells are the call's outcome, or that is unknown."""
 
 
 def judge(cells: Sequence[Any], record: Record) -> Evidence:
     texts = set(map(_text, cells))
     if record.state != OK:
-        return Evidence.PARAMETER if _may_fix(texts - {""}, record) else Evidence.RESULT
+        return _judge_failure(texts - {""}, record) if record.state == FAILED else Evidence.RESULT
     try:
         result = records.load(record, 0)
     except TaskError:
@@ -44,16 +51,15 @@ def judge(cells: Sequence[Any], record: Record) -> Evidence:
     return Evidence.RESULT if is_found else Evidence.PARAMETER
 
 
-def _may_fix(texts: set[str], record: Record) -> bool:
-    """Whether the cells may be what the failed call lacked, and are not its error."""
+def _judge_failure(texts: set[str], record: Record) -> Evidence:
     error = records.stored_error(record)
     description = error.get("exception", {})
     classes = description.get("classes", ())
-    if not (texts and (records.is_refused(record) or MISSING_FIELD.intersection(classes))):
-        return False
     names = [name.rpartition(":")[2] for name in classes[:1]]
     quotes = set(map(_text, [error["message"], description.get("text"), description.get("status"), *names])) - {""}
-    return not any(quote in text for quote in quotes for text in texts)
+    if not texts or any(quote in text for quote in quotes for text in texts):
+        return Evidence.RESULT
+    return Evidence.CORRECTION if records.is_refused(record) or MISSING_FIELD.intersection(classes) else Evidence.DOUBT
 
 
 def _spellings(result: object) -> Iterator[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Iterable, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from ignareo.errors import JobError
 from ignareo.futures import counted, log
@@ -12,11 +12,18 @@ from ignareo.resume import cells, identity
 from ignareo.resume.cells import Evidence
 from ignareo.resume.database import OK
 from ignareo.resume.outcomes import StoredOutcomes
-from ignareo.resume.records import Record
 
 PREVIEWED_ROWS = 10_000
 DECISIVE_ROWS = 100
 """With this lead of rows whose new cells are not their results, the columns are parameters."""
+
+
+class _Match(NamedTuple):
+    """An earlier row that a new one extends."""
+
+    evidence: Evidence
+    added: int
+    has_result: bool
 
 
 class NewColumns:
@@ -39,41 +46,46 @@ class NewColumns:
         self._has_warned = False
 
     def preview(self, calls: Iterable[tuple[Any, ...]]) -> None:
-        """For inputs that can be read twice. A job that has to stop then does so before any call."""
+        """For inputs that can be read twice. A job that has to stop then does so before any call, and later rows can
+        show what the new cells of a failed one are."""
+        doubt = None
         for position, args in enumerate(itertools.islice(calls, PREVIEWED_ROWS), 1):
             if self._is_settled:
-                break
-            self.check(args, position)
+                return
+            if (match := self._weigh(args, position)) and match.evidence is Evidence.DOUBT:
+                doubt = doubt or self._refusal(match, position)
+        if doubt and self._lead <= 0:
+            raise doubt
 
     def check(self, args: tuple[Any, ...], position: int) -> None:
         """Raises JobError if the row's call would be repeated."""
         if self._is_settled or position <= self._checked:
             return
+        match = self._weigh(args, position)
+        if match is None or self._lead > 0:
+            return
+        # If any call has succeeded, a later row may still show that the cells are outcomes.
+        if match.evidence is Evidence.DOUBT or (match.evidence is Evidence.CORRECTION and self._outcomes.has_successes):
+            raise self._refusal(match, position)
+
+    def _weigh(self, args: tuple[Any, ...], position: int) -> _Match | None:
+        """Returns the earlier row that weighs most. Raises JobError if that decides it."""
         self._checked = position
         try:
             known = list(self._outcomes.occurrences(identity.content_digest(args)))
-            matches = [] if known else list(self._matches(args))
+            match = None if known else max(self._matches(args), key=lambda one: one.evidence, default=None)
         except (TypeError, ValueError):  # Its submission reports that it has no key.
-            return
-        # A program may add its fields only to the rows that have succeeded.
-        self._is_settled = any(record.state == OK for record in known)
-        if matches:
-            self._added = len(matches[0][0])
-            if not self._may_repeat:
-                self._weigh(matches, position)
-            self._is_settled = self._may_repeat or self._lead >= DECISIVE_ROWS
-
-    def _weigh(self, matches: list[tuple[list[Any], Record]], position: int) -> None:
-        is_parameter = False
-        for added, record in matches:
-            evidence = cells.judge(added, record)
-            if evidence is Evidence.RESULT:
-                self._lead -= 1
-                if self._lead <= 0:
-                    raise self._refusal(position, len(added), record)
-                return
-            is_parameter |= evidence is Evidence.PARAMETER
-        self._lead += is_parameter
+            return None
+        if match is None:
+            # A program may add its fields only to the rows that have succeeded.
+            self._is_settled = any(record.state == OK for record in known)
+            return None
+        self._added = match.added
+        self._lead += (match.evidence is Evidence.PARAMETER) - (match.evidence is Evidence.RESULT)
+        self._is_settled = self._may_repeat or self._lead >= DECISIVE_ROWS
+        if match.evidence is Evidence.RESULT and self._lead <= 0:
+            raise self._refusal(match, position)
+        return match
 
     def warn(self) -> None:
         """Once, if rows are called again with more fields."""
@@ -85,15 +97,16 @@ class NewColumns:
                 *(self._directory, counted(self._added, "field")),
             )
 
-    def _matches(self, args: tuple[Any, ...]) -> Iterator[tuple[list[Any], Record]]:
+    def _matches(self, args: tuple[Any, ...]) -> Iterator[_Match]:
         for digest, added in identity.shortened(args):
             for record in self._outcomes.occurrences(digest):
-                yield added, record
+                evidence = Evidence.NONE if self._may_repeat else cells.judge(added, record)
+                yield _Match(evidence, len(added), has_result=record.state == OK)
 
-    def _refusal(self, position: int, count: int, record: Record) -> JobError:
-        reason = "whose result is now in the row" if record.state == OK else "which has no result but may have acted"
+    def _refusal(self, match: _Match, position: int) -> JobError:
+        reason = "its result seems to be in the row now" if match.has_result else "it has no result, but may have acted"
         return JobError(
-            f"map has stopped at input {position}: without its last {counted(count, 'field')}, it is a row of "
-            f"{self._directory}, and a call would repeat an earlier one, {reason}. Leave out the added fields to "
+            f"map has stopped at input {position}: without its last {counted(match.added, 'field')}, it is a row of "
+            f"{self._directory}. That row's call would be repeated, and {reason}. Leave out all added fields to "
             "continue the job, or give a new job another directory, where all rows run"
         )

@@ -10,6 +10,7 @@ import fractions
 import hashlib
 import math
 import pathlib
+import re
 import sqlite3
 import sys
 import uuid
@@ -22,6 +23,8 @@ from typing import Any
 EMPTY = "null"
 DIGEST_BYTES = 16
 ADDED_FIELDS = 5
+INDEX_COLUMN = re.compile(r'"(Unnamed: [\d.]+)?":')
+"""By default, `DataFrame.to_csv` also adds a first column."""
 SEEN_CACHE_KIB = 32 << 10
 AS_TEXT = (uuid.UUID, fractions.Fraction, complex)
 
@@ -83,8 +86,10 @@ def _without_last_fields(row: Any) -> Iterator[tuple[str, list[Any]]]:
     if fields is not None:
         name = "" if isinstance(row, (Mapping, sqlite3.Row)) else type(row).__name__
         entries, cells = _entries(fields), list(fields.values())
-        for count in range(1, min(ADDED_FIELDS + 1, len(cells))):
-            yield f"{name}{{{','.join(sorted(entries[:-count]))}}}", cells[-count:]
+        starts = (0, 1) if entries and INDEX_COLUMN.match(entries[0]) else (0,)
+        for start in starts:
+            for count in range(1, min(ADDED_FIELDS + 1, len(cells) - start)):
+                yield f"{name}{{{','.join(sorted(entries[start:-count]))}}}", cells[-count:]
     elif isinstance(row, (tuple, list)):
         for count in range(1, min(ADDED_FIELDS + 1, len(row))):
             # A list that grows by records, such as the messages of a conversation, is no row of a table.

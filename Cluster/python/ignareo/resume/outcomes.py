@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import sqlite3
 from collections.abc import Iterator
 from typing import Any
@@ -36,6 +37,11 @@ class StoredOutcomes:
     @property
     def has_earlier_rows(self) -> bool:
         return bool(self._last_row)
+
+    @functools.cached_property
+    def has_successes(self) -> bool:
+        """Those of earlier runs."""
+        return bool(self._select("SELECT 1 FROM rows WHERE state = ? AND rowid <= ?", OK, self._last_row))
 
     def find(self, key: bytes) -> Record | None:
         """None if its call has never started. A long value is left out."""

@@ -42,7 +42,7 @@ def failure_notice(failures: Iterable[Record], resends: frozenset[str]) -> str:
         )
     if others:
         sentences.append(
-            f"{f'The other {others}' if refused else 'A failed call'} may have taken effect, as after a timeout or a "
+            f"{f'The other {others}' if refused else 'Each'} may have taken effect, as after a timeout or a "
             '5xx; resend="failed" repeats all failed calls, and so does repeatable=True, if that is harmless'
         )
     return ". ".join(sentences)

@@ -22,11 +22,20 @@ CLEANUP_S = 5.0
 ECHO_S = 0.1
 """`timeout` sends one SIGTERM to its child, and at once another to the child's process group."""
 POLL_S = 0.02
+_signal: Any = importlib.import_module("_signal")
+"""Unlike `signal`, it takes and returns a `_Handler` as it is."""
 
 
 class Map(Protocol):
     def stop(self) -> None: ...
     def drain(self) -> None: ...
+
+
+class _Handler(int):
+    """`signal` reports it as `SIG_DFL`, which it equals, so a program that chains its own handler does not call it."""
+
+    def __call__(self, number: int, _frame: object) -> None:
+        termination.handle(number)
 
 
 class _Termination:
@@ -56,10 +65,10 @@ class _Termination:
         if self._is_forked or _is_multiprocessing_child():
             return
         for number in SIGNALS:
-            # Python does not know the handlers of `gevent.signal_handler` and `faulthandler`.
-            if signal.getsignal(number) == signal.SIG_DFL and _c_handler(number) is None:
+            # `getsignal` does not know the handlers of `gevent.signal_handler` and `faulthandler`.
+            if _c_handler(number) is None:
                 with contextlib.suppress(ValueError):  # This is not the main thread.
-                    signal.signal(number, self._handle)
+                    _signal.signal(number, _Handler(signal.SIG_DFL))
                     self._installed[number] = _c_handler(number)
 
     def forget(self, job: Map) -> None:
@@ -79,15 +88,12 @@ class _Termination:
 
     def _uninstall(self) -> None:
         for number, c_handler in list(self._installed.items()):
-            if signal.getsignal(number) == self._handle and _c_handler(number) == c_handler:
+            if type(_signal.getsignal(number)) is _Handler and _c_handler(number) == c_handler:
                 with contextlib.suppress(ValueError):  # This is not the main thread.
                     signal.signal(number, signal.SIG_DFL)
                     del self._installed[number]
 
-    def _handle(self, number: int, _frame: object) -> None:
-        # A handler of the program may call the one that it has replaced.
-        if signal.getsignal(number) != self._handle:
-            return
+    def handle(self, number: int) -> None:
         now = time.monotonic()
         if number == signal.SIGTERM:
             self._first_sigterm = self._first_sigterm or now

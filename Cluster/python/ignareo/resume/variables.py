@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import contextlib
+import dis
 import functools
 import hashlib
 import inspect
+import re
 from collections.abc import Iterator
-from types import FunctionType, MethodType
+from types import CodeType, FunctionType, MethodType
 from typing import Any
 
 from ignareo.capture import bytecode
 from ignareo.gate.credentials import CREDENTIAL_HEADER, CREDENTIAL_PARAMETER
 from ignareo.resume.identity import canonical
+
+NO_CREDENTIAL = re.compile(r"keyword|author(?!i[sz])|tokeniz", re.IGNORECASE)
+SHORT_CREDENTIAL = re.compile(r"(^|[._])(pass|pwd)$", re.IGNORECASE)
 
 
 def hashes(fn: object) -> dict[str, str]:
@@ -29,7 +34,9 @@ def hashes(fn: object) -> dict[str, str]:
 
 def _is_credential(name: str, value: object) -> bool:
     """A rotated one changes no result. A number such as `max_tokens` is none."""
-    return bool(CREDENTIAL_PARAMETER.search(name) or (isinstance(value, str) and CREDENTIAL_HEADER.search(name)))
+    if CREDENTIAL_PARAMETER.search(name) or SHORT_CREDENTIAL.search(name):
+        return True
+    return isinstance(value, str) and bool(CREDENTIAL_HEADER.search(NO_CREDENTIAL.sub("", name)))
 
 
 def _named(fn: Any) -> Iterator[tuple[str, object]]:
@@ -41,19 +48,34 @@ def _named(fn: Any) -> Iterator[tuple[str, object]]:
     if type(function) is not FunctionType:
         return
     uses = bytecode.uses(function.__code__)
+    counters = set(_counters(function.__code__))
     variables = {**_globals(function, uses), **_closure(function)}
     if type(fn) is MethodType:
         variables["self"] = fn.__self__
-    attributes = [name for name in uses.names if not name.startswith("__")]
+    attributes = [name for name in uses.names if not name.startswith("__") and f".{name}" not in counters]
     for name, value in variables.items():
-        yield name, value
+        if name not in counters:
+            yield name, value
         for attribute in attributes:
             yield f"{name}.{attribute}", inspect.getattr_static(value, attribute, None)
 
 
+def _counters(code: CodeType) -> Iterator[str]:
+    """The variables that it assigns, and with a dot, the attributes that it changes as with `+=`."""
+    previous = ""
+    for instruction in dis.get_instructions(code):
+        if instruction.opname in ("STORE_GLOBAL", "STORE_DEREF"):
+            yield instruction.argval
+        elif instruction.opname == "STORE_ATTR" and previous in ("SWAP", "ROT_TWO"):
+            yield f".{instruction.argval}"
+        previous = instruction.opname
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _counters(constant)
+
+
 def _globals(function: FunctionType, uses: bytecode.Uses) -> dict[str, object]:
-    """Without those that it assigns, such as counters."""
-    names = {chain[0] for chain in uses.reads if chain[:1] not in uses.writes and not chain[0].startswith("__")}
+    names = {chain[0] for chain in uses.reads if not chain[0].startswith("__")}
     return {name: function.__globals__[name] for name in names if name in function.__globals__}
 
 
