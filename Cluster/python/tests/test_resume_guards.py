@@ -137,6 +137,17 @@ def test_the_index_that_pandas_writes_does_not_hide_a_result(run, heading):
         run([{heading: 0, "sku": "a", "order": "receipt"}])
 
 
+@pytest.mark.parametrize("cells, stops", [(["", "de"], True), (["?"], True), (["de", "de"], False)])
+def test_an_unknown_row_runs_again_only_if_other_rows_show_a_parameter(run, tmp_path, cells, stops):
+    run.function = lambda row: row["sku"]
+    run([{"sku": 0}, {"sku": 1}])
+    with contextlib.closing(database.connect(str(tmp_path / "job"))) as connection:
+        connection.execute("UPDATE rows SET state = 'started', outcome = NULL WHERE outcome = '0'")
+    with pytest.raises(JobError, match="has no result") if stops else contextlib.nullcontext():
+        run([{"sku": sku, "added": cell} for sku, cell in enumerate(cells)])
+    assert len(run.calls) == (0 if stops else 2)
+
+
 def test_a_new_parameter_warns_once_also_if_few_rows_equal_their_results(run, caplog):
     run.function = lambda row: {"price": 7, "note": None} if row["sku"] % 5 else fail(TimeoutError())
     run([{"sku": sku} for sku in range(10)])

@@ -13,7 +13,7 @@ from typing import Any
 
 from ignareo.errors import TaskError
 from ignareo.resume import records
-from ignareo.resume.database import FAILED, OK
+from ignareo.resume.database import OK
 from ignareo.resume.identity import EMPTY, canonical
 from ignareo.resume.records import Record
 
@@ -31,15 +31,15 @@ class Evidence(enum.IntEnum):
     CORRECTION = enum.auto()
     """The call was refused or has missed a field, so the cells may be what it lacked."""
     DOUBT = enum.auto()
-    """The call has failed otherwise, and the cells may be a mark such as "failed"."""
+    """The call has failed otherwise or is unknown, and the cells may be a mark such as "failed"."""
     RESULT = enum.auto()
-    """The cells are the call's outcome, or that is unknown."""
+    """The cells are the call's outcome, or are as empty as that."""
 
 
 def judge(cells: Sequence[Any], record: Record) -> Evidence:
     texts = set(map(_text, cells))
     if record.state != OK:
-        return _judge_failure(texts - {""}, record) if record.state == FAILED else Evidence.RESULT
+        return _judge_failure(texts - {""}, record)
     try:
         result = records.load(record, 0)
     except TaskError:
@@ -55,8 +55,8 @@ def _judge_failure(texts: set[str], record: Record) -> Evidence:
     error = records.stored_error(record)
     description = error.get("exception", {})
     classes = description.get("classes", ())
-    names = [name.rpartition(":")[2] for name in classes[:1]]
-    quotes = set(map(_text, [error["message"], description.get("text"), description.get("status"), *names])) - {""}
+    names = [name.rpartition(":")[2] for name in classes[:1]] + ["UnknownOutcome"]
+    quotes = set(map(_text, [error.get("message"), description.get("text"), description.get("status"), *names])) - {""}
     if not texts or any(quote in text for quote in quotes for text in texts):
         return Evidence.RESULT
     return Evidence.CORRECTION if records.is_refused(record) or MISSING_FIELD.intersection(classes) else Evidence.DOUBT
