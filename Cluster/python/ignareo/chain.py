@@ -19,6 +19,8 @@ from ignareo.tasks import Kind
 START_REPORT_S = 0.25
 """The first tasks wait for a new worker process, and their node reports their start a little after it."""
 RETRIES_PER_CALL = 1_000
+WAKE_S = 1.0
+"""A signal that arrives just before a thread blocks does not interrupt it, and is handled only when it wakes."""
 
 open_chains: weakref.WeakSet[Chain] = weakref.WeakSet()
 
@@ -157,7 +159,10 @@ class Chain:
 
     def wait(self, timeout: float | None = None) -> None:
         """Returns when every future is settled."""
-        if self._backlog.over.wait(timeout) and self.recorder:
+        while not self._backlog.over.wait(WAKE_S if timeout is None else timeout):
+            if timeout is not None:
+                return
+        if self.recorder:
             # In this thread, which may be the one that can restore the signals' default action.
             self.recorder.finish()
 

@@ -1,6 +1,7 @@
 """Whole programs: how they end, and what becomes of their tasks."""
 
 import json
+import os
 import signal
 import socket
 import subprocess
@@ -57,6 +58,26 @@ print(cluster.submit(square, 4).result())
 """)
     output, errors = program.communicate(timeout=WAIT_S)
     assert (program.returncode, output, errors) == (0, "16\n", ONE_CANCELLED)
+    assert newest(url)["state"] == "cancelled"
+
+
+def test_a_signal_that_does_not_interrupt_the_wait_of_the_block_is_handled(script, url):
+    program = script("""
+import threading
+def interrupt():
+    while not os.path.exists(__file__ + ".go"):
+        time.sleep(0.005)
+    signal.pthread_kill(threading.get_ident(), signal.SIGINT)
+threading.Thread(target=interrupt, daemon=True).start()
+with Cluster() as cluster:
+    cluster.submit("sleep", seconds=600)
+    cluster.submit("echo", 1).result()
+    print("here", flush=True)
+""")
+    assert program.stdout.readline() == "here\n"
+    until(lambda: not newest(url)["open"])
+    os.mkdir(program.args[1] + ".go")
+    program.communicate(timeout=WAIT_S)
     assert newest(url)["state"] == "cancelled"
 
 
