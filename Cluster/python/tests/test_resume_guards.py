@@ -148,6 +148,17 @@ def test_an_unknown_row_runs_again_only_if_other_rows_show_a_parameter(run, tmp_
     assert len(run.calls) == (0 if stops else 2)
 
 
+@pytest.mark.parametrize(
+    "cells, stops", [([1, 2, 3, 1, 5], False), ([1, *["pending"] * 4], True), (["A-0", "A-1", "x", "y", "z"], True)]
+)
+def test_later_rows_of_a_list_show_that_the_first_equals_its_result_by_chance(run, cells, stops):
+    run.function = lambda row: {"id": f"A-{row['sku']}", "version": 1}
+    run([{"sku": sku} for sku in range(5)])
+    with pytest.raises(JobError, match="input 1:") if stops else contextlib.nullcontext():
+        run([{"sku": sku, "added": cell} for sku, cell in enumerate(cells)])
+    assert len(run.calls) == (0 if stops else 5)
+
+
 def test_a_new_parameter_warns_once_also_if_few_rows_equal_their_results(run, caplog):
     run.function = lambda row: {"price": 7, "note": None} if row["sku"] % 5 else fail(TimeoutError())
     run([{"sku": sku} for sku in range(10)])

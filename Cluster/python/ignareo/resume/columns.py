@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import itertools
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
@@ -22,7 +23,7 @@ class _Match(NamedTuple):
     """An earlier row that a new one extends."""
 
     evidence: Evidence
-    added: int
+    added: list[Any]
     has_result: bool
 
 
@@ -47,13 +48,26 @@ class NewColumns:
 
     def preview(self, calls: Iterable[tuple[Any, ...]]) -> None:
         """For inputs that can be read twice. A job that has to stop then does so before any call, and later rows can
-        show what the new cells of a failed one are."""
-        doubt = None
+        show what the new cells of earlier ones are."""
+        doubt = suspicion = None
+        spellings: dict[Evidence, set[str]] = collections.defaultdict(set)
         for position, args in enumerate(itertools.islice(calls, PREVIEWED_ROWS), 1):
             if self._is_settled:
-                return
-            if (match := self._weigh(args, position)) and match.evidence is Evidence.DOUBT:
+                doubt = None
+                break
+            if (match := self._weigh(args, position)) is None:
+                continue
+            spellings[match.evidence].add(identity.canonical(match.added))
+            if match.evidence is Evidence.DOUBT:
                 doubt = doubt or self._refusal(match, position)
+            elif match.evidence is Evidence.RESULT and self._lead <= 0:
+                suspicion = suspicion or self._refusal(match, position)
+                if not match.has_result or len(spellings[Evidence.RESULT]) > 1:
+                    raise suspicion
+        # One of a parameter's values, such as 1, may be in every result. A mark such as "pending" does not vary.
+        is_chance = self._lead > 0 and len(spellings[Evidence.RESULT]) == 1 and len(spellings[Evidence.PARAMETER]) > 1
+        if suspicion and not is_chance:
+            raise suspicion
         if doubt and self._lead <= 0:
             raise doubt
 
@@ -65,11 +79,11 @@ class NewColumns:
         if match is None or self._lead > 0:
             return
         # If any call has succeeded, a later row may still show that the cells are outcomes.
-        if match.evidence is Evidence.DOUBT or (match.evidence is Evidence.CORRECTION and self._outcomes.has_successes):
+        if match.evidence >= Evidence.DOUBT or (match.evidence is Evidence.CORRECTION and self._outcomes.has_successes):
             raise self._refusal(match, position)
 
     def _weigh(self, args: tuple[Any, ...], position: int) -> _Match | None:
-        """Returns the earlier row that weighs most. Raises JobError if that decides it."""
+        """Returns the earlier row that weighs most."""
         self._checked = position
         try:
             known = list(self._outcomes.occurrences(identity.content_digest(args)))
@@ -80,11 +94,9 @@ class NewColumns:
             # A program may add its fields only to the rows that have succeeded.
             self._is_settled = any(record.state == OK for record in known)
             return None
-        self._added = match.added
+        self._added = len(match.added)
         self._lead += (match.evidence is Evidence.PARAMETER) - (match.evidence is Evidence.RESULT)
         self._is_settled = self._may_repeat or self._lead >= DECISIVE_ROWS
-        if match.evidence is Evidence.RESULT and self._lead <= 0:
-            raise self._refusal(match, position)
         return match
 
     def warn(self) -> None:
@@ -101,12 +113,12 @@ class NewColumns:
         for digest, added in identity.shortened(args):
             for record in self._outcomes.occurrences(digest):
                 evidence = Evidence.NONE if self._may_repeat else cells.judge(added, record)
-                yield _Match(evidence, len(added), has_result=record.state == OK)
+                yield _Match(evidence, added, has_result=record.state == OK)
 
     def _refusal(self, match: _Match, position: int) -> JobError:
         reason = "its result seems to be in the row now" if match.has_result else "it has no result, but may have acted"
         return JobError(
-            f"map has stopped at input {position}: without its last {counted(match.added, 'field')}, it is a row of "
-            f"{self._directory}. That row's call would be repeated, and {reason}. Leave out all added fields to "
+            f"map has stopped at input {position}: without its last {counted(len(match.added), 'field')}, it is a row "
+            f"of {self._directory}. That row's call would be repeated, and {reason}. Leave out all added fields to "
             "continue the job, or give a new job another directory, where all rows run"
         )
