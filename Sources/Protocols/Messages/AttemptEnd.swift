@@ -79,6 +79,8 @@ package struct AttemptError: Sendable {
   package var failedStore: String?
   /// A timeout or a lost connection came after the head of a response, so the node does reach the host.
   package var hadResponse = false
+  /// The worker could not load the task's shipped program. Other nodes have other packages, and may still succeed.
+  package var hasFailedToLoad = false
 
   package init(
     code: ErrorCode?, json: ArraySlice<UInt8>, isRetryable: Bool, mayHaveActed: Bool, hasBegun: Bool = true,

@@ -109,6 +109,7 @@ package enum ShardLine: Sendable {
     var pausesBatch = false
     var failedStore: String?
     var hadResponse = false
+    var hasFailedToLoad = false
     var lateMilliseconds: Double?
     var stepRetries = 0
     var additions: JSONValue?
@@ -136,6 +137,7 @@ package enum ShardLine: Sendable {
       case "pauses": pausesBatch = value.bool ?? false
       case "store": failedStore = value.string
       case "responded": hadResponse = value.bool ?? false
+      case "load_failed": hasFailedToLoad = value.bool ?? false
       case "late_ms": lateMilliseconds = value.double
       case "step_retries": stepRetries = min(max(0, value.int ?? 0), 1_000)
       case "add": additions = value
@@ -184,6 +186,7 @@ package enum ShardLine: Sendable {
       read.retryAfter = retryAfter
       (read.isExcused, read.pausesBatch) = (isExcused, pausesBatch)
       read.failedStore = pausesBatch ? failedStore : nil
+      read.hasFailedToLoad = hasFailedToLoad
       // Older nodes give only the status.
       let httpStatus = error["http"]?["status"]?.int ?? 0
       read.hadResponse = hadResponse || httpStatus != 0
@@ -241,6 +244,7 @@ extension AttemptEnd {
         if error.pausesBatch { line.member("pauses", true) }
         line.member("store", ifPresent: error.failedStore)
         if error.hadResponse { line.member("responded", true) }
+        if error.hasFailedToLoad { line.member("load_failed", true) }
         if let pause = error.retryAfter { line.member("retry_after_ms", pause.inMilliseconds) }
       case .cancelled(let mayHaveActed):
         line.member("status", "cancelled")

@@ -16,6 +16,20 @@ import Testing
     #expect(error.failedStore == store && error.hadResponse == hadResponse)
   }
 
+  @Test("a failure to load travels in the line, and not in the error that users see", arguments: [false, true])
+  func loadFailure(_ hasFailedToLoad: Bool) {
+    let json = Array(#"{"code":"internal"}"#.utf8)[...]
+    var (sent, writer) = (
+      AttemptError(code: .internal, json: json, isRetryable: true, mayHaveActed: false), JSONWriter()
+    )
+    sent.hasFailedToLoad = hasFailedToLoad
+    AttemptEnd(index: 0, outcome: .error(sent)).write(into: &writer)
+    guard case .attempt(let end) = ShardLine(writer.bytes.dropLast()), case .error(let read) = end.outcome else {
+      return #expect(Bool(false), "not an error")
+    }
+    #expect(read.hasFailedToLoad == hasFailedToLoad && read.json == json)
+  }
+
   @Test("a node's lines are attempts, loads and the end, and anything else is nothing")
   func shardLines() throws {
     func line(_ text: String) -> ShardLine? { ShardLine(Array(text.utf8)[...]) }

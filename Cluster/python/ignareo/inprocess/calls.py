@@ -32,6 +32,7 @@ class Calls:
     """
 
     source = None
+    is_shipped = False
 
     def __init__(
         self, stub: bytes, initializer: Initializer | None, callbacks: Callbacks, *, uses_greenlets: bool

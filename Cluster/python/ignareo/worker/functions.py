@@ -15,6 +15,8 @@ from ignareo.worker.reloading import Watch
 class Preinstalled:
     """Guarded by: the main thread."""
 
+    is_shipped = False
+
     def __init__(self, module: ModuleType, name: str, watch: Watch | None) -> None:
         self._name = name
         self._watch = watch

@@ -18,6 +18,9 @@ from ignareo.worker.engines import Engine, EventLoop, Greenlets, Threads
 
 
 class Functions(Protocol):
+    is_shipped: bool
+    """Whether another node may load what `resolve` cannot, because it has other packages."""
+
     @property
     def source(self) -> str | None:
         """The fingerprint of the code that the latest call got, or the `deviations` of shipped code."""
@@ -110,7 +113,8 @@ class Server:
         try:
             function, args, kwargs = self._functions.resolve(request["args"], may_have_tags)
         except BaseException as error:  # Whatever a module does when it is imported.
-            self._channel.send(error_response(self._channel, request["id"], error, effect=False))
+            mark = {"load_failed": True} if self._functions.is_shipped else {}
+            self._channel.send(error_response(self._channel, request["id"], error, effect=False, **mark))
             return None
         if self._functions.source != self._source:
             self._greet()

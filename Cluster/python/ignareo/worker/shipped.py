@@ -87,6 +87,8 @@ def _inherit(process: Process) -> None:
 class Shipped:
     """Guarded by: the main thread."""
 
+    is_shipped = True
+
     def __init__(self, archive: str, modules: Modules, prelude: Prelude) -> None:
         self._modules = modules
         self._prelude = prelude

@@ -57,6 +57,8 @@ public struct TaskFailure: Error, Sendable, Equatable {
   var failedStore: String?
   /// A timeout or a lost connection came after the head of a response, which `answer` does not always show.
   var hadResponse = false
+  /// The worker could not load the task's shipped program. The coordinator tries other nodes.
+  var hasFailedToLoad = false
   /// The server refused the credentials, which counts toward the batch's `stop_after`.
   var isAccessDenied = false
   /// The start of the body of `answer`.

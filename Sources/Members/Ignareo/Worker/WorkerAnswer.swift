@@ -127,6 +127,7 @@ enum WorkerAnswer {
       code, message, isRetryable: retryable?.bool ?? (code == .httpStatus ? advice?.isRetryable : nil),
       mayHaveTakenEffect: error["effect"]?.bool ?? true)
     (failure.retryAfter, failure.diagnostics) = (advice?.delay, diagnostics(in: error))
+    failure.hasFailedToLoad = error["load_failed"]?.bool == true
     return failure
   }
 
