@@ -1,10 +1,11 @@
-"""One node of three is half broken: a firewall drops its responses, its disk is full, or the hosts refuse it."""
+"""One node of three is half broken: its responses are dropped, its disk or worker fails, or the hosts refuse it."""
 
 import collections
 import contextlib
 import json
 import pathlib
 import subprocess
+import sys
 
 import pytest
 from download_checks import mounted
@@ -31,6 +32,15 @@ DROP_RESPONSES = """
 nft add table inet broken
 nft add chain inet broken input '{ type filter hook input priority 0; }'
 nft add rule inet broken input tcp sport 8080 tcp flags '&' psh == psh drop
+"""
+WORKER = """
+import json, os, sys, time
+for line in sys.stdin:
+    reply = {"error": {"message": "cannot connect to the database"}}
+    if os.path.exists(sys.argv[1]):
+        time.sleep(0.1)
+        reply = {"value": None}
+    print(json.dumps({"id": json.loads(line)["id"]} | reply), flush=True)
 """
 
 
@@ -100,6 +110,46 @@ def test_hosts_leave_a_node_whose_responses_are_dropped(hosts):
     hosts.second.shell("nft flush ruleset")
     hosts.run([json.dumps({**json.loads(get(urls(1)[0])), "where": {"is": "c"}})])
     assert "problem" not in hosts.get("/nodes/c")
+
+
+def test_a_single_host_stays_off_a_node_where_its_posts_hang(hosts):
+    sample, _ = hosts.run([get(url) for url in urls(40)])
+    host = urls(40)[next(result["index"] for result in sample if result["node"] == "c")].rpartition("/")[0]
+    hosts.second.shell(DROP_RESPONSES)
+    done, batch = hosts.run([post(f"{host}/{number}") for number in range(120)], "--timeout", "1", "--limit", "20/s")
+    assert {result["node"] for result in done if result["status"] != "ok"} == {"c"}
+    lines = pathlib.Path("access.log").read_text().splitlines()
+    assert sum("POST" in line for line in lines) == 120
+    assert "It is suspended for 'http' tasks" in hosts.get("/nodes/c")["problem"]
+    assert {group["suspect_node"] for group in hosts.get(f"/batches/{batch}/errors")["groups"]} == {"c"}
+
+
+def test_tasks_leave_a_worker_that_fails_at_once_and_return_after_its_repair(cluster, processes, directory):
+    members = cluster(nodes=0)
+    write("worker.py", [WORKER])
+    for name in "abc":
+        flags = "--worker", f"w={sys.executable} worker.py database-{name}", "--worker-processes", "w=2"
+        processes.member("node", "--name", name, "--tag", f"is={name}", *flags, "--join", members.gossip)
+
+    def run(tasks):
+        batch = json.loads(members.call("/batches", {"tasks": tasks})[1])["id"]
+        return results(members.call(f"/batches/{batch}/results?follow=true")[1]), batch
+
+    write("database-a", [])
+    write("database-b", [])
+    run([{"task": "w", "where": {"is": name}} for name in "aabbcc"])
+    done, batch = run([{"task": "w"}] * 160)
+    failed = [result["node"] for result in done if result["status"] != "ok"]
+    assert set(failed) == {"c"}
+    assert len(failed) <= 16
+    problem = json.loads(members.call("/nodes/c")[1])["problem"]
+    assert "its 'w' tasks fail, but succeed on other nodes (internal: cannot connect to the database)" in problem
+    (group,) = json.loads(members.call(f"/batches/{batch}/errors")[1])["groups"]
+    assert group["suspect_node"] == "c"
+
+    write("database-c", [])
+    until(lambda: "c" in {result["node"] for result in run([{"task": "w"}] * 6)[0]})
+    assert "problem" not in json.loads(members.call("/nodes/c")[1])
 
 
 def test_with_one_attempt_errors_names_the_node_and_its_retry_succeeds(hosts):

@@ -6,7 +6,9 @@ import Testing
 @Suite struct NodeBlameTests {
   /// Eight failures, in turns on these nodes.
   private func suspects(
-    hosts: Int = 8, on nodes: [String] = ["c"], status: Int? = nil, ok: [String: Int] = ["a": 1], ejected: [String] = []
+    hosts: Int = 8, on nodes: [String] = ["c"], status: Int? = nil, ok: [String: Int] = ["a": 1],
+    ejected: [String] = [],
+    suspended: [String: [String]] = [:]
   ) throws -> [String] {
     var (errors, results) = (ErrorGroups(), ok)
     for index in 0..<8 {
@@ -16,7 +18,8 @@ import Testing
       errors.add(error, of: index, on: node, at: Timestamp(milliseconds: 0))
       results[node, default: 0] += 1
     }
-    let blame = NodeBlame(errors, ok: ok.values.reduce(0, +), resultsByNode: results, ejected: ejected)
+    let blame = NodeBlame(
+      errors, ok: ok.values.reduce(0, +), resultsByNode: results, ejected: ejected, suspended: suspended)
     return errors.groups.compactMap(blame.suspect)
   }
 
@@ -38,5 +41,11 @@ import Testing
     #expect(try suspects(hosts: 1).isEmpty)
     #expect(try suspects(hosts: 1, ejected: ["c"]) == ["c"])
     #expect(try suspects(hosts: 1, status: 403, ejected: ["c"]).isEmpty)
+  }
+
+  @Test("a suspended node is named only for failures with the code of its own")
+  func suspendedNode() throws {
+    #expect(try suspects(hosts: 1, suspended: ["c": ["x"]]) == ["c"])
+    #expect(try suspects(hosts: 1, suspended: ["c": ["y"], "b": ["x"]]).isEmpty)
   }
 }

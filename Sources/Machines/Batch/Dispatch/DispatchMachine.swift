@@ -53,7 +53,9 @@ package struct DispatchMachine: Sendable {
   private var asked: [Scheduler.Effect] = []
   private var schedulerWakesAt: Instant?
 
-  package init(seed: UInt64, ejectsNodes: Bool = true) { scheduler = Scheduler(seed: seed, ejectsNodes: ejectsNodes) }
+  package init(seed: UInt64, ejectsNodes: Bool = true, suspendsNodes: Bool = true) {
+    scheduler = Scheduler(seed: seed, ejectsNodes: ejectsNodes, suspendsNodes: suspendsNodes)
+  }
 
   /// Takes one input. Effects are appended in the order in which they are to be done.
   package mutating func handle(_ input: consuming Input, at now: Instant, into effects: inout [Effect]) {

@@ -17,7 +17,9 @@ struct Agenda: Sendable {
     case awaitsSilence(ShardID)
     /// A `Retry-After` from this node has paused the key.
     case keyPaused(TaskKey, by: NodeID)
-    case storeFailed(on: NodeID)
+    /// The node is suspended or its store has failed, so some of its tasks now prefer other nodes.
+    case demoted(NodeID)
+    case lastBatchEnded(type: String, errors: Int)
   }
 
   /// The nodes that may be able to take a shard now.
@@ -65,6 +67,7 @@ enum SchedulerTimer: Sendable {
   case key(KeyID)
   case node(NodeID)
   case failedStore(String, NodeID)
+  case suspendedNode(NodeID)
   case routing
   case dispatch
   case silence

@@ -11,6 +11,7 @@ struct Ledger: Sendable {
   var keys = KeyTable()
   var shards = ShardTable(vacant: ShardState(batch: .none, node: .none, hasGate: false, at: .zero))
   var outliers: OutlierDetector
+  var suspensions = SuspensionTable()
   var failedStores = FailedStores()
   var agenda = Agenda()
   var timers = Timers<SchedulerTimer>()
@@ -50,6 +51,13 @@ struct Ledger: Sendable {
   /// Whether a store that the type saves to has failed on the node.
   func hasFailedStore(for type: TypeID, on node: NodeID) -> Bool {
     !failedStores.isEmpty(at: now) && failedStores.contains(anyOf: nodes[type].stores, on: node, at: now)
+  }
+
+  /// The narrowest suspension of the node that covers such tasks.
+  @inline(__always) func suspension(of node: NodeID, for type: TypeID, _ target: TaskTarget, in batch: BatchID)
+    -> SuspensionScope?
+  {
+    suspensions.isEmpty ? nil : suspensions.narrowest(of: node, SuspensionScope(of: type, target, nodes), in: batch)
   }
 
   /// The shard of a running task's first copy.
@@ -220,11 +228,11 @@ struct Ledger: Sendable {
 
   /// Takes an outstanding task off its node. The caller then ends it, queues it, or drops this copy.
   ///
-  /// - Parameter milliseconds: the duration of its attempt, if it ran to its end.
-  mutating func release(_ index: Int, from shard: ShardID, milliseconds: Double? = nil) {
+  /// - Parameter milliseconds: the duration of its attempt, if that shows how long such tasks take.
+  mutating func release(_ index: Int, from shard: ShardID, milliseconds: Double? = nil, isFailure: Bool = false) {
     let (batch, node) = (shards[shard].batch, shards[shard].node)
     let task = batches[batch].tasks[index]
-    let transition = Transition(from: task.stage, to: nil, milliseconds: milliseconds)
+    let transition = Transition(from: task.stage, to: nil, milliseconds: milliseconds, isFailure: isFailure)
     nodes[node].taskLeft(wasAcknowledged: shards[shard].isAcknowledged)
     if task.hasLosses { nodes[node].crashes.mark(-1) }
     if batches[batch].lanes[task.lane.offset].target == .none, !nodes[node].hasWorkers {
@@ -332,7 +340,11 @@ struct Ledger: Sendable {
     if batches[batch].hasOnlyDeniedTasksLeft { finishDenied(in: batch) }
     guard batches[batch].hasEnded else { return }
     effects.append(.batchEnded(batches[batch].id, BatchProgress(batch, in: self)))
-    for use in batches[batch].types { nodes.release(use.type) }
+    for use in batches[batch].types {
+      if let name = nodes.release(use.type) {
+        agenda.add(.lastBatchEnded(type: name, errors: batches[batch].counts.error))
+      }
+    }
     batches.remove(batch)
     agenda.add(.retired(batch))
   }

@@ -9,8 +9,8 @@ import Messages
 /// - `StartTracker` applies the nodes' start reports, and `Recaller` asks for held tasks back.
 /// - `Settlement` turns the ends of attempts and shards into results and retries.
 /// - `Hedger` duplicates stragglers, and `Quarantine` finds tasks that take nodes down.
-/// - `OutlierDetector` ejects nodes that cannot reach hosts, and `Prober` tests them. `NodePreference` keeps tasks
-///   off those, and off nodes whose store has failed.
+/// - `OutlierDetector` ejects nodes that cannot reach hosts, `Suspender` suspends those that fail one kind of task, and
+///   `Prober` tests both. `NodePreference` keeps tasks off those, and off nodes whose store has failed.
 ///
 /// Limits are enforced by the nodes' gates. The scheduler only bounds how many tasks wait there, and paces tasks itself
 /// for nodes of older releases.
@@ -20,19 +20,23 @@ package struct Scheduler: Sendable {
   private var starts = StartTracker()
   private var recaller = Recaller()
   private var settlement: Settlement
+  private var suspender: Suspender
   private var hedger = Hedger()
   private var quarantine = Quarantine()
   /// Results have no free space, so nothing new is sent.
   private var isFull = false
   private var isReviewDue = false
 
-  /// - Parameter ejectsNodes: false only to show that a simulation's checker notices.
-  package init(seed: UInt64, ejectsNodes: Bool = true) {
+  /// The flags are false only to show that a simulation's checker notices.
+  package init(seed: UInt64, ejectsNodes: Bool = true, suspendsNodes: Bool = true) {
+    suspender = Suspender(suspendsNodes: suspendsNodes)
     (ledger, settlement) = (Ledger(seed: seed, ejectsNodes: ejectsNodes), Settlement(seed: seed))
   }
 
   /// Copies of stragglers that were ever sent.
   package var hedgedTotal: Int { hedger.total }
+
+  var declines: [Suspension] { suspender.declines(ledger) }
 
   /// Effects are appended in the order in which they must be performed.
   package mutating func handle(_ input: consuming Input, at now: Instant, into effects: inout [Effect]) {
@@ -123,6 +127,7 @@ package struct Scheduler: Sendable {
       case .key(let key): if ledger.keys.contains(key) { ledger.keys.markChanged(key) }
       case .node(let node): if ledger.nodes.contains(node) { ledger.recheck(node) }
       case .failedStore(let store, let node): settlement.review(store, on: node, &ledger)
+      case .suspendedNode(let node): suspender.timerFired(for: node, &ledger)
       case .review: isReviewDue = true
       case .routing: planner.resumeRouting()
       case .dispatch: planner.resumeDispatch(&ledger)
@@ -139,6 +144,7 @@ package struct Scheduler: Sendable {
     for case .retired(let batch) in events {
       planner.handle(.retired(batch), &ledger)
       settlement.forget(batch)
+      suspender.forget(batch, &ledger)
       hedger.forget(batch)
     }
     for event in events {
@@ -148,7 +154,8 @@ package struct Scheduler: Sendable {
       case .hasSuspects(let batch): quarantine.add(batch)
       case .awaitsSilence(let shard): starts.awaitSilence(of: shard, ledger)
       case .keyPaused(let key, let node): recaller.keyPaused(key, by: node, &ledger)
-      case .storeFailed(let node):
+      case .lastBatchEnded(let type, let errors): suspender.lastBatchEnded(ofType: type, errors: errors, ledger)
+      case .demoted(let node):
         recaller.evacuate([node], &ledger)
         planner.handle(.nodesChanged(opened: false), &ledger)
       case .nodesChanged, .resumed, .reprioritized, .limitsChanged: planner.handle(event, &ledger)
@@ -216,6 +223,7 @@ package struct Scheduler: Sendable {
   /// A restart is the usual end of a repair.
   private mutating func restarted(_ node: NodeID) {
     ledger.outliers.restarted(node, at: ledger.now)
+    suspender.forget(node, &ledger)
     if ledger.failedStores.remove(node) { ledger.agenda.add(.nodesChanged(opened: true)) }
   }
 
@@ -227,6 +235,7 @@ package struct Scheduler: Sendable {
       settlement.close(shard, .died, &ledger)
     }
     ledger.removeNode(node)
+    suspender.nodeLeft(node, &ledger)
     ledger.agenda.add(.nodesChanged(opened: false))
   }
 
@@ -241,6 +250,7 @@ package struct Scheduler: Sendable {
         vacated.insert(node)
         ledger.agenda.add(.nodesChanged(opened: false))
         ledger.effects.append(.nodeEjected(EjectedNode(node, ledger)))
+      case .accusedOfHangs(let node, let hangs): suspender.suspendForHangs(node, hangs, &ledger)
       case .hanging(let node): ledger.effects.append(.nodeImpaired(ImpairedNode(node, ledger)))
       case .restored(let node):
         ledger.agenda.add(.nodesChanged(opened: true))
@@ -262,7 +272,7 @@ package struct Scheduler: Sendable {
   private mutating func settle(_ ends: [AttemptEnd], of shard: ShardID) {
     guard ledger.shards.contains(shard) else { return ledger.effects.append(.ignored(.unknownShard)) }
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
-    if let reason = settlement.settle(ends, of: shard, &ledger), !ledger.batches[batch].isPaused {
+    if let reason = settlement.settle(ends, of: shard, &suspender, &ledger), !ledger.batches[batch].isPaused {
       setPaused(true, batch)
       ledger.effects.append(.stopped(ledger.batches[batch].id, reason: reason))
     }

@@ -6,6 +6,8 @@ enum SchedulerLimits {
   static let attempts = TaskLimits.attempts.upperBound
   static let priority = TaskLimits.priority
   static let tasksInBatch = Int(UInt32.max) - 1
+  /// So much of a task's error is quoted in a node's `problem`.
+  static let causeCharacters = 300
 
   // MARK: Shards
 

@@ -17,7 +17,7 @@ struct ShardState: Sendable {
   private(set) var adoptedFrom: Instant?
   /// Whether the node may have it.
   private(set) var isTransmitted = false
-  /// Whether it tests an ejected node.
+  /// Whether it tests an ejected or suspended node.
   private(set) var isProbe = false
   private(set) var entries: [Shard.Entry] = []
   /// Entries that have not ended.

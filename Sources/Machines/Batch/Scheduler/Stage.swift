@@ -59,6 +59,8 @@ struct Transition {
   let to: Stage?
   /// The duration of the attempt that ended, if one did.
   var milliseconds: Double?
+  /// Whether that attempt has failed.
+  var isFailure = false
 
   /// Whether the tasks are now known to have started.
   var isStart: Bool { from != nil && from != .started && (to == .started || milliseconds != nil) }

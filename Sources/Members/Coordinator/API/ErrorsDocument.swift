@@ -17,9 +17,11 @@ struct ErrorsDocument {
     (self.batch, self.errors) = (batch, errors)
     let progress = dispatcher.progress(of: batch)
     let failing = batch.failingAttempts(progress, at: dispatcher.loop.now)?.groups ?? []
+    let suspended = dispatcher.machine.scheduler.impairedNodes.map { ($0.name, $0.codes.map(\.rawValue)) }
     let blame = NodeBlame(
       errors, ok: progress.counts.ok, resultsByNode: batch.figures.nodeCounts,
-      ejected: dispatcher.machine.scheduler.ejectedNodes.map(\.name))
+      ejected: dispatcher.machine.scheduler.ejectedNodes.map(\.name),
+      suspended: Dictionary(uniqueKeysWithValues: suspended))
     let listed =
       errors.groups.sorted { $0.count > $1.count } + failing.sorted { $0.count > $1.count }.prefix(Self.mostFailing)
     groups = listed.map { Self.json($0, suspect: blame.suspect(of: $0)) }

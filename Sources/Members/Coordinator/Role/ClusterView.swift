@@ -38,6 +38,7 @@ final class ClusterView: @unchecked Sendable {
         var faults: [String: NodeFault] = [:]
         for node in scheduler.ejectedNodes { faults[node.name, default: NodeFault()].ejection = node.cause }
         for node in scheduler.impairedNodes { faults[node.name, default: NodeFault()].impairment = node.problem }
+        for (name, text) in scheduler.declinedPrograms { faults[name, default: NodeFault()].decline = text }
         let unsettled = dispatcher.machine.unsettledNodes
         for member in members {
           if let text = watch.gossipProblem(of: member) { faults[member.name, default: NodeFault()].gossip = text }

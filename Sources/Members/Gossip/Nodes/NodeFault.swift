@@ -20,6 +20,8 @@ package struct NodeFault: Sendable {
   package var ejection: String?
   /// Any other cause of failed tasks, with the fix.
   package var impairment: String?
+  /// Why it cannot load a program that other nodes may run, with the fix.
+  package var decline: String?
   /// Why gossip fails although the node responds, with the fix.
   package var gossip: String?
   /// The tasks of batches that were lost with it, and whether no further one is in doubt. Nil on a node.
@@ -46,7 +48,7 @@ package struct NodeFault: Sendable {
     }
     let errors = member.isListening ? [ejectionText, impairment].compactMap(\.self) : []
     let warnings =
-      [gossip, Self.udpText(member, observer), member.isListening ? clockText : nil].compactMap(\.self)
+      [decline, gossip, Self.udpText(member, observer), member.isListening ? clockText : nil].compactMap(\.self)
       + (resources.map(Self.shortages) ?? [])
     let text = (errors + warnings).joined(separator: ". Also, ")
     return text.isEmpty ? nil : NodeProblem(text: text, severity: errors.isEmpty ? .warning : .error)

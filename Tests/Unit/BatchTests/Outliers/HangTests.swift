@@ -107,9 +107,44 @@ import Testing
     let nodes = fleet.driver.scheduler.impairedNodes
     #expect(nodes.map(\.name) == (hosts == 5 ? ["c"] : []) && fleet.driver.impairments == nodes.map(\.name))
     #expect(nodes.allSatisfy { $0.problem.contains("(timeout: shop.test: no route)") })
-    // A problem changes no scheduling.
     fleet.breakNodes()
+    fleet.driver.pass(.seconds(5))
     let batch = fleet.run([own[hosts]])
     #expect(fleet.nodes(of: batch) == ["c"] && fleet.driver.scheduler.impairedNodes.isEmpty)
+  }
+
+  @Test("five hangs of a host that responds elsewhere leave the node only probes", arguments: [4, 5])
+  func suspension(hangs: Int) {
+    var fleet = Fleet()
+    let posts = Fleet.host(at: "c", tasks: 20)
+    fleet.breakNodes("c", with: Self.hang())
+    fleet.run(Array(posts.prefix(hangs)), repeatable: false)
+    fleet.run(posts, repeatable: false)
+    #expect(fleet.driver.impairments.isEmpty)
+    // The host's move has ended.
+    fleet.driver.pass(.seconds(90))
+    let batch = fleet.run(posts, repeatable: false)
+    #expect(fleet.ok(batch) == (hangs == 5 ? 19 : 0) && fleet.nodes(of: batch).count == 20)
+    guard hangs == 5 else { return }
+    #expect(fleet.driver.impairments == ["c"] && fleet.driver.ejections.isEmpty)
+    #expect(fleet.driver.scheduler.impairedNodes.map(\.codes) == [[.timeout]])
+
+    let others = fleet.run(Array(repeating: nil, count: 30), type: "echo")
+    #expect(fleet.nodes(of: others).contains("c"))
+
+    fleet.breakNodes()
+    fleet.driver.pass(.seconds(90))
+    fleet.run(Array(posts.prefix(1)))
+    let after = fleet.run(posts)
+    #expect(Set(fleet.nodes(of: after)) == ["c"] && fleet.driver.scheduler.impairedNodes.isEmpty)
+  }
+
+  @Test("a node is named for five hosts even if half of the nodes are suspended already")
+  func namedWithoutSuspension() {
+    var fleet = Fleet()
+    fleet.breakNodes("b", "c", with: Self.hang())
+    fleet.run(Fleet.hosts(0..<90))
+    let problems = fleet.driver.scheduler.impairedNodes.map(\.problem)
+    #expect(problems.count == 2 && problems.count { $0.contains("It is suspended") } == 1)
   }
 }

@@ -10,6 +10,9 @@ extension AttemptError {
 
   /// Whether no process of the worker ever had the task, because none starts.
   var isOfWorkerAlone: Bool { code == .workerCrashed && !mayHaveActed }
+
+  /// Whether the node could not load the task's shipped program, so that another node may run it.
+  var isDecline: Bool { hasFailedToLoad && !mayHaveActed }
 }
 
 extension AttemptEnd {
@@ -31,6 +34,8 @@ extension AttemptEnd {
   /// Whether no node ever saw it.
   var isLostTask: Bool { if case .lostTask = outcome { true } else { false } }
 
+  var isError: Bool { if case .error = outcome { true } else { false } }
+
   var isCancelled: Bool { if case .cancelled = outcome { true } else { false } }
 
   /// Whether it ran to its end, and so shows how long such a task takes.
@@ -50,8 +55,8 @@ extension AttemptError {
   /// for the task, not the node, and the URL is its owner's.
   var cause: String {
     let message = message
-    let end = ["; ", " ("].compactMap { message.firstRange(of: $0)?.lowerBound }.min()
-    let text = message[..<(end ?? message.endIndex)]
+    let end = ["; ", " (", "\n"].compactMap { message.firstRange(of: $0)?.lowerBound }.min()
+    let text = message[..<(end ?? message.endIndex)].prefix(SchedulerLimits.causeCharacters)
     guard let name = code?.rawValue, !text.contains("\(name): ") else { return String(text) }
     return "\(name): \(text)"
   }

@@ -3,7 +3,8 @@ import Messages
 
 /// Asks nodes to hand back tasks that they hold:
 /// - at once, if they are to be cancelled, their batch is paused, or their key is and the node's gate does not know it;
-/// - at once, if their host has moved from the node, their store has failed there, or the node is ejected;
+/// - at once, if their host has moved from the node, their store has failed there, or the node is ejected or
+///   suspended;
 /// - if far more wait for a worker or a connection than will start soon, because tasks turned out slower than before;
 /// - if they wait for a worker that is idle on another node, unless they have a key.
 ///
@@ -70,9 +71,11 @@ struct Recaller: Sendable {
     let task = ledger.batches[batch].tasks[index]
     guard let reason = task.stage.holdReason, !ledger.shards[shard].isProbe else { return false }
     let host = reason == .dns ? nil : ledger.batches[batch].lanes[task.lane.offset].host
+    let type = ledger.batches[batch].type(of: task.lane)
     guard
       ledger.outliers.isEjected(node) || host.flatMap({ ledger.outliers.move(of: $0, at: ledger.now)?.avoided }) == node
-        || ledger.hasFailedStore(for: ledger.batches[batch].type(of: task.lane), on: node)
+        || ledger.hasFailedStore(for: type, on: node)
+        || ledger.suspension(of: node, for: type, ledger.target(of: index, in: batch), in: batch) != nil
     else { return false }
     return !Admission(index, in: batch, waiting: 1, ledger).preference.permits(node, ledger)
   }
@@ -89,7 +92,7 @@ struct Recaller: Sendable {
   /// Runs after dispatch, so no queued task needs the free slots.
   mutating func review(mayMove: Bool, _ ledger: inout Ledger) {
     isReviewPending = false
-    var (surplus, free) = ([Resource: Int](), [TypeID: Int]())
+    var (surplus, free) = ([Resource: Int](), [Demand: Int]())
     let shards = queued.filter { ledger.shards.contains($0) && ledger.shards[$0].unstarted > 0 }
     queued = shards
     // The newest first, because its tasks are the last to start.
@@ -114,6 +117,13 @@ struct Recaller: Sendable {
     let node: NodeID
     let name: TaskKey
     let port: UInt16
+  }
+
+  /// Tasks that the same nodes may run.
+  private struct Demand: Hashable {
+    let type: TypeID
+    /// `.none` unless a node has declined the batch.
+    let batch: BatchID
   }
 
   private func shed(_ waiting: [Int], of shard: ShardID, _ surplus: inout [Resource: Int], _ ledger: inout Ledger)
@@ -143,7 +153,7 @@ struct Recaller: Sendable {
   }
 
   /// Worker tasks that another node would start at once.
-  private func movable(_ waiting: [Int], of shard: ShardID, _ free: inout [TypeID: Int], _ ledger: inout Ledger)
+  private func movable(_ waiting: [Int], of shard: ShardID, _ free: inout [Demand: Int], _ ledger: inout Ledger)
     -> [Int]
   {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
@@ -152,13 +162,16 @@ struct Recaller: Sendable {
       let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
       let name = ledger.nodes[profile.type].name
       guard profile.target.key == nil, ledger.nodes[node].freeWorkerSlots(for: name) < 0 else { return false }
+      let program = SuspensionScope.program(batch, type: ledger.nodes[profile.type].constraint.type)
+      let demand = Demand(type: profile.type, batch: ledger.suspensions.count(for: program) > 0 ? batch : .none)
       let left =
-        free[profile.type]
+        free[demand]
         ?? ledger.nodes[profile.type].nodes.filter {
-          ledger.nodes[$0].acceptsShards(at: ledger.now) && NodePreference(profile.type, ledger).permits($0, ledger)
+          ledger.nodes[$0].acceptsShards(at: ledger.now)
+            && NodePreference(profile.type, of: batch, ledger).permits($0, ledger)
         }
         .reduce(0) { $0 + max(0, min(ledger.nodes[$1].credit, ledger.nodes[$1].freeWorkerSlots(for: name))) }
-      free[profile.type] = left - 1
+      free[demand] = left - 1
       if left > 0 { ledger.nodes[node].refuseQueue(ofWorker: name) }
       return left > 0
     }

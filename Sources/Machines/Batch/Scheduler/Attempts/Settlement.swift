@@ -44,7 +44,9 @@ struct Settlement: Sendable {
   // MARK: Attempts
 
   /// - Returns: the reason, if the shard's batch has to be paused.
-  mutating func settle(_ ends: [AttemptEnd], of shard: ShardID, _ ledger: inout Ledger) -> String? {
+  mutating func settle(_ ends: [AttemptEnd], of shard: ShardID, _ suspender: inout Suspender, _ ledger: inout Ledger)
+    -> String?
+  {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     var (attempts, lastMilliseconds) = (0, Double?.none)
     for end in ends {
@@ -53,8 +55,11 @@ struct Settlement: Sendable {
         ledger.effects.append(.ignored(isOwn ? .lateResult(index: end.index) : .foreignIndex(end.index)))
         continue
       }
-      let isComplete = end.isComplete
-      ledger.release(end.index, from: shard, milliseconds: isComplete ? end.durationMilliseconds : nil)
+      let (isComplete, evidence) = (end.isComplete, suspender.evidence(in: end, of: shard, ledger))
+      let isSample = isComplete && evidence.map { suspender.distrusts($0, ledger) } != true
+      ledger.release(
+        end.index, from: shard, milliseconds: isSample ? end.durationMilliseconds : nil, isFailure: end.isError)
+      if let evidence { suspender.record(evidence, &ledger) }
       if isComplete {
         if ledger.shards[shard].isProbe { ledger.outliers.probeEnded(on: node, hasRun: true, at: ledger.now) }
         ledger.batches[batch].stragglers.record(end)
@@ -68,6 +73,7 @@ struct Settlement: Sendable {
         storeDetours.recordFailure(of: store, error, on: node, &ledger)
       }
       if ledger.batches[batch].tasks[end.index].isHedged, !settleCopy(end, of: shard, &ledger) { continue }
+      if let evidence, suspender.sendsElsewhere(evidence, ledger), requeueDeclined(end, of: shard, &ledger) { continue }
       settle(end, ruling, of: shard, &ledger)
     }
     if attempts > 0 {
@@ -121,7 +127,8 @@ struct Settlement: Sendable {
       && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue) && !ledger.batches[batch].isCancelled
     // While its host is down under an adaptive limit, a task uses no attempts.
     let isOutage = ruling == .hostOutage || (error.isExcused && ruling != .excuseSpent)
-    let isExcused = mayRepeat && (isOutage || ruling == .ejectedNode && ledger.batches[batch].claimRefund(for: index))
+    let isExcused =
+      mayRepeat && (isOutage || ruling == .ejectedNode && ledger.batches[batch].claimRefund(for: index, upTo: 1))
     if !isExcused { ledger.batches[batch].countAttempt(of: index) }
     guard isExcused || mayRepeat && task.attempts + 1 < task.attemptsAllowed else {
       let status = error.leavesUnknown && !task.isRepeatable ? TaskState.unknown : .error
@@ -185,6 +192,18 @@ struct Settlement: Sendable {
     giveBack(end.index, of: shard, end, &ledger)
   }
 
+  /// - Returns: false if the task has to fail with the node's error.
+  private func requeueDeclined(_ end: AttemptEnd, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
+    let batch = ledger.shards[shard].batch
+    guard case .error(let error) = end.outcome, !ledger.batches[batch].isCancelled,
+      !ledger.batches[batch].tasks[end.index].isOverdue,
+      ledger.batches[batch].claimRefund(for: end.index, upTo: SuspensionLimits.declinesPerTask)
+    else { return false }
+    ledger.reportRetry(end.index, of: shard, end, error.json)
+    giveBack(end.index, of: shard, end, &ledger)
+    return true
+  }
+
   /// The node does not know the type, or has to back off.
   private func blameNode(for error: AttemptError, _ index: Int, of shard: ShardID, _ ledger: inout Ledger) {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
@@ -212,7 +231,7 @@ struct Settlement: Sendable {
     let batch = ledger.shards[shard].batch
     ledger.batches[batch].dropCopy(of: end.index, in: shard)
     switch end.outcome {
-    case .error(let error) where !error.hasBegun || error.isRetryable:
+    case .error(let error) where !error.hasBegun || error.isRetryable || error.isDecline:
       if !error.hasBegun { blameNode(for: error, end.index, of: shard, &ledger) }
       if error.code == .timeout { ledger.batches[batch].forbidHedging(end.index) }
       obey(error.retryAfter, of: end.index, in: shard, &ledger)

@@ -41,7 +41,8 @@ struct StoreDetours: Sendable {
     // Without a pause, the node would lose more POSTs each minute. And placement cannot avoid a store that the task's
     // constraint does not name.
     guard task.isRepeatable || !error.mayHaveActed, ledger.nodes[profile.type].stores.contains(store),
-      NodePreference(profile.type, needsGate: profile.needsGate, ledger).hasWorkingNode
+      NodePreference(profile.type, of: batch, target: profile.target, needsGate: profile.needsGate, ledger)
+        .hasWorkingNode
     else { return .exhausted(stopReason(error, store, on: node, profile.type, ledger)) }
     guard !task.isOverdue, !ledger.batches[batch].isCancelled else { return .failed }
     ledger.reportRetry(end.index, of: shard, end, error.json)
@@ -79,7 +80,7 @@ struct StoreDetours: Sendable {
     ledger.failedStores.insert(store, on: node, message: message, until: until)
     guard isNew else { return false }
     ledger.timers.set(until, .failedStore(store, node))
-    ledger.agenda.add(.storeFailed(on: node))
+    ledger.agenda.add(.demoted(node))
     return true
   }
 

@@ -17,8 +17,7 @@ struct WorkerDetours: Sendable {
     }
     let names = tried.add(node, for: end.index, in: batch, ledger)
     let hasOther = ledger.nodes.ids.contains {
-      !names.contains(ledger.nodes[$0].name)
-        && (ledger.nodes[$0].report.taskTypes.contains(name) || ledger.nodes[$0].withdrawnTypes.contains(name))
+      !names.contains(ledger.nodes[$0].name) && ledger.nodes[$0].hasType(name)
     }
     guard hasOther else {
       tried.forget(end.index, in: batch)

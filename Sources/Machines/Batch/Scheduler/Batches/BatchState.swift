@@ -42,8 +42,8 @@ struct BatchState: Sendable {
   private var cancelCursor: Int?
   /// Running tasks that a client has asked to cancel.
   private var cancellations: [Int: TaskCancellation.Condition] = [:]
-  /// Unfinished tasks that got an attempt back from an ejected node.
-  private var refunded: Set<Int> = []
+  /// How many attempts unfinished tasks got back, because their node was ejected or declined them.
+  private var refunds: [Int: Int] = [:]
   private var changedPriority: Int8?
   private var changedLimits: [TaskKey: TaskLimit] = [:]
 
@@ -83,6 +83,7 @@ struct BatchState: Sendable {
     denials.withheldCount > 0 && !isCancelled && counts.ended + denials.withheldCount >= tasks.count
   }
   var hasChangedLimits: Bool { !changedLimits.isEmpty }
+  var hasQueuedRefund: Bool { refunds.keys.contains { tasks[$0].state == .queued } }
 
   /// Whether second copies would delay no first attempt.
   var mayHedge: Bool {
@@ -224,7 +225,7 @@ struct BatchState: Sendable {
     if task.state == .running, let reason = task.stage.holdReason { held[reason] -= 1 }
     tasks[index].state = state
     if !cancellations.isEmpty { cancellations[index] = nil }
-    if state.hasEnded, !refunded.isEmpty { refunded.remove(index) }
+    if state.hasEnded, !refunds.isEmpty { refunds[index] = nil }
     counts.add(task.state, -1)
     counts.add(state)
     countByType(-1, task.state, in: task.lane)
@@ -273,8 +274,12 @@ struct BatchState: Sendable {
   mutating func markOverdue(_ index: Int) { tasks[index].isOverdue = true }
   mutating func allowCopy(of index: Int) { tasks[index].wasCopied = false }
 
-  /// - Returns: false if the task has had its one refund.
-  mutating func claimRefund(for index: Int) -> Bool { refunded.insert(index).inserted }
+  /// - Returns: false if the task has had all its refunds.
+  mutating func claimRefund(for index: Int, upTo limit: Int) -> Bool {
+    guard refunds[index] ?? 0 < limit else { return false }
+    refunds[index, default: 0] += 1
+    return true
+  }
 
   mutating func setCancellation(_ condition: TaskCancellation.Condition, of index: Int) {
     cancellations[index] = condition

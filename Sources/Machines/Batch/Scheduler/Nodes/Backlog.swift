@@ -9,6 +9,8 @@ struct Backlog: Sendable {
   private(set) var occupancy = Occupancy()
   /// The moving average of an attempt's duration; negative until one has ended.
   private var seconds: Float = -1
+  /// Whether the latest of those attempts has failed.
+  private var endsWithFailure = false
   /// False after queued tasks were moved to a node with free slots, until an attempt ends here.
   private var acceptsQueue = true
 
@@ -20,6 +22,7 @@ struct Backlog: Sendable {
     guard let milliseconds = transition.milliseconds else { return }
     let sample = Float(max(0, min(milliseconds, 1e9)) / 1e3)
     (seconds, acceptsQueue) = (seconds < 0 ? sample : (seconds * 7 + sample) / 8, true)
+    endsWithFailure = transition.isFailure
   }
 
   /// - Parameters:
@@ -43,6 +46,9 @@ struct Backlog: Sendable {
     seconds = revised
     return active - slots - wanted
   }
+
+  /// An average from an earlier job's quick failures would give a broken node a long queue.
+  mutating func jobBegan() { if endsWithFailure, occupancy.outstanding == 0 { seconds = -1 } }
 
   mutating func refuseQueue() { acceptsQueue = false }
 

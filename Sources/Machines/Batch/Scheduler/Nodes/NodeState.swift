@@ -107,6 +107,9 @@ struct NodeState: Sendable {
     if hasOtherWorkers { updateWorkers() }
   }
 
+  /// Whether it has reported the type, even if that is withdrawn for now.
+  func hasType(_ type: String) -> Bool { report.taskTypes.contains(type) || withdrawnTypes.contains(type) }
+
   mutating func withdraw(_ type: String) {
     report.taskTypes.removeAll { $0 == type }
     withdrawnTypes.insert(type)
@@ -179,6 +182,10 @@ struct NodeState: Sendable {
   mutating func shedSurplus(ofWorker type: TaskKey, after wait: Duration) -> Int {
     guard let index = worker(type), case let slots = workers[index].slots else { return 0 }
     return workers[index].backlog.shedSurplus(slots: slots, initialQueue: slots, after: wait)
+  }
+
+  mutating func jobBegan(onWorker type: TaskKey) {
+    if let index = worker(type) { workers[index].backlog.jobBegan() }
   }
 
   mutating func refuseQueue(ofWorker type: TaskKey) {

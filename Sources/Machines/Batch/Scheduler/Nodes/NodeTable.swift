@@ -9,6 +9,7 @@ struct TypeState: Sendable {
   let name: TaskKey
   /// A flow needs a connection to start, and afterwards only now and then.
   let isFlow: Bool
+  let isHTTP: Bool
   /// The stores that its tasks save to.
   let stores: [String]
   fileprivate(set) var ranking = NodeRanking()
@@ -20,6 +21,7 @@ struct TypeState: Sendable {
     self.constraint = constraint
     name = TaskKey(constraint.type.utf8)
     isFlow = FetchKind(type: constraint.type) == .flow
+    isHTTP = FetchKind(type: constraint.type) == .http
     stores = constraint.tags.compactMap(\.storeName)
   }
 
@@ -125,18 +127,24 @@ struct NodeTable: Sendable {
     return type
   }
 
-  mutating func release(_ type: TypeID) {
+  /// - Returns: the type's name, if no batch uses the type any more.
+  mutating func release(_ type: TypeID) -> String? {
     types[type].batches -= 1
-    guard types[type].batches == 0 else { return }
+    guard types[type].batches == 0 else { return nil }
+    let constraint = types[type].constraint
     for node in types[type].nodes { typesOfNode[Int(node.slot)].removeAll { $0 == type } }
-    byConstraint[types[type].constraint] = nil
+    byConstraint[constraint] = nil
     types.remove(type)
+    return constraint.type
   }
 
   private mutating func addType(_ constraint: NodeConstraint) -> TypeID {
     let type = types.insert(TypeState(constraint))
     byConstraint[constraint] = type
-    for node in ids where constraint.isMet(by: states[node].report) { link(node, type) }
+    for node in ids where constraint.isMet(by: states[node].report) {
+      link(node, type)
+      states[node].jobBegan(onWorker: types[type].name)
+    }
     updateRepeatable(type)
     return type
   }

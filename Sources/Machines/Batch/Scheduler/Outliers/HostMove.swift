@@ -28,6 +28,8 @@ struct HostMove: Sendable {
     hang = attempt.isHang ? attempt.endedAt - attempt.beganAt : nil
   }
 
+  var followsHang: Bool { hang != nil }
+  var isUntried: Bool { phase == .untried }
   var hasSucceeded: Bool { phase == .succeeded }
 
   /// During an outage the origin's gate sends one request at a time. The next node's gate knows of no outage, and would
@@ -37,9 +39,6 @@ struct HostMove: Sendable {
     let end = since + hang * 2 + OutlierLimits.trialMargin
     return now < end ? end : nil
   }
-
-  /// Whether this is the first response of a host that has hung only on the origin.
-  func accusesOrigin(_ response: RequestAttempt) -> Bool { hang != nil && phase == .untried && response.node != origin }
 
   /// Whether the next node's gate excuses a hang only because the URL is new to it.
   func voidsExcuse(of attempt: RequestAttempt) -> Bool {

@@ -7,8 +7,8 @@ import Messages
 /// attempt began **moves** the host (`HostMove`) and extends the node's `FailureStreak`. The peers' outcomes decide
 /// whether that streak **ejects** the node. Any response **restores** it.
 ///
-/// A hang moves the host too, but ejects nobody, because a probe that hangs could be a POST. It extends the node's
-/// `HangRecord`, which only warns.
+/// A hang moves the host too, but ejects nobody, because the node may still run other types. It extends the node's
+/// `HangStreak`, with which a peer's response **accuses** the node to the `Suspender`.
 ///
 /// A pure machine: `Settlement` feeds it, and `NodePreference` and `Prober` read it.
 struct OutlierDetector: Sendable {
@@ -16,7 +16,8 @@ struct OutlierDetector: Sendable {
     case moved(HostAddress, from: NodeID)
     case ejected(NodeID)
     case restored(NodeID)
-    /// The node's `HangRecord` has become conclusive.
+    case accusedOfHangs(NodeID, FailureSummary)
+    /// The node's `HangStreak` has become conclusive.
     case hanging(NodeID)
   }
 
@@ -33,7 +34,7 @@ struct OutlierDetector: Sendable {
   private struct Health: Sendable {
     var id = NodeID.none
     var streak = FailureStreak()
-    var hangs = HangRecord()
+    var hangs = HangStreak()
     var respondedAt: Instant?
     var failure: AttemptError?
     var failedAt = Instant.zero
@@ -66,8 +67,8 @@ struct OutlierDetector: Sendable {
 
   func lastFailure(of node: NodeID) -> AttemptError? { self[node].failure }
 
-  /// The node's latest hang, if it is the likely cause.
-  func hang(of node: NodeID) -> AttemptError? { self[node].hangs.isConclusive ? self[node].hangs.lastFailure : nil }
+  /// Nil unless the node's `HangStreak` is conclusive.
+  func hangs(of node: NodeID) -> FailureSummary? { self[node].hangs.isConclusive ? self[node].hangs.summary : nil }
 
   /// Whether the node's ejection applies to a task.
   func withholds(from node: NodeID, canProbe: Bool, at now: Instant) -> Bool {
@@ -100,7 +101,7 @@ struct OutlierDetector: Sendable {
 
   /// There may be no task to probe with.
   mutating func restarted(_ node: NodeID, at now: Instant) {
-    self[node].hangs = HangRecord()
+    self[node].hangs = HangStreak()
     restore(node, at: now)
   }
 
@@ -148,7 +149,9 @@ struct OutlierDetector: Sendable {
     var incident = incident(of: host, at: now) ?? HostIncident(at: now)
     // The host has responded since the move, so the URL is at fault.
     if attempt.isExcused, incident.move?.voidsExcuse(of: attempt) == true { return .excuseSpent }
-    if hasNoResponse(since: attempt) { self[attempt.node].hangs.recordHang(failure) }
+    if hasNoResponse(since: attempt) {
+      self[attempt.node].hangs.recordHang(failure, lasting: attempt.endedAt - attempt.beganAt)
+    }
     if !incident.isStale(attempt) { move(host, after: attempt, &incident, at: now) }
     if incident.move != nil { incidents.store(incident, of: host) }
     return incident.excuses(attempt) ? .hostOutage : nil
@@ -195,11 +198,11 @@ struct OutlierDetector: Sendable {
     let node = attempt.node
     self[node].respondedAt = max(self[node].respondedAt ?? .zero, attempt.endedAt)
     respondedAt = max(respondedAt ?? .zero, attempt.endedAt)
-    if !self[node].hangs.isEmpty { self[node].hangs = HangRecord() }
+    if !self[node].hangs.isEmpty { self[node].hangs = HangStreak() }
     restore(node, at: now)
     if !suspects.isEmpty { reviewSuspects(after: attempt, at: now) }
     guard let host = attempt.host, var incident = incident(of: host, at: now) else { return }
-    if let move = incident.move, move.accusesOrigin(attempt) { accuse(move, of: host) }
+    if let move = incident.move, move.followsHang, node != move.origin { accuse(move, of: host) }
     switch incident.recordResponse(attempt, at: now) {
     case .accuses(let nodes): for peer in nodes { update(peer, at: now) { $0.record(.succeeded, on: host) } }
     case .clears(let nodes): for peer in nodes { update(peer, at: now) { $0.forget(host) } }
@@ -210,7 +213,8 @@ struct OutlierDetector: Sendable {
 
   private mutating func accuse(_ move: HostMove, of host: HostAddress) {
     guard (self[move.origin].respondedAt ?? .zero) < move.since else { return }
-    if self[move.origin].hangs.recordResponseElsewhere(from: host) { changes.append(.hanging(move.origin)) }
+    if let hangs = self[move.origin].hangs.takeAccusation() { changes.append(.accusedOfHangs(move.origin, hangs)) }
+    if move.isUntried, self[move.origin].hangs.recordWitness(host) { changes.append(.hanging(move.origin)) }
   }
 
   /// Failures are quicker than responses, so a streak may be complete before the first peer succeeds. A later job

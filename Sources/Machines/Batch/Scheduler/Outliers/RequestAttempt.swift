@@ -54,7 +54,7 @@ struct RequestAttempt: Sendable {
 }
 
 extension AttemptError {
-  fileprivate var isResponse: Bool {
+  var isResponse: Bool {
     hasBegun && (code == .httpStatus || mayHaveActed && (code == .assertion || code == .tooLarge))
   }
 

@@ -37,7 +37,8 @@ struct Admission {
     isRepeatable = task.followsType ? ledger.nodes[profile.type].isRepeatable : task.isRepeatable
     isFlow = ledger.nodes[profile.type].isFlow
     let host = ledger.batches[batch].lanes[task.lane.offset].host
-    preference = NodePreference(profile.type, host: host, needsGate: profile.needsGate, ledger)
+    preference = NodePreference(
+      profile.type, of: batch, target: profile.target, host: host, needsGate: profile.needsGate, ledger)
     hostID = profile.target.host.flatMap { $0 == profile.target.subject ? subjectID : ledger.keys.id(of: $0) }
   }
 
@@ -76,9 +77,9 @@ struct Admission {
 
   /// A custom key keeps its tasks on one node, so it probes only a node that it will return to.
   func admitsProbe(on node: NodeID, home: NodeID, _ ledger: borrowing Ledger) -> Bool {
-    guard preference.canProbe, !ledger.hasFailedStore(for: profile.type, on: node),
-      canStart(on: node, sendsAhead: true, ledger)
-    else { return false }
+    guard !ledger.hasFailedStore(for: profile.type, on: node), canStart(on: node, sendsAhead: true, ledger) else {
+      return false
+    }
     guard profile.target.hasCustomKey, let key = profile.target.key else { return true }
     return key.rank(ofNodeWithSeed: ledger.nodes[node].seed) >= key.rank(ofNodeWithSeed: ledger.nodes[home].seed)
   }

@@ -1,8 +1,8 @@
 import Clockwork
 import Messages
 
-/// Keeps tasks off ejected nodes, off nodes where their store has failed, and off the node that their host has moved
-/// from, unless no better node can run them.
+/// Keeps tasks off ejected and suspended nodes, off nodes where their store has failed, and off the node that their
+/// host has moved from, unless no better node can run them.
 struct NodePreference {
   private enum Rank: Comparable {
     case preferred
@@ -11,9 +11,15 @@ struct NodePreference {
     /// Its failure pauses the batch, whereas an ejected node would use up the tasks' attempts.
     case failedStore
     case ejected
+    /// It fails tasks that may have taken effect, whereas an ejected node sends nothing.
+    case suspended
+    /// It cannot even start them.
+    case declined
   }
 
   private let type: TypeID
+  private let batch: BatchID
+  private let target: TaskTarget
   private let avoided: NodeID?
   /// Until when the host gets one request at a time on each node; see `HostMove.trialEnd`.
   let trialEnd: Instant?
@@ -22,20 +28,27 @@ struct NodePreference {
   /// The best rank among the nodes that can run the tasks; nil if there is none, or nothing to avoid.
   private var best: Rank?
 
-  /// Without a host, this is the preference of the type's shared run queue.
-  init(_ type: TypeID, host: HostAddress? = nil, needsGate: Bool = false, _ ledger: borrowing Ledger) {
+  /// Without a target and a host, this is the preference of the type's shared run queue.
+  ///
+  /// - Parameter batch: `.none` ignores declines.
+  init(
+    _ type: TypeID, of batch: BatchID, target: TaskTarget = .none, host: HostAddress? = nil, needsGate: Bool = false,
+    _ ledger: borrowing Ledger
+  ) {
     let move = host.flatMap { ledger.outliers.move(of: $0, at: ledger.now) }
-    self.type = type
+    (self.type, self.batch, self.target) = (type, batch, target)
     avoided = move.flatMap { ledger.outliers.isEjected($0.avoided) ? nil : $0.avoided }
     trialEnd = move?.trialEnd(at: ledger.now)
     canProbe = host != nil || ledger.nodes[type].isFlow
     let mayLackStore = !ledger.failedStores.isEmpty(at: ledger.now) && !ledger.nodes[type].stores.isEmpty
-    guard move != nil || !ledger.outliers.ejections.isEmpty || mayLackStore else { return }
+    guard move != nil || !ledger.outliers.ejections.isEmpty || !ledger.suspensions.isEmpty || mayLackStore else {
+      return
+    }
     for node in ledger.nodes[type].nodes {
       guard ledger.nodes[node].report.availability != .draining, !needsGate || ledger.nodes[node].report.enforcesLimits
       else { continue }
       let isOpen = ledger.nodes[node].report.availability == .open
-      best = min(best ?? .ejected, max(rank(node, ledger), isOpen ? .preferred : .fallback))
+      best = min(best ?? .declined, max(rank(node, ledger), isOpen ? .preferred : .fallback))
       if best == .preferred { break }
     }
   }
@@ -43,7 +56,7 @@ struct NodePreference {
   /// Whether the host avoids a node that other tasks of its type may use.
   var hasMoved: Bool { avoided != nil }
 
-  /// While something is to be avoided: whether a node that is neither ejected nor has a failed store can run the tasks.
+  /// While something is to be avoided: whether a node without a known defect can run the tasks.
   var hasWorkingNode: Bool { best.map { $0 <= .fallback } ?? false }
 
   func permits(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
@@ -52,6 +65,9 @@ struct NodePreference {
   }
 
   private func rank(_ node: NodeID, _ ledger: borrowing Ledger) -> Rank {
+    if let scope = ledger.suspension(of: node, for: type, target, in: batch) {
+      return scope.batch == nil ? .suspended : .declined
+    }
     if ledger.outliers.withholds(from: node, canProbe: canProbe, at: ledger.now) { return .ejected }
     if ledger.hasFailedStore(for: type, on: node) { return .failedStore }
     return node == avoided ? .fallback : .preferred

@@ -1,32 +1,69 @@
 import Clockwork
 import Messages
 
-/// Sends one queued task to each ejected node whose probe is due. A request of its own would be traffic that no user
-/// asked for, and would lack the task's proxy and TLS settings.
+/// Sends one queued task to each ejected or suspended node whose probe is due. A request of its own would be traffic
+/// that no user asked for, and would lack the task's proxy and TLS settings.
 enum Prober {
   /// Runs before dispatch empties the queues. It needs no timer, because a probe has to wait for a task anyway.
   static func sendProbes(from queues: inout RunQueues, _ ledger: inout Ledger) {
     for ejection in ledger.outliers.ejections where ejection.nextProbe <= ledger.now {
       let node = ejection.node
-      guard ledger.nodes[node].acceptsShards(at: ledger.now), let ref = lane(for: node, in: &queues, ledger) else {
+      guard ledger.nodes[node].acceptsShards(at: ledger.now) else { continue }
+      let candidates = queues.queues(at: .none) + queues.homeQueues
+      guard let ref = lane(for: node, among: candidates, &queues, ledger, where: { $1.preference.canProbe }) else {
         continue
       }
-      let shard = ledger.openShard(of: ref.batch, on: node)
-      var entries: [Shard.Entry] = []
-      ledger.assign(1, from: ref, to: shard, into: &entries)
-      ledger.shards[shard].markAsProbe()
+      send(from: ref, to: node, &ledger)
       ledger.outliers.probeSent(to: node, at: ledger.now)
-      if let sent = ledger.commit(shard, entries) { ledger.effects.append(.send(sent)) }
+    }
+    guard !ledger.suspensions.isEmpty, !queues.isEmpty else { return }
+    let now = ledger.now
+    for suspension in ledger.suspensions.all(where: { $0.nextProbe <= now }) {
+      guard let ref = lane(for: suspension, &queues, ledger) else { continue }
+      let shard = send(from: ref, to: suspension.node, &ledger)
+      ledger.suspensions.update(suspension.node, for: suspension.scope) { $0.probeSent(shard, at: now) }
+      Suspender.watch(suspension.node, for: suspension.scope, startedAt: now, &ledger)
     }
   }
 
+  @discardableResult
+  private static func send(from ref: LaneRef, to node: NodeID, _ ledger: inout Ledger) -> ShardID {
+    let shard = ledger.openShard(of: ref.batch, on: node)
+    var entries: [Shard.Entry] = []
+    ledger.assign(1, from: ref, to: shard, into: &entries)
+    ledger.shards[shard].markAsProbe()
+    if let sent = ledger.commit(shard, entries) { ledger.effects.append(.send(sent)) }
+    return shard
+  }
+
+  private static func lane(for suspension: Suspension, _ queues: inout RunQueues, _ ledger: borrowing Ledger)
+    -> LaneRef?
+  {
+    let (node, scope) = (suspension.node, suspension.scope)
+    guard !suspension.awaitsProbe(ledger.shards), ledger.nodes[node].acceptsShards(at: ledger.now),
+      !ledger.outliers.withholds(from: node, canProbe: scope == .http, at: ledger.now)
+    else { return nil }
+    let candidates = queues.queues(at: .none) + (scope == .http ? queues.homeQueues : [])
+    let found = lane(for: node, among: candidates, of: scope.batch, &queues, ledger) { batch, admission in
+      ledger.suspension(of: node, for: admission.profile.type, admission.profile.target, in: batch) == scope
+    }
+    // Another function of the batch may load, and the restored node would then decline the same task again.
+    return found.flatMap { scope.batch != nil && ledger.batches[$0.batch].hasQueuedRefund ? nil : $0 }
+  }
+
   /// A task that has failed before may have had its one refund, and would pay for the probe.
-  private static func lane(for node: NodeID, in queues: inout RunQueues, _ ledger: borrowing Ledger) -> LaneRef? {
-    for queue in queues.queues(at: .none) + queues.homeQueues {
-      guard let batch = queues.next(in: queue, ledger.batches)?.batch,
-        let lane = queues.first(of: batch, in: queue)?.lane, let index = ledger.batches[batch].firstTask(in: lane),
-        !ledger.batches[batch].tasks[index].hasStarted,
-        Admission(index, in: batch, waiting: 1, ledger).admitsProbe(on: node, home: queue.home, ledger)
+  ///
+  /// - Parameter only: nil for the batch whose turn it is.
+  private static func lane(
+    for node: NodeID, among candidates: [QueueID], of only: BatchID? = nil, _ queues: inout RunQueues,
+    _ ledger: borrowing Ledger, where isWanted: (BatchID, Admission) -> Bool
+  ) -> LaneRef? {
+    for queue in candidates {
+      guard let batch = only ?? queues.next(in: queue, ledger.batches)?.batch,
+        let lane = queues.first(of: batch, in: queue)?.lane, !ledger.batches[batch].isSuspended,
+        let index = ledger.batches[batch].firstTask(in: lane), !ledger.batches[batch].tasks[index].hasStarted,
+        case let admission = Admission(index, in: batch, waiting: 1, ledger), isWanted(batch, admission),
+        admission.admitsProbe(on: node, home: queue.home, ledger)
       else { continue }
       return LaneRef(batch: batch, lane: lane)
     }

@@ -32,7 +32,7 @@ struct Router: Sendable {
       guard ledger.batches.isActive(batch), !ledger.batches[batch].lanes.isEmpty else { return }
       queues.setPriority(ledger.batches[batch].priority(of: LaneID(0)), of: batch)
     case .limitsChanged(let batch): retry(batch, &ledger)
-    case .hasLosses, .hasSuspects, .awaitsSilence, .keyPaused, .storeFailed: break
+    case .hasLosses, .hasSuspects, .awaitsSilence, .keyPaused, .demoted, .lastBatchEnded: break
     }
   }
 

@@ -115,17 +115,25 @@ struct ShardPlanner: Sendable {
     router.queues.beginServing(turn)
     // Equal pieces, so that the last one is not tiny.
     let pieces = (share + ledger.nodes[node].shardSize - 1) / ledger.nodes[node].shardSize
-    return fill(node, from: queues, of: turn.batch, size: min(credit, (share + pieces - 1) / pieces), &ledger)
+    let permitted = ledger.suspensions.declines == 0 ? queues : queues.filter { permits($0, turn.batch, node, ledger) }
+    return fill(node, from: permitted, of: turn.batch, size: min(credit, (share + pieces - 1) / pieces), &ledger)
   }
 
   private func canRun(_ queue: QueueID, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     ledger.nodes.node(node, runs: queue.type) && ledger.nodes[node].workerCredit(for: ledger.nodes[queue.type].name) > 0
-      && (queue.home != .none || NodePreference(queue.type, ledger).permits(node, ledger))
+      && (ledger.suspensions.declines > 0 || permits(queue, .none, node, ledger))
+  }
+
+  /// Lanes in a home's queue are checked one by one. A shared queue is checked as a whole, unless a decline gives each
+  /// batch its own preference.
+  private func permits(_ queue: QueueID, _ batch: BatchID, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
+    queue.home != .none || NodePreference(queue.type, of: batch, ledger).permits(node, ledger)
   }
 
   private func mayServe(_ turn: Turn, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     !ledger.batches[turn.batch].isSuspended && credit(of: node, for: turn.batch, ledger) > 0
       && !(turn.queue.home == .none && shares[turn.batch]?.isSpent(by: node) == true)
+      && (ledger.suspensions.declines == 0 || permits(turn.queue, turn.batch, node, ledger))
   }
 
   /// A batch with more tasks than fit leaves the node's reserve to batches that have few outstanding.
@@ -143,7 +151,7 @@ struct ShardPlanner: Sendable {
       return ready
     }
     if shares[turn.batch] == nil {
-      let preference = NodePreference(turn.queue.type, ledger)
+      let preference = NodePreference(turn.queue.type, of: turn.batch, ledger)
       let open = ledger.nodes[turn.queue.type].nodes.filter {
         ledger.nodes[$0].isOpen(at: ledger.now) && preference.permits($0, ledger)
       }

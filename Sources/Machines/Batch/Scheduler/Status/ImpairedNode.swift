@@ -1,21 +1,38 @@
-import Messages
+package import Messages
 
-/// A node whose requests hang or whose store fails. Unlike an `EjectedNode`, it still gets tasks.
+/// A node whose store fails, or that is proven to fail the tasks of a type. Unlike an `EjectedNode`, it still gets
+/// other tasks.
 package struct ImpairedNode: Sendable {
   package let name: String
   /// What is wrong, and the fix. Empty for a healthy node.
   package let problem: String
+  /// Of the failures for which it is suspended.
+  package let codes: [ErrorCode]
 
   init(_ node: NodeID, _ ledger: borrowing Ledger) {
-    var problems = ledger.failedStores.active(on: node, at: ledger.now).map {
+    let proven = ledger.suspensions.all { $0.node == node && ledger.suspensions.isProven($0) }
+    let stores = ledger.failedStores.active(on: node, at: ledger.now).map {
       "the store '\($0.store)' failed: \($0.message). Downloads avoid this node for a minute after each failure"
     }
-    if let failure = ledger.outliers.hang(of: node) {
-      problems.append(
-        "requests get no response, but at least \(OutlierLimits.hostsToWarn) of those hosts respond to other nodes "
-          + "(\(failure.cause)). Check the node's firewall, proxy and name resolution, or drain it")
+    var problems = stores + proven.filter { $0.scope != .http }.map(Self.problem(withFailures:))
+    if let hangs = ledger.outliers.hangs(of: node) ?? proven.first(where: { $0.scope == .http })?.failure {
+      problems.append(Self.problem(withHangs: hangs, isSuspended: ledger.suspensions.contains(node, for: .http)))
     }
     name = ledger.nodes[node].name
     problem = problems.joined(separator: ". Also, ")
+    codes = proven.compactMap(\.failure.code)
+  }
+
+  private static func problem(withFailures suspension: Suspension) -> String {
+    "its '\(suspension.scope.typeName)' tasks fail, but succeed on other nodes (\(suspension.failure.cause)). Check "
+      + "what they need on this machine. It is suspended for those without a key, until a probe task succeeds or it "
+      + "restarts"
+  }
+
+  private static func problem(withHangs hangs: FailureSummary, isSuspended: Bool) -> String {
+    "requests get no response, but their hosts respond to other nodes (\(hangs.cause)). Check the node's firewall, "
+      + "proxy and name resolution"
+      + (isSuspended
+        ? ". It is suspended for 'http' tasks, until a probe task succeeds or it restarts" : ", or drain it")
   }
 }

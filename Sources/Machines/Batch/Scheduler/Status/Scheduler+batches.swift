@@ -125,6 +125,16 @@ extension Scheduler {
     ledger.nodes.ids.lazy.map { ImpairedNode($0, ledger) }.filter { !$0.problem.isEmpty }
   }
 
+  /// By node, a warning about the shipped programs of running batches that it cannot load.
+  package var declinedPrograms: [String: String] {
+    Dictionary(grouping: declines) { ledger.nodes[$0.node].name }.compactMapValues { declines in
+      guard let first = declines.first, let batch = first.scope.batch else { return nil }
+      let others = declines.count > 1 ? " and of \(declines.count - 1) more" : ""
+      return "it cannot load the Python program of batch \(ledger.batches[batch].id.text)\(others) "
+        + "(\(first.failure.cause)), so those tasks run on other nodes. Install the same packages as on the client"
+    }
+  }
+
   /// Whether the shard's batch has downloads, and another node would take them over if the store of this one failed.
   package func hasStorePeer(for shard: Shard) -> Bool {
     guard let batch = ledger.batches.id(of: shard.batch) else { return false }
@@ -134,6 +144,7 @@ extension Scheduler {
         ledger.nodes[type].nodes.contains {
           ledger.nodes[$0].name != shard.node && ledger.nodes[$0].report.availability != .draining
             && !ledger.outliers.isEjected($0) && !ledger.hasFailedStore(for: type, on: $0)
+            && ledger.suspension(of: $0, for: type, .none, in: batch) == nil
         }
       }
   }

@@ -1,0 +1,190 @@
+import Batch
+import Clockwork
+import Messages
+import Testing
+
+@Suite struct FailureSuspensionTests {
+  /// Three nodes, of which `c` is suspended and named.
+  private func farmWithBrokenNode() -> Farm {
+    var farm = Farm()
+    farm.breakNodes("c")
+    farm.complete(40)
+    #expect(Array(farm.problems.keys) == ["c"])
+    return farm
+  }
+
+  @Test("a node that fails each task at once gets only probes, with backoff", arguments: [1, 2, 8])
+  func failsFast(slots: Int) throws {
+    var farm = Farm(slots: slots)
+    farm.breakNodes("c")
+    let batch = farm.complete(150 * slots)
+    let probes = farm.attempts(on: "c", of: batch).map { $0.at - .zero }.filter { $0 > .milliseconds(100) }
+    #expect(probes.map { Int($0.inSeconds) } == [1, 3, 7, 15])
+    #expect(try #require(farm.counts(batch)).error <= max(6, 3 * slots) + 2 + probes.count)
+    #expect(farm.driver.impairments == ["c"] && farm.driver.scheduler.recountHolds())
+    #expect(
+      farm.problems["c"]?.hasPrefix("its 'w' tasks fail, but succeed on other nodes (internal: no database).") == true)
+  }
+
+  @Test("with retries, no task fails, because a probe is a task that has not run")
+  func retries() {
+    var farm = Farm()
+    farm.breakNodes("c")
+    let batch = farm.complete(300, attempts: 2)
+    #expect(farm.counts(batch)?.ok == 300)
+  }
+
+  @Test("the delay between probes ends at five minutes")
+  func longestDelay() {
+    var farm = Farm()
+    farm.run = { $0.node == "c" ? .failing() : Farm.Run(duration: .seconds(100)) }
+    let batch = farm.complete(80)
+    let times = farm.attempts(on: "c", of: batch).map(\.at)
+    #expect(zip(times, times.dropFirst()).suffix(2).allSatisfy { 300..<302 ~= ($1 - $0).inSeconds })
+  }
+
+  @Test("four failures suspend nobody", arguments: [4, 5])
+  func fewFailures(count: Int) {
+    var farm = Farm(slots: 1)
+    farm.breakNodes("a")
+    // A single task goes to the first node.
+    for _ in 0..<count + 1 { farm.complete(1) }
+    #expect(farm.attempts.last?.node == (count == 4 ? "a" : "b"))
+  }
+
+  @Test(
+    "a status and the errors of a task suspend nobody",
+    arguments: [ErrorCode.httpStatus, .badArguments, .tooLarge, .assertion])
+  func noEvidence(_ code: ErrorCode) throws {
+    var farm = Farm()
+    farm.breakNodes("c", with: .failing(code))
+    let batch = farm.complete(300)
+    #expect(try #require(farm.counts(batch)).error > 200 && farm.driver.impairments.isEmpty)
+  }
+
+  @Test("a status ends a streak, and an error of the task does not", arguments: [ErrorCode.httpStatus, .assertion])
+  func interruptions(_ code: ErrorCode) {
+    var farm = Farm(slots: 1)
+    farm.run = { $0.node != "c" ? .good : .failing($0.index.isMultiple(of: 3) ? code : .internal) }
+    farm.complete(300)
+    #expect(farm.driver.impairments == (code == .assertion ? ["c"] : []))
+  }
+
+  @Test(
+    "tasks that fail everywhere name nobody, and take at most 5% longer", arguments: [50, 90, 100],
+    [(2, 1), (2, 300), (16, 1), (16, 300)])
+  func badList(percent: Int, _ shape: (slots: Int, failureMilliseconds: Int)) {
+    // The sum over seeds, because the order of its tasks alone changes the time of one job by more.
+    let times = [true, false].map { suspendsNodes in
+      (UInt64(0)..<5).reduce(0.0) { seconds, seed in
+        var generator = SplitMix64(seed: seed)
+        let fails = (0..<600).map { _ in Int.random(in: 0..<100, using: &generator) < percent }
+        var farm = Farm(slots: shape.slots, suspendsNodes: suspendsNodes)
+        farm.run = { fails[$0.index] ? .failing(after: .milliseconds(shape.failureMilliseconds)) : .good }
+        let batch = farm.complete(fails.count)
+        #expect(farm.counts(batch)?.error == fails.count { $0 } && farm.driver.impairments.isEmpty)
+        return seconds + (farm.driver.now - .zero).inSeconds
+      }
+    }
+    #expect(times[0] <= times[1] * 1.05)
+  }
+
+  @Test("when all tasks begin to fail, the peers' earlier successes suspend nobody")
+  func sharedOutage() {
+    var farm = Farm(slots: 8)
+    farm.run = { $0.index < 300 && $0.index != 0 ? .good : .failing(after: .seconds(10)) }
+    farm.complete(300 + 240)
+    #expect(farm.driver.now < .zero + .seconds(115) && farm.driver.impairments.isEmpty)
+  }
+
+  @Test("the failures of an earlier job excuse no node")
+  func earlierJob() throws {
+    var farm = Farm()
+    farm.breakNodes("a", "b", "c")
+    farm.complete(300)
+    farm.breakNodes("c")
+    let batch = farm.complete(300)
+    #expect(try #require(farm.counts(batch)).error <= 12)
+  }
+
+  @Test("a node that joins a job of bad and slow tasks is not named while its good ones run")
+  func lateNode() {
+    for seed in UInt64(0)..<10 {
+      var generator = SplitMix64(seed: seed)
+      let fails = (0..<1_500).map { _ in Bool.random(using: &generator) }
+      var farm = Farm(["a", "b"], slots: 50)
+      farm.run = { fails[$0.index] ? .failing() : Farm.Run(duration: .seconds(10 + $0.index % 10)) }
+      let batch = farm.submit(fails.count)
+      farm.pass(.seconds(35))
+      farm.start("c", process: 1)
+      farm.finish(batch)
+      #expect(farm.driver.impairments.isEmpty)
+    }
+  }
+
+  @Test("a node is not named before a peer has succeeded")
+  func needsWitness() {
+    var farm = Farm()
+    farm.run = { $0.node == "c" ? .failing() : Farm.Run(duration: .seconds(60)) }
+    _ = farm.submit(100)
+    farm.pass(.seconds(59))
+    #expect(farm.problems.isEmpty && farm.attempts.count { $0.node == "c" } < 15)
+    farm.pass(.seconds(2))
+    #expect(farm.driver.impairments == ["c"])
+  }
+
+  @Test("tasks with a key stay on their node, and are neither evidence nor probes")
+  func keys() {
+    var farm = Farm()
+    farm.breakNodes("c")
+    let first = farm.complete(60, hasKeys: true)
+    #expect(farm.problems.isEmpty && farm.attempts(on: "c", of: first).count >= 10)
+    farm.complete(40)
+    farm.breakNodes()
+    farm.pass(.seconds(60))
+    let second = farm.complete(60, hasKeys: true)
+    #expect(Set(farm.attempts(on: "c", of: second).map(\.index)) == Set(farm.attempts(on: "c", of: first).map(\.index)))
+    #expect(Array(farm.problems.keys) == ["c"])
+  }
+
+  @Test("a suspended node still runs other types, and tasks that no other node can run")
+  func lastResort() {
+    var farm = farmWithBrokenNode()
+    farm.breakNodes()
+    let other = farm.complete(30, type: "v")
+    #expect(farm.attempts(on: "c", of: other).count == 10 && !farm.problems.isEmpty)
+    for name in ["a", "b"] { farm.driver.node(name, .draining, types: ["w"]) }
+    let batch = farm.complete(4)
+    #expect(farm.counts(batch)?.ok == 4 && farm.driver.now < .zero + .seconds(6))
+  }
+
+  @Test("a success, a restart or a long probe restores the node", arguments: ["success", "restart", "long probe"])
+  func restored(by cause: String) {
+    var farm = farmWithBrokenNode()
+    farm.run = { _ in Farm.Run(duration: .seconds(cause == "long probe" ? 3_600 : 0.3)) }
+    if cause == "restart" { farm.start("c", process: 2) } else { farm.pass(.seconds(10)) }
+    let batch = farm.submit(30)
+    farm.pass(.milliseconds(200))
+    #expect(farm.attempts(on: "c", of: batch).count == (cause == "restart" ? 2 : 1))
+    farm.pass(.milliseconds(900))
+    #expect(farm.attempts(on: "c", of: batch).count >= 2 && farm.problems.isEmpty)
+  }
+
+  @Test("a probe that fails as slowly as the others restores nothing")
+  func slowFailures() {
+    var farm = Farm()
+    farm.breakNodes("c", with: .failing(after: .seconds(3)))
+    let batch = farm.complete(900)
+    #expect(farm.attempts(on: "c", of: batch).count <= 13 && farm.driver.impairments == ["c"])
+  }
+
+  @Test("at most half of the nodes are suspended, also after one has left")
+  func half() {
+    var farm = Farm(["a", "b", "c", "d"])
+    farm.breakNodes("b", "c", "d", with: .failing(after: .milliseconds(300)))
+    farm.complete(1_000)
+    #expect(farm.problems.count == 2)
+    farm.driver.take(.nodeGone(name: "a"))
+    #expect(farm.problems.count == 1)
+  }
+}

@@ -1,0 +1,151 @@
+import Batch
+import Clockwork
+import Messages
+
+/// Nodes whose workers `w` and `v` share a fixed number of processes, in virtual time. Each task ends as `run` says.
+struct Farm {
+  struct Attempt {
+    let node: String
+    let batch: UUIDv7
+    let index: Int
+    let at: Instant
+  }
+
+  struct Run {
+    var error: AttemptError?
+    var duration = Duration.milliseconds(300)
+
+    static let good = Run()
+
+    static func failing(_ code: ErrorCode = .internal, after duration: Duration = .milliseconds(1)) -> Run {
+      let json = #"{"message":"no database\nat line 3"}"#
+      return Run(
+        error: AttemptError(code: code, json: Array(json.utf8)[...], isRetryable: true, mayHaveActed: true),
+        duration: duration)
+    }
+
+    static var declining: Run {
+      var run = failing()
+      (run.error!.mayHaveActed, run.error!.hasFailedToLoad) = (false, true)
+      return run
+    }
+  }
+
+  private struct Work {
+    let shard: Shard
+    let index: Int
+    var run: Run?
+    var endsAt = Instant.distantFuture
+  }
+
+  var driver = Driver()
+  var run: (Attempt) -> Run = { _ in .good }
+  private(set) var attempts: [Attempt] = []
+  private let slots: Int
+  private var work: [String: [Work]] = [:]
+  private var known: Set<ShardID> = []
+  private var nextReport = Instant.zero
+
+  init(_ names: [String] = ["a", "b", "c"], slots: Int = 2, suspendsNodes: Bool = true) {
+    self.slots = slots
+    driver.scheduler = Scheduler(seed: 1, suspendsNodes: suspendsNodes)
+    driver.recounts = false
+    for name in names { start(name, process: 1) }
+  }
+
+  var problems: [String: String] {
+    Dictionary(uniqueKeysWithValues: driver.scheduler.impairedNodes.map { ($0.name, $0.problem) })
+  }
+
+  func counts(_ batch: UUIDv7) -> TaskCounts? { driver.ended[batch]?.counts }
+
+  func attempts(on node: String, of batch: UUIDv7) -> [Attempt] {
+    attempts.filter { $0.node == node && $0.batch == batch }
+  }
+
+  mutating func start(_ name: String, process: UInt64) {
+    var report = driver.gatedReport(name, workers: ["w": slots, "v": slots])
+    report.process = process
+    driver.take(.node(report))
+  }
+
+  mutating func breakNodes(_ names: String..., with broken: Run = .failing()) {
+    run = { names.contains($0.node) ? broken : .good }
+  }
+
+  mutating func submit(_ count: Int, type: String = "w", attempts: Int = 1, hasKeys: Bool = false) -> UUIDv7 {
+    driver.batch { table in
+      for index in 0..<count {
+        let key = hasKeys ? TaskKey("key\(index)".utf8) : nil
+        table.append(TaskTraits(NodeConstraint(type: type), key: key), attempts: attempts, repeatable: attempts > 1)
+      }
+    }
+  }
+
+  @discardableResult
+  mutating func complete(_ count: Int, type: String = "w", attempts: Int = 1, hasKeys: Bool = false) -> UUIDv7 {
+    let batch = submit(count, type: type, attempts: attempts, hasKeys: hasKeys)
+    finish(batch)
+    return batch
+  }
+
+  mutating func finish(_ batch: UUIDv7) { for _ in 0..<100_000 where driver.ended[batch] == nil { step() } }
+
+  mutating func pass(_ duration: Duration) {
+    let end = driver.now + duration
+    while driver.now < end { step(until: end) }
+  }
+
+  /// Every message takes a step, which is at least a millisecond.
+  private mutating func step(until limit: Instant = .distantFuture) {
+    let hasMessages = !driver.fetched.isEmpty || driver.open.contains { !known.contains($0.id) }
+    let next = min(work.values.joined().map(\.endsAt).min() ?? limit, driver.wakeAt ?? limit, nextReport, limit)
+    driver.pass(hasMessages ? .milliseconds(1) : max(.milliseconds(1), next - driver.now))
+    let (shards, recalls) = (driver.open, exchange(&driver.fetched, with: [:]))
+    for shard in shards where !known.contains(shard.id) {
+      work[shard.node, default: []] += shard.entries.map { Work(shard: shard, index: Int($0.index)) }
+    }
+    var ends: [ShardID: [AttemptEnd]] = [:]
+    for node in work.keys.sorted() { advance(node, recalls, &ends) }
+    for shard in shards { report(shard, ends[shard.id] ?? []) }
+    // A real node's report wakes the scheduler each second.
+    guard driver.now >= nextReport else { return }
+    nextReport = driver.now + .seconds(1)
+    driver.take(.wake)
+  }
+
+  private mutating func advance(_ node: String, _ recalls: [ShardID: [Int]], _ ends: inout [ShardID: [AttemptEnd]]) {
+    var left: [Work] = []
+    for var one in work[node] ?? [] {
+      if let run = one.run, one.endsAt <= driver.now {
+        let outcome = run.error.map(AttemptEnd.Outcome.error) ?? .ok([])
+        let end = AttemptEnd(index: one.index, outcome: outcome, durationMilliseconds: run.duration.inMilliseconds)
+        ends[one.shard.id, default: []].append(end)
+      } else if one.run == nil, recalls[one.shard.id]?.contains(one.index) == true {
+        let error = AttemptError(code: .rejected, json: [], isRetryable: true, mayHaveActed: false, hasBegun: false)
+        ends[one.shard.id, default: []].append(AttemptEnd(index: one.index, outcome: .error(error)))
+      } else {
+        if one.run == nil, left.count < slots {
+          let attempt = Attempt(node: node, batch: one.shard.batch, index: one.index, at: driver.now)
+          attempts.append(attempt)
+          one.run = run(attempt)
+          one.endsAt = driver.now + one.run!.duration
+        }
+        left.append(one)
+      }
+    }
+    work[node] = left
+  }
+
+  private mutating func report(_ shard: Shard, _ ends: [AttemptEnd]) {
+    let own = work[shard.node]?.filter { $0.shard.id == shard.id } ?? []
+    if !ends.isEmpty { driver.take(.attempts(shard.id, ends)) }
+    guard !own.isEmpty else {
+      driver.end(shard, .finished)
+      return
+    }
+    let hasStarts = own.contains { $0.run.map { $0.duration } == $0.endsAt - driver.now }
+    guard known.insert(shard.id).inserted || hasStarts else { return }
+    driver.take(.held(shard.id, own.filter { $0.run == nil }.map { HeldTask(index: $0.index) }))
+  }
+}
