@@ -118,6 +118,22 @@ struct BatchCheckerTests {
   func ejection() throws { try expect("ejection", .ejectsNobody, in: "broken-node", nodes: 3, seeds: 1...3) }
 
   @Test(
+    "suspension: a failing worker keeps its share, and a single host returns to a node where it hangs",
+    arguments: [
+      "at 3s fail a\nat 3s work 24 0.1s\nat 5s work 24 0.1s\nuntil 9s",
+      "at 3s hang a\nat 3s post 32 8/s\nat 68s post 24 8/s\nuntil 73s",
+    ])
+  func suspension(_ text: String) throws {
+    try expect("suspension", .suspendsNobody, nodes: 3, seeds: 1...5) { _ in try BatchScenario(name: "one", text: text)
+    }
+  }
+
+  @Test("suspension: the named scenario notices too")
+  func suspensionInScenario() throws {
+    try expect("suspension", .suspendsNobody, in: "broken-node", nodes: 3, seeds: 1...3)
+  }
+
+  @Test(
     "defects: retries return to a node whose requests hang, or one full store stops a batch",
     arguments: [PlantedBatchFault.hidesHangs, .namesNoStore])
   func defects(_ fault: PlantedBatchFault) throws {

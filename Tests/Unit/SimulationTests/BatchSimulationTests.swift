@@ -12,7 +12,7 @@ struct BatchSimulationTests {
 
   /// In parts, which run in parallel.
   @Test(
-    "work leaves a node that has no route, hangs or is full, and returns after a repair, on up to 200 seeds",
+    "work leaves a node that has no route, hangs, is full or fails fast, and returns once repaired, on up to 200 seeds",
     arguments: 0..<10)
   func brokenNode(part: Int) throws {
     try expectSuccess("broken-node", Seeds.of(1...20).map { (20 * part + $0, 3) })

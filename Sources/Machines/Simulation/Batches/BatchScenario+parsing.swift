@@ -62,9 +62,9 @@ extension BatchScenario {
       return Int(words[1]).flatMap { 1...BatchSimulation.tasksInBatch ~= $0 ? .submit(tasks: $0) : nil }
     case ("join", 2): return Int(words[1]).flatMap { 1...BatchSimulation.tasksInBatch ~= $0 ? .join(items: $0) : nil }
     case ("crawl", 2): return Int(words[1]).flatMap { 1...BatchSimulation.tasksInBatch ~= $0 ? .crawl(pages: $0) : nil }
-    case ("fetch", 3):
+    case ("fetch", 3), ("post", 3):
       guard let tasks = Int(words[1]), 1...BatchSimulation.tasksInBatch ~= tasks else { return nil }
-      return limit(words[2]).map { .fetch(tasks: tasks, $0) }
+      return limit(words[2]).map { words[0] == "fetch" ? .fetch(tasks: tasks, $0) : .post(tasks: tasks, $0) }
     case ("sweep", 3), ("download", 3):
       let sizes = 1...BatchSimulation.tasksInBatch
       guard let tasks = Int(words[1]), let hosts = Int(words[2]), sizes ~= tasks, sizes ~= hosts else { return nil }
@@ -125,6 +125,7 @@ extension BatchScenario {
     case "break": .defect(node, .noRoute)
     case "hang": .defect(node, .hangs)
     case "fill": .defect(node, .fullStore)
+    case "fail": .defect(node, .failsWork)
     case "repair": .defect(node, nil)
     case "suspect": .suspect(node)
     case "drain": .drain(node)

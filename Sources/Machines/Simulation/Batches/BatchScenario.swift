@@ -19,6 +19,7 @@ package struct BatchScenario: Sendable {
     case submit(tasks: Int)
     case fetch(tasks: Int, TaskLimit)
     case sweep(tasks: Int, hosts: Int)
+    case post(tasks: Int, TaskLimit)
     case download(tasks: Int, hosts: Int)
     case work(tasks: Int, each: Duration)
     case join(items: Int)
@@ -45,7 +46,7 @@ package struct BatchScenario: Sendable {
   }
 
   /// What is wrong with a node that is alive.
-  package enum Defect: Sendable { case noRoute, hangs, fullStore }
+  package enum Defect: Sendable { case noRoute, hangs, fullStore, failsWork }
 
   /// What goes wrong now and then.
   package enum Chance: String, CaseIterable, Sendable {
@@ -70,13 +71,13 @@ package struct BatchScenario: Sendable {
     (self.name, self.steps, self.end) = (name, steps, end)
   }
 
-  /// The defects in order, if they are all on one node, and nothing else happens but requests to healthy hosts.
+  /// The defects in order, if they are all on one node, and nothing else happens but healthy tasks.
   var defectsOfOneNode: [Defect]? {
     var defects: [(node: NodeReference, defect: Defect)] = []
     for step in steps {
       switch step.action {
       case .defect(let node, let defect): if let defect { defects.append((node, defect)) }
-      case .sweep, .download, .fetch: break
+      case .sweep, .download, .fetch, .post, .work: break
       default: return nil
       }
     }

@@ -26,6 +26,8 @@ extension BatchScenario {
       at 2s fetch 200 5/s,2    submits 200 HTTP tasks with this limit per host; some have redirects or
                                several steps
       at 2s sweep 60 20        submits 60 GETs and POSTs for 20 new hosts, with the defaults of `run`
+      at 2s post 60 8/s        submits 60 POSTs with this limit for one host, whose home is a defective
+                               node if there is one
       at 2s download 60 20     submits 60 downloads from 20 new hosts, with one attempt each
       at 2s work 60 20s        submits 60 repeatable tasks that take 20 s each
       at 2s pause 0            pauses the first batch, until `resume 0`
@@ -42,6 +44,7 @@ extension BatchScenario {
       at 5s break a            a node cannot connect to any host, until `repair a`
       at 5s hang a             a node's requests time out after they are sent, until `repair a`
       at 5s fill a             a node's store is full, until `repair a`
+      at 5s fail a             a node fails at once each task that makes no request, until `repair a`
       at 5s suspect a          a node sends no gossip for 2 to 4 s
       at 5s drain a            a node finishes its tasks, then leaves
       at 5s kill               kills the coordinator, until `start`; `kill 1` kills the second one

@@ -104,7 +104,10 @@ extension BatchWorld {
 
   private mutating func tell(_ story: DispatchMachine.Story) {
     if case .ejected(let node) = story { trace.line(now, "\(node.name) is ejected") }
-    if case .impaired(let node) = story { trace.line(now, "\(node.name) is impaired") }
+    if case .impaired(let node) = story {
+      trace.line(now, "\(node.name) is impaired")
+      checkers.suspension.named(node.name, at: now)
+    }
     if case .restored(let node) = story { trace.line(now, "\(node) is restored") }
     guard case .over(let shard, let end, _) = story else { return }
     checkers.idleness.shardEnded(at: now)

@@ -18,6 +18,7 @@ extension BatchWorld {
       submit(Workload.batch(batches.count, upTo: tasks, poison: chance(.poison), using: &generator))
     case .fetch(let tasks, let limit): submit(Workload.fetch(batches.count, tasks, limit, using: &generator))
     case .sweep(let tasks, let hosts): submit(Workload.sweep(batches.count, tasks, hosts: hosts, using: &generator))
+    case .post(let tasks, let limit): submit(Workload.post(batches.count, tasks, limit, to: hostOfDefectiveNode))
     case .download(let tasks, let hosts):
       submit(Workload.sweep(batches.count, tasks, hosts: hosts, saves: true, using: &generator))
     case .work(let tasks, let each):
@@ -57,6 +58,17 @@ extension BatchWorld {
       startCoordinator()
     case .full(let isFull): for seat in seats.indices { seats[seat].disk.isFull = isFull }
     }
+  }
+
+  /// The same for as long as that node is defective. No other workload has it.
+  private var hostOfDefectiveNode: UInt32 {
+    let candidates = UInt32(100)..<1_000
+    let found = candidates.first { host in
+      let key = TaskKey(VirtualTask.name(ofHost: host).utf8)
+      let ranks = workers.map { key.rank(ofNodeWithSeed: TaskKey($0.name.utf8).hash) }
+      return zip(workers, ranks).max { $0.1 < $1.1 }?.0.defect != nil
+    }
+    return found ?? candidates.lowerBound
   }
 
   private mutating func observeOutages() {

@@ -105,6 +105,7 @@ struct BatchWorld {
     checkers.take(seats.count)
     checkers.ejection.watch(scenario, nodes: nodes)
     checkers.defects.watch(scenario, nodes: nodes)
+    checkers.suspension.watch(scenario, nodes: nodes)
     checkers.throughput.watch(scenario)
     checkers.repeats.watch(scenario)
     drawable = (1..<max(nodes, 2)).map { $0 % nodes }.shuffled(using: &generator)

@@ -94,7 +94,9 @@ extension BatchScenario {
       "at 3s sweep 40 1\nat 3.1s break a\nat 3.2s sweep 30 1\nat 4s sweep 60 30\nat 8s sweep 60 60\n"
         + "at 11s sweep 30 30\nat 12s repair a\nat 45s sweep 20 1\nat 47s sweep 60 60\n"
         + "at 50s sweep 40 1\nat 50.05s hang a\nat 50.1s fetch 12 10/s,2\nat 50.5s sweep 30 15\n"
-        + "at 60s fill a\nat 60s download 30 15\nat 62s download 12 12\nuntil 64s"
+        + "at 60s fill a\nat 60s download 30 15\nat 62s download 12 12\nat 66s repair a\nat 68s sweep 9 9\n"
+        + "at 70s hang a\nat 70s post 32 8/s\nat 78s fail a\nat 78s work 24 0.1s\nat 80s work 24 0.1s\n"
+        + "at 84s repair a\nat 90s work 12 0.1s\nat 135s hang a\nat 135s post 24 8/s\nuntil 140s"
     ),
     (
       "star",

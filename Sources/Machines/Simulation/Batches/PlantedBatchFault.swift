@@ -60,6 +60,8 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case forgetsHandovers
   /// The scheduler moves single hosts from a broken node, but never ejects it.
   case ejectsNobody
+  /// The scheduler moves single hosts from a node whose requests hang, but suspends no node.
+  case suspendsNobody
   /// A request that hangs ends with an error that is no evidence, so its host stays.
   case hidesHangs
   /// A node does not say which store has failed, so the batch pauses.

@@ -105,7 +105,7 @@ final class VirtualCoordinator {
 
   init(life: Int, at now: Instant, clock: VirtualClock, seed: UInt64, fault: PlantedBatchFault?) {
     (self.life, beganAt, self.clock) = (life, now, clock)
-    machine = DispatchMachine(seed: seed, ejectsNodes: fault != .ejectsNobody)
+    machine = DispatchMachine(seed: seed, ejectsNodes: fault != .ejectsNobody, suspendsNodes: fault != .suspendsNobody)
     broker = VirtualBroker(life: life)
     // Small enough for simulated batches to reach them.
     var limits = JournalMachine.Limits()

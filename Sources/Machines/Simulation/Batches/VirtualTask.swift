@@ -176,6 +176,14 @@ struct Workload {
     return VirtualBatch(number: number, tasks: tasks, first: count)
   }
 
+  /// The POSTs of a queue that has only one API.
+  static func post(_ number: Int, _ count: Int, _ limit: TaskLimit, to host: UInt32) -> VirtualBatch {
+    let task = VirtualTask(
+      type: "echo", key: VirtualTask.name(ofHost: host), limit: limit, attempts: 3, isRepeatable: false, priority: 0,
+      route: [host], delay: 0, deadline: 0, site: nil, temper: .good, duration: .milliseconds(10))
+    return VirtualBatch(number: number, tasks: Array(repeating: task, count: count), first: count)
+  }
+
   /// Equal tasks that need only a slot.
   static func work(
     _ number: Int, _ count: Int, each duration: Duration, poison: Double, using generator: inout SplitMix64

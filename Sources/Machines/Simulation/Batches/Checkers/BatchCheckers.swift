@@ -28,6 +28,7 @@ struct BatchCheckers {
   var growth = GrowthChecker()
   var ejection = EjectionChecker()
   var defects = DefectChecker()
+  var suspension = SuspensionChecker()
   var throughput = ThroughputChecker()
   /// Of each coordinator: what its readers see, and whether it keeps its limits. `present` is the one that it is about.
   private var ofSeats: [(readers: ReaderChecker, limits: LimitChecker)] = []
@@ -52,7 +53,7 @@ struct BatchCheckers {
       && losses.failures.isEmpty && wishes.failures.isEmpty && takeovers.failures.isEmpty && pools.failures.isEmpty
       && pauses.failures.isEmpty && attempts.failures.isEmpty && retryAfters.failures.isEmpty
       && arrivals.failures.isEmpty && grace.failures.isEmpty && growth.failures.isEmpty && ejection.failures.isEmpty
-      && defects.failures.isEmpty && throughput.failures.isEmpty
+      && defects.failures.isEmpty && suspension.failures.isEmpty && throughput.failures.isEmpty
       && ofSeats.allSatisfy { $0.readers.failures.isEmpty && $0.limits.failures.isEmpty })
   }
 
@@ -61,7 +62,7 @@ struct BatchCheckers {
       + ofSeats.flatMap(\.limits.failures) + liveness.failures + idleness.failures + quarantine.failures
       + fairness.failures + losses.failures + wishes.failures + takeovers.failures + pools.failures
       + pauses.failures + attempts.failures + retryAfters.failures + arrivals.failures + grace.failures
-      + growth.failures + ejection.failures + defects.failures + throughput.failures
+      + growth.failures + ejection.failures + defects.failures + suspension.failures + throughput.failures
   }
 }
 

@@ -1,8 +1,9 @@
 import Batch
 import Clockwork
 
-/// While only one node of several has a defect, no batch stops, and no task fails but a POST whose request hung. A node
-/// with a full store gets each download at most once, and none for a minute. It sees only attempts and results.
+/// While only one node of several has a defect, no batch stops, and no task fails but a POST whose request hung, or
+/// work that the failing worker got. A node with a full store gets each download at most once, and none for a minute.
+/// It sees only attempts and results.
 struct DefectChecker {
   /// The coordinator has heard of a failure after this time.
   private static let notice = Duration.seconds(1)
@@ -10,7 +11,8 @@ struct DefectChecker {
 
   private(set) var failures: [Finding] = []
   private var isWatching = false
-  private var hung: Set<BatchTask> = []
+  /// Tasks that the defect has ended, because they have no further attempt.
+  private var spoiled: Set<BatchTask> = []
   private var unsaved: Set<BatchTask> = []
   private var storeFailedAt: Instant?
 
@@ -22,7 +24,9 @@ struct DefectChecker {
   mutating func began(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
     guard isWatching else { return }
     let task = BatchTask(batch: run.batch, index: run.index)
-    if worker.defect == .hangs { hung.insert(task) }
+    if run.task.route.isEmpty ? worker.defect == .failsWork : worker.defect == .hangs && !run.task.isRepeatable {
+      spoiled.insert(task)
+    }
     guard worker.defect == .fullStore, run.task.saves else { return }
     if !unsaved.insert(task).inserted { complain("\(name(task)) tries \(worker.name) twice", at: now) }
     guard let since = storeFailedAt, run.arrivedAt - since < Self.exclusion else { return storeFailedAt = now }
@@ -31,7 +35,7 @@ struct DefectChecker {
 
   mutating func ended(_ end: TaskEnd, of batch: VirtualBatch, at now: Instant) {
     let task = BatchTask(batch: batch.number, index: end.index)
-    guard isWatching, end.status != .ok, batch.tasks[end.index].isRepeatable || !hung.contains(task) else { return }
+    guard isWatching, end.status != .ok, !spoiled.contains(task) else { return }
     complain("\(name(task)) fails although other nodes work", at: now)
   }
 

@@ -25,7 +25,7 @@ struct EjectionChecker {
   }
 
   mutating func began(_ run: VirtualRun, among workers: [VirtualWorker], at now: Instant) {
-    guard isWatching else { return }
+    guard isWatching, !run.task.route.isEmpty else { return }
     guard workers[run.node].defect != .noRoute else { return fails(on: workers[run.node], at: now) }
     guard let node = brokenNode, workers[node].defect != .noRoute else { return }
     // Its next defect keeps work away too.

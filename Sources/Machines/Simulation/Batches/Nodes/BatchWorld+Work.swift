@@ -7,6 +7,7 @@ extension BatchWorld {
   private static let stragglerFactor = 30
   private static let longestAttempt = Duration.seconds(20)
   private static let timeout = Duration.seconds(1)
+  private static let quickFailure = Duration.milliseconds(1)
 
   mutating func take(_ shard: Shard, _ id: UUIDv7, on node: Int) {
     guard let batch = numbers[shard.batch] else { preconditionFailure("a shard of a batch that nobody submitted") }
@@ -55,6 +56,8 @@ extension BatchWorld {
     if happens(.straggles) { lasts = lasts * Self.stragglerFactor }
     run.serviceTime = min(lasts, max(task.duration, Self.longestAttempt)) / max(1, task.route.count)
     if case .hang = run.ending { run.serviceTime = Self.timeout }
+    if workers[node].defect == .failsWork, task.route.isEmpty { run.serviceTime = Self.quickFailure }
+    checkers.suspension.began(run, on: workers[node], at: now)
   }
 
   private mutating func ending(of task: VirtualTask, on node: Int) -> VirtualRun.Ending {

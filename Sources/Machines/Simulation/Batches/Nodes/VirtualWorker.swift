@@ -107,10 +107,11 @@ struct VirtualWorker {
 
   /// How its defect ends an attempt of the task; nil if it does not affect that.
   func defectEnding(of task: VirtualTask, _ fault: PlantedBatchFault?) -> VirtualRun.Ending? {
-    guard let defect, !task.route.isEmpty else { return nil }
+    guard let defect, task.route.isEmpty == (defect == .failsWork) else { return nil }
     switch defect {
     case .noRoute: return .error(.virtual(.connect, retryable: true, acts: false))
     case .hangs: return .hang(.virtual(fault == .hidesHangs ? .internal : .timeout, retryable: true, acts: true))
+    case .failsWork: return .error(.virtual(.internal, retryable: true, acts: true))
     case .fullStore:
       var error = AttemptError.virtual(.internal, retryable: true, acts: true)
       error.pausesBatch = true

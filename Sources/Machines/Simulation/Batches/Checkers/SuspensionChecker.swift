@@ -1,0 +1,81 @@
+import Clockwork
+
+/// A node whose worker only fails, or whose POSTs hang although their host responds to peers, soon gets only probes of
+/// that kind. No other node is named. It sees only attempts and problems.
+struct SuspensionChecker {
+  /// The failed attempts of one kind on the defective node, since its last good one.
+  private struct Streak {
+    var failures = 0
+    var probesOnlyFrom = Instant.distantFuture
+    var lastArrival = Instant.zero
+  }
+
+  private static let evidence = 5
+  /// The coordinator has heard of an attempt after this time.
+  private static let notice = Duration.seconds(1)
+  private static let probeInterval = Duration.milliseconds(900)
+
+  private(set) var failures: [Finding] = []
+  private var isWatching = false
+  private var defective: String?
+  private var work = Streak()
+  private var hangs = Streak()
+  private var hungHosts: Set<UInt32> = []
+  private var evidenceCompleteAt = Instant.distantFuture
+
+  mutating func watch(_ scenario: BatchScenario, nodes: Int) {
+    isWatching = scenario.defectsOfOneNode != nil && nodes > 1
+  }
+
+  /// Call it once the run has its service time.
+  mutating func began(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
+    guard isWatching else { return }
+    if worker.defect != nil { defective = worker.name }
+    guard worker.name == defective else { return beganOnPeer(run, at: now) }
+    if run.task.route.isEmpty { beganWork(run, on: worker, at: now) } else { beganRequest(run, on: worker, at: now) }
+  }
+
+  mutating func named(_ node: String, at now: Instant) {
+    if isWatching, node != defective { complain("\(node) works, and has a problem", at: now) }
+  }
+
+  private mutating func beganOnPeer(_ run: VirtualRun, at now: Instant) {
+    guard now > evidenceCompleteAt, run.task.route.first.map(hungHosts.contains) == true else { return }
+    hangs.probesOnlyFrom = min(hangs.probesOnlyFrom, now + Self.notice)
+  }
+
+  private mutating func beganWork(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
+    guard worker.defect == .failsWork, !Self.hasGoodRun(worker, withRequests: false) else { return work = Streak() }
+    work = extended(work, by: run, on: worker, at: now)
+    if work.failures == Self.evidence { work.probesOnlyFrom = now + Self.notice }
+  }
+
+  /// A gate may excuse the first hang of a GET, which then is no evidence.
+  private mutating func beganRequest(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
+    guard worker.defect == .hangs, !Self.hasGoodRun(worker, withRequests: true) else {
+      return (hangs, hungHosts, evidenceCompleteAt) = (Streak(), [], .distantFuture)
+    }
+    guard !run.task.isRepeatable else { return }
+    hangs = extended(hangs, by: run, on: worker, at: now)
+    hungHosts.insert(run.host)
+    if hangs.failures == Self.evidence { evidenceCompleteAt = now + run.serviceTime + Self.notice }
+  }
+
+  /// An attempt from before the defect still succeeds, which clears the node's record.
+  private static func hasGoodRun(_ worker: VirtualWorker, withRequests: Bool) -> Bool {
+    worker.runs.values.contains { if case .ok = $0.ending { $0.task.route.isEmpty != withRequests } else { false } }
+  }
+
+  private mutating func extended(_ streak: Streak, by run: VirtualRun, on worker: VirtualWorker, at now: Instant)
+    -> Streak
+  {
+    if streak.lastArrival >= streak.probesOnlyFrom, run.arrivedAt - streak.lastArrival < Self.probeInterval {
+      complain("\(worker.name) gets more than probes after \(streak.failures) failures", at: now)
+    }
+    return Streak(failures: streak.failures + 1, probesOnlyFrom: streak.probesOnlyFrom, lastArrival: run.arrivedAt)
+  }
+
+  private mutating func complain(_ text: String, at now: Instant) {
+    if failures.count < 3 { failures.append(Finding(checker: "suspension", text: "\(text), at \(now.text)")) }
+  }
+}
