@@ -19,7 +19,7 @@ struct Agenda: Sendable {
     case keyPaused(TaskKey, by: NodeID)
     /// The node is suspended or its store has failed, so some of its tasks now prefer other nodes.
     case demoted(NodeID)
-    case lastBatchEnded(type: String, errors: Int)
+    case lastBatchEnded(NodeConstraint, errors: Int)
   }
 
   /// The nodes that may be able to take a shard now.

@@ -340,10 +340,8 @@ struct Ledger: Sendable {
     if batches[batch].hasOnlyDeniedTasksLeft { finishDenied(in: batch) }
     guard batches[batch].hasEnded else { return }
     effects.append(.batchEnded(batches[batch].id, BatchProgress(batch, in: self)))
-    for use in batches[batch].types {
-      if let name = nodes.release(use.type) {
-        agenda.add(.lastBatchEnded(type: name, errors: batches[batch].counts.error))
-      }
+    for constraint in batches[batch].types.compactMap({ nodes.release($0.type) }) {
+      agenda.add(.lastBatchEnded(constraint, errors: batches[batch].counts.error))
     }
     batches.remove(batch)
     agenda.add(.retired(batch))

@@ -36,8 +36,6 @@ package struct Scheduler: Sendable {
   /// Copies of stragglers that were ever sent.
   package var hedgedTotal: Int { hedger.total }
 
-  var declines: [Suspension] { suspender.declines(ledger) }
-
   /// Effects are appended in the order in which they must be performed.
   package mutating func handle(_ input: consuming Input, at now: Instant, into effects: inout [Effect]) {
     swap(&effects, &ledger.effects)
@@ -144,7 +142,7 @@ package struct Scheduler: Sendable {
     for case .retired(let batch) in events {
       planner.handle(.retired(batch), &ledger)
       settlement.forget(batch)
-      suspender.forget(batch, &ledger)
+      Declines.forget(batch, &ledger)
       hedger.forget(batch)
     }
     for event in events {
@@ -154,7 +152,8 @@ package struct Scheduler: Sendable {
       case .hasSuspects(let batch): quarantine.add(batch)
       case .awaitsSilence(let shard): starts.awaitSilence(of: shard, ledger)
       case .keyPaused(let key, let node): recaller.keyPaused(key, by: node, &ledger)
-      case .lastBatchEnded(let type, let errors): suspender.lastBatchEnded(ofType: type, errors: errors, ledger)
+      case .lastBatchEnded(let constraint, let errors):
+        suspender.lastBatchEnded(with: constraint, errors: errors, ledger)
       case .demoted(let node):
         recaller.evacuate([node], &ledger)
         planner.handle(.nodesChanged(opened: false), &ledger)

@@ -139,6 +139,19 @@ import Testing
     #expect(Set(fleet.nodes(of: after)) == ["c"] && fleet.driver.scheduler.impairedNodes.isEmpty)
   }
 
+  @Test("a probe that meets a dead host does not name a node whose requests hung")
+  func deadLink() {
+    var fleet = Fleet()
+    let slow = Fleet.host(at: "c", tasks: 6)
+    fleet.breakNodes("c", with: Self.hang())
+    fleet.run(slow)
+    fleet.run(slow)
+    fleet.driver.pass(.seconds(2))
+    fleet.breakNodes("a", "b", "c")
+    let batch = fleet.run(Fleet.host(at: "a", tasks: 1), attempts: 1)
+    #expect(fleet.nodes(of: batch) == ["c"] && fleet.driver.impairments.isEmpty)
+  }
+
   @Test("a node is named for five hosts even if half of the nodes are suspended already")
   func namedWithoutSuspension() {
     var fleet = Fleet()

@@ -76,6 +76,24 @@ import Testing
     #expect(farm.counts(batch)?.ok == 60)
   }
 
+  @Test("a function that loads nowhere fails no call of one that only a single node lacks")
+  func afterUnloadableFunction() {
+    var farm = Farm()
+    farm.run = {
+      $0.index < 10 ? .declining(lacking: "numpy") : $0.node == "c" ? .declining : Farm.Run(duration: .seconds(1))
+    }
+    let batch = farm.complete(50)
+    #expect(farm.counts(batch)?.ok == 40)
+  }
+
+  @Test("two functions that load on different nodes both run")
+  func splitPackages() {
+    var farm = Farm()
+    farm.run = { ($0.index < 30) != ($0.node == "c") ? .good : .declining(lacking: $0.index < 30 ? "f" : "g") }
+    let batch = farm.complete(60)
+    #expect(farm.counts(batch)?.ok == 60)
+  }
+
   @Test("the node returns once a probe loads, however long that runs")
   func repaired() {
     var farm = Farm()

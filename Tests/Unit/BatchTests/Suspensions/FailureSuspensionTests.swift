@@ -26,6 +26,45 @@ import Testing
       farm.problems["c"]?.hasPrefix("its 'w' tasks fail, but succeed on other nodes (internal: no database).") == true)
   }
 
+  @Test("bad tasks that fail before a peer's first success do not excuse the node", arguments: 0..<10)
+  func someBadTasks(offset: Int) {
+    var farm = Farm()
+    farm.run = { $0.node == "c" || $0.index % 10 == offset ? .failing() : Farm.Run(duration: .seconds(2)) }
+    let batch = farm.complete(300)
+    #expect(farm.attempts(on: "c", of: batch).count <= 30 && Array(farm.problems.keys) == ["c"])
+  }
+
+  @Test("two broken nodes of five do not excuse each other")
+  func twoBrokenNodes() throws {
+    var farm = Farm(["a", "b", "c", "d", "e"])
+    farm.breakNodes("c", "d")
+    let batch = farm.complete(300)
+    #expect(try #require(farm.counts(batch)).error <= 40 && farm.problems.keys.sorted() == ["c", "d"])
+  }
+
+  @Test("a node that cannot run the failing tasks is no peer")
+  func pools() {
+    var farm = Farm()
+    farm.run = { $0.node == "c" ? .good : .failing(after: .milliseconds(100)) }
+    _ = farm.submit(100, pool: "y")
+    farm.finish(farm.submit(160, pool: "x"))
+    #expect(farm.driver.now < .zero + .seconds(4.2) && farm.driver.impairments.isEmpty)
+  }
+
+  @Test("a corrected job that succeeds on another node proves nothing")
+  func debugging() {
+    var farm = Farm()
+    farm.run = { _ in .failing() }
+    for _ in 0..<6 {
+      farm.pass(.seconds(1.5))
+      farm.complete(1)
+    }
+    farm.pass(.seconds(1))
+    farm.breakNodes()
+    farm.complete(1)
+    #expect(farm.attempts.map(\.node) == ["a", "a", "a", "a", "a", "a", "b"] && farm.driver.impairments.isEmpty)
+  }
+
   @Test("with retries, no task fails, because a probe is a task that has not run")
   func retries() {
     var farm = Farm()

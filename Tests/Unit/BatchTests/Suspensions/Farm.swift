@@ -17,15 +17,19 @@ struct Farm {
 
     static let good = Run()
 
-    static func failing(_ code: ErrorCode = .internal, after duration: Duration = .milliseconds(1)) -> Run {
-      let json = #"{"message":"no database\nat line 3"}"#
+    static func failing(
+      _ code: ErrorCode = .internal, after duration: Duration = .milliseconds(1), lacking: String = "database"
+    ) -> Run {
+      let json = #"{"message":"no \#(lacking)\nat line 3"}"#
       return Run(
         error: AttemptError(code: code, json: Array(json.utf8)[...], isRetryable: true, mayHaveActed: true),
         duration: duration)
     }
 
-    static var declining: Run {
-      var run = failing()
+    static let declining = declining(lacking: "database")
+
+    static func declining(lacking: String) -> Run {
+      var run = failing(lacking: lacking)
       (run.error!.mayHaveActed, run.error!.hasFailedToLoad) = (false, true)
       return run
     }
@@ -63,9 +67,10 @@ struct Farm {
     attempts.filter { $0.node == node && $0.batch == batch }
   }
 
+  /// The node `c` is in the pool `y`, and all others in `x`.
   mutating func start(_ name: String, process: UInt64) {
     var report = driver.gatedReport(name, workers: ["w": slots, "v": slots])
-    report.process = process
+    (report.process, report.tags["pool"]) = (process, name == "c" ? "y" : "x")
     driver.take(.node(report))
   }
 
@@ -73,11 +78,14 @@ struct Farm {
     run = { names.contains($0.node) ? broken : .good }
   }
 
-  mutating func submit(_ count: Int, type: String = "w", attempts: Int = 1, hasKeys: Bool = false) -> UUIDv7 {
-    driver.batch { table in
+  mutating func submit(_ count: Int, type: String = "w", attempts: Int = 1, hasKeys: Bool = false, pool: String? = nil)
+    -> UUIDv7
+  {
+    let constraint = NodeConstraint(type: type, tags: pool.map { [NodeTag(name: "pool", value: $0)] } ?? [])
+    return driver.batch { table in
       for index in 0..<count {
         let key = hasKeys ? TaskKey("key\(index)".utf8) : nil
-        table.append(TaskTraits(NodeConstraint(type: type), key: key), attempts: attempts, repeatable: attempts > 1)
+        table.append(TaskTraits(constraint, key: key), attempts: attempts, repeatable: attempts > 1)
       }
     }
   }

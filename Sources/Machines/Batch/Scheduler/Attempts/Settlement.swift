@@ -73,7 +73,7 @@ struct Settlement: Sendable {
         storeDetours.recordFailure(of: store, error, on: node, &ledger)
       }
       if ledger.batches[batch].tasks[end.index].isHedged, !settleCopy(end, of: shard, &ledger) { continue }
-      if let evidence, suspender.sendsElsewhere(evidence, ledger), requeueDeclined(end, of: shard, &ledger) { continue }
+      if let evidence, Declines.sendsElsewhere(evidence, ledger), requeueDeclined(end, of: shard, &ledger) { continue }
       settle(end, ruling, of: shard, &ledger)
     }
     if attempts > 0 {

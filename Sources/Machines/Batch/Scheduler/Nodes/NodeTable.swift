@@ -127,15 +127,15 @@ struct NodeTable: Sendable {
     return type
   }
 
-  /// - Returns: the type's name, if no batch uses the type any more.
-  mutating func release(_ type: TypeID) -> String? {
+  /// - Returns: the type's constraint, if no batch uses the type any more.
+  mutating func release(_ type: TypeID) -> NodeConstraint? {
     types[type].batches -= 1
     guard types[type].batches == 0 else { return nil }
     let constraint = types[type].constraint
     for node in types[type].nodes { typesOfNode[Int(node.slot)].removeAll { $0 == type } }
     byConstraint[constraint] = nil
     types.remove(type)
-    return constraint.type
+    return constraint
   }
 
   private mutating func addType(_ constraint: NodeConstraint) -> TypeID {

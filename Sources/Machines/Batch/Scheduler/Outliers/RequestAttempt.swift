@@ -64,5 +64,5 @@ extension AttemptError {
   }
 
   /// A body that breaks off is no hang: its node may have a partial download that the retry can resume.
-  fileprivate var isHang: Bool { hasBegun && mayHaveActed && !hadResponse && (code == .timeout || code == .lost) }
+  var isHang: Bool { hasBegun && mayHaveActed && !hadResponse && (code == .timeout || code == .lost) }
 }

@@ -22,7 +22,7 @@ enum Prober {
       guard let ref = lane(for: suspension, &queues, ledger) else { continue }
       let shard = send(from: ref, to: suspension.node, &ledger)
       ledger.suspensions.update(suspension.node, for: suspension.scope) { $0.probeSent(shard, at: now) }
-      Suspender.watch(suspension.node, for: suspension.scope, startedAt: now, &ledger)
+      SuspensionControl.watch(suspension.node, for: suspension.scope, startedAt: now, &ledger)
     }
   }
 

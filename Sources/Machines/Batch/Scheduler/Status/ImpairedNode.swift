@@ -10,7 +10,7 @@ package struct ImpairedNode: Sendable {
   package let codes: [ErrorCode]
 
   init(_ node: NodeID, _ ledger: borrowing Ledger) {
-    let proven = ledger.suspensions.all { $0.node == node && ledger.suspensions.isProven($0) }
+    let proven = ledger.suspensions.all { $0.node == node && $0.isProven }
     let stores = ledger.failedStores.active(on: node, at: ledger.now).map {
       "the store '\($0.store)' failed: \($0.message). Downloads avoid this node for a minute after each failure"
     }
@@ -23,16 +23,17 @@ package struct ImpairedNode: Sendable {
     codes = proven.compactMap(\.failure.code)
   }
 
+  private static let restoration =
+    "After the repair, restart it, or let the next probe task restore it, which may take five minutes"
+
   private static func problem(withFailures suspension: Suspension) -> String {
     "its '\(suspension.scope.typeName)' tasks fail, but succeed on other nodes (\(suspension.failure.cause)). Check "
-      + "what they need on this machine. It is suspended for those without a key, until a probe task succeeds or it "
-      + "restarts"
+      + "what they need on this machine. It is suspended for that type, except for tasks with a key. \(restoration)"
   }
 
   private static func problem(withHangs hangs: FailureSummary, isSuspended: Bool) -> String {
     "requests get no response, but their hosts respond to other nodes (\(hangs.cause)). Check the node's firewall, "
       + "proxy and name resolution"
-      + (isSuspended
-        ? ". It is suspended for 'http' tasks, until a probe task succeeds or it restarts" : ", or drain it")
+      + (isSuspended ? ". It is suspended for 'http' tasks. \(restoration)" : ", or drain it")
   }
 }

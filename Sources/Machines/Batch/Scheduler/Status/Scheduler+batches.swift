@@ -125,9 +125,10 @@ extension Scheduler {
     ledger.nodes.ids.lazy.map { ImpairedNode($0, ledger) }.filter { !$0.problem.isEmpty }
   }
 
-  /// By node, a warning about the shipped programs of running batches that it cannot load.
+  /// By node, a warning about the shipped programs of running batches that it cannot load, while other nodes may.
   package var declinedPrograms: [String: String] {
-    Dictionary(grouping: declines) { ledger.nodes[$0.node].name }.compactMapValues { declines in
+    let declines = ledger.suspensions.all { $0.scope.batch != nil && !ledger.suspensions.isUnanimous($0.scope) }
+    return Dictionary(grouping: declines) { ledger.nodes[$0.node].name }.compactMapValues { declines in
       guard let first = declines.first, let batch = first.scope.batch else { return nil }
       let others = declines.count > 1 ? " and of \(declines.count - 1) more" : ""
       return "it cannot load the Python program of batch \(ledger.batches[batch].id.text)\(others) "

@@ -1,6 +1,7 @@
 import Clockwork
 
-/// The recent outcomes of one task type on each node, to compare a node's streak of failures with its peers.
+/// The recent outcomes of one task type on each node that may run it, to compare a node's streak of failures with its
+/// peers.
 struct FailureRates: Sendable {
   /// A node's failures since its last success.
   struct Streak: Sendable {
@@ -16,10 +17,11 @@ struct FailureRates: Sendable {
     private var count = 0
     private(set) var streak = Streak()
 
-    /// A long streak shows that the tasks have changed, so it replaces the outcomes before it.
-    var tally: (failures: Int, outcomes: Int) {
-      guard streak.length >= SuspensionLimits.failuresToSuspend else { return (failures.nonzeroBitCount, count) }
-      return (min(streak.length, count), min(streak.length, count))
+    /// In `parts`. A long streak shows that the tasks have changed, so it outweighs the outcomes before it. The first
+    /// failures do not count as all there are, because successes come later.
+    var rate: Int {
+      let least = SuspensionLimits.failuresToSuspend
+      return streak.length >= least ? parts : failures.nonzeroBitCount * parts / max(count, least)
     }
 
     mutating func append(isFailure: Bool, _ streak: Streak) {
@@ -28,48 +30,50 @@ struct FailureRates: Sendable {
     }
   }
 
-  private var histories: [NodeID: History] = [:]
-  /// The sums of the tallies.
-  private var failures = 0
-  private var outcomes = 0
+  /// Rates are integers, so that their sum does not drift.
+  private static let parts = 1 << 20
 
-  var isEmpty: Bool { histories.isEmpty }
+  private var histories: [NodeID: History] = [:]
+  private var sumOfRates = 0
+
+  var hasStreak: Bool { histories.values.contains { $0.streak.length > 0 } }
 
   func streak(of node: NodeID) -> Streak { histories[node]?.streak ?? Streak() }
 
-  /// Zero without outcomes, because failures come sooner than successes.
-  func rate(ofPeersOf node: NodeID) -> Double {
-    let own = histories[node]?.tally ?? (failures: 0, outcomes: 0)
-    return Double(failures - own.failures) / Double(max(1, outcomes - own.outcomes))
+  /// Each peer weighs the same, or a second broken node would outweigh all others with its quick failures.
+  ///
+  /// - Parameter busyPeers: how many peers run such tasks. The rate of one without outcomes is zero.
+  func rate(ofPeersOf node: NodeID, busyPeers: Int) -> Double {
+    let own = histories[node]
+    let peers = max(1, busyPeers, histories.count - (own == nil ? 0 : 1))
+    return Double(sumOfRates - (own?.rate ?? 0)) / Double(peers * Self.parts)
   }
 
   /// Whether the peers' failure rate cannot explain the node's streak.
-  func blames(_ node: NodeID) -> Bool {
+  func blames(_ node: NodeID, busyPeers: Int) -> Bool {
     let length = streak(of: node).length
     guard length >= SuspensionLimits.failuresToSuspend else { return false }
-    return Self.power(rate(ofPeersOf: node), length) < SuspensionLimits.chanceOfStreak
+    return Self.power(rate(ofPeersOf: node, busyPeers: busyPeers), length) < SuspensionLimits.chanceOfStreak
   }
 
-  mutating func recordSuccess(on node: NodeID) { update(node) { $0.append(isFailure: false, Streak()) } }
+  mutating func recordSuccess(on node: NodeID) { append(isFailure: false, Streak(), to: node) }
+
+  mutating func endStreak(of node: NodeID) { if streak(of: node).length > 0 { recordSuccess(on: node) } }
 
   mutating func recordFailure(on node: NodeID, dispatchedAt: Instant, lasting duration: Duration) {
     let old = streak(of: node)
     let new = Streak(length: old.length + 1, since: min(old.since, dispatchedAt), longest: max(old.longest, duration))
-    update(node) { $0.append(isFailure: true, new) }
+    append(isFailure: true, new, to: node)
   }
 
-  mutating func remove(_ node: NodeID) {
-    update(node) { $0 = History() }
-    histories[node] = nil
-  }
+  mutating func remove(_ node: NodeID) { sumOfRates -= histories.removeValue(forKey: node)?.rate ?? 0 }
 
-  private mutating func update(_ node: NodeID, _ change: (inout History) -> Void) {
+  private mutating func append(isFailure: Bool, _ streak: Streak, to node: NodeID) {
     var history = histories[node] ?? History()
-    let before = history.tally
-    change(&history)
+    sumOfRates -= history.rate
+    history.append(isFailure: isFailure, streak)
+    sumOfRates += history.rate
     histories[node] = history
-    failures += history.tally.failures - before.failures
-    outcomes += history.tally.outcomes - before.outcomes
   }
 
   private static func power(_ base: Double, _ exponent: Int) -> Double {

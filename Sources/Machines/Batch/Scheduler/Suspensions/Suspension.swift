@@ -5,6 +5,8 @@ import Messages
 struct Suspension: Sendable {
   let node: NodeID
   let scope: SuspensionScope
+  /// The type and tags of the tasks that failed. Only the nodes that meet it are peers.
+  let constraint: NodeConstraint
   /// Tasks that started before this may have found the node still working.
   let watchedSince: Instant
   private(set) var failure: FailureSummary
@@ -12,13 +14,19 @@ struct Suspension: Sendable {
   /// The latest probe, which may have ended.
   private(set) var probe: ShardID?
   private var delay = SuspensionLimits.firstProbeDelay
-  private(set) var hasFailedProbe = false
+  private var probeFailedAt: Instant?
+  private var hasPeerSuccess = false
+  /// Whether a probe has failed while a peer succeeded, so that the node may be named.
+  private(set) var isProven = false
   /// When the node's running tasks are next examined.
   var reviewAt: Instant?
 
-  init(of node: NodeID, for scope: SuspensionScope, _ failure: FailureSummary, watchedSince: Instant, at now: Instant) {
+  init(
+    of node: NodeID, for scope: SuspensionScope, among constraint: NodeConstraint, _ failure: FailureSummary,
+    watchedSince: Instant, at now: Instant
+  ) {
     (self.node, self.scope, self.failure, self.watchedSince) = (node, scope, failure, watchedSince)
-    nextProbe = now + SuspensionLimits.firstProbeDelay
+    (self.constraint, nextProbe) = (constraint, now + SuspensionLimits.firstProbeDelay)
   }
 
   /// A task that runs for so long has got further than the failures did.
@@ -54,26 +62,38 @@ struct Suspension: Sendable {
     (probe, nextProbe) = (shard, now + SuspensionLimits.firstProbeDelay)
   }
 
-  /// - Parameter isConclusive: false if another task still runs on the node, and may succeed.
-  mutating func probeFailed(with error: AttemptError, isConclusive: Bool, at now: Instant) {
+  /// - Parameter isConclusive: false if the failure is of another kind, or a task that still runs there may succeed.
+  /// - Returns: whether this proves the suspension.
+  mutating func probeFailed(isConclusive: Bool, at now: Instant) -> Bool {
     delay = min(delay * 2, SuspensionLimits.longestProbeDelay)
-    (nextProbe, hasFailedProbe) = (now + delay, hasFailedProbe || isConclusive)
-    failure.describe(error)
+    nextProbe = now + delay
+    guard isConclusive else { return false }
+    probeFailedAt = now
+    return hasPeerSuccess && prove()
   }
 
-  mutating func recordFailure(lasting duration: Duration) { failure.extend(to: duration) }
+  /// A task that was dispatched after the probe had failed may belong to a corrected job.
+  ///
+  /// - Returns: whether this proves the suspension.
+  mutating func peerSucceeded(dispatchedAt: Instant) -> Bool {
+    hasPeerSuccess = true
+    return probeFailedAt.map { dispatchedAt <= $0 } == true && prove()
+  }
+
+  mutating func recordFailure(_ error: AttemptError, lasting duration: Duration) {
+    failure = FailureSummary(error, longest: max(failure.longest, duration))
+  }
+
+  private mutating func prove() -> Bool { !exchange(&isProven, with: true) }
 }
 
 /// The part of a node's failures that a suspension keeps.
 struct FailureSummary: Sendable {
-  private(set) var code: ErrorCode?
+  let code: ErrorCode?
   /// See `AttemptError.cause`.
-  private(set) var cause: String
-  private(set) var longest: Duration
+  let cause: String
+  let longest: Duration
 
   init(_ error: AttemptError, longest: Duration) { (code, cause, self.longest) = (error.code, error.cause, longest) }
 
-  fileprivate mutating func describe(_ error: AttemptError) { (code, cause) = (error.code, error.cause) }
-
-  fileprivate mutating func extend(to duration: Duration) { longest = max(longest, duration) }
 }

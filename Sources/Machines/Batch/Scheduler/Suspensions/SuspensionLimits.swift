@@ -7,6 +7,9 @@ enum SuspensionLimits {
   /// From this failure rate of its peers, a node's failures count toward the average duration of its tasks.
   static let commonFailureRate = 0.5
 
+  /// Beyond so many, the failure rates of a type and its tags end with their last batch.
+  static let failureRatesKept = 1_024
+
   static let firstProbeDelay: Duration = .seconds(1)
   static let longestProbeDelay: Duration = .seconds(300)
   /// A task that runs so much longer than twice the longest failure counts as a success.

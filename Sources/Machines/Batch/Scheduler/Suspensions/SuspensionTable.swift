@@ -1,6 +1,7 @@
 import Clockwork
 
-/// The suspensions in force. It makes no decisions: `Suspender` writes it, and placement reads it.
+/// The suspensions in force. It makes no decisions: `Suspender` and `Declines` write it, and placement
+/// reads it.
 struct SuspensionTable: Sendable {
   private struct Entry: Sendable {
     var suspension: Suspension
@@ -10,8 +11,8 @@ struct SuspensionTable: Sendable {
 
   /// None is empty.
   private var groups: [SuspensionScope: [NodeID: Entry]] = [:]
-  /// For each scope, the number of the latest suspension since whose start a peer has succeeded.
-  private var witnessed: [SuspensionScope: Int] = [:]
+  /// Programs that every node has declined.
+  private var unanimous: Set<SuspensionScope> = []
   private var lastNumber = 0
   /// Suspensions of a `program`.
   private(set) var declines = 0
@@ -29,6 +30,8 @@ struct SuspensionTable: Sendable {
     return contains(node, for: scope) ? scope : nil
   }
 
+  func isUnanimous(_ program: SuspensionScope) -> Bool { unanimous.contains(program) }
+
   func count(for scope: SuspensionScope) -> Int { groups[scope]?.count ?? 0 }
 
   /// The oldest first.
@@ -39,39 +42,31 @@ struct SuspensionTable: Sendable {
   /// The oldest first.
   func all(for scope: SuspensionScope) -> [Suspension] { groups[scope].map { Self.sorted($0.values) } ?? [] }
 
-  /// Whether the node may be named.
-  func isProven(_ suspension: Suspension) -> Bool { suspension.hasFailedProbe && hasPeerSuccess(since: suspension) }
-
-  func hasPeerSuccess(since suspension: Suspension) -> Bool {
-    guard let entry = groups[suspension.scope]?[suspension.node] else { return false }
-    return entry.number <= witnessed[suspension.scope] ?? 0
-  }
-
   mutating func insert(_ suspension: Suspension) {
     lastNumber += 1
     groups[suspension.scope, default: [:]][suspension.node] = Entry(suspension: suspension, number: lastNumber)
     if suspension.scope.batch != nil { declines += 1 }
   }
 
-  mutating func update(_ node: NodeID, for scope: SuspensionScope, _ change: (inout Suspension) -> Void) {
-    guard var suspension = self[scope, node] else { return }
-    change(&suspension)
-    groups[scope]?[node]?.suspension = suspension
+  /// Nil if the node is not suspended.
+  @discardableResult
+  mutating func update<Value>(_ node: NodeID, for scope: SuspensionScope, _ change: (inout Suspension) -> Value)
+    -> Value?
+  {
+    guard var suspension = self[scope, node] else { return nil }
+    defer { groups[scope]?[node]?.suspension = suspension }
+    return change(&suspension)
+  }
+
+  mutating func setUnanimous(_ isUnanimous: Bool, for program: SuspensionScope) {
+    if isUnanimous { unanimous.insert(program) } else { unanimous.remove(program) }
   }
 
   mutating func remove(_ node: NodeID, for scope: SuspensionScope) {
     guard groups[scope]?.removeValue(forKey: node) != nil else { return }
     if scope.batch != nil { declines -= 1 }
-    if groups[scope]?.isEmpty == true { (groups[scope], witnessed[scope]) = (nil, nil) }
-  }
-
-  /// Records the success of a node that is not suspended.
-  ///
-  /// - Returns: the suspensions that this proves.
-  mutating func recordPeerSuccess(in scope: SuspensionScope) -> [Suspension] {
-    guard let group = groups[scope], case let earlier = witnessed[scope] ?? 0, earlier < lastNumber else { return [] }
-    witnessed[scope] = lastNumber
-    return Self.sorted(group.values.filter { $0.number > earlier && $0.suspension.hasFailedProbe })
+    unanimous.remove(scope)
+    if groups[scope]?.isEmpty == true { groups[scope] = nil }
   }
 
   private static func sorted(_ entries: some Sequence<Entry>) -> [Suspension] {

@@ -18,6 +18,8 @@ struct TypedAttempt: Sendable {
   let type: TypeID
   /// `http` or a `type`.
   let scope: SuspensionScope
+  /// Defines the node's peers.
+  let constraint: NodeConstraint
   let outcome: Outcome
   let duration: Duration
 
@@ -28,8 +30,15 @@ struct TypedAttempt: Sendable {
     guard end.isComplete, let scope = SuspensionScope(of: type, ledger.target(of: end.index, in: batch), ledger.nodes)
     else { return nil }
     (self.shard, node, self.scope) = (shard, ledger.shards[shard].node, scope)
+    constraint = scope == .http ? .anyHTTP : ledger.nodes[type].constraint
     duration = Duration(secondsClamped: end.durationMilliseconds / 1e3)
     outcome = if case .error(let error) = end.outcome { Self.outcome(of: error, in: scope) } else { .success }
+  }
+
+  /// How many other nodes may be running tasks of its batch.
+  func busyPeers(_ ledger: borrowing Ledger) -> Int {
+    let elsewhere = ledger.batches[ledger.shards[shard].batch].counts.running - ledger.nodes[node].outstanding - 1
+    return min(ledger.nodes[type].nodes.count - 1, elsewhere)
   }
 
   private static func outcome(of error: AttemptError, in scope: SuspensionScope) -> Outcome {
@@ -38,4 +47,9 @@ struct TypedAttempt: Sendable {
     let isOfTask = error.code == .badArguments || error.code == .tooLarge || error.code == .assertion
     return isOfTask || error.isOfWorkerAlone || error.pausesBatch ? .neither : .failure(error)
   }
+}
+
+extension NodeConstraint {
+  /// Requests are compared by their hosts, whatever tags they need.
+  static let anyHTTP = NodeConstraint(type: "http")
 }

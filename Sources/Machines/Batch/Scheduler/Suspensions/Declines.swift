@@ -1,0 +1,69 @@
+import Clockwork
+import Messages
+
+/// Keeps a batch off the nodes that cannot load its shipped program. All programs share one task type, so the
+/// suspension covers only that batch.
+enum Declines {
+  /// Whether the attempt was declined, and another node may load its program.
+  static func sendsElsewhere(_ attempt: TypedAttempt, _ ledger: borrowing Ledger) -> Bool {
+    guard case .decline = attempt.outcome, let program = program(of: attempt, ledger),
+      mayRecord(attempt.node, for: program, ledger)
+    else { return false }
+    return ledger.nodes[attempt.type].nodes.contains {
+      $0 != attempt.node && ledger.nodes[$0].report.availability != .draining
+        && !ledger.suspensions.contains($0, for: program)
+    }
+  }
+
+  static func record(_ attempt: TypedAttempt, _ error: AttemptError, _ ledger: inout Ledger) {
+    let (node, failure) = (attempt.node, FailureSummary(error, longest: attempt.duration))
+    guard let program = program(of: attempt, ledger), ledger.nodes[attempt.type].nodes.count > 1,
+      mayRecord(node, for: program, ledger)
+    else { return }
+    if ledger.suspensions.contains(node, for: program) {
+      SuspensionControl.extend(program, by: attempt, error, &ledger)
+    } else {
+      let suspension = Suspension(
+        of: node, for: program, among: attempt.constraint, failure, watchedSince: ledger.now, at: ledger.now)
+      SuspensionControl.begin(suspension, &ledger)
+    }
+    if !sendsElsewhere(attempt, ledger) {
+      // A node that gave another cause may have declined another function of the batch.
+      for peer in ledger.suspensions.all(for: program) where peer.failure.cause != failure.cause {
+        SuspensionControl.end(of: peer.node, for: program, &ledger)
+      }
+    }
+    ledger.suspensions.setUnanimous(!sendsElsewhere(attempt, ledger), for: program)
+  }
+
+  /// A batch may have several functions, so a task that was dispatched before the decline restores nothing: the
+  /// declined one would return at once. If all nodes have declined, their tasks were at fault.
+  static func recordLoad(_ attempt: TypedAttempt, _ ledger: inout Ledger) {
+    guard let program = program(of: attempt, ledger) else { return }
+    if ledger.suspensions.isUnanimous(program) {
+      for suspension in ledger.suspensions.all(for: program) {
+        SuspensionControl.end(of: suspension.node, for: program, &ledger)
+      }
+    } else if let since = ledger.suspensions[program, attempt.node]?.watchedSince,
+      ledger.shards[attempt.shard].sentAt > since
+    {
+      SuspensionControl.end(of: attempt.node, for: program, &ledger)
+    }
+  }
+
+  static func forget(_ batch: BatchID, _ ledger: inout Ledger) {
+    guard ledger.suspensions.declines > 0 else { return }
+    for suspension in ledger.suspensions.all(where: { $0.scope.batch == batch }) {
+      ledger.suspensions.remove(suspension.node, for: suspension.scope)
+    }
+  }
+
+  private static func program(of attempt: TypedAttempt, _ ledger: borrowing Ledger) -> SuspensionScope? {
+    attempt.scope.program(of: ledger.shards[attempt.shard].batch)
+  }
+
+  /// Without a record, nothing would keep the task off the node.
+  private static func mayRecord(_ node: NodeID, for program: SuspensionScope, _ ledger: borrowing Ledger) -> Bool {
+    ledger.suspensions.declines < SuspensionLimits.declinedPrograms || ledger.suspensions.contains(node, for: program)
+  }
+}
