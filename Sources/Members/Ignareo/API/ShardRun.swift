@@ -376,7 +376,8 @@ extension AttemptEnd.Outcome {
         isExcused: failure.isExcused)
       (error.isAccessDenied, error.pausesBatch) = (failure.isAccessDenied, failure.pausesBatch)
       error.failedStore = failure.failedStore
-      (error.hadResponse, error.hasFailedToLoad) = (failure.hadResponse, failure.hasFailedToLoad)
+      error.hadResponse = failure.hadResponse
+      error.hasFailedToLoad = failure.hasFailedToLoad
       self = .error(error)
     case .cancelled: self = .cancelled(mayHaveActed: startedAt != nil)
     }

@@ -107,7 +107,7 @@ struct NodeState: Sendable {
     if hasOtherWorkers { updateWorkers() }
   }
 
-  /// Whether it has reported the type, even if that is withdrawn for now.
+  /// Whether it has reported the type, including a type that is withdrawn.
   func hasType(_ type: String) -> Bool { report.taskTypes.contains(type) || withdrawnTypes.contains(type) }
 
   mutating func withdraw(_ type: String) {

@@ -17,7 +17,9 @@ struct HangStreak: Sendable {
   var isConclusive: Bool { witnesses.count >= OutlierLimits.hostsToWarn }
 
   mutating func recordHang(_ failure: AttemptError, lasting duration: Duration) {
-    (lastFailure, longest, hangs) = (failure, max(longest, duration), hangs + 1)
+    lastFailure = failure
+    longest = max(longest, duration)
+    hangs = hangs + 1
   }
 
   /// - Returns: whether this host makes the streak conclusive.

@@ -36,7 +36,9 @@ struct NodePreference {
     _ ledger: borrowing Ledger
   ) {
     let move = host.flatMap { ledger.outliers.move(of: $0, at: ledger.now) }
-    (self.type, self.batch, self.target) = (type, batch, target)
+    self.type = type
+    self.batch = batch
+    self.target = target
     avoided = move.flatMap { ledger.outliers.isEjected($0.avoided) ? nil : $0.avoided }
     trialEnd = move?.trialEnd(at: ledger.now)
     canProbe = host != nil || ledger.nodes[type].isFlow

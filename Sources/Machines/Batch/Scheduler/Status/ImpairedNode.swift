@@ -6,7 +6,7 @@ package struct ImpairedNode: Sendable {
   package let name: String
   /// What is wrong, and the fix. Empty for a healthy node.
   package let problem: String
-  /// Of the failures for which it is suspended.
+  /// The error codes of its proven suspensions.
   package let codes: [ErrorCode]
 
   init(_ node: NodeID, _ ledger: borrowing Ledger) {

@@ -26,7 +26,8 @@ struct FailureRates: Sendable {
 
     mutating func append(isFailure: Bool, _ streak: Streak) {
       failures = failures << 1 | (isFailure ? 1 : 0)
-      (count, self.streak) = (min(count + 1, UInt64.bitWidth), streak)
+      count = min(count + 1, UInt64.bitWidth)
+      self.streak = streak
     }
   }
 

@@ -25,8 +25,12 @@ struct Suspension: Sendable {
     of node: NodeID, for scope: SuspensionScope, among constraint: NodeConstraint, _ failure: FailureSummary,
     watchedSince: Instant, at now: Instant
   ) {
-    (self.node, self.scope, self.failure, self.watchedSince) = (node, scope, failure, watchedSince)
-    (self.constraint, nextProbe) = (constraint, now + SuspensionLimits.firstProbeDelay)
+    self.node = node
+    self.scope = scope
+    self.failure = failure
+    self.watchedSince = watchedSince
+    self.constraint = constraint
+    nextProbe = now + SuspensionLimits.firstProbeDelay
   }
 
   /// A task that runs for so long has got further than the failures did.
@@ -59,7 +63,8 @@ struct Suspension: Sendable {
 
   /// A probe that is refused or cancelled is no reason to back off.
   mutating func probeSent(_ shard: ShardID, at now: Instant) {
-    (probe, nextProbe) = (shard, now + SuspensionLimits.firstProbeDelay)
+    probe = shard
+    nextProbe = now + SuspensionLimits.firstProbeDelay
   }
 
   /// - Parameter isConclusive: false if the failure is of another kind, or a task that still runs there may succeed.
@@ -94,6 +99,10 @@ struct FailureSummary: Sendable {
   let cause: String
   let longest: Duration
 
-  init(_ error: AttemptError, longest: Duration) { (code, cause, self.longest) = (error.code, error.cause, longest) }
+  init(_ error: AttemptError, longest: Duration) {
+    code = error.code
+    cause = error.cause
+    self.longest = longest
+  }
 
 }

@@ -29,7 +29,9 @@ struct TypedAttempt: Sendable {
     type = ledger.batches[batch].type(of: ledger.batches[batch].tasks[end.index].lane)
     guard end.isComplete, let scope = SuspensionScope(of: type, ledger.target(of: end.index, in: batch), ledger.nodes)
     else { return nil }
-    (self.shard, node, self.scope) = (shard, ledger.shards[shard].node, scope)
+    self.shard = shard
+    node = ledger.shards[shard].node
+    self.scope = scope
     constraint = scope == .http ? .anyHTTP : ledger.nodes[type].constraint
     duration = Duration(secondsClamped: end.durationMilliseconds / 1e3)
     outcome = if case .error(let error) = end.outcome { Self.outcome(of: error, in: scope) } else { .success }
