@@ -130,7 +130,7 @@ struct BatchCheckerTests {
 
   @Test("suspension: the named scenario notices too")
   func suspensionInScenario() throws {
-    try expect("suspension", .suspendsNobody, in: "broken-node", nodes: 3, seeds: 1...3)
+    try expect("suspension", .suspendsNobody, in: "broken-node", nodes: 3)
   }
 
   @Test(
