@@ -72,7 +72,9 @@ def test_nodes_whose_firewall_admits_only_the_coordinator_keep_their_tasks(proce
     assert {result["node"] for result in done} == {f"n{number}" for number in range(8)}
 
     def accused():
-        return [node for node in client.nodes().values() if "keep suspecting" in node.get("problem", "")]
+        # n0 receives no UDP at all, which becomes a second problem at an arbitrary time.
+        others = [node for name, node in client.nodes().items() if name != "n0"]
+        return [node for node in others if "keep suspecting" in node.get("problem", "")]
 
     until(accused)
     node = accused()[0]
