@@ -37,6 +37,11 @@ enum CoordinatorLimits {
   static let deliveredBytes = 1 << 20
   static let pools = 10_000
   static let queues = 1_000
+  /// Dead letters that are read at once, and segments whose failures are copied at once without a request.
+  static let deadLetterPieceBytes = 512 << 10
+  static let segmentsCopiedAtOnce = 2
+  /// How long a request waits for the copy of one segment, or for one settlement.
+  static let deadLetterWait: Duration = .seconds(60)
   static let poolNameBytes = 64
   /// Bytes of tasks in one exchange: what is over goes in another.
   static let shardBodyBytes = 8 << 20

@@ -23,8 +23,9 @@ MEMORY_GROWTH = 32_000_000
 
 
 class Clients:
-    def __init__(self, coordinators, url):
-        self.coordinators, self.url, self.read = coordinators, url, []
+    def __init__(self, coordinators, url, requests=REQUESTS):
+        self.coordinators, self.url, self.requests = coordinators, url, requests
+        self.read, self.cursor = [], ""
 
     def call(self, path, body=None, key=None):
         """Retries at each coordinator in turn, through backpressure and outages."""
@@ -39,18 +40,18 @@ class Clients:
         return pytest.fail(f"{path}: {response}")
 
     def produce(self, first):
-        for request in range(first, REQUESTS, 2):
+        for request in range(first, self.requests, 2):
             names = [f"{request}-{index}" for index in range(PER_REQUEST)]
             tasks = [{"id": name, "args": {"url": f"{self.url}/{name}", "body": BODY}} for name in names]
             self.call("/tasks", tasks, key=str(request))
 
-    def consume(self):
-        cursor, deadline = "", time.monotonic() + TIMEOUT_S
-        while len(self.read) < REQUESTS * PER_REQUEST:
-            page = self.call(f"/results?wait=1&after={cursor}")
+    def consume(self, total=None):
+        deadline = time.monotonic() + TIMEOUT_S
+        while len(self.read) < (total or self.requests * PER_REQUEST):
+            page = self.call(f"/results?wait=1&after={self.cursor}")
             self.read += [(result["id"], result["status"]) for result in page["results"]]
-            cursor = page["cursor"]
-            self.call("/ack", {"cursor": cursor})
+            self.cursor = page["cursor"]
+            self.call("/ack", {"cursor": self.cursor})
             deadline = time.monotonic() + TIMEOUT_S if page["results"] else deadline
             assert time.monotonic() < deadline, "no more results"
 

@@ -27,12 +27,18 @@ final class TestCoordinator: @unchecked Sendable {
 
   private init(
     _ loop: EventLoop, _ folder: String, inMemory: Bool, keepBytes: Int, callbacks: CallbackRules,
-    expecting nodes: [String]?
+    expecting nodes: [String]?, recorder: CrashRecorder?
   ) throws {
     self.loop = loop
     opening = try JournalOpening(folder)
     let engine: any JournalEngine =
-      inMemory ? try MemoryEngine(on: loop) : try DurableEngine(folder: opening.folder, on: loop, log: .silent)
+      if inMemory {
+        try MemoryEngine(on: loop)
+      } else if let recorder {
+        try DurableEngine(recorder.store(in: opening.folder, on: loop), on: loop, log: .silent)
+      } else {
+        try DurableEngine(folder: opening.folder, on: loop, log: .silent)
+      }
     let keep = Retention(age: .seconds(3_600), bytes: keepBytes)
     service = CoordinatorService(
       loop: loop, journal: Journal(engine), log: .silent, keep: keep, callbacks: callbacks,
@@ -65,14 +71,15 @@ final class TestCoordinator: @unchecked Sendable {
   /// The same on a folder that may hold what an earlier coordinator left.
   static func run<Value: Sendable>(
     in folder: String, inMemory: Bool = false, journalBytes: Int = 1 << 30, callbacks: CallbackRules = CallbackRules(),
-    expecting nodes: [String]? = [],
+    expecting nodes: [String]? = [], recorder: CrashRecorder? = nil,
     _ story: @escaping @Sendable (TestCoordinator) async throws -> Value
   ) async throws -> Value {
     let loop = try EventLoop.start(name: "coordinator")
     defer { loop.stop() }
     return try await loop.spawn { () async throws -> Value in
       let coordinator = try TestCoordinator(
-        loop, folder, inMemory: inMemory, keepBytes: journalBytes, callbacks: callbacks, expecting: nodes)
+        loop, folder, inMemory: inMemory, keepBytes: journalBytes, callbacks: callbacks, expecting: nodes,
+        recorder: recorder)
       do {
         let value = try await story(coordinator)
         await coordinator.close()

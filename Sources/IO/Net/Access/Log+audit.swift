@@ -18,6 +18,8 @@ package enum AuditAction: String {
   case resumeQueue = "resume_queue"
   case changeQueue = "change_queue"
   case dropQueue = "drop_queue"
+  case retryDeadLetters = "retry_dead_letters"
+  case discardDeadLetters = "discard_dead_letters"
   case changeKeys = "change_keys"
   case drain, takeover, backup
 }

@@ -234,7 +234,7 @@ package struct Fence: Sendable {
 
   private mutating func endDoubt(_ choice: Choice) {
     nextTerm.doubt.lastBatch = nil
-    if choice.reusesItems { nextTerm.doubt.lastPool = nil }
+    if choice.reusesItems { nextTerm.doubt = DataDoubt() }
   }
 
   private mutating func requestDoubt(_ cause: BatchDoubt.Cause, into effects: inout [Effect]) {

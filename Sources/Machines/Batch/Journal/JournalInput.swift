@@ -63,7 +63,7 @@ extension JournalMachine {
     /// Another record for a batch's result log. If it does not commit, it becomes durable with the next one that does.
     case record(UUIDv7, JournalRecord, commits: Bool)
     case results(UUIDv7, ResultGroup)
-    /// Acknowledged when all results of the batch so far are durable.
+    /// Acknowledged when all results of the batch so far are durable, or all settlements of the pool.
     case barrier(UUIDv7, Request)
     /// Every task of the batch has its result.
     case batchEnded(UUIDv7, BatchProgress)

@@ -93,6 +93,8 @@ package struct JournalMachine {
       batches[id]?.append(record, into: &output)
       if commits { batches[id]?.commit(then: nil, into: &output) }
     case .results(let id, let group): update(id) { $0.add(group, into: &$1) }
+    case .barrier(let id, let request) where pools[id] != nil:
+      output.commit(LogID(id, .uses), then: .acknowledge(request))
     case .barrier(let id, let request):
       batches[id]?.commitAfterResults(then: .acknowledge(request), into: &output) ?? acknowledge(request)
     case .batchEnded(let id, let progress):

@@ -25,6 +25,8 @@ package struct PoolRecovery: Sendable {
   package private(set) var additions: [BatchManifest.Addition] = []
   /// By batch, up to which `seq` the values of its results have come.
   package private(set) var resultsThrough: [UUIDv7: Int] = [:]
+  /// The worked time at which the last of those came, if it was recorded.
+  package private(set) var resultsAddedAt: Int64?
   /// What was lost, for people; empty for nothing.
   package private(set) var damage: [String] = []
   /// Whether a batch may have taken items without a word of it being left: what lies between others that were taken
@@ -58,7 +60,9 @@ package struct PoolRecovery: Sendable {
       (count, written, promisedEnd) = (total, max(written, total), end)
       switch ItemOrigin(bytes) {
       case .call(let addition)?: additions.append(addition)
-      case .results(let batch, let seq)?: resultsThrough[batch] = seq
+      case .results(let batch, let seq, let workedAt)?:
+        resultsThrough[batch] = seq
+        resultsAddedAt = workedAt
       case nil: break
       }
     case .poolClosed?: (isClosed, promisedEnd) = (true, end)
@@ -121,6 +125,15 @@ package struct PoolRecovery: Sendable {
     let place = Int(use.item)
     if use.use == 0 { return place < count }
     return place < items.count && items[place].use == use.use && items[place].state == State.leased.rawValue
+  }
+
+  /// How the item's latest use has ended, with `failed` as `unsent`; nil if none has.
+  func end(of item: Int) -> ItemsEnd? {
+    switch item < items.count ? State(rawValue: items[item].state) : nil {
+    case .used?: .used
+    case .back?: .unsent
+    case .fresh?, .leased?, nil: nil
+    }
   }
 
   /// The pool as the machine knows it; what running batches hold of one that lends comes later.

@@ -251,16 +251,24 @@ package struct QueueChain: Sendable {
     }
   }
 
-  /// Returns up to `count` finished segments that the queue no longer needs, each of them once.
-  package mutating func release(upTo count: Int, at now: Int64) -> [UUIDv7] {
+  /// The finished segments that the queue needs for nothing but their failures, and has not released yet.
+  package func releasable(at now: Int64) -> [Segment] {
     guard let newest = segments.last?.number else { return [] }
     let firstNeeded = now - rotatedAt < limits.predecessorKept ? newest - 1 : newest
-    let indexes = (0..<firstIndex(from: firstNeeded)).lazy.filter { [segments, holds] in
-      segments[$0].end != nil && !segments[$0].isReleased && (segments[$0].isAcknowledged || !holds)
+    return segments[..<firstIndex(from: firstNeeded)].filter {
+      $0.end != nil && !$0.isReleased && ($0.isAcknowledged || !holds)
     }
-    return Array(indexes.prefix(count)).map { index in
-      update(at: index) { $0.isReleased = true }
-      return segments[index].id
+  }
+
+  /// Returns up to `count` releasable segments, each of them once.
+  ///
+  /// - Parameter isCopied: whether a segment's failures are safe without it. One that waits holds up no other.
+  package mutating func release(upTo count: Int, at now: Int64, where isCopied: (Segment) -> Bool = { _ in true })
+    -> [UUIDv7]
+  {
+    releasable(at: now).filter(isCopied).prefix(count).map { segment in
+      update(segment.number) { $0.isReleased = true }
+      return segment.id
     }
   }
 

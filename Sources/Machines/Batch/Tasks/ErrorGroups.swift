@@ -134,13 +134,15 @@ package struct ErrorGroups: Sendable, Equatable {
 
   /// Adds a result's line, if it has an error.
   ///
-  /// - Parameter created: when its batch was.
-  package mutating func add(result line: JSONValue, of created: Timestamp) {
+  /// - Parameters:
+  ///   - created: when its batch was.
+  ///   - example: stands for the task instead of its index, where results come from several batches.
+  package mutating func add(result line: JSONValue, of created: Timestamp, as example: Int? = nil) {
     guard let error = line["error"], let index = line["index"]?.int else { return }
     let start = TaskResult.startOffset(arrival: line["arrival_ms"], queued: line["queued_ms"])
     let span = (start ?? 0) + (line["duration_ms"]?.double ?? 0)
     let time = Timestamp(milliseconds: created.milliseconds + Int64(max(0, min(span, 1e15))))
-    add(error, of: index, on: line["node"]?.string, at: time)
+    add(error, of: example ?? index, on: line["node"]?.string, at: time)
   }
 
   /// One that nobody looks at any more.

@@ -83,7 +83,8 @@ final class BatchEndpoints {
 
   private func purge(_ id: UUIDv7, _ exchange: HTTPExchange) {
     dispatcher.log.audit(.purgeBatch, id.text, by: exchange)
-    book.remove(id) { exchange.respond(status: 204) }
+    let remove = { [book] in book.remove(id) { exchange.respond(status: 204) } }
+    if let queues = book.queues { queues.updateDeadLetters(of: id, remove) } else { remove() }
   }
 }
 

@@ -173,7 +173,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       try submissions.retry(batches.find(id, exchange), exchange)
     case (.retries(let id), _): try RetryListing.respond(to: exchange, source: id, batches.dispatcher.book)
     case (.retryable(let id), _):
-      try RetryPreview(of: batches.find(id, exchange), batches.dispatcher.book.retries, exchange).read()
+      try RetryPreview.start(of: batches.find(id, exchange), batches.dispatcher.book, exchange)
     case (.clusterEvents, _): feed.add(exchange)
     case (.hosts, _): try hosts.list(exchange)
     case (.activity(let id), _): results.showActivity(try batches.find(id, exchange), exchange)
@@ -201,7 +201,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       guard !isDraining else { throw .drainingPool }
       try pools.take(name, exchange)
     case (.poolClose(let name), _): try pools.close(name, exchange)
-    case (.queues, _), (.queue, _), (.queueTasks, _), (.queueResults, _), (.queueAck, _):
+    case (.queues, _), (.queue, _), (.queueTasks, _), (.queueResults, _), (.queueAck, _), (.queueErrors, _),
+      (.queueRetry, _), (.queueRetryable, _):
       try queues.serve(exchange, route, isDraining: isDraining)
     case (.nodes, _): surroundings.nodes(exchange)
     case (.node(let name), _): surroundings.node(exchange, name)

@@ -8,9 +8,11 @@ extension CoordinatorRoute.Template {
     switch self {
     case .alive, .ready, .login: nil
     case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
-      .nodes, .node, .taskTypes, .status, .metrics, .openAPI, .retries, .retryable, .queues, .queueResults:
+      .nodes, .node, .taskTypes, .status, .metrics, .openAPI, .retries, .retryable, .queues, .queueResults,
+      .queueRetryable:
       .read
-    case .batches, .batch, .task, .tasks, .close, .code, .retry, .poolItems, .poolClose, .queue, .queueTasks, .queueAck:
+    case .batches, .batch, .task, .tasks, .close, .code, .retry, .poolItems, .poolClose, .queue, .queueTasks, .queueAck,
+      .queueErrors, .queueRetry:
       isSafe ? .read : .submit
     // Pools are nobody's own: who deletes one takes it from all.
     case .pool, .nodeDrain, .keys, .takeover: isSafe ? .read : .operate

@@ -36,6 +36,9 @@ enum CoordinatorRoute: Equatable {
   case queueTasks(String)
   case queueResults(String)
   case queueAck(String)
+  case queueErrors(String)
+  case queueRetry(String)
+  case queueRetryable(String)
   case nodes
   case node(String)
   case nodeDrain(String)
@@ -81,6 +84,9 @@ enum CoordinatorRoute: Equatable {
     case (3, "queues") where parts[2] == "tasks": self = .queueTasks(parts[1])
     case (3, "queues") where parts[2] == "results": self = .queueResults(parts[1])
     case (3, "queues") where parts[2] == "ack": self = .queueAck(parts[1])
+    case (3, "queues") where parts[2] == "errors": self = .queueErrors(parts[1])
+    case (3, "queues") where parts[2] == "retry": self = .queueRetry(parts[1])
+    case (3, "queues") where parts[2] == "retryable": self = .queueRetryable(parts[1])
     case (1, "nodes"): self = .nodes
     case (2, "nodes"): self = .node(parts[1])
     case (3, "nodes") where parts[2] == "drain": self = .nodeDrain(parts[1])
@@ -139,6 +145,9 @@ enum CoordinatorRoute: Equatable {
     case .queueTasks: .queueTasks
     case .queueResults: .queueResults
     case .queueAck: .queueAck
+    case .queueErrors: .queueErrors
+    case .queueRetry: .queueRetry
+    case .queueRetryable: .queueRetryable
     case .nodes: .nodes
     case .node: .node
     case .nodeDrain: .nodeDrain
@@ -159,7 +168,7 @@ enum CoordinatorRoute: Equatable {
   enum Template: CaseIterable {
     case dashboard, asset, clusterEvents, hosts, activity, report, code, retries, retryable
     case batches, batch, tasks, close, results, summary, errors, retry, events, task, pools, pool, poolItems, poolClose
-    case queues, queue, queueTasks, queueResults, queueAck
+    case queues, queue, queueTasks, queueResults, queueAck, queueErrors, queueRetry, queueRetryable
     case nodes, node, nodeDrain, keys, backup, takeover, taskTypes, status, metrics, alive, ready, openAPI, login
 
     var path: String {
@@ -192,6 +201,9 @@ enum CoordinatorRoute: Equatable {
       case .queueTasks: "/queues/{name}/tasks"
       case .queueResults: "/queues/{name}/results"
       case .queueAck: "/queues/{name}/ack"
+      case .queueErrors: "/queues/{name}/errors"
+      case .queueRetry: "/queues/{name}/retry"
+      case .queueRetryable: "/queues/{name}/retryable"
       case .nodes: "/nodes"
       case .node: "/nodes/{name}"
       case .nodeDrain: "/nodes/{name}/drain"
@@ -214,12 +226,12 @@ enum CoordinatorRoute: Equatable {
       case .code: ["PUT"]
       case .batch: ["GET", "HEAD", "PATCH", "DELETE"]
       case .queue: ["GET", "HEAD", "PUT", "PATCH", "DELETE"]
-      case .pool, .task: ["GET", "HEAD", "DELETE"]
+      case .pool, .task, .queueErrors: ["GET", "HEAD", "DELETE"]
       case .login, .tasks: ["GET", "HEAD", "POST", "DELETE"]
-      case .close, .retry, .poolItems, .poolClose, .queueTasks, .queueAck, .nodeDrain, .takeover: ["POST"]
+      case .close, .retry, .poolItems, .poolClose, .queueTasks, .queueAck, .queueRetry, .nodeDrain, .takeover: ["POST"]
       case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
         .nodes, .node, .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI, .retries, .retryable,
-        .queues, .queueResults:
+        .queues, .queueResults, .queueRetryable:
         ["GET", "HEAD"]
       }
     }

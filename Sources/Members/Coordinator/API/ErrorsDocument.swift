@@ -42,13 +42,19 @@ struct ErrorsDocument {
 
   private static func json(_ group: ErrorGroups.Group, suspect: String?) -> JSONValue {
     .object {
-      group.writeCause(into: &$0)
-      $0.member("message", group.message)
-      $0.member("first_at", group.firstAt.rfc3339)
-      $0.member("last_at", group.lastAt.rfc3339)
-      $0.member("nodes", group.nodes)
+      group.writeSummary(into: &$0)
       $0.member("suspect_node", ifPresent: suspect)
       $0.array("examples") { examples in for index in group.examples { examples.int(index) } }
     }
+  }
+}
+
+extension ErrorGroups.Group {
+  func writeSummary(into object: inout JSONWriter) {
+    writeCause(into: &object)
+    object.member("message", message)
+    object.member("first_at", firstAt.rfc3339)
+    object.member("last_at", lastAt.rfc3339)
+    object.member("nodes", nodes)
   }
 }

@@ -26,22 +26,11 @@ final class ResultRedaction: @unchecked Sendable {
   convenience init(
     lines: [ResultLine], of batch: BatchRecord, on loop: EventLoop, done: @escaping ([ResultLine]?) -> Void
   ) {
-    let documents = lines.map { (task: Self.task(of: $0), document: JSONValue(trusted: $0.bytes.dropLast())) }
+    let documents = lines.map { (task: $0.taskIndex, document: JSONValue(trusted: $0.bytes.dropLast())) }
     self.init(documents, of: batch, on: loop) { redacted in
       guard let redacted else { return done(nil) }
       done(zip(lines, redacted).map { ResultLine(seq: $0.seq, status: $0.status, bytes: $1.bytes + [0x0a]) })
     }
-  }
-
-  /// Stops at the index, which precedes the value.
-  private static func task(of line: ResultLine) -> Int {
-    struct Found: Error { let index: Int }
-    do throws(Found) {
-      try JSONValue(trusted: line.bytes.dropLast()).forEachMember { key, value throws(Found) in
-        if key.string == "index" { throw Found(index: value.int ?? 0) }
-      }
-      return 0
-    } catch { return error.index }
   }
 
   func run() {

@@ -131,32 +131,42 @@ final class SubmissionEndpoint {
     _ batch: BatchRecord, _ options: SubmissionOptions, _ secrets: Secrets, _ list: RetryList?, _ exchange: HTTPExchange
   ) throws(Problem) {
     try withAncestor(exchange) { [self] ancestor throws(Problem) in
-      let choice = try RetryChoice(RequestQuery(exchange), dispatcher.book.retries.ranAgain(of: batch.manifest))
-      try open(exchange, options) { [self] options, draft in
-        (draft.name, draft.secrets, draft.ancestor) = (
-          options.name ?? batch.name ?? options.defaultName, secrets, ancestor
-        )
-        let retry = choice.retry(of: batch, isListed: list != nil)
-        (draft.retry, draft.change, draft.trace) = (retry, batch.change, batch.manifest.trace)
-        draft.resultsTo = batch.manifest.resultsTo.map(\.name).flatMap { name in
-          pools.obstacle(toFeeding: name, takingFrom: []) == nil ? name : nil
+      try dispatcher.book.withRetryChoice(of: batch, exchange) { [self] choice throws(Problem) in
+        try open(exchange, options) { [self] options, draft in
+          draft.name = options.name ?? batch.name ?? options.defaultName
+          draft.secrets = secrets
+          draft.ancestor = ancestor
+          fill(draft, from: batch, choice, list, options, exchange)
         }
-        // Two who ask at once do not both send.
-        dispatcher.book.retries.note(draft.id, RetryRecord(selection: retry, links: [], owner: exchange.caller?.name))
-        let obstacle = { [self] in dispatcher.book.obstacle(journal) }
-        RetriedTasks(of: batch, choice, list, for: draft, exchange, obstacle: obstacle) { [self] problem in
-          let problem =
-            problem
-            ?? claimRetriedTasks(of: draft, exchange, owner: batch.manifest.owner, isExclusive: choice.skipsRetried)
-          if let problem {
-            refuse(exchange, options, draft, problem)
-          } else {
-            dispatcher.log.audit(.retryBatch, batch.id.text, detail: "batch=\(draft.id.text)", by: exchange)
-            accept(exchange, options, draft, options.digest)
-          }
-        }.read()
       }
     }
+  }
+
+  private func fill(
+    _ draft: BatchDraft, from batch: BatchRecord, _ choice: RetryChoice, _ list: RetryList?,
+    _ options: SubmissionOptions, _ exchange: HTTPExchange
+  ) {
+    let retry = choice.retry(of: batch, isListed: list != nil)
+    draft.retry = retry
+    draft.change = batch.change
+    draft.trace = batch.manifest.trace
+    draft.resultsTo = batch.manifest.resultsTo.map(\.name).flatMap { name in
+      pools.obstacle(toFeeding: name, takingFrom: []) == nil ? name : nil
+    }
+    // Two who ask at once do not both send.
+    dispatcher.book.retries.note(draft.id, RetryRecord(selection: retry, links: [], owner: exchange.caller?.name))
+    let obstacle = { [self] in dispatcher.book.obstacle(journal) }
+    RetriedTasks(of: batch, choice, list, for: draft, exchange, obstacle: obstacle) { [self] problem in
+      let problem =
+        problem
+        ?? claimRetriedTasks(of: draft, exchange, owner: batch.manifest.owner, isExclusive: choice.skipsRetried)
+      if let problem {
+        refuse(exchange, options, draft, problem)
+      } else {
+        dispatcher.log.audit(.retryBatch, batch.id.text, detail: "batch=\(draft.id.text)", by: exchange)
+        accept(exchange, options, draft, options.digest)
+      }
+    }.read()
   }
 
   /// Begins a batch unless its key was used before.
@@ -245,12 +255,23 @@ final class SubmissionEndpoint {
       pools.release(claimed)
       if let fed { pools.endClaim(toFeed: fed) }
       switch created {
-      case .success(let batch): answer(exchange, options, batch, status: 202, duplicates: draft.duplicates)
+      case .success(let batch):
+        settleDeadLetters(retriedBy: batch) { [self] in
+          answer(exchange, options, batch, status: 202, duplicates: draft.duplicates)
+        }
       case .failure(let problem):
         forget(draft)
         respond(exchange, options, problem)
       }
     }
+  }
+
+  /// A retry responds afterwards, because its client may delete the batch, which until then is the only record.
+  private func settleDeadLetters(retriedBy batch: BatchRecord, _ then: @escaping () -> Void) {
+    guard let queues = dispatcher.book.queues else { return then() }
+    if let source = batch.manifest.retry?.of { return queues.updateDeadLetters(of: source, then) }
+    for source in RetryRecord(batch.manifest).sources { queues.updateDeadLetters(of: source) }
+    then()
   }
 
   private func answer(

@@ -34,6 +34,11 @@ final class TaskAddition: TaskTaker {
     let book: BatchBook
     let room: CallRoom
     let quota: AdditionQuota
+
+    func obstacle(to request: Footprint, for target: some AdditionTarget) -> Problem? {
+      if let problem = target.refusal ?? book.obstacle(book.journal) { return problem }
+      return quota.admits(request, heldBytes: target.heldBytes) ? nil : target.overQuota
+    }
   }
 
   let draft: TaskDraft
@@ -82,10 +87,8 @@ final class TaskAddition: TaskTaker {
   }
 
   var obstacle: Problem? {
-    if let problem = target.refusal ?? admission.book.obstacle(admission.book.journal) { return problem }
-    if gathering.bytes > CoordinatorLimits.callBytes { return .callTooLarge }
-    guard admission.quota.admits(gathering.footprint, heldBytes: target.heldBytes) else { return target.overQuota }
-    return admission.room.isFull ? .callsHoldTooMuch : nil
+    guard gathering.bytes <= CoordinatorLimits.callBytes else { return .callTooLarge }
+    return admission.obstacle(to: gathering.footprint, for: target) ?? (admission.room.isFull ? .callsHoldTooMuch : nil)
   }
 
   func taken(from reading: TaskReading<TaskAddition>) {}

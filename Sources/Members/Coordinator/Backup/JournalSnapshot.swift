@@ -33,9 +33,11 @@ struct JournalSnapshot: Sendable {
     let batches = book.all.map { batch in
       entry(batch.id, [.tasks, .results, .ended], isRequired: batch.outcome == nil && !batch.manifest.pools.isEmpty)
     }
+    // Before their segments: a log is deleted last, and a segment without it would bring retried tasks back.
+    let deadLetters = book.queues?.deadLetters.all.map { entry($0.id, [.items, .uses], isRequired: false) } ?? []
     entries =
       pools.all.map { entry($0.id, [.items, .uses], isRequired: true) } + batches.filter(\.isRequired)
-      + batches.filter { !$0.isRequired }
+      + deadLetters + batches.filter { !$0.isRequired }
     (shelved, unreadablePaths, withheldPools) = (book.shelvedIDs, book.unreadablePaths, book.withheldPools)
   }
 }

@@ -246,13 +246,17 @@ final class BatchBook {
     retries.forget(id)
     pinned.remove(id)
     queues?.batchRemoved(id)
+    let erased = { [weak queues] in
+      queues?.deadLetters.batchErased(id)
+      then()
+    }
     let key = keyOfBatch.removeValue(forKey: id)
     guard let key, let until = endedAt.map({ $0 + CoordinatorLimits.keysKept }), until > worked.now else {
       if let key { keys[key] = nil }
-      return journal.drop(id, then)
+      return journal.drop(id, erased)
     }
     remember(key, of: id, until: until)
-    journal.drop(id, leavesEnd: true, then)
+    journal.drop(id, leavesEnd: true, erased)
   }
 
   /// A batch that is gone already, of which an earlier coordinator has left the key.
@@ -275,7 +279,7 @@ final class BatchBook {
     defer { tellDropped(dropped, "the size limit of --keep was reached") }
     while journal.byteCount > keep.bytes, dropped < CoordinatorLimits.droppedAtOnce {
       guard !dropUsedUp() else { continue }
-      switch retention.decide(bytes: journal.byteCount, at: worked.now, usage) {
+      switch decide(bytes: journal.byteCount) {
       case .fits: return true
       case .full: return false
       case .delete(let id): remove(id)
@@ -290,7 +294,14 @@ final class BatchBook {
 
   /// Whether the size limit is exceeded, and nothing can be deleted now.
   func isFull(adding bytes: Int = 0) -> Bool {
-    retention.decide(bytes: journal.byteCount + bytes, at: worked.now, usage) == .full && !hasUsedUp()
+    decide(bytes: journal.byteCount + bytes) == .full && !hasUsedUp()
+  }
+
+  /// Dead letters displace finished batches, but never stop the work.
+  private func decide(bytes: Int) -> RetentionQueue.Decision {
+    let decision = retention.decide(bytes: bytes, at: worked.now, usage)
+    guard decision == .full else { return decision }
+    return retention.decide(bytes: bytes - journal.deadLetters.total.stored, at: worked.now, usage)
   }
 
   private func tellDropped(_ count: Int, _ why: String) {

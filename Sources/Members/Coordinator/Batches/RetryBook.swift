@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import JSON
 
 /// What a batch retries.
 struct RetryRecord: Sendable {
@@ -83,10 +84,21 @@ struct RanAgain: Sendable {
   /// By kind, how many of the batch's results there were then.
   private var results: [Kind: Int] = [:]
   private let links: [RetryLink]
+  /// For a segment, the indexes that its queue has retried.
+  var byQueue: Set<Int> = []
 
   init(_ records: [RetryRecord]) {
-    links = records.filter { $0.selection?.results ?? 0 == 0 }.flatMap(\.links)
-    for retry in records.compactMap(\.selection) {
+    self.init(records.filter { $0.selection?.results ?? 0 == 0 }.flatMap(\.links), records.compactMap(\.selection))
+  }
+
+  /// Only the tasks that these batches have really taken, as far as that is recorded. A kind may cover more.
+  init(takenBy records: [RetryRecord]) {
+    self.init(records.flatMap(\.links), records.filter(\.links.isEmpty).compactMap(\.selection))
+  }
+
+  private init(_ links: [RetryLink], _ selections: [BatchManifest.Retry]) {
+    self.links = links
+    for retry in selections {
       for status in retry.statuses {
         for code in Self.anyOr(retry.codes) {
           for host in Self.anyOr(retry.hosts) {
@@ -100,7 +112,13 @@ struct RanAgain: Sendable {
 
   private static func anyOr(_ words: [String]) -> [String?] { words.isEmpty ? [nil] : words }
 
-  func contains(index: Int) -> Bool { links.contains { $0.target(of: index) != nil } }
+  func contains(index: Int) -> Bool { byQueue.contains(index) || links.contains { $0.target(of: index) != nil } }
+
+  func contains(_ letter: DeadLetter) -> Bool {
+    let source = letter.result["error"].map(ErrorSource.init)
+    return contains(index: letter.index)
+      || contains(letter.status.name, code: source?.code, host: source?.host, seq: letter.seq)
+  }
 
   /// - Parameter seq: the result's number.
   func contains(_ status: String, code: String?, host: String?, seq: Int) -> Bool {

@@ -257,6 +257,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     store.drop(batch, leavesEnd: leavesEnd, then)
   }
 
+  func hasFailedToDrop(_ batch: UUIDv7) -> Bool { store.hasFailedToDrop(batch) }
+
   // MARK: Reading
 
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]? {

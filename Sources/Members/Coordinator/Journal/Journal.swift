@@ -11,6 +11,8 @@ final class Journal {
   let engine: any JournalEngine
   let writer: JournalWriter
   let ledger = StorageLedger()
+  /// The pools that hold dead letters count toward no quota.
+  let deadLetters = StorageLedger()
   private var batches: [UUIDv7: BatchJournal] = [:]
   private var pools: [UUIDv7: PoolJournal] = [:]
   /// Ended batches that hold their index, and how many tasks they have together.
@@ -32,18 +34,18 @@ final class Journal {
 
   func createPool(_ manifest: PoolManifest) -> PoolJournal {
     defer { writer.feed(.createPool(manifest)) }
-    return hold(PoolJournal(manifest.id, engine))
+    return hold(PoolJournal(manifest.id, engine), manifest)
   }
 
   /// Takes over a pool whose logs the engine has already.
   func restorePool(_ id: UUIDv7, _ recovery: PoolRecovery) -> PoolJournal {
     defer { writer.feed(.poolRestored(recovery)) }
-    return hold(PoolJournal(id, engine, places: recovery.places))
+    return hold(PoolJournal(id, engine, places: recovery.places), recovery.manifest)
   }
 
-  private func hold(_ pool: PoolJournal) -> PoolJournal {
+  private func hold(_ pool: PoolJournal, _ manifest: PoolManifest?) -> PoolJournal {
     pools[pool.id] = pool
-    ledger.add(pool.account)
+    (manifest?.holdsDeadLetters == true ? deadLetters : ledger).add(pool.account)
     return pool
   }
 
@@ -92,9 +94,9 @@ final class Journal {
   }
 
   private func forget(_ batch: UUIDv7) {
-    if let pool = pools.removeValue(forKey: batch) { ledger.remove(pool.account) }
+    pools.removeValue(forKey: batch)?.account.close()
     guard let journal = batches.removeValue(forKey: batch) else { return }
-    ledger.remove(journal.account)
+    journal.account.close()
     if let place = indexed.firstIndex(where: { $0.id == batch }) {
       indexedTasks -= indexed.remove(at: place).taskCount
     }
@@ -184,6 +186,17 @@ struct JournalTask: Sendable {
 }
 
 extension ResultLine {
+  /// Stops at the index, which precedes the value.
+  var taskIndex: Int {
+    struct Found: Error { let index: Int }
+    do throws(Found) {
+      try JSONValue(trusted: bytes.dropLast()).forEachMember { key, value throws(Found) in
+        if key.string == "index" { throw Found(index: value.int ?? 0) }
+      }
+      return 0
+    } catch { return error.index }
+  }
+
   /// In the place of one whose record is damaged.
   static func lost(_ seq: Int, of task: Int, in batch: UUIDv7) -> ResultLine {
     let end = TaskEnd(

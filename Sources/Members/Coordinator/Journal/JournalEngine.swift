@@ -53,6 +53,8 @@ protocol JournalEngine: AnyObject {
   ///
   /// - Parameter leavesEnd: of an ended batch a later process finds who it was, and that it is gone.
   func drop(_ batch: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void)
+  /// Whether a `drop` that has completed left the logs after all, which it has reported.
+  func hasFailedToDrop(_ batch: UUIDv7) -> Bool
   /// Holds nothing in memory of an ended batch's logs any more, until they are adopted again.
   ///
   /// - Returns: how long they are; nil where something of them is in use, or was never on a disk.
@@ -82,6 +84,7 @@ extension JournalEngine {
 
 extension JournalEngine {
   var commitTimes: DurationHistogram { DurationHistogram() }
+  func hasFailedToDrop(_ batch: UUIDv7) -> Bool { false }
   func drop(_ batch: UUIDv7, _ then: @escaping () -> Void) { drop(batch, leavesEnd: false, then) }
 }
 

@@ -25,10 +25,16 @@ protocol JournalStore: AnyObject {
   ///
   /// - Parameter leavesEnd: keeps the `ended` log, marked as gone, for the batch's idempotency key.
   func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void)
+  /// Whether a `drop` that has completed left the logs where the next start finds them.
+  func hasFailedToDrop(_ owner: UUIDv7) -> Bool
   /// Remembers for how long coordinators have worked with the journal, in milliseconds.
   func keep(workedTime: Int64)
   /// Calls `then` when all earlier requests have ended.
   func close(_ then: @escaping () -> Void)
+}
+
+extension JournalStore {
+  func hasFailedToDrop(_ owner: UUIDv7) -> Bool { false }
 }
 
 /// Logs with much to write have their own lane, so that the few bytes of a small batch do not wait for a large one.

@@ -1,6 +1,6 @@
 import Batch
 
-/// The running total of all batches and pools that retention may not delete.
+/// The running total of some batches and pools, such as those that retention may not delete.
 ///
 /// Guarded by: the loop's thread.
 final class StorageLedger {
@@ -9,10 +9,6 @@ final class StorageLedger {
   func add(_ account: StorageAccount) {
     account.ledger = self
     total += account.footprint
-  }
-
-  func remove(_ account: StorageAccount) {
-    if account.ledger.take() != nil { total -= account.footprint }
   }
 }
 
@@ -25,4 +21,7 @@ final class StorageAccount {
   var footprint = Footprint.zero {
     didSet { ledger?.total += footprint - oldValue }
   }
+
+  /// Leaves its ledger.
+  func close() { ledger.take()?.total -= footprint }
 }

@@ -10,6 +10,8 @@ final class QueueKeys {
   /// After a restart, the keys of the two newest segments are read, and of more up to these limits.
   private static let restored = (segments: 16, bytes: 128 << 20)
 
+  /// Gets the keys of retries as they are read. No client can repeat one, so they are not kept.
+  var onRetry: (DeadLetterKey) -> Void = { _ in }
   private let book: BatchBook
   private let waiting: WaitList
   private var keys = AdditionKeys([])
@@ -18,6 +20,8 @@ final class QueueKeys {
   private var isReading = false
 
   init(_ dispatcher: Dispatcher) { (book, waiting) = (dispatcher.book, WaitList(on: dispatcher.loop)) }
+
+  var isLoaded: Bool { unread.isEmpty }
 
   subscript(key: ScopedKey) -> AdditionKeys.Use? { keys[key] }
   func reserve(_ key: ScopedKey) { keys.reserve(key) }
@@ -36,7 +40,7 @@ final class QueueKeys {
 
   /// No addition may start before this, because it could rotate away a segment whose keys are not read yet.
   func whenLoaded(_ body: @escaping (Problem?) -> Void) {
-    guard !unread.isEmpty else { return body(nil) }
+    guard !isLoaded else { return body(nil) }
     waiting.wait(body)
     if !exchange(&isReading, with: true) { readNext() }
   }
@@ -51,6 +55,7 @@ final class QueueKeys {
     book.find(id) { [self] batch in
       guard let batch else { return next(false) }
       batch.journal.forEachAddition { [self] in
+        if let key = DeadLetterKey($0.key) { return onRetry(key) }
         // An earlier attempt may have read part of the log.
         if keys[$0.scopedKey] == nil { keys.bind($0, to: id) }
       } then: { isWhole in

@@ -26,6 +26,10 @@ enum QueueProblem {
     status: 409, code: "too_many_queues", title: "Too many queues",
     detail: "A coordinator has at most \(CoordinatorLimits.queues) queues; drop an unused one.")
 
+  static let retryInProgress = Problem(
+    status: 409, code: "retry_in_progress", title: "Another request is retrying or discarding these dead letters",
+    detail: "Nothing was changed. Repeat this request when the other one has ended.", retryAfter: 1)
+
   static func segmentInUse(of name: String) -> Problem {
     Problem(
       status: 409, code: "queue_segment", title: "The batch is a segment of a queue",

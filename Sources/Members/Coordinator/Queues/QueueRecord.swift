@@ -18,6 +18,7 @@ final class QueueRecord: BatchFollower {
   let membership: QueueMembership
   let owner: String?
   let keys: QueueKeys
+  let deadLetters: DeadLetters
   private(set) var chain: QueueChain
   private(set) var isDropped = false
   /// False once the coordinator is about to close its connections.
@@ -33,13 +34,18 @@ final class QueueRecord: BatchFollower {
   private let rotation: WaitList
   private var consumers: [ObjectIdentifier: any QueueConsumer] = [:]
 
-  init(_ membership: QueueMembership, owner: String?, _ factory: SegmentFactory) {
+  init(
+    _ membership: QueueMembership, owner: String?, _ factory: SegmentFactory, _ store: DeadLetterStore,
+    _ copier: DeadLetterCopier
+  ) {
     (self.membership, self.owner, self.factory, dispatcher) = (membership, owner, factory, factory.dispatcher)
     (keys, rotation) = (QueueKeys(dispatcher), WaitList(on: dispatcher.loop))
+    deadLetters = DeadLetters(of: membership.queue, keys, store, copier, dispatcher)
     let limits = QueueChain.Limits(keepBytes: dispatcher.book.keep.bytes)
     chain = QueueChain(
       id: membership.queue, holds: membership.holds, limits: limits, generation: .random(in: 0...UInt32.max))
     book.journal.ledger.add(account)
+    deadLetters.onRetrySettled = { [weak self] in self?.resumeAdditions() }
   }
 
   var name: String { membership.name }
@@ -54,6 +60,7 @@ final class QueueRecord: BatchFollower {
   var unfinished: [BatchRecord] { chain.unfinished.compactMap { chain[$0].flatMap { book[$0.id] } } }
   var defaults: [UInt8]? { newest?.manifest.defaults }
   var unfinishedBytes: Int { unfinished.reduce(0) { $0 + $1.journal.account.footprint.stored } }
+  var deadLetterCount: Int { deadLetters.count(in: chain) }
   var exceedsShare: Bool { chain.holds && chain.exceedsShare(unfinishedBytes: unfinishedBytes) }
 
   // MARK: Segments
@@ -137,7 +144,8 @@ final class QueueRecord: BatchFollower {
 
   /// Additions in progress finish in the old segment, because its log closes after them. Later ones wait.
   func rotateIfDue() {
-    guard !isRotating, !isDropped, rotationState == .due, let last = chain.segments.last else { return }
+    guard !isRotating, !isDropped, deadLetters.allowsRotation, rotationState == .due, let last = chain.segments.last
+    else { return }
     isRotating = true
     var next = membership
     next.number = last.number + 1
@@ -150,14 +158,22 @@ final class QueueRecord: BatchFollower {
     }
   }
 
+  /// Additions may be waiting for a rotation that a retry has held up.
+  private func resumeAdditions() {
+    if !isRotating { rotation.resumeAll(nil) }
+  }
+
   /// Call it once all segments are inserted.
   func start() {
     isStarted = true
+    deadLetters.start()
     resumeRotation()
   }
 
   /// Lets retention free the newest segment of a queue that gets no more additions.
   func maintain() {
+    // The start may have failed to read the keys.
+    deadLetters.whenReady { _ in }
     if newest?.total != 0 { rotateIfDue() }
     resumeRotation()
   }
@@ -205,12 +221,15 @@ final class QueueRecord: BatchFollower {
 
   // MARK: Retention
 
-  /// Deletes acknowledged segments, or without `hold` leaves finished ones to `--keep`.
+  /// Deletes acknowledged segments, or without `hold` leaves finished ones to `--keep`. Their failures are copied
+  /// first.
   ///
   /// - Returns: whether there may be more.
   @discardableResult func releaseSegments() -> Bool {
     guard !isDropped else { return false }
-    let released = chain.release(upTo: CoordinatorLimits.droppedAtOnce, at: book.worked.now)
+    let now = book.worked.now
+    chain.releasable(at: now).forEach(deadLetters.copier.prepareRelease)
+    let released = chain.release(upTo: CoordinatorLimits.droppedAtOnce, at: now, where: deadLetters.copier.mayRelease)
     for id in released {
       if chain.holds { book.remove(id) } else { book.unpin(id) }
     }
@@ -221,7 +240,7 @@ final class QueueRecord: BatchFollower {
   /// Turns clients away. `QueueRemoval` does the rest.
   func markDropped() {
     isDropped = true
-    book.journal.ledger.remove(account)
+    account.close()
     notifyConsumers()
   }
 

@@ -8,6 +8,8 @@ import Net
 /// Guarded by: the loop's thread.
 final class QueueRegistry {
   let dispatcher: Dispatcher
+  let deadLetters: DeadLetterStore
+  private let copier: DeadLetterCopier
   private let factory: SegmentFactory
   /// Including those that are being removed.
   private var queues: [UUIDv7: QueueRecord] = [:]
@@ -19,7 +21,10 @@ final class QueueRegistry {
 
   init(dispatcher: Dispatcher, creator: BatchCreator) {
     (self.dispatcher, factory) = (dispatcher, SegmentFactory(dispatcher: dispatcher, creator: creator))
+    deadLetters = DeadLetterStore(dispatcher)
+    copier = DeadLetterCopier(deadLetters, dispatcher)
     dispatcher.book.queues = self
+    deadLetters.onDropped = { [weak self] in self?.reportDropped($1, of: $0, $2) }
   }
 
   subscript(name: String) -> QueueRecord? { named[name] }
@@ -31,6 +36,12 @@ final class QueueRegistry {
   /// The queue whose newest segment this batch is.
   func queue(endingWith batch: UUIDv7) -> QueueRecord? {
     segments[batch].flatMap { !$0.queue.isDropped && $0.queue.chain.segments.last?.id == batch ? $0.queue : nil }
+  }
+
+  /// Nil unless the batch is a segment of a queue that exists.
+  func locate(_ batch: UUIDv7) -> (queue: QueueRecord, segment: QueueChain.Segment)? {
+    guard let (queue, number) = segments[batch], !queue.isDropped else { return nil }
+    return queue.chain[number].map { (queue, $0) }
   }
 
   // MARK: Creating and dropping
@@ -68,7 +79,10 @@ final class QueueRegistry {
   func drop(_ queue: QueueRecord, _ report: @escaping (QueueRemoval.Progress) -> Void = { _ in }) {
     if named[queue.name] === queue { named[queue.name] = nil }
     queue.markDropped()
-    let removal = QueueRemoval(queue, dispatcher, report)
+    let removal = QueueRemoval(queue, dispatcher) { [deadLetters, id = queue.membership.queue] progress in
+      if progress == .complete { deadLetters.queueRemoved(id) }
+      report(progress)
+    }
     removals[queue.membership.queue] = removal
     removal.start()
   }
@@ -77,7 +91,7 @@ final class QueueRegistry {
 
   func segmentAdded(_ id: UUIDv7, _ record: SegmentRecord) {
     let (membership, number) = (record.membership, record.membership.number)
-    let queue = queues[membership.queue] ?? QueueRecord(membership, owner: record.owner, factory)
+    let queue = queues[membership.queue] ?? QueueRecord(membership, owner: record.owner, factory, deadLetters, copier)
     queues[membership.queue] = queue
     // A number is used again while its batch is unreadable. That one is an ordinary batch once it is repaired.
     if let twin = queue.chain[number] {
@@ -98,9 +112,47 @@ final class QueueRegistry {
   func batchStopped(_ id: UUIDv7) { segments[id]?.queue.segmentStopped() }
 
   func batchRemoved(_ id: UUIDv7) {
+    if let (queue, segment) = locate(id) {
+      let name = DeadLetterLogName(queue: queue.membership.queue, segment: id)
+      reportDropped(copier.uncopied(in: segment), of: name, "their segment was deleted, and could not be copied")
+    }
     guard let (queue, number) = segments.removeValue(forKey: id) else { return }
+    copier.segmentRemoved(id)
     queue.remove(number)
     if queue.chain.segments.isEmpty { (queues[queue.membership.queue], removals[queue.membership.queue]) = (nil, nil) }
+  }
+
+  // MARK: Dead letters
+
+  /// The newest segment that has some, whether it is kept or not.
+  var lastSegmentWithDeadLetters: UUIDv7? {
+    queues.values.compactMap { $0.deadLetters.segments(in: $0.chain).last?.id }.max()
+  }
+
+  /// Call it once all batches are restored, before retention deletes any that has retried tasks.
+  func restoreDeadLetters() {
+    for queue in queues.values {
+      for segment in queue.deadLetters.segments(in: queue.chain) {
+        copier.trackRetries(of: segment.id, owner: queue.owner)
+      }
+    }
+    deadLetters.start(queues: Set(queues.keys))
+  }
+
+  /// Copies the failures of a segment, and settles those that batches have retried. Any other batch needs nothing.
+  ///
+  /// - Parameter then: also called if that fails or takes too long.
+  func updateDeadLetters(of batch: UUIDv7, _ then: @escaping () -> Void = {}) {
+    guard let (queue, segment) = locate(batch) else { return then() }
+    copier.trackRetries(of: batch, owner: queue.owner)
+    copier.update(batch, through: segment.results) { _ in then() }
+  }
+
+  private func reportDropped(_ count: Int, of log: DeadLetterLogName, _ cause: String) {
+    guard count > 0, let queue = queues[log.queue] else { return }
+    queue.deadLetters.dropped += count
+    dispatcher.log.warning(
+      "dead_letters_dropped", ["queue": queue.name, "batch": log.segment.text, "tasks": "\(count)", "cause": cause])
   }
 
   // MARK: Upkeep
@@ -131,15 +183,20 @@ final class QueueRegistry {
       queue.expel(segment.number)
     }
     queues[queue.membership.queue] = nil
+    if dispatcher.book.unreadablePaths.isEmpty { deadLetters.queueRemoved(queue.membership.queue) }
   }
 
   /// Waiting consumers get an empty page, because a proxy would report a closed connection as an error.
   func close() {
     for queue in named.values { queue.endWaits() }
+    copier.close()
+    deadLetters.close()
   }
 
   /// - Returns: whether there may be more segments to release.
   func sweep() -> Bool {
+    copier.sweep()
+    deadLetters.sweep()
     var hasMore = false
     for queue in named.values {
       hasMore = queue.releaseSegments() || hasMore

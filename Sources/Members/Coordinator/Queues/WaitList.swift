@@ -7,15 +7,19 @@ import Net
 /// Guarded by: the loop's thread.
 final class WaitList {
   private let loop: EventLoop
+  private let deadline: Duration
   private var waiters: [Int: (timer: LoopTimer, resume: (Problem?) -> Void)] = [:]
   private var lastNumber = 0
 
-  init(on loop: EventLoop) { self.loop = loop }
+  init(on loop: EventLoop, within deadline: Duration = CoordinatorLimits.changeAnswer) {
+    self.loop = loop
+    self.deadline = deadline
+  }
 
   /// - Parameter resume: gets the operation's failure, or a 503 if it takes too long.
   func wait(_ resume: @escaping (Problem?) -> Void) {
     lastNumber += 1
-    let timer = loop.schedule(after: CoordinatorLimits.changeAnswer) { [self, lastNumber] in
+    let timer = loop.schedule(after: deadline) { [self, lastNumber] in
       waiters.removeValue(forKey: lastNumber)?.resume(Self.timeout)
     }
     waiters[lastNumber] = (timer, resume)

@@ -38,6 +38,7 @@ extension CoordinatorService {
     restorePools(contents)
     for batch in contents.batches { restore(batch, contents) }
     pools.endRestoring()
+    queues.restoreDeadLetters()
     let running = dispatcher.runningBatches
     if !contents.batches.isEmpty {
       log.info("batches_restored", ["batches": "\(contents.batches.count)", "running": "\(running)"])
@@ -56,8 +57,9 @@ extension CoordinatorService {
     let running = contents.batches.compactMap { batch in
       if case .running(let recovery) = batch.found, recovery.manifest?.joining != nil { recovery } else { nil }
     }
+    queues.deadLetters.restore(contents.pools.map(\.recovery))
     pools.restore(
-      contents.pools, taken: contents.takenPools, running,
+      contents.ordinaryPools, taken: contents.takenPools, running,
       isWhole: contents.unreadable.allSatisfy { $0.kind != .batch })
   }
 

@@ -19,7 +19,7 @@ final class CoordinatorService: @unchecked Sendable {
   let journal: Journal
   let callbacks: Callbacks
   let pools: PoolBook
-  private let queues: QueueRegistry
+  let queues: QueueRegistry
   private var retention: LoopTimer?
   private let api: CoordinatorAPI
   private let serverLimits: HTTPServerLimits
@@ -109,7 +109,8 @@ final class CoordinatorService: @unchecked Sendable {
   func serve(_ surroundings: CoordinatorAPI.Surroundings, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     dispatcher.fencing.onChanged = { [weak self] in self?.standingChanged() }
     dispatcher.fencing.inheritedData = DataDoubt(
-      lastBatch: callbacks.newestBatch, lastPool: pools.all.filter { pools.hasUnusedItems($0) }.map(\.id).max())
+      lastBatch: callbacks.newestBatch, lastPool: pools.all.filter { pools.hasUnusedItems($0) }.map(\.id).max(),
+      lastSegment: queues.lastSegmentWithDeadLetters)
     dispatcher.begin(term, raiseEpoch: raiseEpoch)
     queues.start()
     api.serve(surroundings)

@@ -8,6 +8,8 @@ struct BackupContents {
   private var reader = BackupReader()
   private(set) var totals = JournalTotals()
   private var member = ""
+  /// Reads the first record of a pool, which says whether it only holds dead letters.
+  private var poolScanner: RecordScanner?
   private var omitted = (count: 0, lines: [UInt8]())
 
   mutating func read(_ piece: [UInt8]) throws(BackupReader.Failure) -> [BackupReader.Event] {
@@ -18,14 +20,27 @@ struct BackupContents {
         member = name
         if name.hasSuffix("/tasks.log") { totals.batches += 1 }
         if name.hasSuffix("/items.log") { totals.pools += 1 }
+        poolScanner = name.hasSuffix("/items.log") ? RecordScanner() : nil
       case .data(let bytes) where member == BackupFormat.omittedName:
         omitted.count += bytes.count { $0 == 0x0a }
         omitted.lines += bytes.prefix(Self.shownBytes - omitted.lines.count)
-      case .data: break
+      case .data(let bytes): inspectPool(bytes)
       }
     }
     totals.bytes += piece.count
     return events
+  }
+
+  private mutating func inspectPool(_ bytes: ArraySlice<UInt8>) {
+    var holdsDeadLetters = false
+    let needsMore = poolScanner?.take(Array(bytes)) { _, payload in
+      if case .pool(let json)? = JournalRecord(payload) {
+        holdsDeadLetters = PoolManifest(json)?.holdsDeadLetters == true
+      }
+      return false
+    }
+    if needsMore == false { poolScanner = nil }
+    if holdsDeadLetters { totals.pools -= 1 }
   }
 
   func finish() throws(BackupReader.Failure) { try reader.finish() }

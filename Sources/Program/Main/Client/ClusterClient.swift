@@ -112,6 +112,13 @@ struct ClusterClient: Sendable {
 
   func ask(_ request: HTTPClientRequest) async throws(Failure) -> JSONValue { try json(await send(request)) }
 
+  /// The same for a request that must not be repeated, and can have no idempotency key.
+  func askOnce(_ request: HTTPClientRequest) async throws(Failure) -> JSONValue {
+    var failover = Failover(request, self)
+    failover.sendsOnce = true
+    return try json(await failover.run { await $0.fetch() })
+  }
+
   /// The same for a cheap question. It is retried sooner, because behind a proxy no probe finds a frozen coordinator.
   func poll(_ path: String) async throws(Failure) -> JSONValue {
     var request = request(path)

@@ -16,6 +16,8 @@ struct Failover {
     "starting", "draining", "standby", "deposed", "twin_active", "journal_failing",
   ]
 
+  /// Ends with an error instead of resending a request that may have arrived.
+  var sendsOnce = false
   private let client: ClusterClient
   private var request: HTTPClientRequest
   private var round: FailoverRound
@@ -56,7 +58,9 @@ struct Failover {
             if mayHaveArrived, request.method != "GET" { isWorthWaiting = true }
           }
           try record(error, at: url)
+          if sendsOnce, !error.surelyNoEffect { throw responseLost }
         }
+        if sendsOnce, mayHaveArrived { throw responseLost }
         guard !Task.isCancelled else { throw Failure("interrupted", status: .interrupted) }
         guard rewind() else { throw notResent }
       }
@@ -157,6 +161,11 @@ struct Failover {
     let start = "Start a cluster with `ignareo up`, or set its address: --coordinator URL or IGNAREO_COORDINATOR."
     let advice = advice ?? (isWorthWaiting ? nil : start)
     return Failure((causes + [advice].compactMap(\.self)).joined(separator: "\n"), status: .unreachable)
+  }
+
+  private var responseLost: Failure {
+    let cause = "The request may have taken effect, wholly or in part, so it was not sent again."
+    return Failure((causes + [cause]).joined(separator: "\n"), status: .unreachable)
   }
 
   private var notResent: Failure {

@@ -34,16 +34,20 @@ enum ErrorsCommand {
 
   /// - Parameters:
   ///   - nodes: the body of `GET /nodes`.
+  ///   - showsExamples: false if they are indexes in different batches.
   ///   - width: the terminal's columns.
-  static func text(_ response: JSONValue, nodes: JSONValue? = nil, width: Int = .max) -> String {
+  static func text(_ response: JSONValue, nodes: JSONValue? = nil, showsExamples: Bool = true, width: Int = .max)
+    -> String
+  {
     let (final, failing) = (FailureCause.all(in: response["groups"]), FailureCause.all(in: response["failing"]))
     var sections: [String] = []
     if !final.isEmpty {
       let others = response["others"]?.int ?? 0
-      sections.append(list(final, width: width) + (others > 0 ? "and \(Quantity.count(others)) of other kinds\n" : ""))
+      sections.append(
+        list(final, showsExamples, width: width) + (others > 0 ? "and \(Quantity.count(others)) of other kinds\n" : ""))
     }
     if !failing.isEmpty {
-      sections.append("recent failed attempts, which are retried:\n" + list(failing, width: width))
+      sections.append("recent failed attempts, which are retried:\n" + list(failing, showsExamples, width: width))
     }
     if sections.isEmpty { sections.append("nothing has failed\n") }
     let advice =
@@ -60,19 +64,21 @@ enum ErrorsCommand {
   }
 
   /// A table, or paragraphs if a table would truncate messages.
-  private static func list(_ causes: [FailureCause], width: Int) -> String {
+  private static func list(_ causes: [FailureCause], _ showsExamples: Bool, width: Int) -> String {
     func examples(_ cause: FailureCause) -> String { cause.examples.map(String.init).joined(separator: " ") }
-    var table = Table([
-      .right("COUNT"), .left("CODE"), .left("HOST", .cut), .left("EXAMPLES"), .left("MESSAGE", .cut),
-    ])
+    var table = Table(
+      [.right("COUNT"), .left("CODE"), .left("HOST", .cut)] + (showsExamples ? [.left("EXAMPLES")] : [])
+        + [.left("MESSAGE", .cut)])
     for cause in causes {
-      table.add([Quantity.count(cause.count), cause.code, cause.hosts ?? "-", examples(cause), cause.message])
+      let cells = [Quantity.count(cause.count), cause.code, cause.hosts ?? "-"]
+      table.add(cells + (showsExamples ? [examples(cause)] : []) + [cause.message])
     }
     guard table.text().split(separator: "\n").contains(where: { TextWidth.of(String($0)) > width }) else {
       return table.text()
     }
     return causes.map {
-      let paragraph = "\(Table.printable($0.text)), such as \(examples($0))\n  \(Table.printable($0.message))"
+      let suffix = showsExamples ? ", such as \(examples($0))" : ""
+      let paragraph = "\(Table.printable($0.text))\(suffix)\n  \(Table.printable($0.message))"
       return Explained.folded(paragraph, to: width) + "\n"
     }.joined()
   }

@@ -16,12 +16,13 @@ enum QueueCommand {
   }
 
   static let queue = Command(
-    "queue", "NAME [create | add FILE|- | results | pause | resume | change | drop]",
+    "queue", "NAME [create | add FILE|- | results | errors | retry | discard | pause | resume | change | drop]",
     "shows, creates, feeds, reads or deletes a queue",
     examples: [
       "ignareo queue orders create --hold --limit 20/s",
       "ignareo queue orders add tasks.ndjson",
       "ignareo queue orders results --cursor orders.cursor --follow >> results.ndjson",
+      "ignareo queue orders retry --code connect",
     ],
     details: """
       create: repeating it with the same options is harmless. Without --hold, the coordinator's --keep deletes old \
@@ -30,15 +31,20 @@ enum QueueCommand {
       --idempotency-key is certain to be remembered only in the two newest batches.
       results: prints one result per line (NDJSON). With --cursor it continues after the last page that it printed, \
       and acknowledges each page; a crash may repeat one page. Without it, it prints all results that are kept.
+      errors: shows its dead letters by cause: the tasks that ended `error` or `unknown`, and were neither retried \
+      nor discarded. They outlive their results.
+      retry: adds them to the queue again, each once, and does not wait for their results. It says how many may have \
+      taken effect, and in a terminal asks first. It exits with 1 if some are left, because the queue is full.
+      discard: deletes them. Both take `unknown` tasks only with --status unknown.
       pause, resume, change: as for a batch, and for later tasks too. The KEY @host means every host.
       drop: cancels its tasks, and deletes the queue with all results.
-      A queue is a chain of batches. `why`, `errors` and `retry` take the ID in a result's `batch` while it is kept.
+      A queue is a chain of batches. Commands such as `why` take the ID in a result's `batch` while it is kept.
       """,
     flags: ClusterClient.flags + QueueAction.flags
   ) { flags in
     guard let name = flags.operands.first, !name.isEmpty else { throw UsageError(origin: "NAME", why: "is missing") }
     try PoolPlan.check(name, of: "queue")
-    let action = try QueueAction(flags)
+    let action = try QueueAction(on: name, flags)
     let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
       if let queue = try await action.run(on: name, client) {

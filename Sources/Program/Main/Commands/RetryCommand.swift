@@ -16,7 +16,8 @@ extension Command {
       The command says how many tasks may have taken effect, such as POSTs that got 500, and in a terminal asks first.
       Each task is retried once, however often and with whatever filters you repeat the command, unless you pass \
       --again. If nothing is left, the command follows the batch that retried them. To retry tasks that failed there \
-      too, run `ignareo retry` with that batch's id.
+      too, run `ignareo retry` with that batch's id. For a queue's batch, what `ignareo queue NAME retry` has taken \
+      counts as retried.
       `ignareo errors ID` shows what failed. Ctrl-C leaves the new batch running.
       Exit status: 0 every task is ok now, 1 a task failed again or there was nothing to retry.
       """,
@@ -41,10 +42,7 @@ extension Command {
 struct RetryPlan: Sendable {
   private let id: BatchID
   private let query: String
-  /// How the tasks that are wanted have ended, with which codes, and at which hosts; none for any.
-  private let statuses: Set<String>
-  private let codes: Set<String>
-  private let hosts: Set<String>
+  private let filter: RetryFilter
   private let secrets: Secrets
   private let isAgain: Bool
   private let asks: Bool
@@ -61,26 +59,9 @@ struct RetryPlan: Sendable {
     for flag in OutputChoice.names + ["fail-if"] where detach && flags.has(flag) {
       throw flags.error(flag, "cannot be combined with --detach")
     }
-    try Self.check(flags, "status", ["error", "cancelled", "unknown"])
-    try Self.check(flags, "code", ErrorCode.allCases.map(\.rawValue))
-    codes = Set(flags.texts("code"))
-    let usual = codes.contains(ErrorCode.deadline.rawValue) ? ["error", "cancelled"] : ["error"]
-    statuses = Set(flags.has("status") ? flags.texts("status") : usual)
-    hosts = Set(flags.texts("host").map { $0.lowercased() })
-    let parts = ["status", "code", "host", "name"].flatMap { name in
-      (name == "name" ? [flags.text(name)].compactMap { $0 } : flags.texts(name)).map {
-        "\(name)=\(PercentEncoding.encoded($0))"
-      }
-    }
-    query = parts.map { "&\($0)" }.joined()
-  }
-
-  private static func check(_ flags: ScannedFlags, _ flag: String, _ known: [String]) throws(UsageError) {
-    for word in flags.texts(flag) where !known.contains(word) {
-      let hint = NearestName.of(word, among: known).map { "; did you mean \($0)?" }
-      throw flags.error(
-        flag, "'\(Table.printable(word))' is not valid\(hint ?? "; use one of \(known.joined(separator: ", "))")")
-    }
+    filter = try RetryFilter(flags, statuses: ["error", "cancelled", "unknown"])
+    let name = flags.text("name").map { ["name=\(PercentEncoding.encoded($0))"] } ?? []
+    query = (filter.parameters + name).map { "&\($0)" }.joined()
   }
 
   func run(_ client: ClusterClient, _ output: OutputFile?) async throws(Failure) -> ExitCode {
@@ -137,19 +118,26 @@ struct RetryPlan: Sendable {
     // It reads every result.
     request.timeout = nil
     do throws(Failure) {
-      let counts = try await client.ask(request)
-      guard let unsafe = counts["may_have_executed"]?.int, unsafe > 0 else { return }
-      Terminal.say(
-        "\(Quantity.count(unsafe)) of \(Quantity.counted(counts["tasks"]?.int ?? unsafe, "task")) may have taken "
-          + "effect, so a retry could repeat an order or a payment; `ignareo errors \(id)` shows what failed")
+      guard let warning = Self.warning(try await client.ask(request), errorsCommand: "errors \(id)") else { return }
+      Terminal.say(warning)
     } catch {
       guard error.code == "not_found" else { throw error }
       Terminal.say("the coordinator's release cannot say how many of these tasks may have taken effect")
     }
-    guard asks else { return }
-    Terminal.draw("retry anyway? [y/N] ")
+    if asks, !Self.isConfirmed("retry anyway?") { throw Failure("nothing was sent") }
+  }
+
+  /// Nil if the preview has no task that may have taken effect.
+  static func warning(_ preview: JSONValue, errorsCommand: String) -> String? {
+    guard let unsafe = preview["may_have_executed"]?.int, unsafe > 0 else { return nil }
+    return "\(Quantity.count(unsafe)) of \(Quantity.counted(preview["tasks"]?.int ?? unsafe, "task")) may have taken "
+      + "effect, so a retry could repeat an order or a payment; `ignareo \(errorsCommand)` shows what failed"
+  }
+
+  static func isConfirmed(_ question: String) -> Bool {
+    Terminal.draw("\(question) [y/N] ")
     // The command has nothing else to do meanwhile, so it may block its loop.
-    guard ["y", "yes"].contains(readLine()?.lowercased()) else { throw Failure("nothing was sent") }
+    return ["y", "yes"].contains(readLine()?.lowercased())
   }
 
   /// The latest batch that ran some of these tasks again; nil for none.
@@ -176,8 +164,10 @@ struct RetryPlan: Sendable {
       func isOther(_ wanted: Set<String>, _ theirs: [String]) -> Bool {
         !wanted.isEmpty && !theirs.isEmpty && wanted.isDisjoint(with: theirs)
       }
-      let isDisjoint = isOther(statuses, words("retry_status"))
-      if !isDisjoint, !isOther(codes, words("retry_code")), !isOther(hosts, words("retry_host")) { return batch }
+      let isDisjoint = isOther(filter.statuses, words("retry_status"))
+      if !isDisjoint, !isOther(filter.codes, words("retry_code")), !isOther(filter.hosts, words("retry_host")) {
+        return batch
+      }
     }
     return nil
   }

@@ -13,6 +13,11 @@ enum QueueAction: Sendable {
   case results(QueueReader.Options)
   /// The body of a `PATCH`.
   case change(JSONValue)
+  case deadLetters(DeadLetterPlan)
+
+  private static let subcommands = [
+    "create", "add", "results", "errors", "retry", "discard", "pause", "resume", "change", "drop",
+  ]
 
   /// Each flag with the subcommands that take it.
   private static let scopes: [(flag: Flag, subcommands: [String])] =
@@ -29,18 +34,18 @@ enum QueueAction: Sendable {
       (SecretFlag.flag, ["create", "change", "resume"]), (PauseCommand.resendFlag, ["resume"]),
       (Flag("cursor", .value("FILE"), "continue from the position in FILE, save it, and acknowledge"), ["results"]),
       (Flag("follow", .toggle, "wait for more results until interrupted"), ["results"]),
-    ] + AddPlan.flags.map { ($0, ["add"]) }
+    ] + AddPlan.flags.map { ($0, ["add"]) } + DeadLetterPlan.flags.map { ($0, ["retry", "discard"]) }
 
   static let flags = scopes.map { flag, subcommands in
     let summary = "\(subcommands.joined(separator: ", ")): \(flag.summary)"
     return Flag(flag.name, flag.form, summary, isFromEnvironment: flag.isFromEnvironment)
   }
 
-  init(_ flags: ScannedFlags) throws(UsageError) {
+  init(on name: String, _ flags: ScannedFlags) throws(UsageError) {
     let word = flags.operands.dropFirst().first ?? ""
-    guard ["", "create", "add", "results", "pause", "resume", "change", "drop"].contains(word) else {
-      throw UsageError(
-        origin: "'\(Table.printable(word))'", why: "must be create, add, results, pause, resume, change or drop")
+    guard word.isEmpty || Self.subcommands.contains(word) else {
+      let choices = Self.subcommands.dropLast().joined(separator: ", ")
+      throw UsageError(origin: "'\(Table.printable(word))'", why: "must be \(choices) or drop")
     }
     try flags.expectOperands(atMost: word == "add" ? 3 : 2)
     for (flag, subcommands) in Self.scopes where !subcommands.contains(word) && flags.isOnCommandLine(flag.name) {
@@ -56,7 +61,12 @@ enum QueueAction: Sendable {
         PauseCommand.body(isPaused: false, secrets: try SecretFlag.secrets(flags), resends: flags.has("resend")))
     case "change": self = .change(try ChangeCommand.body(flags))
     case "drop": self = .drop
-    default: self = .show
+    default:
+      guard let action = DeadLetterPlan.Action(rawValue: word) else {
+        self = .show
+        return
+      }
+      self = .deadLetters(try DeadLetterPlan(action, of: name, flags))
     }
   }
 
@@ -93,6 +103,7 @@ enum QueueAction: Sendable {
       case .add(let plan): return try await plan.send(to: .queue(name), client)
       case .change(let body): return try await change(path, body, client)
       case .results(let options): try await QueueReader(of: name, options, client).run()
+      case .deadLetters(let plan): try await plan.run(client)
       case .drop: try await client.order(path, method: "DELETE")
       }
     } catch  where error.code == "not_found" {

@@ -1,3 +1,4 @@
+import Flags
 import JSON
 
 /// Queues as tables for people.
@@ -8,14 +9,15 @@ enum QueueText {
   static func table(_ page: JSONValue) -> String {
     var table = Table([
       .left("NAME"), .left("STATE"), .left("HOLD"), .right("QUEUED"), .right("RUNNING"), .right("OK"), .right("ERROR"),
-      .right("SEGMENTS"), .right("STORED"),
+      .right("SEGMENTS"), .right("STORED"), .right("DEAD_LETTERS"), .right("UNKNOWN"),
     ])
     page["queues"]?.forEachElement { queue in
       let counts = ["queued", "running", "ok", "error"].map { Quantity.count(queue[$0]?.int ?? 0) }
       let segments = Quantity.count(queue["segments"]?.elements?.count ?? 0)
       table.add(
         [queue["name"]?.string ?? "?", state(of: queue), hold(of: queue)] + counts
-          + [segments, Quantity.bytes(queue["bytes"]?.int ?? 0)])
+          + [segments, Quantity.bytes(queue["bytes"]?.int ?? 0)]
+          + ["dead_letters", "unknown"].map { queue[$0]?.int.map(Quantity.count) ?? "-" })
     }
     let more = page["next"]?.string.map { "and more: see GET /queues?after=\($0)\n" } ?? ""
     return table.rows.isEmpty ? "no queues\n" : table.text() + more
@@ -34,6 +36,9 @@ enum QueueText {
     for key in ["ok", "error", "cancelled", "unknown", "running", "queued"] {
       if let count = queue[key]?.int, count > 0 { add(key, Quantity.count(count)) }
     }
+    for (key, label) in [("dead_letters", "dead letters"), ("dead_letters_dropped", "dead letters dropped")] {
+      if let count = queue[key]?.int, count > 0 { add(label, Quantity.count(count)) }
+    }
     add("priority", queue["priority"]?.int.map(String.init))
     for limit in queue["limits"]?.members ?? [] {
       add("limit", "\(LimitText.words(limit.value)) for \(limit.key.string)")
@@ -42,6 +47,21 @@ enum QueueText {
     add("unacknowledged", queue["unacknowledged_bytes"]?.int.map(Quantity.bytes))
     add("added to batch", queue["batch"]?.string)
     return table.text() + segments(queue["segments"]?.elements ?? [])
+  }
+
+  /// - Parameter response: of `GET /queues/{name}/errors`.
+  static func errors(_ response: JSONValue, width: Int) -> String {
+    guard let failed = response["failed"]?.int, failed > 0 else { return "no dead letters\n" }
+    let command = "ignareo queue \(Table.printable(response["name"]?.string ?? "NAME"))"
+    let unknown = response["unknown"]?.int ?? 0
+    var notes = [
+      "\(Quantity.counted(failed, "dead letter")): `\(command) retry` adds them again, `discard` deletes them"
+    ]
+    if unknown > 0 {
+      notes.append("\(Quantity.count(unknown)) ended unknown and may have taken effect: they need --status unknown")
+    }
+    let table = ErrorsCommand.text(response, showsExamples: false, width: width)
+    return table + "\n" + notes.map { Explained.folded($0, to: width) + "\n" }.joined()
   }
 
   /// Unfinished ones are all shown, because they are the ones to ask `why` about.

@@ -40,6 +40,7 @@ struct DescribedAnswerTests {
       try await asker.askOfFailures()
       try await asker.askOfPools()
       try await asker.askOfQueues()
+      try await asker.askOfDeadLetters()
       try await asker.askOfProcess()
       try await asker.askOfDashboard()
       try await asker.askForBackup(is: 200)
@@ -103,7 +104,7 @@ struct DescribedAnswerTests {
       let open = try await coordinator.send("POST", "/batches?open=true", body: "{}")
       let path = try #require(open.headers["Location"])
       await coordinator.service.drain()
-      for call in ["/batches", "\(path)/tasks", "/pools/p/items", "/queues/q/tasks"] {
+      for call in ["/batches", "\(path)/tasks", "/pools/p/items", "/queues/q/tasks", "/queues/q/retry"] {
         #expect(try await coordinator.send("POST", call, body: "[]").status == 503)
       }
       #expect(try await coordinator.get("/readyz").status == 503)
@@ -218,6 +219,19 @@ private final class Asker: @unchecked Sendable {
     for method in ["GET", "HEAD"] { try await ask(method, "/queues?limit=1", is: 200) }
     for status in [204, 404] { try await ask("DELETE", queue, is: status) }
     try await ask("POST", "\(queue)/tasks", tasks, is: 404)
+  }
+
+  func askOfDeadLetters() async throws {
+    try await ask("PUT", "/queues/d", is: 201)
+    let changes = [("POST", "retry"), ("DELETE", "errors")]
+    let reads = [("GET", "errors"), ("HEAD", "errors"), ("GET", "retryable"), ("HEAD", "retryable")]
+    for (method, route) in changes + reads {
+      try await ask(method, "/queues/d/\(route)", is: 200)
+      try await ask(method, "/queues/none/\(route)", is: 404)
+    }
+    try coordinator.service.queues["d"]?.deadLetters.lock([], owner: nil)
+    for (method, route) in changes { try await ask(method, "/queues/d/\(route)", is: 409) }
+    try await ask("DELETE", "/queues/d", is: 204)
   }
 
   func askOfOpenBatches() async throws {

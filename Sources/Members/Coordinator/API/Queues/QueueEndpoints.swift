@@ -23,7 +23,8 @@ final class QueueEndpoints {
 
   func serve(_ exchange: HTTPExchange, _ route: CoordinatorRoute, isDraining: Bool) throws(Problem) {
     switch (route, exchange.request.method) {
-    case (.queue, "PUT") where isDraining, (.queueTasks, _) where isDraining: throw QueueProblem.draining
+    case (.queue, "PUT") where isDraining, (.queueTasks, _) where isDraining, (.queueRetry, _) where isDraining:
+      throw QueueProblem.draining
     case (.queue(let name), "PUT"): try create(name, exchange)
     case (.queue(let name), "PATCH"): try change(name, exchange)
     case (.queue(let name), "DELETE"): try drop(name, exchange)
@@ -31,6 +32,13 @@ final class QueueEndpoints {
     case (.queueTasks(let name), _): try add(to: name, exchange)
     case (.queueResults(let name), _): try results(of: name, exchange)
     case (.queueAck(let name), _): try acknowledge(name, exchange)
+    case (.queueErrors(let name), "DELETE"):
+      try DeadLetterRemoval(in: find(name, exchange), exchange, dispatcher).discard()
+    case (.queueRetry(let name), _):
+      try DeadLetterRemoval(in: find(name, exchange), exchange, dispatcher).retry(admission)
+    case (.queueErrors(let name), _): try DeadLetterReport(of: find(name, exchange), exchange, dispatcher).listErrors()
+    case (.queueRetryable(let name), _):
+      try DeadLetterReport(of: find(name, exchange), exchange, dispatcher).previewRetry()
     default: try list(exchange)
     }
   }

@@ -137,7 +137,7 @@ final class RetriedTasks: @unchecked Sendable {
 
 extension Problem {
   /// Nobody hears it.
-  fileprivate static let submitterLeft = Problem(
+  static let submitterLeft = Problem(
     status: 400, code: "bad_request", title: "The client disconnected", detail: "Nothing was stored.")
 
   /// - Parameter unknown: how many ended so and were not meant.

@@ -56,10 +56,27 @@ struct RetryChoice: Sendable {
     self.hosts = hosts.isEmpty ? nil : hosts
   }
 
+  /// For a queue's dead letters. A misspelled filter would select all of them, so no other parameter is allowed.
+  init(ofDeadLetters query: RequestQuery) throws(Problem) {
+    if let other = query.items.first(where: { !["status", "code", "host"].contains($0.name) }) {
+      throw .badRequest("?\(other.name)= is not a known parameter; dead letters accept ?status=, ?code= and ?host=.")
+    }
+    try self.init(query, RanAgain([]))
+    guard statuses == [.cancelled] else { return }
+    throw .badParameter("status", "cancelled", "error or unknown, because a cancelled task is no dead letter")
+  }
+
   /// The task's index, where its result is meant.
   func index(of result: ResultLine) -> Int? {
     guard statuses.contains(result.status) else { return nil }
-    let line = JSONValue(trusted: result.bytes.dropLast())
+    return index(of: JSONValue(trusted: result.bytes.dropLast()), result.status, seq: result.seq)
+  }
+
+  func includes(_ letter: DeadLetter) -> Bool {
+    statuses.contains(letter.status) && index(of: letter.result, letter.status, seq: letter.seq) != nil
+  }
+
+  private func index(of line: JSONValue, _ status: TaskState, seq: Int) -> Int? {
     if isResendableOnly, !ResendSafety.isResendable(line) { return nil }
     let code = line["error"]?["code"]?.string
     let host = hosts == nil && ranAgain == nil ? nil : line["error"].flatMap { ErrorSource($0).host }
@@ -67,7 +84,7 @@ struct RetryChoice: Sendable {
     if let codes {
       guard let code = code.flatMap(ErrorCode.init), codes.contains(code) else { return nil }
     }
-    if ranAgain?.contains(result.status.name, code: code, host: host, seq: result.seq) == true { return nil }
+    if ranAgain?.contains(status.name, code: code, host: host, seq: seq) == true { return nil }
     guard let index = line["index"]?.int, onlyIndex ?? index == index else { return nil }
     return ranAgain?.contains(index: index) == true ? nil : index
   }
@@ -86,5 +103,24 @@ struct RetryChoice: Sendable {
       + (hosts.map { " at \($0.sorted().joined(separator: " or "))" } ?? "")
       + (onlyIndex.map { " at the index \($0)" } ?? "") + (isResendableOnly ? " and is safe to resend" : "")
       + (ranAgain == nil ? "" : " and has not been retried yet")
+  }
+}
+
+extension BatchBook {
+  /// Calls `body` with the choice that a request makes of a batch's tasks, or responds with a problem. For a segment,
+  /// that may have to read which of them its queue has retried.
+  func withRetryChoice(
+    of batch: BatchRecord, _ exchange: HTTPExchange, _ body: @escaping (RetryChoice) throws(Problem) -> Void
+  ) throws(Problem) {
+    let query = RequestQuery(exchange)
+    let choice = try RetryChoice(query, retries.ranAgain(of: batch.manifest))
+    guard choice.skipsRetried, let queue = queues?.locate(batch.id)?.queue else { return try body(choice) }
+    queue.deadLetters.findRetried(in: batch.id) { [self] found in
+      do throws(Problem) {
+        var ranAgain = retries.ranAgain(of: batch.manifest)
+        ranAgain.byQueue = try found.get()
+        try body(RetryChoice(query, ranAgain))
+      } catch { exchange.respond(error) }
+    }
   }
 }

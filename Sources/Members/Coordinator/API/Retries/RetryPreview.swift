@@ -18,12 +18,16 @@ final class RetryPreview: @unchecked Sendable {
   private var tasks = 0
   private var mayHaveExecuted = 0
 
-  init(of batch: BatchRecord, _ book: RetryBook, _ exchange: HTTPExchange) throws(Problem) {
-    choice = try RetryChoice(RequestQuery(exchange), book.ranAgain(of: batch.manifest))
+  static func start(of batch: BatchRecord, _ book: BatchBook, _ exchange: HTTPExchange) throws(Problem) {
+    try book.withRetryChoice(of: batch, exchange) { RetryPreview(of: batch, $0, exchange).read() }
+  }
+
+  private init(of batch: BatchRecord, _ choice: RetryChoice, _ exchange: HTTPExchange) {
+    self.choice = choice
     (self.batch, self.exchange, last) = (batch, exchange, batch.resultCount)
   }
 
-  func read() {
+  private func read() {
     guard exchange.isOpen else { return }
     guard doubtful.isEmpty else { return readTasks() }
     guard seq < last else { return respond() }
@@ -39,12 +43,21 @@ final class RetryPreview: @unchecked Sendable {
   private func count(_ line: ResultLine) {
     guard let index = choice.index(of: line) else { return }
     tasks += 1
-    let result = JSONValue(trusted: line.bytes.dropLast())
-    if line.status == .unknown || result["error"]?["may_have_executed"]?.bool == true {
-      mayHaveExecuted += 1
-    } else if !ResendSafety.isSafe(result, isRepeatable: nil) {
-      doubtful.append(index)
+    switch Self.mayHaveExecuted(JSONValue(trusted: line.bytes.dropLast()), line.status) {
+    case true?: mayHaveExecuted += 1
+    case false?: break
+    case nil: doubtful.append(index)
     }
+  }
+
+  /// Nil if it depends on the task.
+  private static func mayHaveExecuted(_ result: JSONValue, _ status: TaskState) -> Bool? {
+    if status == .unknown || result["error"]?["may_have_executed"]?.bool == true { return true }
+    return ResendSafety.isSafe(result, isRepeatable: nil) ? false : nil
+  }
+
+  static func mayHaveExecuted(_ letter: DeadLetter) -> Bool {
+    mayHaveExecuted(letter.result, letter.status) ?? letter.task.map { !isRepeatable($0) } ?? false
   }
 
   private func readTasks() {

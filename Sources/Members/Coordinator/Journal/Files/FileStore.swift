@@ -20,6 +20,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
   private let monitor: SideThread
   /// Nil once the store is closed.
   private var monitorTimer: LoopTimer?
+  /// Dropped, but still on the disk, which bounds their number.
+  private var undeleted: Set<UUIDv7> = []
 
   init(_ directory: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
     (self.directory, self.loop, self.log) = (directory, loop, log)
@@ -60,19 +62,28 @@ final class FileStore: JournalStore, @unchecked Sendable {
   }
 
   func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
-    let remove: @Sendable () -> Void = { [directory, log] in
+    let remove: @Sendable () -> Bool = { [directory, log] in
       do throws(FileError) {
         // If not even that record fits on the disk, free space matters more than the key.
-        if leavesEnd, (try? directory.empty(owner)) != nil { return }
+        if leavesEnd, (try? directory.empty(owner)) != nil { return true }
         try directory.remove(owner)
+        return true
       } catch {
         log.error(
           "removal_failed",
           ["batch": owner.text, "cause": error.text, "effect": "the next start finds it: delete its directory first"])
+        return false
       }
     }
-    afterWrites({}) { [self] in remover.run(on: loop, remove, then: then) }
+    afterWrites({}) { [self] in
+      remover.run(on: loop, remove) { [self] isRemoved in
+        if !isRemoved { undeleted.insert(owner) }
+        then()
+      }
+    }
   }
+
+  func hasFailedToDrop(_ owner: UUIDv7) -> Bool { undeleted.contains(owner) }
 
   func keep(workedTime: Int64) { monitor.run { [directory] in directory.keep(workedTime: workedTime) } }
 

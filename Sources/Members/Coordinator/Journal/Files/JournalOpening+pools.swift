@@ -86,3 +86,8 @@ extension JournalOpening {
     return "items.log has no pool record, but there are \(bytes) bytes of its uses"
   }
 }
+
+extension JournalOpening.Contents {
+  /// Without the logs of dead letters.
+  var ordinaryPools: [JournalOpening.FoundPool] { pools.filter { $0.recovery.manifest?.holdsDeadLetters != true } }
+}

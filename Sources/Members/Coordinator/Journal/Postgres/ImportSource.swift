@@ -22,7 +22,8 @@ struct ImportSource {
     var term = try opening.beginTerm(as: HostName.own ?? "coordinator")
     term.isImported = true
     (identity, workedTime, metadata) = (term.identity, contents.workedTime, [.term(term)])
-    (batchCount, poolCount) = (contents.batches.count, contents.pools.count)
+    batchCount = contents.batches.count
+    poolCount = contents.ordinaryPools.count
     owners = try folder.owners
     let running = contents.batches.compactMap { if case .running = $0.found { $0.id } else { nil } }
     for (batch, json) in SecretFiles(directory: "\(folder.path)/secrets", on: loop, log: .silent).load(Set(running)) {

@@ -1,0 +1,28 @@
+package import Clockwork
+
+/// The name of the pool that holds one segment's dead letters. It has spaces, so no client can name that pool.
+package struct DeadLetterLogName: Sendable, Equatable {
+  private static let prefix = "dead letters "
+
+  package let queue: UUIDv7
+  package let segment: UUIDv7
+
+  package init(queue: UUIDv7, segment: UUIDv7) {
+    self.queue = queue
+    self.segment = segment
+  }
+
+  /// Nil for the name of an ordinary pool.
+  package init?(_ text: String) {
+    guard text.hasPrefix(Self.prefix) else { return nil }
+    let words = text.dropFirst(Self.prefix.count).split(separator: " ")
+    guard words.count == 2, let queue = UUIDv7(words[0]), let segment = UUIDv7(words[1]) else { return nil }
+    self.init(queue: queue, segment: segment)
+  }
+
+  package var text: String { "\(Self.prefix)\(queue.text) \(segment.text)" }
+}
+
+extension PoolManifest {
+  package var holdsDeadLetters: Bool { DeadLetterLogName(name) != nil }
+}

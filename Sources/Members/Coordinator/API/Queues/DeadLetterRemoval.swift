@@ -1,0 +1,129 @@
+import Batch
+import Clockwork
+import JSON
+import Net
+
+/// `POST /queues/{name}/retry` and `DELETE /queues/{name}/errors`. Both work in pieces, each of which is durable before
+/// the next, so the response says how far they came.
+///
+/// Guarded by: the loop's thread. Its scan keeps it alive.
+final class DeadLetterRemoval {
+  private let queue: QueueRecord
+  private let exchange: HTTPExchange
+  private let dispatcher: Dispatcher
+  private let choice: RetryChoice
+  private let settlement: WaitList
+  private var removed = 0
+  private var left = 0
+  /// After it, the remaining pieces are only counted.
+  private var obstacle: Problem?
+
+  init(in queue: QueueRecord, _ exchange: HTTPExchange, _ dispatcher: Dispatcher) throws(Problem) {
+    self.queue = queue
+    self.exchange = exchange
+    self.dispatcher = dispatcher
+    choice = try RetryChoice(ofDeadLetters: RequestQuery(exchange))
+    settlement = WaitList(on: dispatcher.loop, within: CoordinatorLimits.deadLetterWait)
+    if let trouble = dispatcher.book.journal.engine.trouble { throw .noSpace(trouble) }
+  }
+
+  func discard() throws(Problem) {
+    try run(.discardDeadLetters, counting: "discarded") { _ in
+      ()
+    } remove: { [self] log, piece, next in
+      removed += piece.count
+      awaitSettlement(next)
+      log.settle(piece.map(\.item), as: .dismissed) { [settlement] in settlement.resumeAll(nil) }
+    }
+  }
+
+  func retry(_ admission: TaskAddition.Admission) throws(Problem) {
+    try run(.retryDeadLetters, counting: "retried") {
+      $0.taskToRetry
+    } remove: { [self] log, piece, next in
+      let tasks = piece.compactMap { item, task in task.map { (item: item, task: $0) } }
+      left += piece.count - tasks.count
+      guard !tasks.isEmpty else { return next() }
+      // An addition starts with the keys too, because it may rotate away the segment that has them.
+      queue.keys.whenLoaded { [self] problem in
+        if let problem { refuse(tasks.count, problem, next) } else { add(tasks, of: log, admission, next) }
+      }
+    }
+  }
+
+  private func run<Value: Sendable>(
+    _ action: AuditAction, counting name: String, extract: @escaping @Sendable (DeadLetter) -> Value,
+    remove: @escaping (DeadLetterLog, DeadLetterWalk<Value>.Piece, _ next: @escaping () -> Void) -> Void
+  ) throws(Problem) {
+    let scan = DeadLetterScan<Value>(of: queue, exchange, dispatcher) { [choice] in
+      choice.includes($0) ? .some(extract($0)) : .none
+    }
+    try queue.deadLetters.lock(scan.remainingSegments, owner: queue.owner)
+    dispatcher.log.audit(action, queue.name, detail: choice.text, by: exchange)
+    scan.start { [self] log, piece, next in
+      guard obstacle != nil else { return remove(log, piece) { next(nil) } }
+      left += piece.count
+      next(nil)
+    } done: { [self] interruption in
+      queue.deadLetters.unlock()
+      respond(counting: name, interruption, unavailable: scan.unavailable)
+    }
+  }
+
+  private func add(
+    _ tasks: [(item: Int, task: TaskSpec)], of log: DeadLetterLog, _ admission: TaskAddition.Admission,
+    _ next: @escaping () -> Void
+  ) {
+    // Before any refusal, as for a client's addition.
+    queue.rotateIfDue()
+    let footprint = tasks.reduce(Footprint.zero) { $0 + Footprint(task: $1.task.bytes) }
+    let target = QueueAddition(queue: queue, dispatcher: dispatcher)
+    if let problem = admission.obstacle(to: footprint, for: target) { return refuse(tasks.count, problem, next) }
+    queue.withOpenSegment { [self] found in
+      switch found.map(\.intake) {
+      case .failure(let problem): refuse(tasks.count, problem, next)
+      case .success(nil): preconditionFailure("a closed segment")
+      case .success(let intake?):
+        queue.deadLetters.retry(tasks, of: log, in: intake) { [self] problem in
+          if let problem { return refuse(tasks.count, problem, next) }
+          removed += tasks.count
+          awaitSettlement(next)
+        } settled: { [settlement] in
+          settlement.resumeAll(nil)
+        }
+      }
+    }
+  }
+
+  private func refuse(_ count: Int, _ problem: Problem, _ next: () -> Void) {
+    left += count
+    obstacle = problem
+    next()
+  }
+
+  private func awaitSettlement(_ next: @escaping () -> Void) {
+    settlement.wait { [self] problem in
+      obstacle = problem
+      next()
+    }
+  }
+
+  /// Clients repeat a request that was refused, so it is refused only if it has changed nothing.
+  private func respond(counting name: String, _ interruption: Problem?, unavailable: Int) {
+    let left = left + unavailable
+    if removed == 0, var problem = interruption ?? obstacle {
+      if interruption == nil { problem.detail = "Dead letters left: \(left). \(problem.detail)" }
+      return exchange.respond(problem)
+    }
+    var writer = JSONWriter()
+    writer.object {
+      $0.member(name, removed)
+      guard left > 0 || interruption != nil || obstacle != nil else { return }
+      $0.member("left", interruption == nil ? left : queue.deadLetterCount)
+      let unreadable = unavailable > 0 ? "Their segments or logs cannot be read or copied now." : nil
+      let lost = "Their tasks are invalid or lost, so they can only be discarded."
+      $0.member("reason", (interruption ?? obstacle)?.detail ?? unreadable ?? lost)
+    }
+    exchange.respond(json: writer.bytes)
+  }
+}

@@ -1,0 +1,105 @@
+import Batch
+import Clockwork
+import JSON
+import Messages
+import Net
+
+/// `GET /queues/{name}/errors` and `GET /queues/{name}/retryable`.
+///
+/// Guarded by: the loop's thread.
+struct DeadLetterReport {
+  private let queue: QueueRecord
+  private let exchange: HTTPExchange
+  private let dispatcher: Dispatcher
+
+  init(of queue: QueueRecord, _ exchange: HTTPExchange, _ dispatcher: Dispatcher) {
+    self.queue = queue
+    self.exchange = exchange
+    self.dispatcher = dispatcher
+  }
+
+  func listErrors() {
+    let scan = DeadLetterScan(of: queue, exchange, dispatcher) { [redacts = exchange.needsRedaction] letter in
+      let result = letter.result.setting("value", to: nil)
+      let shown = redacts ? RedactedTask(letter.task ?? .null).redactor.document(result) : result
+      return (result: shown, index: letter.index, isUnknown: letter.status == .unknown)
+    }
+    var groups = SegmentErrorGroups()
+    var unknown = 0
+    scan.start { log, piece, next in
+      for (_, letter) in piece {
+        groups.add(letter.result, of: letter.index, in: log.name.segment)
+        if letter.isUnknown { unknown += 1 }
+      }
+      next(nil)
+    } done: { problem in
+      respond(problem, unavailable: scan.unavailable) {
+        $0.member("name", queue.name)
+        $0.member("unknown", unknown)
+        groups.write(into: &$0)
+      }
+    }
+  }
+
+  func previewRetry() throws(Problem) {
+    let choice = try RetryChoice(ofDeadLetters: RequestQuery(exchange))
+    let scan = DeadLetterScan(of: queue, exchange, dispatcher) {
+      choice.includes($0) ? RetryPreview.mayHaveExecuted($0) : nil
+    }
+    var counts = (tasks: 0, mayHaveExecuted: 0, inDoubt: 0)
+    scan.start { log, piece, next in
+      counts.tasks += piece.count
+      counts.mayHaveExecuted += piece.count(where: \.value)
+      let isInDoubt = log.isDamaged || dispatcher.fencing.dataDoubt.covers(segment: log.name.segment)
+      if isInDoubt { counts.inDoubt += piece.count }
+      next(nil)
+    } done: { problem in
+      respond(problem, unavailable: scan.unavailable) {
+        $0.member("tasks", counts.tasks)
+        $0.member("may_have_executed", counts.mayHaveExecuted)
+        $0.member("in_doubt", counts.inDoubt)
+      }
+    }
+  }
+
+  private func respond(_ problem: Problem?, unavailable: Int, _ members: (inout JSONWriter) -> Void) {
+    if let problem { return exchange.respond(problem) }
+    var writer = JSONWriter()
+    writer.object {
+      members(&$0)
+      if unavailable > 0 { $0.member("unavailable", unavailable) }
+    }
+    exchange.respond(json: writer.bytes)
+  }
+}
+
+/// The failures of several segments in common groups. An example is a segment's position and a task's index together.
+private struct SegmentErrorGroups {
+  private static let indexRange = 1 << 32
+
+  private var errors = ErrorGroups()
+  private var segments: [UUIDv7] = []
+
+  /// - Precondition: the results of one segment come together.
+  mutating func add(_ result: JSONValue, of index: Int, in segment: UUIDv7) {
+    if segments.last != segment { segments.append(segment) }
+    errors.add(result: result, of: segment.time, as: (segments.count - 1) * Self.indexRange + index)
+  }
+
+  func write(into object: inout JSONWriter) {
+    object.member("failed", errors.count)
+    object.array("groups") { array in
+      for group in errors.groups.sorted(by: { $0.count > $1.count }) { array.object { write(group, into: &$0) } }
+    }
+    object.member("others", errors.others)
+  }
+
+  /// Its examples are indexes in the segment of the first one.
+  private func write(_ group: ErrorGroups.Group, into object: inout JSONWriter) {
+    let examples = group.examples.map { $0.quotientAndRemainder(dividingBy: Self.indexRange) }
+    let segment = examples[0].quotient
+    group.writeSummary(into: &object)
+    object.member("batch", segments[segment].text)
+    object.array("examples") { for example in examples where example.quotient == segment { $0.int(example.remainder) } }
+  }
+}

@@ -1,0 +1,89 @@
+import Batch
+import Clockwork
+import Loop
+import Net
+
+/// Visits the dead letters that a queue has when a request arrives, segment by segment. It reads only the copies, and
+/// makes those that are missing first.
+///
+/// Guarded by: the loop's thread; each turn hands it to the next.
+final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
+  typealias Visit = (DeadLetterLog, DeadLetterWalk<Value>.Piece, _ next: @escaping (Problem?) -> Void) -> Void
+
+  /// At most so many were skipped, because their segment or log cannot be read or copied now.
+  private(set) var unavailable = 0
+  private let queue: QueueRecord
+  private let exchange: HTTPExchange
+  private let dispatcher: Dispatcher
+  private let select: @Sendable (DeadLetter) -> Value?
+  private var segments: ArraySlice<(id: UUIDv7, through: Int)>
+  private var visit: Visit = { $2(nil) }
+  private var done: (Problem?) -> Void = { _ in }
+  private var deadLetters: DeadLetters { queue.deadLetters }
+
+  /// - Parameter select: returns nil for a letter that is not wanted. It may be called beside the loop.
+  init(
+    of queue: QueueRecord, _ exchange: HTTPExchange, _ dispatcher: Dispatcher,
+    select: @escaping @Sendable (DeadLetter) -> Value?
+  ) {
+    self.queue = queue
+    self.exchange = exchange
+    self.dispatcher = dispatcher
+    self.select = select
+    segments = queue.deadLetters.segments(in: queue.chain)[...]
+  }
+
+  var remainingSegments: [UUIDv7] { segments.map(\.id) }
+
+  /// - Parameter done: called once, with a problem if the scan has ended early.
+  func start(visit: @escaping Visit, done: @escaping (Problem?) -> Void) {
+    self.visit = visit
+    self.done = done
+    if let obstacle { return finish(obstacle) }
+    deadLetters.whenReady { [self] problem in if let problem { finish(problem) } else { updateNext() } }
+  }
+
+  private var obstacle: Problem? {
+    guard exchange.isOpen else { return .submitterLeft }
+    return queue.isDropped ? QueueProblem.missing(queue.name) : dispatcher.fencing.refusal
+  }
+
+  private func updateNext() {
+    guard let (id, through) = segments.popFirst() else { return finish(nil) }
+    if let obstacle { return finish(obstacle) }
+    deadLetters.copier.update(id, through: through) { [self] problem in
+      if problem != nil { unavailable += deadLetters.copier.uncopied(in: id) }
+      guard let log = deadLetters.store[id] else { return proceed() }
+      guard deadLetters.copier.hasUnsettledRetries(id) else { return walk(log, through: through) }
+      unavailable += log.index.pending
+      proceed()
+    }
+  }
+
+  private func walk(_ log: DeadLetterLog, through seq: Int) {
+    var interruption: Problem?
+    let walk = DeadLetterWalk(log, .pending, in: deadLetters.store, dispatcher) { [select] in
+      $0.seq <= seq ? select($0) : nil
+    }
+    walk.start { [self] piece, next in
+      interruption = obstacle
+      if let interruption { return next(interruption) }
+      visit(log, piece) { problem in
+        interruption = problem
+        next(problem)
+      }
+    } done: { [self] problem in
+      if let interruption { return finish(interruption) }
+      if problem != nil { unavailable += log.index.pending }
+      proceed()
+    }
+  }
+
+  private func proceed() { dispatcher.loop.execute { self.updateNext() } }
+
+  /// The callbacks refer to the scan.
+  private func finish(_ problem: Problem?) {
+    visit = { $2(nil) }
+    Swift.exchange(&done, with: { _ in })(problem)
+  }
+}

@@ -1,0 +1,178 @@
+import Batch
+import Clockwork
+import Loop
+
+/// The dead letter logs of all queues, from their creation to their deletion.
+///
+/// A log stays until its segment is durably gone. Otherwise a restart would copy tasks again that were retried.
+/// Guarded by: the loop's thread.
+final class DeadLetterStore {
+  private let book: BatchBook
+  private let loop: EventLoop
+  /// By segment.
+  private var logs: [UUIDv7: DeadLetterLog] = [:]
+  private var segmentsByQueue: [UUIDv7: Set<UUIDv7>] = [:]
+  /// The segments whose logs have outlived them, and those whose queue is gone.
+  private var erased: Set<UUIDv7> = []
+  private var orphans: Set<UUIDv7> = []
+  private var retention: DeadLetterRetention
+  /// Logs that nobody needs. They are deleted a bounded number at a time.
+  private var garbage = FIFO<DeadLetterLog>()
+  private var nextStep: LoopTimer?
+  /// The times in the IDs of what the start could not read. A log's ID has the time of its segment's.
+  private var unreadableTimes: Set<Int64> = []
+  private var random = SystemRandomNumberGenerator()
+  /// Reports dead letters that are lost: their queue, their segment, their number and the cause.
+  var onDropped: (DeadLetterLogName, _ count: Int, _ cause: String) -> Void = { _, _, _ in }
+
+  init(_ dispatcher: Dispatcher) {
+    book = dispatcher.book
+    loop = dispatcher.loop
+    retention = DeadLetterRetention(keepBytes: book.keep.bytes, age: book.keep.age.inNanoseconds / 1_000_000)
+  }
+
+  subscript(segment: UUIDv7) -> DeadLetterLog? { logs[segment] }
+  var all: some Collection<DeadLetterLog> { logs.values }
+
+  func logs(of queue: UUIDv7) -> [DeadLetterLog] { (segmentsByQueue[queue] ?? []).compactMap { logs[$0] } }
+
+  /// Creates the log if the segment has none.
+  func open(_ name: DeadLetterLogName) -> DeadLetterLog {
+    if let log = logs[name.segment] { return log }
+    let id = UUIDv7(at: name.segment.time, using: &random)
+    let journal = book.journal.createPool(PoolManifest(id: id, name: name.text, createdAt: WallClock.now, use: .once))
+    let hadAnother = unreadableTimes.contains(id.time.milliseconds)
+    let log = DeadLetterLog(name, DeadLetterIndex(), isDamaged: hadAnother, journal, book.journal.writer)
+    insert(log)
+    return log
+  }
+
+  private func insert(_ log: DeadLetterLog) {
+    logs[log.name.segment] = log
+    segmentsByQueue[log.name.queue, default: []].insert(log.name.segment)
+    log.onUnpinned = { [weak self] in
+      self?.review($0)
+      self?.sweep()
+    }
+  }
+
+  // MARK: The start
+
+  /// Call it before the batches are restored.
+  func restore(_ pools: [PoolRecovery]) {
+    unreadableTimes = Set(unreadableIDs.map(\.time.milliseconds))
+    let found = pools.compactMap { recovery in recovery.manifest.map { (manifest: $0, recovery: recovery) } }
+    for (manifest, recovery) in found.sorted(by: { $0.manifest.createdAt < $1.manifest.createdAt }) {
+      guard let name = DeadLetterLogName(manifest.name) else { continue }
+      // A segment is copied again while its log is unreadable. The later log is the one that was in use.
+      let repaired = logs[name.segment]
+      if let repaired { garbage.append(repaired) }
+      if !recovery.damage.isEmpty {
+        book.log.error("pool_damaged", ["pool": manifest.name, "what": recovery.damage.joined(separator: "; ")])
+      }
+      let isDamaged =
+        repaired != nil || !recovery.damage.isEmpty || unreadableTimes.contains(manifest.id.time.milliseconds)
+      let journal = book.journal.restorePool(manifest.id, recovery)
+      insert(
+        DeadLetterLog(name, DeadLetterIndex(recovery, of: name), isDamaged: isDamaged, journal, book.journal.writer))
+    }
+  }
+
+  /// Call it once all batches are restored.
+  ///
+  /// - Parameter queues: those that have a readable segment.
+  func start(queues: Set<UUIDv7>) {
+    let unreadable = Set(unreadableIDs)
+    for (segment, log) in logs where !book.isThere(segment) && !unreadable.contains(segment) {
+      if !queues.contains(log.name.queue) {
+        // The queue may be among the unreadable batches.
+        guard book.unreadablePaths.isEmpty else { continue }
+        orphans.insert(segment)
+      }
+      erased.insert(segment)
+      review(log)
+    }
+    sweep()
+  }
+
+  private var unreadableIDs: [UUIDv7] {
+    book.unreadablePaths.compactMap { $0.split(separator: "/").last.flatMap { UUIDv7($0) } }
+  }
+
+  // MARK: Deletion
+
+  /// The journal has completed the batch's deletion.
+  func batchErased(_ id: UUIDv7) {
+    guard let log = logs[id], !book.journal.engine.hasFailedToDrop(id) else { return }
+    erased.insert(id)
+    review(log)
+    sweep()
+  }
+
+  func queueRemoved(_ queue: UUIDv7) {
+    for log in logs(of: queue).sorted(by: { $0.name.segment < $1.name.segment }) {
+      orphans.insert(log.name.segment)
+      review(log)
+    }
+    sweep()
+  }
+
+  /// A retry rotates its queue, which must not cost the dead letters that it has yet to read.
+  func spare(_ queue: UUIDv7) { retention.spared.insert(queue) }
+
+  func stopSparing(_ queue: UUIDv7) {
+    retention.spared.remove(queue)
+    sweep()
+  }
+
+  /// Items whose records are corrupt can be neither shown nor retried.
+  func dropCorrupt(_ items: [Int], of log: DeadLetterLog) {
+    onDropped(log.name, items.count, "their records are corrupt")
+    log.settle(items, as: .dismissed)
+  }
+
+  private func review(_ log: DeadLetterLog) {
+    let segment = log.name.segment
+    guard logs[segment] === log, erased.contains(segment) else { return }
+    retention.remove(log.name)
+    guard !log.isPinned else { return }
+    if log.index.pending == 0 || orphans.contains(segment) { return discard(log) }
+    retention.insert(log.name, bytes: log.byteCount, copiedAt: log.index.copiedAt)
+  }
+
+  private func discard(_ log: DeadLetterLog) {
+    let name = log.name
+    logs[name.segment] = nil
+    segmentsByQueue[name.queue]?.remove(name.segment)
+    if segmentsByQueue[name.queue]?.isEmpty == true { segmentsByQueue[name.queue] = nil }
+    erased.remove(name.segment)
+    orphans.remove(name.segment)
+    garbage.append(log)
+  }
+
+  /// Deletes the logs that nobody needs, and those that exceed `--keep`.
+  func sweep() {
+    for _ in 0..<CoordinatorLimits.droppedAtOnce {
+      if let log = garbage.popFirst() {
+        log.remove()
+      } else if let (name, cause) = retention.nextDrop(at: book.worked.now) {
+        drop(name, cause)
+      } else {
+        return
+      }
+    }
+    guard nextStep?.isPending != true else { return }
+    nextStep = loop.schedule(after: CoordinatorLimits.retentionStep) { [weak self] in self?.sweep() }
+  }
+
+  /// A pinned log comes back to retention when it is unpinned.
+  private func drop(_ name: DeadLetterLogName, _ cause: DeadLetterRetention.Cause) {
+    retention.remove(name)
+    guard let log = logs[name.segment], !log.isPinned else { return }
+    discard(log)
+    let text = cause == .age ? "they are older than --keep allows" : "dead letters exceed their share of --keep"
+    onDropped(name, log.index.pending, text)
+  }
+
+  func close() { nextStep?.cancel() }
+}

@@ -1,0 +1,68 @@
+import Batch
+import Loop
+import Net
+
+/// Reads the items of a log that are in one state, a piece at a time.
+///
+/// Guarded by: the loop's thread; each turn hands it to the next.
+final class DeadLetterWalk<Value: Sendable>: @unchecked Sendable {
+  /// Never empty.
+  typealias Piece = [(item: Int, value: Value)]
+  /// A problem ends the walk.
+  typealias Visit = (Piece, _ next: @escaping (Problem?) -> Void) -> Void
+
+  private let log: DeadLetterLog
+  private let state: DeadLetterIndex.State
+  private let store: DeadLetterStore
+  private let loop: EventLoop
+  private let pieceBytes: Int
+  private let select: @Sendable (DeadLetter) -> Value?
+  private var visit: Visit = { $1(nil) }
+  private var done: (Problem?) -> Void = { _ in }
+  private var nextItem = 0
+
+  /// - Parameter select: returns nil for a letter that is not wanted. It may be called beside the loop.
+  init(
+    _ log: DeadLetterLog, _ state: DeadLetterIndex.State, in store: DeadLetterStore, _ dispatcher: Dispatcher,
+    select: @escaping @Sendable (DeadLetter) -> Value?
+  ) {
+    self.log = log
+    self.state = state
+    self.store = store
+    self.select = select
+    loop = dispatcher.loop
+    // A retry adds a piece at once, which must be a small part of a segment.
+    pieceBytes = min(CoordinatorLimits.deadLetterPieceBytes, dispatcher.book.keep.bytes / 64)
+  }
+
+  func start(visit: @escaping Visit, done: @escaping (Problem?) -> Void) {
+    self.visit = visit
+    self.done = done
+    read()
+  }
+
+  private func read() {
+    let items = log.index.items(state, from: nextItem, upTo: DeadLetterKey.mostItems)
+    guard !items.isEmpty, !log.isRemoved else { return done(nil) }
+    log.read(items, upTo: pieceBytes) { [self] read in
+      guard !log.isRemoved else { return done(nil) }
+      guard case .success(let found) = read, let last = found.last else { return done(.unreadable) }
+      nextItem = last.item + 1
+      let corrupt = found.filter { $0.bytes == nil }.map(\.item)
+      if state == .pending, !corrupt.isEmpty { store.dropCorrupt(corrupt, of: log) }
+      choose(from: found)
+    }
+  }
+
+  private func choose(from items: DeadLetterLog.Items) {
+    SideThread.compute(items.reduce(0) { $0 + ($1.bytes?.count ?? 0) }, on: loop) { [select] () -> Piece in
+      items.compactMap { item, bytes in bytes.flatMap { select(DeadLetter($0)) }.map { (item, $0) } }
+    } then: { [self] piece in
+      if piece.isEmpty { proceed(after: nil) } else { visit(piece, proceed) }
+    }
+  }
+
+  private func proceed(after problem: Problem?) {
+    if let problem { done(problem) } else { loop.execute { self.read() } }
+  }
+}

@@ -1,0 +1,139 @@
+import Batch
+import Clockwork
+import Loop
+import Net
+
+/// The dead letters of one queue, and the rules by which each is retried only once.
+///
+/// A retry is durable with its addition, whose key names the items. A start reads only the keys of the newest segments,
+/// so the queue does not rotate until the log has settled those items too.
+/// Guarded by: the loop's thread.
+final class DeadLetters {
+  let store: DeadLetterStore
+  let copier: DeadLetterCopier
+  /// How many were lost since this coordinator started.
+  var dropped = 0
+  /// A retry or a discard is in progress.
+  private(set) var isLocked = false
+  var onRetrySettled: () -> Void = {}
+  private let queue: UUIDv7
+  private let keys: QueueKeys
+  private let dispatcher: Dispatcher
+  private var unsettledRetries = 0
+  /// The start has found pending items, which a key may name.
+  private var needsKeys = false
+
+  init(
+    of queue: UUIDv7, _ keys: QueueKeys, _ store: DeadLetterStore, _ copier: DeadLetterCopier, _ dispatcher: Dispatcher
+  ) {
+    self.queue = queue
+    self.keys = keys
+    self.store = store
+    self.copier = copier
+    self.dispatcher = dispatcher
+    keys.onRetry = { [weak self] in self?.settle($0) }
+  }
+
+  var allowsRotation: Bool { unsettledRetries == 0 && (keys.isLoaded || !needsKeys) }
+
+  /// Including the failures that are not copied yet.
+  func count(in chain: QueueChain) -> Int {
+    store.logs(of: queue).reduce(0) { $0 + $1.index.pending }
+      + chain.segments.reduce(0) { $0 + copier.uncopied(in: $1) }
+  }
+
+  /// The segments that have some, kept or not, each with the last `seq` that it has now. The oldest is first.
+  func segments(in chain: QueueChain) -> [(id: UUIDv7, through: Int)] {
+    var through: [UUIDv7: Int] = [:]
+    for log in store.logs(of: queue) where log.index.pending > 0 { through[log.name.segment] = log.index.through }
+    for segment in chain.segments where copier.uncopied(in: segment) > 0 { through[segment.id] = segment.results }
+    return through.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+  }
+
+  // MARK: The start
+
+  /// Call it after `QueueKeys.restore`.
+  func start() {
+    needsKeys = store.logs(of: queue).contains { $0.index.pending > 0 }
+    whenReady { _ in }
+  }
+
+  /// Calls `body` once the logs know of all retries before the start.
+  func whenReady(_ body: @escaping (Problem?) -> Void) {
+    if needsKeys { keys.whenLoaded(body) } else { body(nil) }
+  }
+
+  // MARK: Retries by the queue
+
+  /// For a retry or a discard of these segments' dead letters, which must end with `unlock`.
+  func lock(_ segments: [UUIDv7], owner: String?) throws(Problem) {
+    let book = dispatcher.book
+    let drafts = segments.lazy.flatMap { book.retries.retries(of: $0, for: owner) }.filter { !book.isThere($0.id) }
+    guard !isLocked, drafts.isEmpty else { throw QueueProblem.retryInProgress }
+    isLocked = true
+    store.spare(queue)
+  }
+
+  func unlock() {
+    isLocked = false
+    store.stopSparing(queue)
+  }
+
+  /// Adds the tasks of these items to the queue's newest segment.
+  ///
+  /// - Parameters:
+  ///   - added: called once they are durable, or none of them is kept.
+  ///   - settled: called after a successful addition, once the next one may follow.
+  func retry(
+    _ tasks: [(item: Int, task: TaskSpec)], of log: DeadLetterLog, in intake: BatchIntake,
+    added: @escaping (Problem?) -> Void, settled: @escaping () -> Void
+  ) {
+    let key = DeadLetterKey(segment: log.name.segment, items: tasks.map(\.item))
+    var offer = TaskOffer(tasks.map(\.task))
+    offer.addition = key.addition
+    unsettledRetries += 1
+    log.pin()
+    intake.add(offer) { [self] problem in
+      added(problem)
+      if problem == nil { settle(key, settled) }
+      log.unpin()
+      endRetry()
+    }
+  }
+
+  private func settle(_ key: DeadLetterKey, _ then: @escaping () -> Void = {}) {
+    guard let log = store[key.segment] else { return then() }
+    unsettledRetries += 1
+    log.settle(key.items, as: .retried) { [self] in
+      endRetry()
+      then()
+    }
+  }
+
+  private func endRetry() {
+    unsettledRetries -= 1
+    if unsettledRetries == 0 { onRetrySettled() }
+  }
+
+  // MARK: Retries by a batch
+
+  /// Finds the indexes of the segment's tasks that the queue has retried. The caller must enter its own retry into the
+  /// `RetryBook` in the same turn, which keeps the queue from retrying more of them meanwhile.
+  func findRetried(in segment: UUIDv7, _ then: @escaping (Result<Set<Int>, Problem>) -> Void) {
+    guard let log = store[segment] else {
+      return then(isLocked ? .failure(QueueProblem.retryInProgress) : .success([]))
+    }
+    whenReady { [self] problem in
+      if let problem { return then(.failure(problem)) }
+      let count = log.index.retried
+      var indexes: Set<Int> = []
+      DeadLetterWalk(log, .retried, in: store, dispatcher) { $0.index }.start { piece, next in
+        indexes.formUnion(piece.lazy.map(\.value))
+        next(nil)
+      } done: { [self] problem in
+        let isOutdated = isLocked || log.index.retried != count || log.isRemoved
+        then((problem ?? (isOutdated ? QueueProblem.retryInProgress : nil)).map { .failure($0) } ?? .success(indexes))
+      }
+    }
+  }
+}

@@ -1,0 +1,65 @@
+import Batch
+import Loop
+import Net
+
+/// Appends the failures among a segment's results so far to its log, from where the last copy ended.
+///
+/// Guarded by: the loop's thread; each turn hands it to the next.
+final class SegmentCopy: @unchecked Sendable {
+  private let segment: BatchRecord
+  private let log: DeadLetterLog
+  private let book: BatchBook
+  private let loop: EventLoop
+  private let done: (Problem?) -> Void
+  private let last: Int
+  /// The last result that was read, and the failures up to it that are not in the log yet.
+  private var seq: Int
+  private var failures: ArraySlice<ResultLine> = []
+
+  init(of segment: BatchRecord, to log: DeadLetterLog, _ dispatcher: Dispatcher, done: @escaping (Problem?) -> Void) {
+    self.segment = segment
+    self.log = log
+    self.done = done
+    book = dispatcher.book
+    loop = dispatcher.loop
+    last = segment.resultCount
+    seq = log.index.through
+  }
+
+  func run() {
+    guard failures.isEmpty else { return readTasks() }
+    log.skip(through: seq)
+    guard seq < last else { return done(nil) }
+    segment.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.deliveredBytes) { [self] read in
+      guard case .success(let lines) = read, book.isThere(segment.id) else { return done(.unreadable) }
+      seq = lines.last?.seq ?? last
+      failures = lines.filter(\.status.makesDeadLetter)[...]
+      loop.execute { self.run() }
+    }
+  }
+
+  private func readTasks() {
+    let lines = failures.prefix(RetriedTasks.tasksPerRead(of: segment))
+    failures = failures.dropFirst(lines.count)
+    let indexes = lines.map(\.taskIndex)
+    segment.journal.readTasks(indexes) { [self] read in
+      guard case .success(let tasks) = read else { return done(.unreadable) }
+      SideThread.compute(lines.reduce(tasks.byteCount) { $0 + $1.bytes.count }, on: loop) {
+        zip(indexes, lines).map { index, line in
+          DeadLetter.item(task: tasks[index].flatMap { $0.isRefused ? nil : $0.bytes }, result: line)
+        }
+      } then: { [self] items in
+        append(items, through: failures.first.map { $0.seq - 1 } ?? seq)
+      }
+    }
+  }
+
+  private func append(_ items: [ArraySlice<UInt8>], through seq: Int) {
+    // The tasks of a deleted batch would look corrupt.
+    guard book.isThere(segment.id) else { return done(.unreadable) }
+    if let trouble = book.journal.engine.trouble { return done(.noSpace(trouble)) }
+    log.append(items, through: seq, at: book.worked.now) { [self] problem in
+      if let problem { done(problem) } else { loop.execute { self.run() } }
+    }
+  }
+}

@@ -1,0 +1,34 @@
+import Flags
+import HTTP
+import JSON
+import Messages
+
+/// Which failed tasks of a batch or a queue a command takes.
+struct RetryFilter: Sendable {
+  /// How the tasks that are wanted have ended, with which codes, and at which hosts; none for any.
+  let statuses: Set<String>
+  let codes: Set<String>
+  let hosts: Set<String>
+  /// Each is `name=value`.
+  let parameters: [String]
+
+  init(_ flags: ScannedFlags, statuses allowed: [String]) throws(UsageError) {
+    try Self.check(flags, "status", allowed)
+    try Self.check(flags, "code", ErrorCode.allCases.map(\.rawValue))
+    codes = Set(flags.texts("code"))
+    let usual = codes.contains(ErrorCode.deadline.rawValue) ? ["error", "cancelled"] : ["error"]
+    statuses = Set(flags.has("status") ? flags.texts("status") : usual)
+    hosts = Set(flags.texts("host").map { $0.lowercased() })
+    parameters = ["status", "code", "host"].flatMap { name in
+      flags.texts(name).map { "\(name)=\(PercentEncoding.encoded($0))" }
+    }
+  }
+
+  private static func check(_ flags: ScannedFlags, _ flag: String, _ known: [String]) throws(UsageError) {
+    for word in flags.texts(flag) where !known.contains(word) {
+      let hint = NearestName.of(word, among: known).map { "; did you mean \($0)?" }
+      throw flags.error(
+        flag, "'\(Table.printable(word))' is not valid\(hint ?? "; use one of \(known.joined(separator: ", "))")")
+    }
+  }
+}

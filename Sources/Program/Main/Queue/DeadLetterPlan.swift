@@ -1,0 +1,103 @@
+import Flags
+import HTTP
+import JSON
+import Net
+
+/// `ignareo queue NAME errors`, `retry` and `discard`.
+struct DeadLetterPlan: Sendable {
+  enum Action: String, Sendable { case errors, retry, discard }
+
+  static let flags = [
+    Flag("status", .list("S"), "error (default) or unknown"),
+    Flag("code", .list("C"), "only tasks whose error has this code, such as timeout"),
+    Flag("host", .list("H"), "only tasks that failed at this host, as `errors` names it"),
+    Flag("yes", .toggle, "do not ask first", isFromEnvironment: false),
+  ]
+
+  private let action: Action
+  private let name: String
+  private let query: String
+  private let asks: Bool
+  private let wantsJSON: Bool
+
+  init(_ action: Action, of name: String, _ flags: ScannedFlags) throws(UsageError) {
+    self.action = action
+    self.name = name
+    let parameters = try RetryFilter(flags, statuses: ["error", "unknown"]).parameters
+    query = parameters.isEmpty ? "" : "?" + parameters.joined(separator: "&")
+    asks = !flags.has("yes") && Terminal.isInteractive
+    wantsJSON = flags.has("json")
+  }
+
+  func run(_ client: ClusterClient) async throws(Failure) {
+    do throws(Failure) {
+      switch action {
+      case .errors: try await listErrors(client)
+      case .retry:
+        try await confirmRetry(client)
+        try await remove(request("POST", "retry\(query)", client), counting: "retried", client)
+      case .discard:
+        try await confirmDiscard(client)
+        try await remove(request("DELETE", "errors\(query)", client), counting: "discarded", client)
+      }
+    } catch  where error.code == "not_found" {
+      throw Failure(
+        "\(client.base) runs an older release, which keeps no dead letters; upgrade it, or use `ignareo errors` and "
+          + "`ignareo retry` with the ID of a segment")
+    }
+  }
+
+  /// It reads every dead letter, however long that takes.
+  private func request(_ method: String, _ route: String, _ client: ClusterClient) -> HTTPClientRequest {
+    var request = client.request("/queues/\(name)/\(route)", method: method)
+    request.timeout = nil
+    return request
+  }
+
+  private func listErrors(_ client: ClusterClient) async throws(Failure) {
+    let response = try await client.ask(request("GET", "errors", client))
+    Terminal.write(wantsJSON ? response.line : QueueText.errors(response, width: Terminal.outputColumns))
+    guard let count = response["unavailable"]?.int else { return }
+    throw Failure("\(Self.counted(count)) cannot be read now; the coordinator's log has the cause")
+  }
+
+  private func confirmRetry(_ client: ClusterClient) async throws(Failure) {
+    let preview = try await client.ask(request("GET", "retryable\(query)", client))
+    let doubt = preview["in_doubt"]?.int.flatMap { count in
+      count == 0
+        ? nil
+        : "\(Self.counted(count)) may have been retried already: the coordinator's data is a copy, or has lost "
+          + "records. Check the target before you retry them"
+    }
+    let warnings = [RetryPlan.warning(preview, errorsCommand: "queue \(name) errors"), doubt].compactMap(\.self)
+    warnings.forEach(Terminal.say)
+    if asks, !warnings.isEmpty, !RetryPlan.isConfirmed("retry anyway?") { throw Failure("nothing was sent") }
+  }
+
+  private func confirmDiscard(_ client: ClusterClient) async throws(Failure) {
+    guard asks else { return }
+    let count = try await client.ask(request("GET", "retryable\(query)", client))["tasks"]?.int ?? 0
+    if count > 0, !RetryPlan.isConfirmed("delete \(Self.counted(count))?") { throw Failure("nothing was deleted") }
+  }
+
+  /// A second request would also take the tasks that have failed again meanwhile.
+  private func remove(_ request: HTTPClientRequest, counting field: String, _ client: ClusterClient)
+    async throws(Failure)
+  {
+    let response = try await client.askOnce(request)
+    let count = response[field]?.int ?? 0
+    Terminal.write(wantsJSON ? response.line : "\(field) \(Self.counted(count))\n")
+    if let left = response["left"]?.int {
+      let reason = Table.printable(response["reason"]?.string ?? "")
+      throw Failure("\(Self.counted(left)) left. \(reason) Repeat the command for the rest.")
+    }
+    guard count == 0, let others = try? await client.ask("/queues/\(name)")["dead_letters"]?.int, others > 0 else {
+      return
+    }
+    Terminal.say(
+      "the queue has \(Self.counted(others)) of other kinds, which `ignareo queue \(name) errors` shows; "
+        + "those that ended unknown need --status unknown")
+  }
+
+  private static func counted(_ count: Int) -> String { Quantity.counted(count, "dead letter") }
+}

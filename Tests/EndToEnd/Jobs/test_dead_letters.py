@@ -1,0 +1,330 @@
+"""A queue keeps its failed tasks beyond their segments, and retries each of them once."""
+
+import collections
+import concurrent.futures
+import json
+import os
+import pathlib
+import re
+import shutil
+import socket
+
+import pytest
+from harness import Site, ignareo, until
+from test_full_store import post, status
+from test_queues import ECHO, FLAGS, LARGE, Queue, restore
+from test_retention import JOURNALS
+from test_teams import SecuredCluster
+
+
+class Shop(Site):
+    """Responds to orders with 503 while it is down."""
+
+    def __init__(self):
+        self.is_down, self.accepted = True, collections.Counter()
+        super().__init__(self.take)
+
+    def take(self, request):
+        if self.is_down:
+            return 503
+        self.accepted[request.json["order"]] += 1
+        return 200
+
+    def orders(self, numbers, padding=0, **fields):
+        args = {"url": self.url, "method": "POST"}
+        return [{"task": "http", "args": {**args, "json": {"order": n, "x": "x" * padding}}, **fields} for n in numbers]
+
+
+def command(main, *words, code=0):
+    done = ignareo(*words, "--coordinator", main.url)
+    assert done.returncode == code, done.stderr
+    return done
+
+
+def dead_letters(queue):
+    return status(queue.main, queue.path)["dead_letters"]
+
+
+def run(queue, *tasks):
+    """Adds the tasks, reads and acknowledges their results, and returns their segment."""
+    segment = queue.add(*tasks)
+    queue.read(len(tasks))
+    queue.acknowledge()
+    return segment
+
+
+def rotate_away(queue, segment):
+    def is_gone():
+        post(queue.main, f"{queue.path}/tasks", [LARGE])
+        catch_up(queue)
+        return queue.main.call(f"/batches/{segment}")[0] == 404
+
+    until(is_gone)
+
+
+def catch_up(queue):
+    until(lambda: not any(map(status(queue.main, queue.path).get, ("queued", "running"))))
+    while queue.page():
+        pass
+    queue.acknowledge()
+
+
+def logs():
+    return os.listdir("data/pools")
+
+
+@JOURNALS
+@pytest.mark.parametrize("hold", [True, False])
+def test_failed_orders_outlive_their_segment_and_are_retried_once(cluster, journal, hold):
+    main, shop = cluster(coordinator_flags=(*FLAGS, *journal)), Shop()
+    queue = Queue(main, hold=hold)
+    segment = run(queue, *shop.orders(range(45)), ECHO)
+    assert dead_letters(queue) == 45
+    rotate_away(queue, segment)
+    assert (dead_letters(queue), status(main, "/pools")["pools"]) == (45, [])
+    assert re.search(r"^ignareo_pools 0$", main.call("/metrics")[1], re.MULTILINE)
+    assert command(main, "queues").stdout.splitlines()[1].split()[-2:] == ["45", "0"]
+    assert re.search(r"45 +http_status .*503", command(main, "queue", "q", "errors").stdout)
+
+    # What fails again during the retry waits for the next one.
+    retry = command(main, "queue", "q", "retry")
+    assert (retry.stdout, "45 of 45 tasks may have taken effect" in retry.stderr) == ("retried 45 dead letters\n", True)
+    queue.read(45)
+    assert (len(shop.requests), dead_letters(queue)) == (90, 45)
+    shop.is_down = False
+    outputs = [command(main, "queue", "q", "retry", "--yes", "--json").stdout for _ in range(2)]
+    assert [json.loads(output) for output in outputs] == [{"retried": 45}, {"retried": 0}]
+    assert {result["status"] for result in queue.read(45)} == {"ok"}
+    assert shop.accepted == dict.fromkeys(range(45), 1)
+    assert command(main, "queue", "q", "errors").stdout == "no dead letters\n"
+
+
+def test_filters_choose_and_unknown_needs_its_status(cluster):
+    main, shop = cluster(), Shop()
+    queue = Queue(main)
+    hanging = Site(lambda _: hanging.gate.wait())
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        refused = {"task": "http", "args": {"url": f"http://127.0.0.1:{closed.getsockname()[1]}/"}}
+        run(queue, *shop.orders(range(2)), refused)
+    queue.add({"task": "http", "args": {"url": hanging.url, "method": "POST"}})
+    hanging.wait_for(1)
+    main.members[1].kill()
+    assert [result["status"] for result in queue.read(1)] == ["unknown"]
+
+    errors = status(main, "/queues/q/errors")
+    assert (errors["failed"], errors["unknown"], [group["count"] for group in errors["groups"]]) == (4, 1, [2, 1, 1])
+    assert (errors["groups"][0]["batch"], sorted(errors["groups"][0]["examples"])) == (queue.segments()[0], [0, 1])
+    assert status(main, "/queues/q/retryable") == {"tasks": 3, "may_have_executed": 2, "in_doubt": 0}
+    for query in ("cod=connect", "status=cancelled", "code=none"):
+        assert main.call(f"/queues/q/errors?{query}", method="DELETE")[0] == 400
+    assert command(main, "queue", "q", "discard", "--host", "other.example").stdout == "discarded 0 dead letters\n"
+    assert command(main, "queue", "q", "discard", "--code", "connect").stdout == "discarded 1 dead letter\n"
+    assert command(main, "queue", "q", "retry").stdout == "retried 2 dead letters\n"
+    assert "--status unknown" in command(main, "queue", "q", "retry").stderr
+    assert command(main, "queue", "q", "retry", "--status", "unknown").stdout == "retried 1 dead letter\n"
+    main.restart_coordinator()
+    assert (dead_letters(queue), status(main, queue.path)["queued"]) == (0, 3)
+
+
+def test_a_retry_has_the_present_secrets_and_no_delay(cluster):
+    main = cluster()
+    site = Site(lambda request: 200 if request.headers["x-key"] == "second-value" else 500)
+    queue = Queue(main, secrets={"KEY": "first-value"}, defaults={"delay_s": 0.01})
+    segment = run(queue, {"task": "http", "args": {"url": site.url, "headers": {"X-Key": "{{$secret.KEY}}"}}})
+    queue.change(secrets={"KEY": "second-value"})
+    command(main, "queue", "q", "retry")
+    assert [result["status"] for result in queue.read(1)] == ["ok"]
+    assert ["delay_s" in main.call(f"/batches/{segment}/tasks/{index}")[1] for index in (0, 1)] == [True, False]
+    assert not any(b"first-value" in path.read_bytes() for path in pathlib.Path("data/pools").glob("*/*"))
+
+
+def test_a_batch_and_its_queue_never_retry_the_same_task(cluster):
+    main, shop = cluster(), Shop()
+    queue = Queue(main)
+    segment = run(queue, *shop.orders(range(3)))
+    shop.is_down = False
+    command(main, "queue", "q", "retry")
+    queue.read(3)
+    main.restart_coordinator()
+    assert "nothing to retry" in command(main, "retry", segment, code=1).stderr
+
+    shop.is_down = True
+    run(queue, *shop.orders([3, 4]))
+    shop.is_down = False
+    batch = json.loads(command(main, "retry", segment, "--json").stdout)
+    assert (batch["total"], dead_letters(queue)) == (2, 0)
+    assert main.call(f"/batches/{batch['id']}?purge=true", method="DELETE")[0] == 204
+    main.restart_coordinator()
+    assert command(main, "queue", "q", "retry").stdout == "retried 0 dead letters\n"
+    assert shop.accepted == dict.fromkeys(range(5), 1)
+    command(main, "retry", segment, "--again")
+    assert shop.accepted == dict.fromkeys(range(5), 2)
+
+
+def test_concurrent_retries_of_both_kinds_send_each_task_once(cluster):
+    main, shop = cluster(), Shop()
+    queue = Queue(main)
+    segment = run(queue, *shop.orders(range(200), padding=5_000))
+    shop.is_down = False
+    paths = ["/queues/q/retry", f"/batches/{segment}/retry?new=true"] * 3
+    with concurrent.futures.ThreadPoolExecutor(len(paths)) as clients:
+        responses = list(clients.map(lambda path: post(main, path, None), paths))
+    assert {code for code, _, _ in responses} <= {200, 202, 409}
+    assert sum(body["retried" if code == 200 else "total"] for code, body, _ in responses if code != 409) == 200
+    until(lambda: len(shop.accepted) == 200)
+    assert dead_letters(queue) == 0
+
+
+def test_a_full_queue_says_how_many_are_left(cluster):
+    main, shop = cluster(coordinator_flags=FLAGS), Shop()
+    queue = Queue(main, hold=True)
+    queue.add(*shop.orders(range(20), padding=4_000), LARGE)
+    queue.read(21)
+    shop.is_down = False
+    partial = command(main, "queue", "q", "retry", "--json", code=1)
+    counts = json.loads(partial.stdout)
+    assert 0 < counts["retried"] == 20 - counts["left"] == 20 - dead_letters(queue)
+    assert f"{counts['left']} dead letters left" in partial.stderr
+    assert f"left: {counts['left']}." in command(main, "queue", "q", "retry", code=1).stderr
+
+    def is_done():
+        catch_up(queue)
+        main.call("/queues/q/retry", method="POST")
+        return len(shop.accepted) == 20
+
+    until(is_done)
+    assert shop.accepted == dict.fromkeys(range(20), 1)
+
+
+def test_the_queue_with_the_most_loses_its_oldest_and_a_drop_deletes_the_rest(cluster):
+    main, shop = cluster(coordinator_flags=FLAGS), Shop()
+    quiet, flooded = Queue(main, "quiet", hold=True), Queue(main, "flooded", hold=True)
+    rotate_away(quiet, run(quiet, *shop.orders([0])))
+    for first in (10, 20, 30):
+        rotate_away(flooded, run(flooded, *shop.orders(range(first, first + 5), padding=10_000)))
+    until(lambda: dead_letters(flooded) == 10)
+    assert (dead_letters(quiet), status(main, flooded.path)["dead_letters_dropped"]) == (1, 5)
+    assert 'ignareo_queue_dead_letters_dropped_total{queue="flooded"} 5' in main.call("/metrics")[1]
+    assert "dead_letters_dropped" in pathlib.Path("log").read_text()
+    shop.is_down = False
+    command(main, "queue", "flooded", "retry")
+    flooded.read(10)
+    assert sorted(shop.accepted) == [*range(20, 25), *range(30, 35)]
+    until(lambda: len(logs()) == 1)
+    command(main, "queue", "quiet", "drop")
+    until(lambda: not logs())
+
+
+def test_dead_letters_expire_with_the_age_of_keep(cluster):
+    queue = Queue(cluster(coordinator_flags=("--keep", "1s,1MB")), hold=True)
+    rotate_away(queue, run(queue, *Shop().orders([0])))
+    until(lambda: status(queue.main, queue.path).get("dead_letters_dropped") == 1 and not logs())
+
+
+def test_a_start_deletes_orphans_only_if_every_batch_is_readable(cluster):
+    main = cluster(coordinator_flags=FLAGS)
+    queue = Queue(main, hold=True)
+    rotate_away(queue, run(queue, *Shop().orders([0])))
+    main.coordinator.kill()
+    main.coordinator.wait()
+    shutil.copytree("data/batches", "intact")
+    for path in pathlib.Path("data/batches").glob("*/*"):
+        path.write_bytes(b"?" * 100)
+    main.restart_coordinator()
+    assert main.call("/queues/q")[0] == 404
+    main.coordinator.terminate()
+    main.coordinator.wait()
+    shutil.copytree("intact", "data/batches", dirs_exist_ok=True)
+    main.restart_coordinator()
+    assert dead_letters(queue) == 1
+    main.coordinator.kill()
+    main.coordinator.wait()
+    shutil.rmtree("data/batches")
+    main.restart_coordinator()
+    until(lambda: not logs())
+
+
+def test_an_unreadable_segment_blocks_nothing(cluster):
+    main, shop = cluster(coordinator_flags=("--keep", "2s,1MB")), Shop()
+    queue = Queue(main, hold=True)
+    broken, intact, _ = (queue.add(*shop.orders([order], padding=65_000)) for order in range(3))
+    queue.add(ECHO)
+    queue.read(4)
+    queue.settle()
+    queue.page()
+    main.restart_coordinator()
+    shutil.rmtree(f"data/batches/{broken}")
+    errors = status(main, "/queues/q/errors")
+    assert (errors["failed"], errors["unavailable"]) == (2, 1)
+    discard = json.loads(command(main, "queue", "q", "discard", "--json", code=1).stdout)
+    assert (discard["discarded"], discard["left"]) == (2, 1)
+    queue.acknowledge()
+    assert intact not in queue.segments()
+    until(lambda: broken not in queue.segments())
+    assert (status(main, queue.path)["dead_letters_dropped"], dead_letters(queue)) == (1, 0)
+
+
+def test_a_log_stays_if_its_segment_could_not_be_deleted(cluster):
+    main, shop = cluster(coordinator_flags=FLAGS), Shop()
+    queue = Queue(main, hold=True)
+    segment = run(queue, *shop.orders([0]))
+    # A directory is renamed before it is deleted, and this one is in the way.
+    obstacle = pathlib.Path(f"data/batches/{segment}.removed/taken")
+    obstacle.mkdir(parents=True)
+    rotate_away(queue, segment)
+    until(lambda: "removal_failed" in pathlib.Path("log").read_text())
+    assert command(main, "queue", "q", "discard").stdout == "discarded 1 dead letter\n"
+    shutil.rmtree(obstacle.parent)
+    main.coordinator.terminate()
+    main.coordinator.wait()
+    main.restart_coordinator()
+    assert (segment in queue.segments(), dead_letters(queue)) == (True, 0)
+
+
+def test_a_backup_has_them_and_its_retry_warns(cluster):
+    main, shop = cluster(coordinator_flags=FLAGS), Shop()
+    queue = Queue(main, hold=True)
+    rotate_away(queue, run(queue, *shop.orders(range(3))))
+    assert json.loads(command(main, "backup", "backup.tar", "--json").stdout)["pools"] == 0
+    assert status(main, "/queues/q/retryable")["in_doubt"] == 0
+    restore(main)
+    until(lambda: status(main, "/queues/q/retryable").get("in_doubt") == 3)
+    queue.change(paused=False)
+    catch_up(queue)
+    shop.is_down = False
+    assert "3 dead letters may have been retried already" in command(main, "queue", "q", "retry").stderr
+    until(lambda: shop.accepted == dict.fromkeys(range(3), 1))
+
+
+def test_the_command_does_not_repeat_a_retry_whose_response_is_lost():
+    def hang_up(request):
+        if request.method == "POST":
+            raise ConnectionError
+        return 200, {"tasks": 1}
+
+    sites = [Site(hang_up), Site(hang_up)]
+    done = ignareo("queue", "q", "retry", "--coordinator", ",".join(site.url for site in sites))
+    assert (done.returncode, "not sent again" in done.stderr) == (3, True), done.stderr
+    assert [request.method for site in sites for request in site.requests] == ["GET", "POST"]
+
+
+def test_only_the_owner_or_an_operator_changes_them_and_readers_see_no_credentials():
+    teams = SecuredCluster()
+    try:
+        teams.start_coordinator()
+        teams.start_node()
+        assert teams.request("a", "PUT", "/queues/q", {})[0] == 201
+        # The error quotes the unknown argument.
+        task = {"task": "sleep", "args": {"seconds": 0, "hidden-value": 1, "password": "hidden-value"}}
+        teams.request("a", "POST", "/queues/q/tasks", [task])
+        teams.request("a", "GET", "/queues/q/results?wait=60")
+        shown = [json.dumps(teams.request(user, "GET", "/queues/q/errors")[1]) for user in ("a", "reader")]
+        assert [("hidden-value" in text, '"failed": 1' in text) for text in shown] == [(True, True), (False, True)]
+        for method, route in (("DELETE", "errors"), ("POST", "retry")):
+            codes = [teams.request(user, method, f"/queues/q/{route}")[0] for user in ("reader", "b", "a", "admin")]
+            assert codes == [403, 403, 200, 200]
+        log = pathlib.Path("log").read_text()
+        assert (log.count("retry_dead_letters"), log.count("discard_dead_letters")) == (2, 2)
+    finally:
+        teams.close()

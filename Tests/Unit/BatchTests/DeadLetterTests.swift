@@ -1,0 +1,113 @@
+import Clockwork
+import JSON
+import Testing
+
+@testable import Batch
+
+@Suite("Dead letters") struct DeadLetterTests {
+  private static func id(_ number: Int) -> UUIDv7 { UUIDv7(at: Timestamp(milliseconds: Int64(number)), random: 0, 0) }
+
+  private static func name(_ queue: Int, _ segment: Int) -> DeadLetterLogName {
+    DeadLetterLogName(queue: id(queue), segment: id(segment))
+  }
+
+  @Test("a task is retried as it was, but at once, and is no duplicate of itself")
+  func taskToRetry() throws {
+    let task = #"{"task":"http","id":"a","delay_s":60,"once":"k","attempts":2,"args":{"body":"b","url":"http://a/"}}"#
+    let line = ResultLine(
+      seq: 7, status: .error, bytes: Array((#"{"seq":7,"index":4,"status":"error"}"# + "\n").utf8)[...])
+    let letter = DeadLetter(DeadLetter.item(task: Array(task.utf8)[...], result: line))
+    #expect(letter.seq == 7 && letter.index == 4 && letter.status == .error)
+    let retried = String(decoding: try #require(letter.taskToRetry).bytes, as: UTF8.self)
+    #expect(retried == #"{"task":"http","id":"a","attempts":2,"args":{"body":"b","url":"http://a/"}}"#)
+    #expect(DeadLetter(DeadLetter.item(task: nil, result: line)).taskToRetry == nil)
+  }
+
+  @Test("the stored names and keys keep their spelling, and are never those of a client")
+  func spelling() {
+    let queue = Self.id(1).text
+    let segment = Self.id(2).text
+    #expect(DeadLetterLogName("dead letters \(queue) \(segment)") == Self.name(1, 2))
+    #expect(DeadLetterLogName(Self.name(1, 2).text) == Self.name(1, 2) && DeadLetterLogName("dead-letters") == nil)
+    let key = DeadLetterKey(segment: Self.id(2), items: [0, 1, 2, 5, 7, 8])
+    #expect(key.text == "dead letters\n\(segment)\n0-2,5,7-8" && DeadLetterKey(key.text) == key)
+    #expect(DeadLetterKey("dead letters \(segment) 1") == nil)
+    #expect(DeadLetterKey("dead letters\n\(segment)\n0-999")?.items.count == 1_000)
+    for items in ["0-1000", "0-999,1001", "3,2", "2-1", "1,1", "1-2-3", "a", "4294967296"] {
+      #expect(DeadLetterKey("dead letters\n\(segment)\n\(items)") == nil, "\(items)")
+    }
+  }
+
+  @Test("an item is settled once, and a restart finds the same states, position and age")
+  func recovery() {
+    let name = Self.name(1, 2)
+    var index = DeadLetterIndex()
+    index.append(4, through: 90, at: 5_000)
+    #expect(index.uncopied(of: 6, among: 100) == 2 && index.uncopied(of: 6, among: 90) == 0)
+    let settlements = index.settle([1, 9], as: .retried) + index.settle([1, 2], as: .dismissed)
+    #expect(settlements.map(\.use.item) == [1, 2])
+
+    func payload(_ record: JournalRecord) -> ArraySlice<UInt8> {
+      var writer = RecordWriter()
+      record.write(into: &writer)
+      return writer.bytes.dropFirst(RecordFrame.headBytes)
+    }
+    var recovery = PoolRecovery()
+    let origin = ItemOrigin.results(of: name.segment, through: 90, workedAt: 5_000)
+    recovery.takeItem(payload(.itemsAccepted(total: 4, origin: origin.bytes[...])), at: 0)
+    recovery.takeUse(payload(.itemsSettled(settlements)))
+    for each in [index, DeadLetterIndex(recovery, of: name)] {
+      #expect(each.items(.pending, from: 0, upTo: 9) == [0, 3] && each.items(.retried, from: 0, upTo: 9) == [1])
+      #expect(each.pending == 2 && each.retried == 1 && each.through == 90 && each.copiedAt == 5_000)
+    }
+  }
+
+  @Test("beyond an eighth of --keep, the queue with the most bytes loses its oldest logs")
+  func byteLimit() {
+    var retention = DeadLetterRetention(keepBytes: 8_000, age: 1_000)
+    retention.insert(Self.name(1, 10), bytes: 200, copiedAt: 0)
+    for segment in [22, 21, 23, 24] { retention.insert(Self.name(2, segment), bytes: 200, copiedAt: Int64(segment)) }
+    #expect(retention.nextDrop(at: 100) == nil)
+    retention.insert(Self.name(2, 25), bytes: 201, copiedAt: 25)
+    retention.spared = [Self.id(2)]
+    #expect(retention.nextDrop(at: 100) == nil)
+    retention.spared = []
+    #expect(Self.drops(&retention, at: 100) == [Self.name(2, 21), Self.name(2, 22)])
+  }
+
+  @Test("at most 10,000 logs outlive their segments, and none its age")
+  func countAndAge() {
+    var retention = DeadLetterRetention(keepBytes: 1 << 40, age: 20_000)
+    for segment in 1...10_001 { retention.insert(Self.name(1, segment), bytes: 1, copiedAt: Int64(segment)) }
+    #expect(Self.drops(&retention, at: 10_001) == [Self.name(1, 1)])
+    #expect(retention.nextDrop(at: 20_002) == nil && retention.nextDrop(at: 20_003)?.cause == .age)
+    #expect(Self.drops(&retention, at: 20_004) == [Self.name(1, 2), Self.name(1, 3)])
+  }
+
+  private static func drops(_ retention: inout DeadLetterRetention, at now: Int64) -> [DeadLetterLogName] {
+    var dropped: [DeadLetterLogName] = []
+    while let next = retention.nextDrop(at: now) {
+      dropped.append(next.log)
+      retention.remove(next.log)
+    }
+    return dropped
+  }
+
+  @Test("a segment that waits for its copy is not released, and holds up no other")
+  func release() {
+    var chain = QueueChain(id: Self.id(1), holds: false, limits: .init(keepBytes: 1 << 20), generation: 1)
+    for number in 1...4 { chain.insert(Self.id(number), number: number, at: 0) }
+    for number in 1...3 { chain.finish(number, .init(counts: TaskCounts(), isCancelled: false, bytes: 1)) }
+    #expect(chain.release(upTo: 1, at: 0) { $0.number != 1 } == [Self.id(2)])
+    #expect(chain.releasable(at: 0).map(\.number) == [1] && chain.release(upTo: 9, at: 0) == [Self.id(1)])
+  }
+
+  @Test("a doubt about dead letters is stored with the term, and only grows")
+  func doubt() {
+    var doubt = DataDoubt(lastSegment: Self.id(5))
+    doubt.widen(to: DataDoubt(lastSegment: Self.id(3)))
+    let stored = DataDoubt(term: .object { doubt.write(into: &$0) })
+    #expect(
+      stored.covers(segment: Self.id(5)) && !stored.covers(segment: Self.id(6)) && !stored.covers(pool: Self.id(1)))
+  }
+}
