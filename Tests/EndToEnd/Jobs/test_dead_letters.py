@@ -8,11 +8,12 @@ import pathlib
 import re
 import shutil
 import socket
+import time
 
 import pytest
 from harness import Site, ignareo, until
-from test_full_store import post, status
-from test_queues import ECHO, FLAGS, LARGE, Queue, restore
+from test_full_store import post, status, stored
+from test_queues import ECHO, FLAGS, KEEP, LARGE, LATE, Queue, restore
 from test_retention import JOURNALS
 from test_teams import SecuredCluster
 
@@ -116,6 +117,7 @@ def test_filters_choose_and_unknown_needs_its_status(cluster):
     assert (errors["failed"], errors["unknown"], [group["count"] for group in errors["groups"]]) == (4, 1, [2, 1, 1])
     assert (errors["groups"][0]["batch"], sorted(errors["groups"][0]["examples"])) == (queue.segments()[0], [0, 1])
     assert status(main, "/queues/q/retryable") == {"tasks": 3, "may_have_executed": 2, "in_doubt": 0}
+    assert main.call("/queues/q/errors?code=connect")[0] == 400
     for query in ("cod=connect", "status=cancelled", "code=none"):
         assert main.call(f"/queues/q/errors?{query}", method="DELETE")[0] == 400
     assert command(main, "queue", "q", "discard", "--host", "other.example").stdout == "discarded 0 dead letters\n"
@@ -147,7 +149,7 @@ def test_a_batch_and_its_queue_never_retry_the_same_task(cluster):
     command(main, "queue", "q", "retry")
     queue.read(3)
     main.restart_coordinator()
-    assert "nothing to retry" in command(main, "retry", segment, code=1).stderr
+    assert "queue has retried 3" in command(main, "retry", segment, code=1).stderr
 
     shop.is_down = True
     run(queue, *shop.orders([3, 4]))
@@ -160,6 +162,23 @@ def test_a_batch_and_its_queue_never_retry_the_same_task(cluster):
     assert shop.accepted == dict.fromkeys(range(5), 1)
     command(main, "retry", segment, "--again")
     assert shop.accepted == dict.fromkeys(range(5), 2)
+
+
+def test_a_batch_settles_its_tasks_even_if_it_displaces_their_segment(cluster):
+    main, shop = cluster(coordinator_flags=FLAGS), Shop()
+    queue = Queue(main)
+    segment = run(queue, *shop.orders(range(10), padding=10_000))
+    run(queue, LARGE)
+    run(queue, ECHO)
+    queue.settle()
+    until(lambda: stored(main)["finished"] > 200_000)
+    # Running batches leave space for the segment, but not for its tasks a second time.
+    ballast = {**LATE, "args": "x" * (KEEP - sum(stored(main).values()) - 30_000)}
+    assert post(main, "/batches", {"tasks": [ballast]})[0] == 202
+    shop.is_down = False
+    command(main, "retry", segment)
+    assert (main.call(f"/batches/{segment}")[0], dead_letters(queue)) == (404, 0)
+    assert (post(main, "/queues/q/retry", None)[1], shop.accepted) == ({"retried": 0}, dict.fromkeys(range(10), 1))
 
 
 def test_concurrent_retries_of_both_kinds_send_each_task_once(cluster):
@@ -263,6 +282,25 @@ def test_an_unreadable_segment_blocks_nothing(cluster):
     assert intact not in queue.segments()
     until(lambda: broken not in queue.segments())
     assert (status(main, queue.path)["dead_letters_dropped"], dead_letters(queue)) == (1, 0)
+
+
+def test_a_segment_that_was_unreadable_earlier_is_still_copied_before_its_release(cluster):
+    main = cluster(coordinator_flags=("--keep", "3s,1MB"))
+    queue = Queue(main, hold=True)
+    segment, _ = (queue.add(*Shop().orders([order], padding=65_000)) for order in range(2))
+    queue.add(ECHO)
+    queue.read(3)
+    queue.settle()
+    queue.page()
+    main.restart_coordinator()
+    os.rename(f"data/batches/{segment}", "away")
+    # For longer than a release would wait.
+    end = time.monotonic() + 3.5
+    until(lambda: status(main, "/queues/q/errors")["unavailable"] == 1 and time.monotonic() > end)
+    os.rename("away", f"data/batches/{segment}")
+    queue.acknowledge()
+    until(lambda: segment not in queue.segments())
+    assert "could not be copied" not in pathlib.Path("log").read_text()
 
 
 def test_a_log_stays_if_its_segment_could_not_be_deleted(cluster):

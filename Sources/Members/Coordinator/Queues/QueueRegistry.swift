@@ -129,6 +129,11 @@ final class QueueRegistry {
     queues.values.compactMap { $0.deadLetters.segments(in: $0.chain).last?.id }.max()
   }
 
+  /// Also for a segment that its log has outlived: a batch that retries it may displace it while it is being created.
+  func queue(withDeadLettersOf batch: UUIDv7) -> QueueRecord? {
+    locate(batch)?.queue ?? deadLetters[batch].flatMap { queues[$0.name.queue] }
+  }
+
   /// Call it once all batches are restored, before retention deletes any that has retried tasks.
   func restoreDeadLetters() {
     for queue in queues.values {
@@ -143,9 +148,9 @@ final class QueueRegistry {
   ///
   /// - Parameter then: also called if that fails or takes too long.
   func updateDeadLetters(of batch: UUIDv7, _ then: @escaping () -> Void = {}) {
-    guard let (queue, segment) = locate(batch) else { return then() }
+    guard let queue = queue(withDeadLettersOf: batch) else { return then() }
     copier.trackRetries(of: batch, owner: queue.owner)
-    copier.update(batch, through: segment.results) { _ in then() }
+    copier.update(batch, through: locate(batch)?.segment.results ?? 0) { _ in then() }
   }
 
   private func reportDropped(_ count: Int, of log: DeadLetterLogName, _ cause: String) {

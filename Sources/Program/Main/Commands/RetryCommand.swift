@@ -84,7 +84,7 @@ struct RetryPlan: Sendable {
         "these tasks were already retried as batch \(batch.id): nothing was sent now. "
           + "`ignareo retry \(batch.id)\(isCancelled ? " --status cancelled" : "")` runs what "
           + "\(isCancelled ? "was left" : "failed") there, and --again all of them")
-    } else if answer["results_to"] == nil, let pool = try await client.ask("/batches/\(id)")["results_to"]?.string {
+    } else if answer["results_to"] == nil, let pool = try? await client.ask("/batches/\(id)")["results_to"]?.string {
       Terminal.say(
         "the pool \(pool), which got the first results, is closed and has items left: these results are not put into it"
       )

@@ -57,6 +57,9 @@ struct DeadLetterPlan: Sendable {
   private func listErrors(_ client: ClusterClient) async throws(Failure) {
     let response = try await client.ask(request("GET", "errors", client))
     Terminal.write(wantsJSON ? response.line : QueueText.errors(response, width: Terminal.outputColumns))
+    if let count = response["dropped"]?.int {
+      Terminal.say("\(Self.counted(count)) dropped since the coordinator started; its log has the cause")
+    }
     guard let count = response["unavailable"]?.int else { return }
     throw Failure("\(Self.counted(count)) cannot be read now; the coordinator's log has the cause")
   }

@@ -122,7 +122,7 @@ final class DeadLetterRemoval {
       $0.member("left", interruption == nil ? left : queue.deadLetterCount)
       let unreadable = unavailable > 0 ? "Their segments or logs cannot be read or copied now." : nil
       let lost = "Their tasks are invalid or lost, so they can only be discarded."
-      $0.member("reason", (interruption ?? obstacle)?.detail ?? unreadable ?? lost)
+      $0.member("reason", interruption.map { "\($0.title)." } ?? obstacle?.detail ?? unreadable ?? lost)
     }
     exchange.respond(json: writer.bytes)
   }

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import HTTP
 import JSON
 import Messages
 import Net
@@ -18,7 +19,11 @@ struct DeadLetterReport {
     self.dispatcher = dispatcher
   }
 
-  func listErrors() {
+  func listErrors() throws(Problem) {
+    // A client could take the list for a preview of a discard with the same URL.
+    if let filter = RequestQuery(exchange).items.first(where: { RetryChoice.filters.contains($0.name) }) {
+      throw .badRequest("?\(filter.name)= does not apply here; GET /queues/{name}/retryable counts what it selects.")
+    }
     let scan = DeadLetterScan(of: queue, exchange, dispatcher) { [redacts = exchange.needsRedaction] letter in
       let result = letter.result.setting("value", to: nil)
       let shown = redacts ? RedactedTask(letter.task ?? .null).redactor.document(result) : result
@@ -36,6 +41,7 @@ struct DeadLetterReport {
       respond(problem, unavailable: scan.unavailable) {
         $0.member("name", queue.name)
         $0.member("unknown", unknown)
+        if queue.deadLetters.dropped > 0 { $0.member("dropped", queue.deadLetters.dropped) }
         groups.write(into: &$0)
       }
     }

@@ -19,7 +19,10 @@ struct RetryChoice: Sendable {
   private let onlyIndex: Int?
 
   var skipsRetried: Bool { ranAgain != nil }
+  /// How many tasks of a segment it skips because their queue has retried them.
+  var retriedByQueue: Int { ranAgain?.byQueue.count ?? 0 }
 
+  static let filters = ["status", "code", "host"]
   private static let words: [String: TaskState] = ["error": .error, "cancelled": .cancelled, "unknown": .unknown]
 
   /// What may have taken effect and must not be repeated runs again only where somebody says so.
@@ -58,7 +61,7 @@ struct RetryChoice: Sendable {
 
   /// For a queue's dead letters. A misspelled filter would select all of them, so no other parameter is allowed.
   init(ofDeadLetters query: RequestQuery) throws(Problem) {
-    if let other = query.items.first(where: { !["status", "code", "host"].contains($0.name) }) {
+    if let other = query.items.first(where: { !Self.filters.contains($0.name) }) {
       throw .badRequest("?\(other.name)= is not a known parameter; dead letters accept ?status=, ?code= and ?host=.")
     }
     try self.init(query, RanAgain([]))
@@ -114,7 +117,7 @@ extension BatchBook {
   ) throws(Problem) {
     let query = RequestQuery(exchange)
     let choice = try RetryChoice(query, retries.ranAgain(of: batch.manifest))
-    guard choice.skipsRetried, let queue = queues?.locate(batch.id)?.queue else { return try body(choice) }
+    guard choice.skipsRetried, let queue = queues?.queue(withDeadLettersOf: batch.id) else { return try body(choice) }
     queue.deadLetters.findRetried(in: batch.id) { [self] found in
       do throws(Problem) {
         var ranAgain = retries.ranAgain(of: batch.manifest)

@@ -9,11 +9,11 @@ import Net
 /// Guarded by: the loop's thread.
 final class DeadLetterCopier: @unchecked Sendable {
   private struct Failure {
-    /// In worked time.
-    let since: Int64
-    var awaitsSweep = true
+    /// In worked time. Nil while the queue keeps the segment anyway.
+    let delaysReleaseSince: Int64?
     /// The segment may be released without its copy.
-    var isFinal = false
+    let isFinal: Bool
+    var awaitsSweep = true
   }
 
   private let store: DeadLetterStore
@@ -156,8 +156,11 @@ final class DeadLetterCopier: @unchecked Sendable {
 
   private func finish(_ segment: UUIDv7, _ problem: Problem?) {
     let queue = book.queues?.locate(segment)?.queue
-    failures[segment] = problem.flatMap {
-      queue == nil && !hasUnsettledRetries(segment) ? nil : failure(of: segment, $0)
+    if let problem, queue != nil || hasUnsettledRetries(segment) {
+      let isReleasable = queue?.chain.releasable(at: book.worked.now).contains { $0.id == segment } == true
+      recordFailure(of: segment, problem, isReleasable: isReleasable)
+    } else {
+      failures[segment] = nil
     }
     updates.removeValue(forKey: segment)?.resumeAll(problem)
     guard !isClosed else { return }
@@ -167,13 +170,15 @@ final class DeadLetterCopier: @unchecked Sendable {
   }
 
   /// An unreadable segment must not stay for ever, and a full disk needs its space. A failing journal deletes nothing.
-  private func failure(of segment: UUIDv7, _ problem: Problem) -> Failure {
-    let now = book.worked.now
-    guard let since = failures[segment]?.since else {
+  private func recordFailure(of segment: UUIDv7, _ problem: Problem, isReleasable: Bool) {
+    if failures[segment] == nil {
       dispatcher.log.warning("dead_letters_not_copied", ["batch": segment.text, "cause": problem.title])
-      return Failure(since: now)
     }
+    let now = book.worked.now
+    let since = failures[segment]?.delaysReleaseSince ?? now
     let isOverdue = now - since >= book.keep.interval.inNanoseconds / 1_000_000
-    return Failure(since: since, isFinal: isOverdue && [nil, .full].contains(book.journal.engine.trouble))
+    failures[segment] = Failure(
+      delaysReleaseSince: isReleasable ? since : nil,
+      isFinal: isOverdue && [nil, .full].contains(book.journal.engine.trouble))
   }
 }
