@@ -48,6 +48,11 @@ class Member:
         http_port, gossip_port = (json.loads(line)[field].rpartition(":")[2] for field in ("http", "gossip"))
         self.http, self.gossip = f"{self.machine.control}:{http_port}", f"{self.machine.address}:{gossip_port}"
 
+    def start_at_the_same_address(self):
+        """At another one, its name would be taken until the others have declared it dead."""
+        self.command[self.command.index("--gossip") + 1] = self.gossip
+        self.start()
+
     def stop(self, how=signal.SIGKILL):
         self.process.send_signal(how)
         return self.process.wait(TIMEOUT_S)

@@ -26,7 +26,7 @@ def kill(active, coordinators):
     """A standby takes over, or the only coordinator starts again."""
     active.stop()
     if len(coordinators) == 1:
-        active.start()
+        active.start_at_the_same_address()
     return wait_until(lambda: next((each for each in coordinators if each.is_active()), None), "one serves")
 
 
@@ -58,16 +58,21 @@ def test_after_one_retry_the_shop_has_accepted_each_order_once(group, journal):
             if step == 3:
                 active = kill(active, coordinators)
             if step == 5:
+                before_backup = [status for _, status in clients.read].count("error")
                 assert ignareo("backup", "backup.tar", "--coordinator", active.http).returncode == 0
         for job in jobs:
             job.result()
 
         assert collections.Counter(status for _, status in clients.read) == {"ok": total * 0.99, "error": total / 100}
         pathlib.Path("outage").unlink()
+        # This closes a full segment, so that the next acknowledgement leaves the queue's share to the retry.
+        clients.call("/tasks", [{"task": "echo", "id": "last"}])
+        wait_until(lambda: [each["state"] for each in clients.call("")["segments"]].count("running") == 1, "it ends")
+        clients.consume(total + 1)
         retry = ignareo("queue", "q", "retry", "--yes", "--json", "--coordinator", active.http)
         assert (retry.returncode, json.loads(retry.stdout)) == (0, {"retried": total // 100}), retry.stderr
         kill(active, coordinators)
-        clients.consume(total + total // 100)
+        clients.consume(total + 1 + total // 100)
         assert clients.call("")["dead_letters"] == 0
 
     lines = [line.split() for line in pathlib.Path("access.log").read_text().splitlines()]
@@ -79,4 +84,4 @@ def test_after_one_retry_the_shop_has_accepted_each_order_once(group, journal):
     assert ignareo("restore", "backup.tar", "--data", "restored").returncode == 0
     copy = group.member("coordinator", "restored", ["--data", "restored", *flags])
     wait_until(lambda: copy.call("/queues/q/errors").status == 200, "the copy serves")
-    assert copy.call("/queues/q/errors").json["failed"] >= total // 200
+    assert copy.call("/queues/q/errors").json["failed"] >= before_backup > 0

@@ -98,7 +98,7 @@ def test_a_held_queue_runs_and_delivers_each_task_once_in_bounded_space(group, s
             print(f"{step} x --keep: disk {disk[-1]:,}, database {int(rows):,}, memory {memory[-1]:,}")
             if step == 7:
                 active.stop()
-                active.start()
+                active.start_at_the_same_address()
                 active = wait_until(
                     lambda: next((each for each in coordinators if each.is_active()), None), "one serves"
                 )
