@@ -57,6 +57,40 @@ import Testing
   }
 
   @Test(
+    "on a full disk, an acknowledged segment goes at once, and the failures that cannot be copied are counted",
+    .enabled(if: SmallDisk.refusal == nil, "\(SmallDisk.refusal ?? "")"))
+  func acknowledgement() async throws {
+    let disk = try SmallDisk()
+    defer { disk.remove() }
+    let keep = 1_000_000
+    try await TestCoordinator.run(in: disk.path, journalBytes: keep) { coordinator in
+      try coordinator.node("n1") { shard in
+        for task in shard.tasks { shard.fail(task, #"{"code":"dns","message":"no such host","retryable":false}"#) }
+        shard.end()
+      }
+      #expect(try await coordinator.send("PUT", "/queues/q", body: #"{"hold":true}"#).status == 201)
+      for bytes in [keep / 16, keep / 16, 1] {
+        let task = #"[{"task":"echo","args":"\#(String(repeating: "x", count: bytes))"}]"#
+        #expect(try await coordinator.send("POST", "/queues/q/tasks", body: task).status == 202)
+      }
+      _ = try await coordinator.wait(for: "/queues/q") { queue in
+        queue["error"]?.int == 3 && queue["segments"]?.elements?.count { $0["state"]?.string == "done" } == 2
+      }
+      var page = try await coordinator.get("/queues/q/results").json
+      while page["results"]?.elements?.isEmpty == false {
+        page = try await coordinator.get("/queues/q/results?after=\(page["cursor"]?.string ?? "")").json
+      }
+
+      disk.fill()
+      let cursor = try #require(page["cursor"]?.string)
+      #expect(try await coordinator.send("POST", "/queues/q/ack", body: #"{"cursor":"\#(cursor)"}"#).status == 200)
+      let queue = try await coordinator.wait(for: "/queues/q") { $0["segments"]?.elements?.count == 2 }
+      #expect(queue["dead_letters_dropped"]?.int == 1 && queue["dead_letters"]?.int == 2, "\(queue)")
+      disk.empty()
+    }
+  }
+
+  @Test(
     "a queue whose rotation meets a full disk refuses the addition, and takes it once when there is space",
     .enabled(if: SmallDisk.refusal == nil, "\(SmallDisk.refusal ?? "")"))
   func rotation() async throws {

@@ -158,7 +158,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     let queue = book.queues?.locate(segment)?.queue
     if let problem, queue != nil || hasUnsettledRetries(segment) {
       let isReleasable = queue?.chain.releasable(at: book.worked.now).contains { $0.id == segment } == true
-      recordFailure(of: segment, problem, isReleasable: isReleasable)
+      recordFailure(of: segment, problem, isReleasable: isReleasable, holds: queue?.chain.holds == true)
     } else {
       failures[segment] = nil
     }
@@ -169,16 +169,18 @@ final class DeadLetterCopier: @unchecked Sendable {
     beginScheduled()
   }
 
-  /// An unreadable segment must not stay for ever, and a full disk needs its space. A failing journal deletes nothing.
-  private func recordFailure(of segment: UUIDv7, _ problem: Problem, isReleasable: Bool) {
+  /// An unreadable segment must not stay for ever. On a full disk, producers wait for the space of an acknowledged one,
+  /// so that goes at once. A failing journal deletes nothing.
+  private func recordFailure(of segment: UUIDv7, _ problem: Problem, isReleasable: Bool, holds: Bool) {
     if failures[segment] == nil {
       dispatcher.log.warning("dead_letters_not_copied", ["batch": segment.text, "cause": problem.title])
     }
     let now = book.worked.now
     let since = failures[segment]?.delaysReleaseSince ?? now
     let isOverdue = now - since >= book.keep.interval.inNanoseconds / 1_000_000
+    let freesSpace = isReleasable && holds && problem.code == JournalTrouble.full.code
     failures[segment] = Failure(
       delaysReleaseSince: isReleasable ? since : nil,
-      isFinal: isOverdue && [nil, .full].contains(book.journal.engine.trouble))
+      isFinal: freesSpace || isOverdue && [nil, .full].contains(book.journal.engine.trouble))
   }
 }
