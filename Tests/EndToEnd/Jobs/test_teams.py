@@ -25,12 +25,12 @@ class SecuredCluster(Cluster):
         self.tls = ssl.create_default_context(cafile="cluster/authorities.pem")
         self.coordinator, self.gossip = None, "127.0.0.1:0"
 
-    def start_coordinator(self, secured=True):
+    def start_coordinator(self, secured=True, flags=()):
         if self.coordinator:
             self.coordinator.kill()
             self.coordinator.wait()
         tls = ["--tls-cert", "cluster/main/certificate.pem", "--tls-key", "cluster/main/key.pem"]
-        flags = ["--secure", "cluster/main"] if secured else tls
+        flags = [*(["--secure", "cluster/main"] if secured else tls), *flags]
         self.coordinator, ready = self.member("coordinator", "--data", "data", "--log-format", "json", *flags)
         self.main, self.gossip = ready["http"], ready["gossip"]
 

@@ -91,7 +91,12 @@ package struct BatchOutcome: Sendable, Equatable {
     }
     writer.member("longest", durations.maximum)
     writer.member("damage", ifPresent: damage)
-    if !change.isEmpty { writer.object("change") { change.write(into: &$0) } }
+    if !change.isEmpty {
+      writer.object("change") {
+        change.write(into: &$0)
+        change.queue.write(into: &$0)
+      }
+    }
     if !pauses.isEmpty { writer.object("pauses") { pauses.write(into: &$0) } }
     writer.member("growth", ifPresent: growth?.json)
     warnings.write(into: &writer)

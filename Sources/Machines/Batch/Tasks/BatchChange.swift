@@ -14,6 +14,8 @@ package struct BatchChange: Sendable, Equatable {
   package var stopAfter: Int?
   /// Only the journal has it. Released coordinators skip it there, as they do any member that they do not know.
   package var doubt: BatchDoubt?
+  /// Released coordinators skip these members too.
+  package var queue = QueueSettings()
 
   package init(priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {
     (self.priority, self.limits) = (priority, limits)
@@ -27,6 +29,7 @@ package struct BatchChange: Sendable, Equatable {
     stopAfter = later.stopAfter ?? stopAfter
     doubt = later.doubt ?? doubt
     limits.merge(later.limits) { $1 }
+    queue.merge(later.queue)
   }
 
   // MARK: As JSON
@@ -50,6 +53,7 @@ package struct BatchChange: Sendable, Equatable {
       default: break
       }
     }
+    queue = try QueueSettings(value)
   }
 
   private mutating func takeLimits(_ value: JSONValue) throws(TaskSpecError) {
@@ -79,6 +83,7 @@ package struct BatchChange: Sendable, Equatable {
     var writer = JSONWriter()
     writer.object { object in
       write(into: &object)
+      queue.write(into: &object)
       if let doubt { object.object("doubt") { doubt.write(into: &$0) } }
     }
     return writer.bytes

@@ -21,10 +21,13 @@ struct ChangeDocument: Equatable {
     if let stopAfter = change.stopAfter { fields.append("stop_after=\(stopAfter)") }
     if !change.limits.isEmpty { fields.append("limits") }
     if !secrets.isEmpty { fields.append("secrets") }
+    for setting in JSONValue.object({ change.queue.write(into: &$0) }).members ?? [] {
+      fields.append("\(setting.key.string)=\(setting.value.text)")
+    }
     return fields
   }
 
-  init(_ body: [UInt8]) throws(Problem) {
+  init(_ body: [UInt8], isForQueue: Bool = false) throws(Problem) {
     let value: JSONValue
     do throws(JSONError) { value = try JSONValue.parse(body) } catch {
       throw .invalidJSON("\(error.cause) (\(error.position(in: body)))")
@@ -34,12 +37,7 @@ struct ChangeDocument: Equatable {
         "A change is an object with paused, priority or limits, such as {\"priority\":5}, not \(value.kind.article).",
         pointer: "")
     }
-    let known = ["paused", "priority", "limits", "stop_after", "secrets", "resend"]
-    if let other = members.first(where: { !known.contains($0.key.string) }) {
-      throw .badRequest(
-        "\(other.key.string) is not a known field; these can be changed: \(known.joined(separator: ", ")).",
-        pointer: JSONPointer(tokens: [other.key.string]).description)
-    }
+    try Self.checkFields(of: value, isForQueue: isForQueue)
     if let paused = value["paused"] {
       guard let flag = paused.bool else { throw .badRequest("paused must be true or false.", pointer: "/paused") }
       isPaused = flag
@@ -53,6 +51,26 @@ struct ChangeDocument: Equatable {
     if let given = value["secrets"] { secrets = try SubmissionOptions.checked(secrets: given) }
     do throws(TaskSpecError) { change = try BatchChange(value) } catch {
       throw .badRequest("\(error.pointer): \(error.detail).", pointer: error.pointer.description)
+    }
+  }
+
+  private static func checkFields(of value: JSONValue, isForQueue: Bool) throws(Problem) {
+    func firstField(of object: JSONValue?, outside known: [String]) -> String? {
+      object?.members?.map(\.key.string).first { !known.contains($0) }
+    }
+    let common = ["paused", "priority", "limits", "stop_after", "secrets", "resend"]
+    let known = isForQueue ? common + QueueSettings.fields : common
+    if let other = firstField(of: value, outside: known) {
+      let fault = QueueSettings.fields.contains(other) ? "applies only to PATCH /queues/{name}" : "is not a known field"
+      throw .badRequest(
+        "\(other) \(fault); these can be changed: \(known.joined(separator: ", ")).",
+        pointer: JSONPointer(tokens: [other]).description)
+    }
+    if let other = firstField(of: value["defaults"], outside: QueueSettings.changeableDefaults) {
+      throw .badRequest(
+        "The default \(other) cannot be changed, only \(QueueSettings.changeableDefaults.joined(separator: " and ")); "
+          + "set it in each task or request.",
+        pointer: JSONPointer(tokens: ["defaults", other]).description)
     }
   }
 }

@@ -14,7 +14,8 @@ enum QueueProblem {
     Problem(
       status: 409, code: "queue_exists", title: "The queue exists with other options",
       detail: "Nothing was changed. Repeat the options that it was created with, or use another name. "
-        + "PATCH /queues/{name} changes limits, the priority and secrets.", instance: "/queues/\(name)")
+        + "PATCH /queues/{name} changes limits, the priority, secrets, attempts and timeout_s.",
+      instance: "/queues/\(name)")
   }
 
   static let draining = Problem(

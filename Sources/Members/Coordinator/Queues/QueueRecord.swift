@@ -58,7 +58,9 @@ final class QueueRecord: BatchFollower {
   }
   /// The oldest first.
   var unfinished: [BatchRecord] { chain.unfinished.compactMap { chain[$0].flatMap { book[$0.id] } } }
-  var defaults: [UInt8]? { newest?.manifest.defaults }
+  /// From the oldest open segment, because a successor may lack a change until it is handed over.
+  var settings: QueueSettings { (unfinished.first(where: \.isOpen) ?? newest)?.change.queue ?? QueueSettings() }
+  var defaults: [UInt8]? { settings.defaults(over: newest?.manifest.defaults) }
   var unfinishedBytes: Int { unfinished.reduce(0) { $0 + $1.journal.account.footprint.stored } }
   var deadLetterCount: Int { deadLetters.count(in: chain) }
   var exceedsShare: Bool { chain.holds && chain.exceedsShare(unfinishedBytes: unfinishedBytes) }

@@ -20,6 +20,9 @@ extension Command {
   ) { flags in
     let id = try BatchID(flags)
     let body = try ChangeCommand.body(flags)
+    guard body.members?.isEmpty == false else {
+      throw UsageError("nothing to change; pass --priority N, --limit KEY=LIMIT or --secret NAME")
+    }
     let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
       let answer = try await client.change(id, body)
@@ -32,6 +35,7 @@ extension Command {
 enum ChangeCommand {
   static let priorityFlag = Flag("priority", .value("N"), "-100 to 100; every 10 points double the batch's share")
 
+  /// An empty object if the flags change nothing.
   static func body(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     let priority = try flags.text("priority").map { text throws(UsageError) in
       guard let number = Int(text), -100...100 ~= number else {
@@ -42,9 +46,6 @@ enum ChangeCommand {
     let pairs = try flags.pairs("limit")
     let limits = Array(zip(pairs.map { $0.0 }, try LimitText.values(pairs.map { $0.1 }, flags)))
     let secrets = try SecretFlag.secrets(flags)
-    guard priority != nil || !limits.isEmpty || !secrets.isEmpty else {
-      throw UsageError("nothing to change; pass --priority N, --limit KEY=LIMIT or --secret NAME")
-    }
     return .object { body in
       if let priority { body.member("priority", priority) }
       if !secrets.isEmpty { body.member("secrets", secrets.json) }

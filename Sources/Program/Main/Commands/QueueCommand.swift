@@ -37,6 +37,8 @@ enum QueueCommand {
       taken effect, and in a terminal asks first. It exits with 1 if some are left, because the queue is full.
       discard: deletes them. Both take `unknown` tasks only with --status unknown.
       pause, resume, change: as for a batch, and for later tasks too. The KEY @host means every host.
+      change: --producer and --consumer each replace their whole list, and '' empties it. --defaults takes attempts \
+      and timeout_s, for tasks that are added later.
       drop: cancels its tasks, and deletes the queue with all results.
       A queue is a chain of batches. Commands such as `why` take the ID in a result's `batch` while it is kept.
       """,

@@ -23,7 +23,9 @@ enum QueueAction: Sendable {
   private static let scopes: [(flag: Flag, subcommands: [String])] =
     [
       (Flag("hold", .toggle, "keep results until they are acknowledged, and slow producers down"), ["create"]),
-      (Flag("defaults", .value("JSON"), "fields for all tasks, such as {\"attempts\":3}"), ["create"]),
+      (Flag("defaults", .value("JSON"), "fields for all tasks, such as {\"attempts\":3}"), ["create", "change"]),
+      (Flag("producer", .repeated("NAME"), "a token that may add tasks", isFromEnvironment: false), ["change"]),
+      (Flag("consumer", .repeated("NAME"), "a token that may acknowledge", isFromEnvironment: false), ["change"]),
       (Flag("stop-after", .value("N"), "pause after N consecutive 401, 402 or 403 responses of a host"), ["create"]),
       (
         Flag(
@@ -59,7 +61,7 @@ enum QueueAction: Sendable {
     case "resume":
       self = .change(
         PauseCommand.body(isPaused: false, secrets: try SecretFlag.secrets(flags), resends: flags.has("resend")))
-    case "change": self = .change(try ChangeCommand.body(flags))
+    case "change": self = .change(try Self.change(flags))
     case "drop": self = .drop
     default:
       guard let action = DeadLetterPlan.Action(rawValue: word) else {
@@ -70,10 +72,29 @@ enum QueueAction: Sendable {
     }
   }
 
-  private static func options(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
-    guard var defaults = try? JSONValue.parse(flags.text("defaults") ?? "{}"), defaults.kind == .object else {
+  private static func defaults(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
+    guard let defaults = try? JSONValue.parse(flags.text("defaults") ?? "{}"), defaults.kind == .object else {
       throw flags.error("defaults", "must be a JSON object, such as {\"attempts\":3}")
     }
+    return defaults
+  }
+
+  private static func change(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
+    var body = try ChangeCommand.body(flags)
+    for flag in ["producer", "consumer"] where flags.has(flag) {
+      let names = flags.texts(flag).filter { !$0.isEmpty }
+      body = body.setting("\(flag)s", to: .writing { $0.array { array in names.forEach { array.string($0) } } })
+    }
+    // IGNAREO_DEFAULTS is for `create`.
+    if flags.isOnCommandLine("defaults") { body = body.setting("defaults", to: try defaults(flags)) }
+    guard body.members?.isEmpty == false else {
+      throw UsageError("nothing to change; pass --priority, --limit, --secret, --defaults, --producer or --consumer")
+    }
+    return body
+  }
+
+  private static func options(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
+    var defaults = try defaults(flags)
     let limits = try LimitText.values(flags.texts("limit"), flags)
     guard limits.count <= 1 else { throw flags.error("limit", "create takes one limit, which applies to each host") }
     if let limit = limits.first, !limit.isNull {

@@ -43,6 +43,13 @@ enum QueueText {
     for limit in queue["limits"]?.members ?? [] {
       add("limit", "\(LimitText.words(limit.value)) for \(limit.key.string)")
     }
+    for list in ["producers", "consumers"] {
+      let names = queue[list]?.elements?.compactMap(\.string) ?? []
+      if !names.isEmpty { add(list, names.joined(separator: ", ")) }
+    }
+    for field in queue["defaults"]?.members ?? [] where !field.value.isNull {
+      add("default \(field.key.string)", field.value.text)
+    }
     add("stored", queue["bytes"]?.int.map(Quantity.bytes))
     add("unacknowledged", queue["unacknowledged_bytes"]?.int.map(Quantity.bytes))
     add("added to batch", queue["batch"]?.string)

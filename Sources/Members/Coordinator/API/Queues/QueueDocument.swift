@@ -11,7 +11,7 @@ struct QueueDocument {
 
   var bytes: [UInt8] { Array(JSONValue.object { write(into: &$0) }.bytes) }
 
-  /// For frequent requests: without the segments and their dead letters, which grow with `--keep`.
+  /// For frequent requests: without the settings, and the segments and dead letters, which grow with `--keep`.
   ///
   /// - Parameter segment: the one that took the tasks of the receipt.
   func bytes(receipt: TaskReceipt?, in segment: UUIDv7?) -> [UInt8] {
@@ -26,6 +26,7 @@ struct QueueDocument {
 
   func write(into object: inout JSONWriter) {
     writeSummary(into: &object)
+    queue.settings.write(into: &object)
     object.member("dead_letters", queue.deadLetterCount)
     if queue.deadLetters.dropped > 0 { object.member("dead_letters_dropped", queue.deadLetters.dropped) }
     object.array("segments") { array in

@@ -43,12 +43,13 @@ final class QueueEndpoints {
     }
   }
 
-  private func find(_ name: String, _ exchange: HTTPExchange) throws(Problem) -> QueueRecord {
+  /// - Parameter right: what a request needs unless it only reads.
+  private func find(_ name: String, _ exchange: HTTPExchange, needing right: QueueRight = .manage) throws(Problem)
+    -> QueueRecord
+  {
     try Self.check(name)
     guard let queue = registry[name] else { throw QueueProblem.missing(name) }
-    if let caller = exchange.caller, caller.role < .operate, !exchange.request.isSafe, queue.owner != caller.name {
-      throw .others("queue", caller)
-    }
+    if !exchange.request.isSafe { try right.check(exchange.caller, at: queue) }
     return queue
   }
 
@@ -115,7 +116,7 @@ final class QueueEndpoints {
     try exchange.requireJSONBody()
     withBody(exchange) { [dispatcher] body throws(Problem) in
       guard !queue.isDropped else { throw QueueProblem.missing(name) }
-      let change = ChangeRequest(try ChangeDocument(body), dispatcher, exchange) { queue.unfinished }
+      let change = ChangeRequest(try ChangeDocument(body, isForQueue: true), dispatcher, exchange) { queue.unfinished }
       try change.start(auditedAs: .queue(name)) { QueueDocument(queue, dispatcher).bytes }
     }
   }
@@ -138,7 +139,8 @@ final class QueueEndpoints {
   // MARK: Tasks and results
 
   private func add(to name: String, _ exchange: HTTPExchange) throws(Problem) {
-    try QueueAddition(queue: try find(name, exchange), dispatcher: dispatcher).start(exchange, admission)
+    let queue = try find(name, exchange, needing: .add)
+    try QueueAddition(queue: queue, dispatcher: dispatcher).start(exchange, admission)
   }
 
   private func results(of name: String, _ exchange: HTTPExchange) throws(Problem) {
@@ -166,7 +168,7 @@ final class QueueEndpoints {
   }
 
   private func acknowledge(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
-    let queue = try find(name, exchange)
+    let queue = try find(name, exchange, needing: .acknowledge)
     try exchange.requireJSONBody()
     withBody(exchange) { [dispatcher] body throws(Problem) in
       guard let cursor = (try? JSONValue.parse(body))?["cursor"]?.string.flatMap(QueueCursor.init) else {

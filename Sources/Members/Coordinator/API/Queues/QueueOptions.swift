@@ -87,8 +87,11 @@ struct QueueOptions {
   }
 
   private static func unsupported(_ field: String) -> Problem {
-    .badRequest(
-      "A queue does not support \(field); its options are hold, defaults, secrets and stop_after.",
+    let fault =
+      QueueSettings.fields.contains(field)
+      ? "Set \(field) with PATCH once the queue exists" : "A queue does not support \(field)"
+    return .badRequest(
+      "\(fault); its options are hold, defaults, secrets and stop_after.",
       pointer: JSONPointer(tokens: [field]).description)
   }
 }

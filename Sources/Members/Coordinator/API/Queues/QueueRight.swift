@@ -1,0 +1,28 @@
+import Batch
+import Net
+
+/// What a caller with the role `submit` may do to a queue. Its owner has every right, and so has an operator.
+enum QueueRight {
+  case add, acknowledge, manage
+
+  /// - Parameter caller: nil at an unauthenticated coordinator.
+  func check(_ caller: Caller?, at queue: QueueRecord) throws(Problem) {
+    guard let caller, caller.role < .operate, caller.name != queue.owner else { return }
+    switch self {
+    case .add: try Self.check(caller, isAmong: queue.settings.producers, "producer", of: queue)
+    case .acknowledge: try Self.check(caller, isAmong: queue.settings.consumers, "consumer", of: queue)
+    case .manage: throw .others("queue", caller)
+    }
+  }
+
+  private static func check(_ caller: Caller, isAmong names: [String]?, _ kind: String, of queue: QueueRecord)
+    throws(Problem)
+  {
+    if names?.contains(caller.name) == true { return }
+    var problem = Problem.others("queue", caller)
+    problem.detail =
+      "'\(caller.name)' is not a \(kind) of this queue. Its owner or an operator sets the whole list with "
+      + "`ignareo queue \(queue.name) change --\(kind) NAME --\(kind) NAME`."
+    throw problem
+  }
+}
