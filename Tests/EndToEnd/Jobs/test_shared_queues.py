@@ -1,11 +1,12 @@
 """Services share a queue, and its owner changes it while it runs."""
 
+import collections
 import json
 
 import pytest
-from harness import ignareo
+from harness import Site, ignareo
 from test_full_store import post, status
-from test_queues import ECHO, FLAGS, LARGE, Queue
+from test_queues import ECHO, FLAGS, LARGE, LATE, Queue
 from test_teams import SecuredCluster
 
 
@@ -38,7 +39,7 @@ def test_a_producer_may_only_add_and_a_consumer_only_acknowledge(secured):
         assert allowed("PUT", "/queues/q", {"hold": True}) == set()
         assert allowed("PATCH", "/queues/q", {"producers": ["b", "c"]}) == set()
         assert allowed("POST", "/queues/q/retry") == set()
-        for path in ("", "/errors"):
+        for path in ("", "/errors", "/tasks"):
             assert allowed("DELETE", f"/queues/q{path}") == set()
         queue = request("reader", "GET", "/queues/q")[1]
         assert {name: queue[name] for name in lists} == lists
@@ -90,3 +91,45 @@ def test_changed_defaults_apply_to_later_additions_below_their_own_values(cluste
     assert change({"attempts": None}).returncode == 0
     assert attempts() == 2
     assert main.call("/queues/q", options, method="PUT")[0] == 200
+
+
+def purge(main):
+    done = ignareo("queue", "q", "purge", "--coordinator", main.url, "--json")
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)
+
+
+def test_a_purge_cancels_every_segments_waiting_tasks_durably_also_while_paused(cluster):
+    main = cluster(coordinator_flags=("--keep", "16MB"))
+    queue = Queue(main, hold=True)
+    first = queue.add(*[{**LATE, "args": "x" * 200}] * 4_500, ECHO)
+    assert queue.read(1)[0]["status"] == "ok"
+    assert queue.add(ECHO) != first
+    queue.read(1)
+    queue.change(paused=True)
+    queue.add(ECHO, ECHO)
+    assert purge(main) == {"cancelled": 4_502}
+    main.restart_coordinator()
+    assert collections.Counter(result["status"] for result in queue.read(4_502)) == {"cancelled": 4_502}
+    assert purge(main) == {"cancelled": 0}
+    queue.add(ECHO)
+    queue.change(paused=False)
+    assert [result["status"] for result in queue.read(1)] == ["ok"]
+
+
+@pytest.mark.parametrize("limit", [{}, {"key": "@host", "limit": {"concurrency": 2}}], ids=["connections", "limit"])
+def test_a_purge_recalls_tasks_from_nodes_and_leaves_those_that_have_started(cluster, limit):
+    async def respond(_):
+        await site.gate.wait()
+        return 200
+
+    site = Site(respond)
+    main = cluster(node_flags=() if limit else ("--connections-per-host", "2", "--loops", "1"))
+    queue = Queue(main, defaults={"task": "http", **limit})
+    queue.add(*({"id": f"/{index}", "args": {"url": f"{site.url}/{index}", "method": "POST"}} for index in range(50)))
+    site.wait_for(2)
+    assert purge(main) == {"cancelled": 48}
+    assert status(main, "/queues/q")["cancelled"] == 48
+    site.open_gate()
+    assert sorted(result["id"] for result in queue.read(50) if result["status"] == "ok") == sorted(site.paths())
+    assert len(site.requests) == 2

@@ -17,6 +17,7 @@ package enum AuditAction: String {
   case pauseQueue = "pause_queue"
   case resumeQueue = "resume_queue"
   case changeQueue = "change_queue"
+  case purgeQueue = "purge_queue"
   case dropQueue = "drop_queue"
   case retryDeadLetters = "retry_dead_letters"
   case discardDeadLetters = "discard_dead_letters"

@@ -33,11 +33,7 @@ final class CancellationEndpoint {
     _ indexes: [Int], listed list: String?, of batch: BatchRecord, _ exchange: HTTPExchange
   ) throws(Problem) {
     let isConditional = try RequestQuery(exchange).choice("if", of: ["queued"]) != nil
-    guard !dispatcher.machine.takeover.holds(batch.id) else {
-      throw Problem(
-        status: 503, code: "starting", title: "The batch is being recovered",
-        detail: "The coordinator does not know yet which of its tasks are running; retry in a second.", retryAfter: 1)
-    }
+    guard !dispatcher.machine.takeover.holds(batch.id) else { throw .recovering }
     guard batch.outcome == nil else { return }
     if let list {
       let detail = "index=\(list)\(isConditional ? " if=queued" : "")"
@@ -90,4 +86,10 @@ final class CancellationEndpoint {
     }
     return indexes
   }
+}
+
+extension Problem {
+  static let recovering = Problem(
+    status: 503, code: "starting", title: "The batch is being recovered",
+    detail: "The coordinator does not know yet which of its tasks are running; retry in a second.", retryAfter: 1)
 }

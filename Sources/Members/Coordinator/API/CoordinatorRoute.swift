@@ -228,7 +228,8 @@ enum CoordinatorRoute: Equatable {
       case .queue: ["GET", "HEAD", "PUT", "PATCH", "DELETE"]
       case .pool, .task, .queueErrors: ["GET", "HEAD", "DELETE"]
       case .login, .tasks: ["GET", "HEAD", "POST", "DELETE"]
-      case .close, .retry, .poolItems, .poolClose, .queueTasks, .queueAck, .queueRetry, .nodeDrain, .takeover: ["POST"]
+      case .queueTasks: ["POST", "DELETE"]
+      case .close, .retry, .poolItems, .poolClose, .queueAck, .queueRetry, .nodeDrain, .takeover: ["POST"]
       case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
         .nodes, .node, .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI, .retries, .retryable,
         .queues, .queueResults, .queueRetryable:

@@ -35,7 +35,8 @@ enum QueueProblem {
     Problem(
       status: 409, code: "queue_segment", title: "The batch is a segment of a queue",
       detail: "Use the queue: `ignareo queue \(name) add` adds tasks, `ignareo queue \(name) pause` stops sending "
-        + "them, and `ignareo queue \(name) drop` cancels them and deletes all results.", instance: "/queues/\(name)")
+        + "them, `ignareo queue \(name) purge` cancels those that have not started, and `ignareo queue \(name) drop` "
+        + "cancels all and deletes their results.", instance: "/queues/\(name)")
   }
 
   static func tooManySegments(_ queue: QueueRecord) -> Problem {

@@ -16,7 +16,7 @@ enum QueueCommand {
   }
 
   static let queue = Command(
-    "queue", "NAME [create | add FILE|- | results | errors | retry | discard | pause | resume | change | drop]",
+    "queue", "NAME [create | add FILE|- | results | errors | retry | discard | pause | resume | change | purge | drop]",
     "shows, creates, feeds, reads or deletes a queue",
     examples: [
       "ignareo queue orders create --hold --limit 20/s",
@@ -39,6 +39,7 @@ enum QueueCommand {
       pause, resume, change: as for a batch, and for later tasks too. The KEY @host means every host.
       change: --producer and --consumer each replace their whole list, and '' empties it. --defaults takes attempts \
       and timeout_s, for tasks that are added later.
+      purge: cancels the tasks that have not started, and in a terminal asks first. They get `cancelled` results.
       drop: cancels its tasks, and deletes the queue with all results.
       A queue is a chain of batches. Commands such as `why` take the ID in a result's `batch` while it is kept.
       """,

@@ -11,7 +11,6 @@ struct DeadLetterPlan: Sendable {
     Flag("status", .list("S"), "error (default) or unknown"),
     Flag("code", .list("C"), "only tasks whose error has this code, such as timeout"),
     Flag("host", .list("H"), "only tasks that failed at this host, as `errors` names it"),
-    Flag("yes", .toggle, "do not ask first", isFromEnvironment: false),
   ]
 
   private let action: Action

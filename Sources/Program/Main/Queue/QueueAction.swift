@@ -14,9 +14,10 @@ enum QueueAction: Sendable {
   /// The body of a `PATCH`.
   case change(JSONValue)
   case deadLetters(DeadLetterPlan)
+  case purge(PurgePlan)
 
   private static let subcommands = [
-    "create", "add", "results", "errors", "retry", "discard", "pause", "resume", "change", "drop",
+    "create", "add", "results", "errors", "retry", "discard", "pause", "resume", "change", "purge", "drop",
   ]
 
   /// Each flag with the subcommands that take it.
@@ -36,6 +37,7 @@ enum QueueAction: Sendable {
       (SecretFlag.flag, ["create", "change", "resume"]), (PauseCommand.resendFlag, ["resume"]),
       (Flag("cursor", .value("FILE"), "continue from the position in FILE, save it, and acknowledge"), ["results"]),
       (Flag("follow", .toggle, "wait for more results until interrupted"), ["results"]),
+      (Flag("yes", .toggle, "do not ask first", isFromEnvironment: false), ["retry", "discard", "purge"]),
     ] + AddPlan.flags.map { ($0, ["add"]) } + DeadLetterPlan.flags.map { ($0, ["retry", "discard"]) }
 
   static let flags = scopes.map { flag, subcommands in
@@ -62,6 +64,7 @@ enum QueueAction: Sendable {
       self = .change(
         PauseCommand.body(isPaused: false, secrets: try SecretFlag.secrets(flags), resends: flags.has("resend")))
     case "change": self = .change(try Self.change(flags))
+    case "purge": self = .purge(PurgePlan(of: name, flags))
     case "drop": self = .drop
     default:
       guard let action = DeadLetterPlan.Action(rawValue: word) else {
@@ -125,6 +128,7 @@ enum QueueAction: Sendable {
       case .change(let body): return try await change(path, body, client)
       case .results(let options): try await QueueReader(of: name, options, client).run()
       case .deadLetters(let plan): try await plan.run(client)
+      case .purge(let plan): try await plan.run(client)
       case .drop: try await client.order(path, method: "DELETE")
       }
     } catch  where error.code == "not_found" {

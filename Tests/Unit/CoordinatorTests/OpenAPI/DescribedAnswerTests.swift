@@ -215,6 +215,8 @@ private final class Asker: @unchecked Sendable {
     for (path, status) in [(queue, 200), (missing, 404)] {
       for method in ["GET", "HEAD"] { try await ask(method, path, is: status) }
       try await ask("PATCH", path, #"{"paused":true,"priority":1}"#, is: status)
+      try await ask("PATCH", path, #"{"producers":["a"],"consumers":[],"defaults":{"attempts":null}}"#, is: status)
+      try await ask("DELETE", "\(path)/tasks", is: status)
     }
     for method in ["GET", "HEAD"] { try await ask(method, "/queues?limit=1", is: 200) }
     for status in [204, 404] { try await ask("DELETE", queue, is: status) }

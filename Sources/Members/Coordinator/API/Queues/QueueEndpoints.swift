@@ -23,12 +23,13 @@ final class QueueEndpoints {
 
   func serve(_ exchange: HTTPExchange, _ route: CoordinatorRoute, isDraining: Bool) throws(Problem) {
     switch (route, exchange.request.method) {
-    case (.queue, "PUT") where isDraining, (.queueTasks, _) where isDraining, (.queueRetry, _) where isDraining:
+    case (.queue, "PUT") where isDraining, (.queueTasks, "POST") where isDraining, (.queueRetry, _) where isDraining:
       throw QueueProblem.draining
     case (.queue(let name), "PUT"): try create(name, exchange)
     case (.queue(let name), "PATCH"): try change(name, exchange)
     case (.queue(let name), "DELETE"): try drop(name, exchange)
     case (.queue(let name), _): try show(name, exchange)
+    case (.queueTasks(let name), "DELETE"): try QueuePurge(of: find(name, exchange), exchange, dispatcher).start()
     case (.queueTasks(let name), _): try add(to: name, exchange)
     case (.queueResults(let name), _): try results(of: name, exchange)
     case (.queueAck(let name), _): try acknowledge(name, exchange)
