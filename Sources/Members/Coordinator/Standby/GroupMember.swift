@@ -70,6 +70,7 @@ final class GroupMember: @unchecked Sendable {
     let nodes = NodeProbe(membership, calls: lifecycle.locks.calls, on: loop)
     candidate.reachesNode = nodes.reachesNode
     (api.name, api.active) = (membership.name, { candidate.active })
+    api.forwarder = Forwarder(membership, calls: lifecycle.locks.calls, address: address, on: loop, log: log)
     api.expiries = { membership.meta.expiries }
     api.groupMetrics = GroupMetrics(journal: options.name, hosts: database.hosts)
     membership.updateMeta { $0.isStandby = true }
@@ -84,6 +85,7 @@ final class GroupMember: @unchecked Sendable {
       await handOver()
       server?.close()
       nodes.close()
+      api.forwarder?.close()
       database.close()
       await follower.cache.close()
       opening.close()
@@ -162,6 +164,7 @@ final class GroupMember: @unchecked Sendable {
       }
       if let active = candidate.active, active != known { log.info("standing_by", ["active": active]) }
       known = candidate.active
+      api.forwarder?.observe(known)
       if known != nil { hasSettled = true }
       try? await loop.sleep(for: pause)
     }

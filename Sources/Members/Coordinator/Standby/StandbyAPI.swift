@@ -4,7 +4,8 @@ import JSON
 import Messages
 import Net
 
-/// The HTTP API of a standby: it reports on itself, and redirects everything else to the active coordinator.
+/// The HTTP API of a standby: it reports on itself, forwards additions to queues, and redirects everything else to the
+/// active coordinator.
 ///
 /// Guarded by: the loop's thread, on which the server calls it.
 final class StandbyAPI: HTTPHandler, @unchecked Sendable {
@@ -14,6 +15,8 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   var journalID: String?
   /// The URL of the active coordinator.
   var active: () -> String? = { nil }
+  /// Nil until the coordinator has joined its cluster.
+  var forwarder: Forwarder?
   /// Why this standby could not take over now.
   var trouble: String?
   var expiries: () -> [CertificateExpiry] = { [] }
@@ -39,13 +42,30 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
     case .metrics: exchange.respondMetrics(write)
     case .openAPI: exchange.respond(json: description)
     case .ready: exchange.respond(problem(status: 503))
-    default:
-      // Behind a TCP load balancer, the client's next connection may reach the active coordinator.
-      exchange.closeAfterResponse()
-      guard let active = active() else { return exchange.respond(problem(status: 503)) }
-      let query = request.target.drop { $0 != "?" }
-      exchange.respond(problem(status: 307), headers: ["Location": active + request.path + query])
+    case .queueTasks where request.methodIs("POST"): forward(exchange)
+    default: redirect(exchange, to: active())
     }
+  }
+
+  private func forward(_ exchange: HTTPExchange) {
+    // Two standbys may each take the other for the active one.
+    guard !exchange.request.headers.contains(ForwardedRequest.header) else { return redirect(exchange, to: nil) }
+    // A certificate cannot be passed on.
+    guard let active = active(), let forwarder, !forwarder.hasNoRoute, exchange.caller?.hasToken != false else {
+      return redirect(exchange, to: active())
+    }
+    var problem = problem(status: 503)
+    forwarder.forward(exchange, to: active) { cause in
+      problem.detail = "Nothing was added, because forwarding to the active coordinator at \(active) failed: \(cause)."
+      return problem
+    }
+  }
+
+  private func redirect(_ exchange: HTTPExchange, to active: String?) {
+    // Behind a TCP load balancer, the client's next connection may reach the active coordinator.
+    exchange.closeAfterResponse()
+    guard let active else { return exchange.respond(problem(status: 503)) }
+    exchange.respond(problem(status: 307), headers: ["Location": active + exchange.request.pathAndQuery])
   }
 
   private func problem(status: Int) -> Problem {
@@ -77,4 +97,9 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
     groupMetrics.write(isActive: false, into: &metrics)
     expiries().write(into: &metrics)
   }
+}
+
+extension HTTPRequestHead {
+  /// Also of a target in absolute form.
+  var pathAndQuery: String { path + target.drop { $0 != "?" } }
 }

@@ -1,0 +1,126 @@
+import Clockwork
+import HTTP
+import Loop
+import Messages
+import Net
+
+/// One request that a standby streams to the active coordinator, once, and the response that it passes back.
+///
+/// Guarded by: the loop's thread.
+final class ForwardedRequest {
+  /// Marks a request that must not be forwarded again.
+  static let header = "Ignareo-Forwarded-By"
+
+  private static let requestHeaders = [
+    "Authorization", "Cookie", "Idempotency-Key", "Content-Type", "Content-Encoding", TraceParent.field, Secrets.header,
+  ]
+  private static let responseHeaders = [
+    "Content-Type", "Location", "Retry-After", "WWW-Authenticate", "Accept-Encoding",
+  ]
+  private static let responseBytes = 1 << 20
+  /// About what an upload queues before the caller is paused.
+  private static let bufferBytes = 320 << 10
+
+  private let exchange: HTTPExchange
+  private let refusal: (String) -> Problem
+  private let length: Int?
+  private let upload: HTTPUpload
+  /// Nil once it has ended.
+  private var transfer: HTTPTransfer?
+  private var received = 0
+  /// An addition is atomic, so nothing is added before its last byte.
+  private var hasWholeBody = false
+  /// Why the caller's body was not passed on.
+  private var bodyError: HTTPError?
+  private var head: HTTPClientResponse.Head?
+  private var body: [UInt8] = []
+
+  init(_ exchange: HTTPExchange, refusal: @escaping (String) -> Problem) {
+    self.exchange = exchange
+    self.refusal = refusal
+    length =
+      switch exchange.request.framing {
+      case .none: 0
+      case .length(let count): count
+      case .chunked, .untilClose: nil
+      }
+    upload = HTTPUpload(byteCount: length)
+  }
+
+  func start(_ base: HTTPClientRequest, from standby: String, with client: HTTPClient, onEnd: @escaping () -> Void) {
+    var request = base
+    request.headers = exchange.request.headers.only(Self.requestHeaders)
+    request.headers.add(Self.header, standby)
+    request.body = .upload(upload)
+    request.maxBodyBytes = Self.responseBytes
+    // Both servers cut off a body that comes too slowly.
+    request.timeout = nil
+    request.idleTimeout = .seconds(60)
+    transfer = client.start(request) { [self] in
+      head = $0
+    } onBody: { [self] in
+      body += $0
+    } onEnd: { [self] result in
+      transfer = nil
+      upload.onDrain = nil
+      onEnd()
+      finish(result)
+    }
+    upload.onDrain = { [exchange] in exchange.resumeBody() }
+    exchange.onAbort { [weak self] in self?.cancel() }
+    exchange.readBody { [weak self] in self?.pass($0) }
+  }
+
+  func cancel() { transfer?.cancel() }
+
+  private func pass(_ event: HTTPExchange.BodyEvent) {
+    guard transfer != nil else { return }
+    switch event {
+    case .chunk(let bytes):
+      received += bytes.count
+      do throws(HTTPError) { try exchange.hold(min(received, Self.bufferBytes)) } catch { return fail(error) }
+      hasWholeBody = received == length
+      upload.write(bytes)
+      if upload.isCongested { exchange.pauseBody() }
+    case .end:
+      hasWholeBody = true
+      upload.finish()
+    case .failed(let error): fail(error)
+    }
+  }
+
+  private func fail(_ error: HTTPError) {
+    bodyError = error
+    cancel()
+  }
+
+  private func finish(_ result: Result<HTTPClientTiming, HTTPClientError>) {
+    if let bodyError { return exchange.respond(bodyError) }
+    if case .failure(let error) = result {
+      // Any response would claim to know whether the tasks were added.
+      guard error.surelyNoEffect || !hasWholeBody else { return exchange.abort() }
+      return refuse(error.message)
+    }
+    // A released coordinator redirects after it has stepped down.
+    guard let head, head.status != 307 else { return refuse("it is no longer active") }
+    exchange.respond(status: head.status, headers: head.headers.only(Self.responseHeaders), body: body)
+  }
+
+  private func refuse(_ cause: String) {
+    exchange.closeAfterResponse()
+    exchange.respond(refusal(cause))
+  }
+}
+
+extension HTTPHeaders {
+  /// Byte for byte, because a value may not be UTF-8.
+  fileprivate func only(_ names: [String]) -> HTTPHeaders {
+    let wanted = names.map { $0.lowercased() }
+    var headers = HTTPHeaders()
+    forEach { name, value in
+      let name = String(decoding: name, as: UTF8.self)
+      if wanted.contains(name.lowercased()) { headers.add(name, bytes: value) }
+    }
+    return headers
+  }
+}
