@@ -9,7 +9,7 @@ import Testing
     var world = QueueWorld(seed: seed, holds: true)
     try world.run()
     #expect(world.read == world.produced && world.lost.isEmpty && world.expirations == 0)
-    #expect(world.segments.count > 20 && world.chain.segments.count == 1)
+    #expect(world.segments.count > 20 && world.chain.segments.map(\.number) == world.open)
   }
 
   @Test("without hold, no result is read twice, and none is lost silently", arguments: 1...20 as ClosedRange<UInt64>)
@@ -17,21 +17,6 @@ import Testing
     var world = QueueWorld(seed: seed, holds: false)
     try world.run()
     #expect(world.read.union(world.lost) == world.produced && world.expirations > 0)
-  }
-
-  @Test("a segment rotates by tasks, bytes or age, but not while it is paused")
-  func rotation() {
-    var chain = QueueChain(id: QueueWorld.id(1), holds: false, limits: .init(keepBytes: 20 << 30), generation: 1)
-    func decide(tasks: Int = 99_999, bytes: Int = (64 << 20) - 1, age: Int64 = 86_399_999, isPaused: Bool = false)
-      -> QueueChain.Rotation
-    {
-      chain.rotation(of: .init(tasks: tasks, bytes: bytes, age: age, isOpen: true, isPaused: isPaused))
-    }
-    for number in 1...99 { chain.insert(QueueWorld.id(number), number: number, at: 0) }
-    #expect([decide(tasks: 100_000), decide(bytes: 64 << 20), decide(age: 86_400_000)] == [.due, .due, .due])
-    #expect([decide(), decide(tasks: 100_000, isPaused: true)] == [.notDue, .notDue])
-    chain.insert(QueueWorld.id(100), number: 100, at: 0)
-    #expect([decide(), decide(tasks: 100_000)] == [.notDue, .blocked])
   }
 
   @Test("a cursor that is ahead of a restored chain, or from another queue, neither reads nor acknowledges")
@@ -72,6 +57,7 @@ private struct QueueWorld {
     var isClosed = false
     var isFinished = false
     var isDeleted = false
+    let kind: SegmentKind
     let createdAt: Int64
     /// One task is delayed until then.
     let delayedUntil: Int64
@@ -103,9 +89,10 @@ private struct QueueWorld {
     (limits.segmentTasks, limits.unfinishedSegments, limits.predecessorKept) = (5, 4, 30)
     (random, chain) = (SplitMix64(seed: seed), QueueChain(id: Self.id(1), holds: holds, limits: limits, generation: 0))
     cursor = chain.oldestCursor
-    rotate()
+    rotate(.ordinary)
   }
 
+  var open: [Int] { (1...segments.count).filter { !segments[$0 - 1].isClosed } }
   private var kept: [Int] { (1...segments.count).filter { !segments[$0 - 1].isDeleted } }
 
   mutating func run() throws {
@@ -129,24 +116,36 @@ private struct QueueWorld {
 
   private mutating func roll(_ sides: Int) -> Int { Int.random(in: 0..<sides, using: &random) }
 
-  private mutating func rotate() {
-    if !segments.isEmpty { segments[segments.count - 1].isClosed = true }
-    segments.append(Segment(createdAt: now, delayedUntil: roll(5) == 0 ? now + 150 : 0))
-    chain.insert(Self.id(segments.count), number: segments.count, at: now)
+  private func head(_ kind: SegmentKind) -> Int? { segments.lastIndex { $0.kind == kind } }
+
+  private mutating func rotate(_ kind: SegmentKind) {
+    if let index = head(kind) { segments[index].isClosed = true }
+    let isDelayed = kind == .delayed || roll(5) == 0
+    segments.append(Segment(kind: kind, createdAt: now, delayedUntil: isDelayed ? now + 150 : 0))
+    chain.insert(Self.id(segments.count), number: segments.count, kind: kind, at: now)
   }
 
   /// A task is one byte.
   private mutating func add() {
-    let head = segments[segments.count - 1]
-    let rotation = chain.rotation(
-      of: .init(tasks: head.tasks, bytes: head.tasks, age: 0, isOpen: true, isPaused: false))
-    if rotation == .due { rotate() }
+    let heads = PerKind { kind in
+      head(kind).map { segments[$0] }.map {
+        QueueRotation.Head(tasks: $0.tasks, results: $0.results, bytes: $0.tasks, age: 0, isPaused: false)
+      }
+    }
+    var kind: SegmentKind = roll(8) == 0 ? .delayed : .ordinary
+    switch chain.rotation(of: heads).step(for: kind) {
+    case .refuse: return
+    case .add(let chosen): kind = chosen
+    case .create(let chosen):
+      kind = chosen
+      rotate(kind)
+    }
     let unfinished = segments.filter { !$0.isFinished }
     #expect(unfinished.count <= 4)
-    guard rotation != .blocked, !chain.exceedsShare(unfinishedBytes: unfinished.reduce(0) { $0 + $1.tasks }) else {
+    guard let index = head(kind), !chain.exceedsShare(unfinishedBytes: unfinished.reduce(0) { $0 + $1.tasks }) else {
       return
     }
-    segments[segments.count - 1].tasks += 1 + roll(4)
+    segments[index].tasks += 1 + roll(4)
     let unread = kept.reduce(0) { $0 + segments[$1 - 1].tasks } - read.count { !segments[$0.x - 1].isDeleted }
     #expect(!chain.holds || unread <= 400 / 4 + 4)
   }
@@ -174,7 +173,7 @@ private struct QueueWorld {
   private mutating func restart() {
     (chain, released) = (QueueChain(id: Self.id(1), holds: chain.holds, limits: limits, generation: UInt32(now)), [])
     for number in kept.shuffled(using: &random) {
-      chain.insert(Self.id(number), number: number, at: now)
+      chain.insert(Self.id(number), number: number, kind: segments[number - 1].kind, at: now)
       report(number)
     }
   }
@@ -207,8 +206,8 @@ private struct QueueWorld {
     released += chain.release(upTo: .max, at: now).map { Int($0.low & 0xffff) }
     let due = chain.holds || roll(10) == 0 ? exchange(&released, with: []) : []
     for number in due {
-      let successor = segments[number]
-      #expect(segments[number - 1].isFinished && (successor.isClosed || now - successor.createdAt >= 30))
+      let successor = segments[number...].first { $0.kind == segments[number - 1].kind }
+      #expect(segments[number - 1].isFinished && successor.map { $0.isClosed || now - $0.createdAt >= 30 } == true)
       let unread = produced.filter { $0.x == number }.subtracting(read)
       (lost, unreported, segments[number - 1].isDeleted) = (lost.union(unread), unreported + unread.count, true)
       chain.remove(number)

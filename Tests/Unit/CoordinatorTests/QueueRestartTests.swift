@@ -13,7 +13,10 @@ import Testing
   private static let task = #"[{"task":"echo"}]"#
 
   /// Writes open segments with so many tasks each, which were created two days ago.
-  private func store(_ taskCounts: [Int], in path: String, firstResults: [JournalRecord] = []) throws -> [String] {
+  private func store(
+    _ taskCounts: [Int], in path: String, firstResults: [JournalRecord] = [], delayed: Set<Int> = [],
+    cancelled: Set<Int> = []
+  ) throws -> [String] {
     let opening = try JournalOpening(path)
     defer { opening.close() }
     let created = Timestamp(milliseconds: WallClock.now.milliseconds - 2 * 86_400_000)
@@ -22,9 +25,11 @@ import Testing
       var manifest = BatchManifest(id: ids[number - 1], name: "q", createdAt: created)
       (manifest.isOpen, manifest.queue) = (true, QueueMembership(queue: ids[0], name: "q", holds: false, options: ""))
       manifest.queue?.number = number
+      manifest.queue?.kind = delayed.contains(number) ? .delayed : .ordinary
       var (tasks, results) = (TaskLog(manifest.id), RecordWriter())
       for _ in 0..<count { _ = tasks.append(try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])) }
       for record in number == 1 ? firstResults : [] { record.write(into: &results) }
+      if cancelled.contains(number) { JournalRecord.cancelled.write(into: &results) }
       let accepted = tasks.accept(manifest)
       let logs = [LogID.Kind.tasks: try #require(accepted).bytes, .results: results.bytes]
       let writes = logs.map { JournalWrite(log: LogID(manifest.id, $0.key), offset: 0, parts: [$0.value[...]]) }
@@ -59,6 +64,36 @@ import Testing
       #expect(try await coordinator.get("/batches/\(ids[0])").json["open"]?.bool == false)
       let successor = try await coordinator.get("/batches/\(ids[1])").json
       #expect(successor["priority"]?.int == 5 && successor["paused"]?.bool == true)
+    }
+  }
+
+  @Test("a kind's first segment gets the terms of the other one, which stays open", arguments: [1, 2])
+  func interruptedCreation(delayed: Int) async throws {
+    let folder = TemporaryFolder()
+    defer { folder.remove() }
+    let records: [JournalRecord] = [.changed(BatchChange(priority: 5).bytes[...]), .suspended(true)]
+    let ids = try store([1, 0], in: folder.path, firstResults: records, delayed: [delayed])
+    try await TestCoordinator.run(in: folder.path) { coordinator in
+      for (query, id) in [("?delay_s=600", ids[delayed - 1]), ("", ids[2 - delayed])] {
+        let receipt = try await coordinator.send("POST", "/queues/q/tasks\(query)", body: Self.task).json
+        let segment = try await coordinator.get("/batches/\(id)").json
+        #expect(receipt["batch"]?.string == id && segment["priority"]?.int == 5 && segment["paused"]?.bool == true)
+      }
+    }
+  }
+
+  @Test("a drop counts only if both open segments were cancelled", arguments: [[1], [2], [1, 2]] as [Set<Int>])
+  func interruptedDrop(cancelled: Set<Int>) async throws {
+    let folder = TemporaryFolder()
+    defer { folder.remove() }
+    _ = try store([1, 1], in: folder.path, delayed: [2], cancelled: cancelled)
+    for _ in 0..<2 {
+      try await TestCoordinator.run(in: folder.path) { coordinator in
+        for query in ["?delay_s=600", ""] {
+          let response = try await coordinator.send("POST", "/queues/q/tasks\(query)", body: Self.task)
+          #expect(response.status == (cancelled.count == 2 ? 404 : 202))
+        }
+      }
     }
   }
 }

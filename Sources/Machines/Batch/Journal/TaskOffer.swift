@@ -15,6 +15,8 @@ package struct TaskOffer: Sendable {
   package private(set) var count = 0
   /// Whether any of them has an `id` or a `meta`.
   private(set) var hasIDs = false
+  /// The least `delay_s` of its tasks, in milliseconds.
+  private(set) var shortestDelay: UInt32 = 0
   /// The idempotency key of the request, if it has one.
   package var addition: BatchManifest.Addition?
   /// What each task took from pools; empty for other tasks.
@@ -39,6 +41,7 @@ package struct TaskOffer: Sendable {
   mutating func append(_ task: TaskSpec, for child: ChildTask?, refusal: TaskEnd.Detail? = nil) {
     entries.append(
       .task(task, once: child?.once ?? task.once, quota: child?.quota, siteQuota: child?.siteQuota, refusal: refusal))
+    shortestDelay = count == 0 ? task.traits.delay : min(shortestDelay, task.traits.delay)
     count += 1
     hasIDs = hasIDs || task.hasEcho
   }

@@ -1,7 +1,7 @@
 package import Clockwork
 
-/// The segments of a queue, which are ordinary open batches. Decides when the newest one gets a successor, what a
-/// cursor reads next, and which finished ones the queue no longer needs. Times are in milliseconds.
+/// The segments of a queue, which are ordinary open batches. Decides what a cursor reads next, and which finished ones
+/// the queue no longer needs. Times are in milliseconds.
 package struct QueueChain: Sendable {
   package struct Limits: Sendable {
     package var segmentTasks = 100_000
@@ -11,7 +11,7 @@ package struct QueueChain: Sendable {
     package var unfinishedSegments = 100
     /// With `hold`.
     package var unacknowledgedBytes: Int
-    /// How long the newest segment's predecessor stays, so that a restart finds its idempotency keys.
+    /// How long a segment stays after it got a successor of its kind, so that a restart finds its idempotency keys.
     package var predecessorKept: Int64 = 600_000
 
     package init(keepBytes: Int) {
@@ -22,6 +22,7 @@ package struct QueueChain: Sendable {
   package struct Segment: Sendable {
     package let number: Int
     package let id: UUIDv7
+    package let kind: SegmentKind
     /// The last `seq` that is durable.
     package fileprivate(set) var results = 0
     /// Nil while it is unfinished.
@@ -47,26 +48,6 @@ package struct QueueChain: Sendable {
     package fileprivate(set) var unacknowledgedBytes = 0
     /// The size of the finished segments that are not released.
     package fileprivate(set) var pinnedBytes = 0
-  }
-
-  /// The state of the newest segment.
-  package struct Head: Sendable {
-    let tasks: Int
-    let bytes: Int
-    let age: Int64
-    let isOpen: Bool
-    /// Also while it is in doubt.
-    let isPaused: Bool
-
-    package init(tasks: Int, bytes: Int, age: Int64, isOpen: Bool, isPaused: Bool) {
-      (self.tasks, self.bytes, self.age, self.isOpen, self.isPaused) = (tasks, bytes, age, isOpen, isPaused)
-    }
-  }
-
-  package enum Rotation: Sendable {
-    case notDue, due
-    /// It is due, but too many segments are unfinished.
-    case blocked
   }
 
   package struct Read: Sendable, Equatable {
@@ -103,8 +84,9 @@ package struct QueueChain: Sendable {
   private let id: UUIDv7
   private let limits: Limits
   private let generation: Int
+  private var newestNumbers = PerKind<Int?> { _ in nil }
   /// When the newest segment was created or restored.
-  private var rotatedAt: Int64 = 0
+  private var rotatedAt = PerKind<Int64> { _ in 0 }
   /// The last segments that were deleted. A cursor that had read all results of one has lost nothing.
   private var deleted: [(number: Int, results: Int)] = []
 
@@ -115,16 +97,19 @@ package struct QueueChain: Sendable {
 
   package subscript(number: Int) -> Segment? { index(of: number).map { segments[$0] } }
 
+  package func newest(_ kind: SegmentKind) -> Segment? { newestNumbers[kind].flatMap { self[$0] } }
+
   // MARK: Changes to the segments
 
   /// Adds a new or restored segment.
   ///
   /// - Precondition: the chain has no segment with that number.
-  package mutating func insert(_ id: UUIDv7, number: Int, at now: Int64) {
+  package mutating func insert(_ id: UUIDv7, number: Int, kind: SegmentKind = .ordinary, at now: Int64) {
     precondition(self[number] == nil, "a second segment \(number)")
-    segments.insert(Segment(number: number, id: id), at: firstIndex(from: number))
+    segments.insert(Segment(number: number, id: id, kind: kind), at: firstIndex(from: number))
     unfinished.insert(number, at: unfinished.firstIndex { $0 > number } ?? unfinished.count)
-    rotatedAt = now
+    newestNumbers[kind] = max(number, newestNumbers[kind] ?? number)
+    rotatedAt[kind] = now
   }
 
   package mutating func publish(_ number: Int, results: Int) { update(number) { $0.results = results } }
@@ -138,6 +123,9 @@ package struct QueueChain: Sendable {
     guard let index = index(of: number) else { return }
     let segment = segments.remove(at: index)
     unfinished.removeAll { $0 == number }
+    if newestNumbers[segment.kind] == number {
+      newestNumbers[segment.kind] = segments.last { $0.kind == segment.kind }?.number
+    }
     count(segment, sign: -1)
     deleted.append((number, segment.results))
     if deleted.count > Self.remembersDeleted { deleted.removeFirst() }
@@ -145,17 +133,17 @@ package struct QueueChain: Sendable {
 
   // MARK: Additions
 
-  /// A paused segment gets no successor, which would let later tasks escape the pause.
-  package func rotation(of head: Head) -> Rotation {
-    let isFull = head.tasks >= limits.segmentTasks || head.bytes >= limits.segmentBytes || head.age >= limits.segmentAge
-    guard !head.isOpen || isFull && !head.isPaused else { return .notDue }
-    return unfinished.count < limits.unfinishedSegments ? .due : .blocked
+  package func rotation(of heads: PerKind<QueueRotation.Head?>) -> QueueRotation {
+    QueueRotation(heads, unfinishedSegments: unfinished.count, limits: limits)
   }
 
   /// Whether additions must wait for an acknowledgement.
   package func exceedsShare(unfinishedBytes: Int) -> Bool {
     holds && finished.unacknowledgedBytes + unfinishedBytes > limits.unacknowledgedBytes
   }
+
+  /// Whether no acknowledgement can end that wait.
+  package func isPinned(unfinishedBytes: Int) -> Bool { holds && unfinishedBytes > limits.unacknowledgedBytes }
 
   // MARK: Reading
 
@@ -253,11 +241,18 @@ package struct QueueChain: Sendable {
 
   /// The finished segments that the queue needs for nothing but their failures, and has not released yet.
   package func releasable(at now: Int64) -> [Segment] {
-    guard let newest = segments.last?.number else { return [] }
-    let firstNeeded = now - rotatedAt < limits.predecessorKept ? newest - 1 : newest
-    return segments[..<firstIndex(from: firstNeeded)].filter {
-      $0.end != nil && !$0.isReleased && ($0.isAcknowledged || !holds)
+    let needed = SegmentKind.allCases.flatMap { kind in
+      now - rotatedAt[kind] < limits.predecessorKept ? latest(2, of: kind).map(\.number) : []
     }
+    return segments.dropLast().filter {
+      $0.end != nil && !$0.isReleased && ($0.isAcknowledged || !holds) && !needed.contains($0.number)
+    }
+  }
+
+  /// The newest first.
+  package func latest(_ count: Int, of kind: SegmentKind) -> [Segment] {
+    guard let newest = newestNumbers[kind] else { return [] }
+    return Array(segments[...firstIndex(from: newest)].reversed().lazy.filter { $0.kind == kind }.prefix(count))
   }
 
   /// Returns up to `count` releasable segments, each of them once.

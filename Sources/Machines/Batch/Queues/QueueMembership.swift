@@ -12,6 +12,8 @@ package struct QueueMembership: Sendable, Equatable {
   package let options: String
   /// Segments are numbered from 1.
   package var number = 1
+  /// Released coordinators skip it, and keep only the segment with the highest number open.
+  package var kind = SegmentKind.ordinary
 
   package init(queue: UUIDv7, name: String, holds: Bool, options: String) {
     (self.queue, self.name, self.holds, self.options) = (queue, name, holds, options)
@@ -23,6 +25,7 @@ package struct QueueMembership: Sendable, Equatable {
     else { return nil }
     self.init(queue: queue, name: name, holds: json["hold"]?.bool ?? false, options: json["options"]?.string ?? "")
     self.number = number
+    if json["delayed"]?.bool == true { kind = .delayed }
   }
 
   func write(into object: inout JSONWriter) {
@@ -30,6 +33,7 @@ package struct QueueMembership: Sendable, Equatable {
     object.member("name", name)
     object.member("segment", number)
     if holds { object.member("hold", true) }
+    if kind == .delayed { object.member("delayed", true) }
     object.member("options", options)
   }
 }

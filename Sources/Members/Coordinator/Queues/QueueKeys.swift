@@ -7,15 +7,17 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class QueueKeys {
-  /// After a restart, the keys of the two newest segments are read, and of more up to these limits.
+  /// After a restart, the keys of each kind's two newest segments are read, and of more up to these limits.
   private static let restored = (segments: 16, bytes: 128 << 20)
 
   /// Gets the keys of retries as they are read. No client can repeat one, so they are not kept.
   var onRetry: (DeadLetterKey) -> Void = { _ in }
   private let book: BatchBook
   private let waiting: WaitList
-  private var keys = AdditionKeys([])
-  /// Segments from before the restart whose keys are not read yet, the newest first.
+  /// Apart, because a restart cannot tell in which order additions of different kinds came.
+  private var keys = PerKind { _ in AdditionKeys([]) }
+  private var reserved: Set<ScopedKey> = []
+  /// Segments from before the restart whose keys are not read yet, the newest of each kind first.
   private var unread: [UUIDv7] = []
   private var isReading = false
 
@@ -23,18 +25,27 @@ final class QueueKeys {
 
   var isLoaded: Bool { unread.isEmpty }
 
-  subscript(key: ScopedKey) -> AdditionKeys.Use? { keys[key] }
-  func reserve(_ key: ScopedKey) { keys.reserve(key) }
-  func release(_ key: ScopedKey) { keys.release(key) }
-  func bind(_ addition: BatchManifest.Addition, to segment: UUIDv7) { keys.bind(addition, to: segment) }
+  subscript(key: ScopedKey) -> AdditionKeys.Use? {
+    reserved.contains(key) ? .reading : keys[.ordinary][key] ?? keys[.delayed][key]
+  }
+
+  func reserve(_ key: ScopedKey) { reserved.insert(key) }
+  func release(_ key: ScopedKey) { reserved.remove(key) }
+
+  func bind(_ addition: BatchManifest.Addition, to segment: BatchRecord) {
+    release(addition.scopedKey)
+    keys[segment.manifest.queue?.kind ?? .ordinary].bind(addition, to: segment.id)
+  }
 
   /// The logs are read only when the next addition comes, so that idle queues do not slow a start down.
   func restore(from chain: QueueChain) {
-    var bytes = 0
-    for segment in chain.segments.reversed().prefix(Self.restored.segments) {
-      bytes += book.storedBytes(of: segment.id)
-      guard unread.count < 2 || bytes <= Self.restored.bytes else { return }
-      unread.append(segment.id)
+    for kind in SegmentKind.allCases {
+      var bytes = 0
+      for (position, segment) in chain.latest(Self.restored.segments, of: kind).enumerated() {
+        bytes += book.storedBytes(of: segment.id)
+        guard position < 2 || bytes <= Self.restored.bytes else { break }
+        unread.append(segment.id)
+      }
     }
   }
 
@@ -57,7 +68,7 @@ final class QueueKeys {
       batch.journal.forEachAddition { [self] in
         if let key = DeadLetterKey($0.key) { return onRetry(key) }
         // An earlier attempt may have read part of the log.
-        if keys[$0.scopedKey] == nil { keys.bind($0, to: id) }
+        if self[$0.scopedKey] == nil { bind($0, to: batch) }
       } then: { isWhole in
         // A finished batch leaves memory, and its logs the engine, once nothing refers to it.
         withExtendedLifetime(batch) { next(isWhole) }

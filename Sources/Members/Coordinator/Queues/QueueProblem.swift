@@ -42,7 +42,8 @@ enum QueueProblem {
   static func tooManySegments(_ queue: QueueRecord) -> Problem {
     backpressure(
       queue, "The queue has too many unfinished segments",
-      "\(queue.chain.unfinished.count) segments still have tasks. Retry when one has finished; \(oldest(of: queue))",
+      "\(queue.chain.unfinished.count) segments still have tasks. Retry when one has finished; \(oldest(of: queue)) "
+        + delayedTasks,
       retryAfter: 10)
   }
 
@@ -51,7 +52,7 @@ enum QueueProblem {
       queue, "The queue has used its share of the storage",
       "Its unacknowledged segments exceed a quarter of --keep. Retry when a consumer has acknowledged them "
         + "(`ignareo queue \(queue.name) results --cursor FILE`), or raise --keep. A segment is freed only once all "
-        + "its tasks have ended; \(oldest(of: queue))", retryAfter: 1)
+        + "its tasks have ended; \(oldest(of: queue)) \(delayedTasks)", retryAfter: 1)
   }
 
   static func overQuota(_ queue: QueueRecord) -> Problem {
@@ -61,8 +62,12 @@ enum QueueProblem {
       fix: "\(acknowledge)wait up to ten minutes for its last closed segment to expire")
   }
 
+  private static let delayedTasks =
+    "Add delayed tasks in requests of their own: those with a delay_s of 600 or more then keep no other task's segment."
+
   private static func oldest(of queue: QueueRecord) -> String {
-    "`ignareo why \(queue.unfinished.first?.id.text ?? "ID")` explains the oldest unfinished one."
+    let oldest = queue.unfinished.first { $0.resultCount < $0.total } ?? queue.unfinished.first
+    return "`ignareo why \(oldest?.id.text ?? "ID")` explains the oldest unfinished one."
   }
 
   private static func backpressure(_ queue: QueueRecord, _ title: String, _ detail: String, retryAfter: Int) -> Problem

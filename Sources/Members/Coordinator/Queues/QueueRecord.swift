@@ -14,7 +14,7 @@ protocol QueueConsumer: AnyObject {
 ///
 /// Guarded by: the loop's thread.
 final class QueueRecord: BatchFollower {
-  /// Its `number` is that of the segment that was found first.
+  /// Its `number` and `kind` are those of the segment that was found first.
   let membership: QueueMembership
   let owner: String?
   let keys: QueueKeys
@@ -31,6 +31,8 @@ final class QueueRecord: BatchFollower {
   /// Until then, later segments may still be restored.
   private var isStarted = false
   private var isRotating = false
+  /// Whether the newest segment is known to have the queue's terms. No segment takes tasks until then.
+  private var isHandedOver = false
   private let rotation: WaitList
   private var consumers: [ObjectIdentifier: any QueueConsumer] = [:]
 
@@ -49,29 +51,44 @@ final class QueueRecord: BatchFollower {
   }
 
   var name: String { membership.name }
-  /// Nil if it has ended and is not in memory.
+  /// The one with the highest number. Nil if it has ended and is not in memory.
   var newest: BatchRecord? { chain.segments.last.flatMap { book[$0.id] } }
+  /// The segment that has the queue's defaults, limits and priority. Nil if none is in memory.
+  var current: BatchRecord? { openSegment(.ordinary) ?? openSegment(.delayed) ?? newest }
   /// Whether the journal records a drop: the newest segment is cancelled, and no other one is open.
   var wasCancelled: Bool {
     let isCancelled = chain.segments.last?.end?.isCancelled ?? (newest?.intake?.state == .cancelled)
-    return isCancelled && !unfinished.contains(where: \.isOpen)
+    return isCancelled && openSegments.isEmpty
   }
   /// The oldest first.
   var unfinished: [BatchRecord] { chain.unfinished.compactMap { chain[$0].flatMap { book[$0.id] } } }
+  private var openSegments: [BatchRecord] { unfinished.filter(\.isOpen) }
   /// From the oldest open segment, because a successor may lack a change until it is handed over.
-  var settings: QueueSettings { (unfinished.first(where: \.isOpen) ?? newest)?.change.queue ?? QueueSettings() }
-  var defaults: [UInt8]? { settings.defaults(over: newest?.manifest.defaults) }
+  var settings: QueueSettings { (openSegments.first ?? newest)?.change.queue ?? QueueSettings() }
+  var defaults: [UInt8]? { settings.defaults(over: current?.manifest.defaults) }
   var unfinishedBytes: Int { unfinished.reduce(0) { $0 + $1.journal.account.footprint.stored } }
   var deadLetterCount: Int { deadLetters.count(in: chain) }
   var exceedsShare: Bool { chain.holds && chain.exceedsShare(unfinishedBytes: unfinishedBytes) }
 
   // MARK: Segments
 
+  /// Whether only a rotation or a drop may end the segment.
+  func isInUse(_ id: UUIDv7) -> Bool {
+    chain.segments.last?.id == id || SegmentKind.allCases.contains { openSegment($0)?.id == id }
+  }
+
+  private func isNewestOfItsKind(_ id: UUIDv7) -> Bool { SegmentKind.allCases.contains { chain.newest($0)?.id == id } }
+
+  private func openSegment(_ kind: SegmentKind) -> BatchRecord? {
+    chain.newest(kind).flatMap { book[$0.id] }.flatMap { $0.isOpen ? $0 : nil }
+  }
+
   /// Adds a new or restored segment, which stays pinned until the chain releases it.
   func insert(_ id: UUIDv7, _ record: SegmentRecord) {
     let number = record.membership.number
     book.pin(id)
-    chain.insert(id, number: number, at: book.worked.now)
+    chain.insert(id, number: number, kind: record.membership.kind, at: book.worked.now)
+    isHandedOver = false
     if let summary = record.summary { return finish(number, summary) }
     guard let segment = book[id] else { return }
     segment.follow(self)
@@ -124,38 +141,46 @@ final class QueueRecord: BatchFollower {
 
   // MARK: Rotation
 
-  private var rotationState: QueueChain.Rotation {
-    let segment = newest
-    let head = QueueChain.Head(
-      tasks: segment.map { dispatcher.writer.machine.offered(to: $0.id) } ?? 0,
-      bytes: segment?.journal.account.footprint.stored ?? 0,
-      age: segment.map { (dispatcher.loop.now - $0.createdInstant).inNanoseconds / 1_000_000 } ?? 0,
-      isOpen: segment?.isOpen == true, isPaused: segment?.isPaused == true)
-    return chain.rotation(of: head)
+  private var rotationState: QueueRotation {
+    let heads = PerKind { kind in
+      openSegment(kind).map { segment in
+        QueueRotation.Head(
+          tasks: dispatcher.writer.machine.offered(to: segment.id), results: segment.resultCount,
+          bytes: segment.journal.account.footprint.stored,
+          age: (dispatcher.loop.now - segment.createdInstant).inNanoseconds / 1_000_000, isPaused: segment.isPaused)
+      }
+    }
+    return chain.rotation(of: heads)
   }
 
-  /// Calls `body` with the segment that takes the next tasks, after a rotation if one is due.
-  func withOpenSegment(_ body: @escaping (Result<BatchRecord, Problem>) -> Void) {
+  /// Calls `body` with the segment that takes the next tasks of this kind, after a rotation if one is due.
+  func withOpenSegment(_ kind: SegmentKind, _ body: @escaping (Result<BatchRecord, Problem>) -> Void) {
     guard !isDropped else { return body(.failure(QueueProblem.missing(name))) }
-    let state = isRotating ? .due : rotationState
-    if state == .blocked { return body(.failure(QueueProblem.tooManySegments(self))) }
-    if state == .notDue, let newest { return body(.success(newest)) }
-    rotation.wait { [self] failure in failure.map { body(.failure($0)) } ?? withOpenSegment(body) }
-    rotateIfDue()
+    let step = isRotating || !isHandedOver ? nil : rotationState.step(for: kind)
+    if step == .refuse { return body(.failure(QueueProblem.tooManySegments(self))) }
+    if case .add(let kind) = step, let segment = openSegment(kind) { return body(.success(segment)) }
+    rotation.wait { [self] failure in failure.map { body(.failure($0)) } ?? withOpenSegment(kind, body) }
+    if case .create(let kind) = step { rotate(kind) } else { resumeRotation() }
+  }
+
+  func rotateIfDue() {
+    let isPinned = chain.holds && chain.isPinned(unfinishedBytes: unfinishedBytes)
+    if let kind = rotationState.due(isPinned: isPinned) { rotate(kind) }
   }
 
   /// Additions in progress finish in the old segment, because its log closes after them. Later ones wait.
-  func rotateIfDue() {
-    guard !isRotating, !isDropped, deadLetters.allowsRotation, rotationState == .due, let last = chain.segments.last
-    else { return }
+  private func rotate(_ kind: SegmentKind) {
+    guard !isRotating, !isDropped, deadLetters.allowsRotation, let last = chain.segments.last else { return }
+    guard isHandedOver else { return resumeRotation() }
     isRotating = true
     var next = membership
     next.number = last.number + 1
-    book.find(last.id) { [self] segment in
+    next.kind = kind
+    book.find((openSegment(kind) ?? openSegments.last)?.id ?? last.id) { [self] segment in
       guard let segment else { return finishRotation(.unreadable) }
       factory.createSuccessor(of: segment, next) { [self] created in
         // The registry has inserted a segment that was created.
-        if case .failure(let problem) = created { finishRotation(problem) } else { closeOlderSegments() }
+        if case .failure(let problem) = created { finishRotation(problem) } else { handOver() }
       }
     }
   }
@@ -172,11 +197,11 @@ final class QueueRecord: BatchFollower {
     resumeRotation()
   }
 
-  /// Lets retention free the newest segment of a queue that gets no more additions.
+  /// Lets retention free the open segments of a queue that gets no more additions.
   func maintain() {
     // The start may have failed to read the keys.
     deadLetters.whenReady { _ in }
-    if newest?.total != 0 { rotateIfDue() }
+    rotateIfDue()
     resumeRotation()
   }
 
@@ -184,14 +209,29 @@ final class QueueRecord: BatchFollower {
   private func resumeRotation() {
     guard !isRotating, !isDropped else { return }
     isRotating = true
-    closeOlderSegments()
+    handOver()
+  }
+
+  /// Makes the newest segment's terms durable, and only then closes its predecessor. The terms may have changed while
+  /// it was being created. The first open segment of a kind has them from the segment before it.
+  private func handOver() {
+    let next = { [self] (failure: Problem?) in
+      isHandedOver = failure == nil
+      if failure == nil { closeOlderSegments() } else { finishRotation(failure) }
+    }
+    guard !isHandedOver, let newest, let membership = newest.manifest.queue else { return next(nil) }
+    let older = openSegments.filter { $0 !== newest }
+    let source =
+      older.last { $0.manifest.queue?.kind == membership.kind }
+      ?? older.last { $0.manifest.queue?.number == membership.number - 1 }
+    if let source { factory.copyTerms(from: source, to: newest, next) } else { next(nil) }
   }
 
   private func closeOlderSegments() {
-    guard let newest, let older = unfinished.last(where: { $0.isOpen && $0 !== newest }) else {
+    guard let intake = openSegments.last(where: { !isNewestOfItsKind($0.id) })?.intake else {
       return finishRotation(nil)
     }
-    factory.handOver(from: older, to: newest) { [self] failure in
+    intake.close { [self] failure in
       if failure == nil { closeOlderSegments() } else { finishRotation(failure) }
     }
   }

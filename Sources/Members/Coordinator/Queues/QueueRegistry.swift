@@ -33,11 +33,6 @@ final class QueueRegistry {
   /// The size of the finished segments that retention may not delete.
   var pinnedBytes: Int { named.values.reduce(0) { $0 + $1.chain.finished.pinnedBytes } }
 
-  /// The queue whose newest segment this batch is.
-  func queue(endingWith batch: UUIDv7) -> QueueRecord? {
-    segments[batch].flatMap { !$0.queue.isDropped && $0.queue.chain.segments.last?.id == batch ? $0.queue : nil }
-  }
-
   /// Nil unless the batch is a segment of a queue that exists.
   func locate(_ batch: UUIDv7) -> (queue: QueueRecord, segment: QueueChain.Segment)? {
     guard let (queue, number) = segments[batch], !queue.isDropped else { return nil }

@@ -4,8 +4,8 @@ import Loop
 
 /// Cancels and deletes the segments of a dropped queue.
 ///
-/// Nothing else cancels a queue's newest segment, so that cancellation is the durable record of the drop. The newest
-/// one is therefore deleted last.
+/// Nothing else cancels a queue's newest segment or one that is open, so these cancellations together are the durable
+/// record of the drop. The newest one is therefore deleted last.
 /// Guarded by: the loop's thread.
 final class QueueRemoval {
   enum Progress {
@@ -24,9 +24,13 @@ final class QueueRemoval {
   }
 
   func start() {
-    let newest = queue.newest
-    for segment in queue.unfinished {
-      dispatcher.cancel(segment) { [report] in if segment === newest { report(.durable) } }
+    let segments = queue.unfinished
+    var left = segments.count
+    for segment in segments {
+      dispatcher.cancel(segment) { [report] in
+        left -= 1
+        if left == 0 { report(.durable) }
+      }
     }
     proceed()
   }

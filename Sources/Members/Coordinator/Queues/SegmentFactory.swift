@@ -4,7 +4,7 @@ import Loop
 import Messages
 import Net
 
-/// Creates the batches of queues, and hands a queue over from one to the next.
+/// Creates the batches of queues, and passes a queue's terms from one to the next.
 ///
 /// Guarded by: the loop's thread.
 struct SegmentFactory {
@@ -58,17 +58,16 @@ struct SegmentFactory {
     create(terms, membership: { _ in membership }, completion)
   }
 
-  /// Makes the successor's terms durable, and only then closes the segment. A restart repeats this for a segment that
-  /// is still open. The terms may also have changed while the successor was being created.
-  func handOver(from segment: BatchRecord, to successor: BatchRecord, _ completion: @escaping (Problem?) -> Void) {
-    guard segment.isOpen else { return completion(nil) }
-    let close = { segment.intake?.close(completion) ?? completion(nil) }
+  /// - Parameter completion: called once the successor's secrets, changes and pause are durable.
+  func copyTerms(from segment: BatchRecord, to successor: BatchRecord, _ completion: @escaping (Problem?) -> Void) {
     // A successor gets tasks only after its terms are durable.
-    guard successor.isOpen, successor.total == 0 else { return close() }
+    guard successor.isOpen, successor.total == 0 else { return completion(nil) }
     let secrets = dispatcher.secrets[segment.id].flatMap { $0 == dispatcher.secrets[successor.id] ? nil : $0 }
     dispatcher.secrets.store(secrets ?? Secrets(), for: successor.id) { failure in
       if let failure { return completion(.secretsNotStored(failure)) }
-      dispatcher.change(successor, isPaused: segment.isPaused ? true : nil, segment.change.inheritable, close)
+      dispatcher.change(successor, isPaused: segment.isPaused ? true : nil, segment.change.inheritable) {
+        completion(nil)
+      }
     }
   }
 }

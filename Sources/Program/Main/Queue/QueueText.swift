@@ -77,8 +77,9 @@ enum QueueText {
     var table = Table([.right("SEGMENT"), .left("BATCH"), .left("STATE"), .right("TASKS"), .right("STORED")])
     let shown = all.dropLast(shownSegments).filter { $0["state"]?.string == "running" } + all.suffix(shownSegments)
     for segment in shown {
+      let state = (segment["state"]?.string ?? "?") + (segment["delayed"]?.bool == true ? ",delayed" : "")
       table.add([
-        Quantity.count(segment["number"]?.int ?? 0), segment["batch"]?.string ?? "?", segment["state"]?.string ?? "?",
+        Quantity.count(segment["number"]?.int ?? 0), segment["batch"]?.string ?? "?", state,
         Quantity.count(segment["total"]?.int ?? 0), Quantity.bytes(segment["bytes"]?.int ?? 0),
       ])
     }

@@ -79,7 +79,7 @@ final class DeadLetterRemoval {
     let footprint = tasks.reduce(Footprint.zero) { $0 + Footprint(task: $1.task.bytes) }
     let target = QueueAddition(queue: queue, dispatcher: dispatcher)
     if let problem = admission.obstacle(to: footprint, for: target) { return refuse(tasks.count, problem, next) }
-    queue.withOpenSegment { [self] found in
+    queue.withOpenSegment(.ordinary) { [self] found in
       switch found.map(\.intake) {
       case .failure(let problem): refuse(tasks.count, problem, next)
       case .success(nil): preconditionFailure("a closed segment")

@@ -47,7 +47,7 @@ struct QueueAddition: AdditionTarget {
   var refusal: Problem? {
     guard !queue.isDropped else { return QueueProblem.missing(queue.name) }
     // Its defaults are in the newest segment, which a rotation is about to read.
-    guard queue.newest != nil else { return .unreadable }
+    guard queue.current != nil else { return .unreadable }
     return queue.exceedsShare ? QueueProblem.unacknowledged(queue) : nil
   }
 
@@ -71,8 +71,9 @@ struct QueueAddition: AdditionTarget {
 
   func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void) {
     let addition = offer.addition
+    let kind = SegmentKind(for: offer)
     var offer = Optional(offer)
-    queue.withOpenSegment { found in
+    queue.withOpenSegment(kind) { found in
       switch found {
       case .failure(let problem): completion(.failure(problem))
       case .success(let segment):
@@ -81,7 +82,7 @@ struct QueueAddition: AdditionTarget {
           if let problem { return completion(.failure(problem)) }
           if var addition {
             addition.receipt = intake.latestReceipt
-            queue.keys.bind(addition, to: segment.id)
+            queue.keys.bind(addition, to: segment)
           }
           let document = QueueDocument(queue, dispatcher).bytes(receipt: intake.latestReceipt, in: segment.id)
           completion(.success(("/queues/\(queue.name)", document)))

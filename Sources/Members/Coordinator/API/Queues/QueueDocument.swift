@@ -48,9 +48,9 @@ struct QueueDocument {
     if unfinished.contains(where: \.isPaused) { object.member("paused", true) }
     object.member("stop_reason", ifPresent: unfinished.lazy.compactMap(\.shownStopReason).first)
     object.member("in_doubt", ifPresent: unfinished.lazy.compactMap(\.pendingDoubt).first?.cause.rawValue)
-    if let newest = queue.newest {
-      if !newest.manifest.secretNames.isEmpty { object.member("secret_names", newest.manifest.secretNames) }
-      newest.change.write(into: &object)
+    if let current = queue.current {
+      if !current.manifest.secretNames.isEmpty { object.member("secret_names", current.manifest.secretNames) }
+      current.change.write(into: &object)
     }
     object.member("total", counts.total)
     BatchDocument.write(counts, into: &object)
@@ -63,6 +63,7 @@ struct QueueDocument {
   private func write(_ segment: QueueChain.Segment, into object: inout JSONWriter) {
     object.member("number", segment.number)
     object.member("batch", segment.id.text)
+    if segment.kind == .delayed { object.member("delayed", true) }
     if let end = segment.end {
       object.member("state", end.isCancelled ? "cancelled" : "done")
       object.member("total", end.counts.total)

@@ -186,14 +186,14 @@ final class QueueEndpoints {
 
   // MARK: Segments by their batch ID
 
-  /// Only its queue adds to a segment, and only a rotation or a drop ends the newest one.
+  /// Only its queue adds to a segment, and only a rotation or a drop ends the newest one of each kind.
   func checkSegment(_ route: CoordinatorRoute, method: String) throws(Problem) {
     guard let id = route.batch else { return }
     switch (route, method) {
     case (.tasks, "POST"), (.code, _):
       if let queue = dispatcher.book[id]?.manifest.queue { throw QueueProblem.segmentInUse(of: queue.name) }
     case (.close, _), (.batch, "DELETE"):
-      if let queue = registry.queue(endingWith: id) { throw QueueProblem.segmentInUse(of: queue.name) }
+      if let queue = registry.locate(id)?.queue, queue.isInUse(id) { throw QueueProblem.segmentInUse(of: queue.name) }
     default: break
     }
   }

@@ -79,7 +79,7 @@ final class DeadLetters {
     store.stopSparing(queue)
   }
 
-  /// Adds the tasks of these items to the queue's newest segment.
+  /// Adds the tasks of these items to an open segment of the queue.
   ///
   /// - Parameters:
   ///   - added: called once they are durable, or none of them is kept.

@@ -1,0 +1,32 @@
+/// A queue has one open segment for each kind of addition, because one task that waits keeps its whole segment.
+package enum SegmentKind: Sendable, CaseIterable {
+  case ordinary
+  /// For additions whose tasks all have a long delay.
+  case delayed
+
+  private static let longDelayMilliseconds: UInt32 = 600_000
+
+  package init(for offer: borrowing TaskOffer) {
+    self = offer.shortestDelay >= Self.longDelayMilliseconds ? .delayed : .ordinary
+  }
+
+  var other: SegmentKind { self == .ordinary ? .delayed : .ordinary }
+}
+
+/// One value for each kind of segment.
+package struct PerKind<Value> {
+  private var ordinary: Value
+  private var delayed: Value
+
+  package init(_ make: (SegmentKind) -> Value) {
+    ordinary = make(.ordinary)
+    delayed = make(.delayed)
+  }
+
+  package subscript(kind: SegmentKind) -> Value {
+    get { kind == .ordinary ? ordinary : delayed }
+    _modify { if kind == .ordinary { yield &ordinary } else { yield &delayed } }
+  }
+}
+
+extension PerKind: Sendable where Value: Sendable {}

@@ -1,0 +1,64 @@
+import Testing
+
+@testable import Batch
+
+@Suite("Which segment of a queue takes an addition") struct QueueRotationTests {
+  private typealias Head = QueueRotation.Head
+
+  private func head(
+    tasks: Int = 99_999, results: Int = 0, bytes: Int = (64 << 20) - 1, age: Int64 = 86_399_999, isPaused: Bool = false
+  ) -> Head {
+    Head(tasks: tasks, results: results, bytes: bytes, age: age, isPaused: isPaused)
+  }
+
+  private func rotation(_ ordinary: Head?, _ delayed: Head?, unfinished: Int = 99) -> QueueRotation {
+    let heads = PerKind { $0 == .ordinary ? ordinary : delayed }
+    return QueueRotation(heads, unfinishedSegments: unfinished, limits: .init(keepBytes: 20 << 30))
+  }
+
+  @Test("each kind rotates by tasks, bytes or age, but not while it is paused", arguments: SegmentKind.allCases)
+  func limits(kind: SegmentKind) {
+    func step(_ own: Head, unfinished: Int = 99) -> QueueRotation.Step {
+      let (ordinary, delayed) = kind == .ordinary ? (own, head()) : (head(), own)
+      return rotation(ordinary, delayed, unfinished: unfinished).step(for: kind)
+    }
+    for full in [head(tasks: 100_000), head(bytes: 64 << 20), head(age: 86_400_000)] {
+      #expect([step(full), step(full, unfinished: 100)] == [.create(kind), .refuse])
+    }
+    #expect(step(head()) == .add(to: kind) && step(head(), unfinished: 100) == .add(to: kind))
+    #expect(step(head(tasks: 100_000, isPaused: true)) == .add(to: kind))
+  }
+
+  @Test("a kind gets its segment on demand, or shares the other one while none may be created")
+  func onDemand() {
+    #expect(rotation(head(), nil).step(for: .delayed) == .create(.delayed))
+    #expect(rotation(head(), nil).due(isPinned: false) == nil)
+    #expect(rotation(head(isPaused: true), nil).step(for: .delayed) == .add(to: .ordinary))
+    #expect(rotation(head(), nil, unfinished: 100).step(for: .delayed) == .add(to: .ordinary))
+    #expect(rotation(head(isPaused: true), head(tasks: 100_000)).step(for: .delayed) == .add(to: .delayed))
+    // A released coordinator has closed the ordinary one.
+    #expect(rotation(nil, head()).due(isPinned: false) == .ordinary)
+    #expect(rotation(nil, head(isPaused: true)).due(isPinned: false) == nil)
+    #expect(rotation(nil, head(isPaused: true)).step(for: .ordinary) == .add(to: .delayed))
+    #expect(rotation(nil, nil, unfinished: 100).step(for: .delayed) == .refuse)
+  }
+
+  @Test("without an addition, a segment rotates if that lets it be freed")
+  func due() {
+    let (empty, idle) = (head(tasks: 0, age: 86_400_000), head(tasks: 9, results: 9, bytes: 8 << 20))
+    #expect(rotation(empty, head(age: 86_400_000)).due(isPinned: false) == .delayed)
+    #expect(rotation(empty, empty).due(isPinned: true) == nil)
+    #expect([true, false].map(rotation(idle, head()).due) == [.ordinary, nil])
+    #expect(rotation(head(tasks: 9, results: 9, bytes: 1 << 20), head()).due(isPinned: true) == nil)
+  }
+
+  @Test("an addition is delayed only if all its tasks wait ten minutes")
+  func kinds() throws {
+    func kind(_ delays: Double...) throws -> SegmentKind {
+      let tasks = try delays.map { try TaskSpec(parsing: Array(#"{"task":"echo","delay_s":\#($0)}"#.utf8)[...]) }
+      return SegmentKind(for: TaskOffer(tasks))
+    }
+    #expect(
+      try [kind(600, 86_400), kind(599), kind(600, 0), kind(0, 600)] == [.delayed, .ordinary, .ordinary, .ordinary])
+  }
+}
