@@ -18,7 +18,7 @@ TASKS = "/queues/q/tasks"
 LINES = {"Content-Type": "application/x-ndjson"}
 
 
-def send(member, path, body, headers, method="POST", tls=None):
+def send(member, path, body, headers, *, method="POST", tls=None):
     if tls:
         connection = http.client.HTTPSConnection(member.http, timeout=TIMEOUT_S, context=tls)
     else:
@@ -146,9 +146,9 @@ def test_a_secured_standby_passes_on_the_callers_token_and_no_other_right(group)
     ignareo("certs", "issue", "a", "b", "--secure", "ca")
     active, standby = secured_pair(group)
 
-    def call(member, user, path=TASKS, body=ECHO, method="POST", field="Authorization", scheme="Bearer "):
+    def call(member, user, path=TASKS, body=ECHO, method="POST", *, field="Authorization", scheme="Bearer "):
         headers = {"Content-Type": "application/json", field: scheme + tokens.get(user, user)}
-        return send(member, path, json.dumps(body), headers, method, trusting_the_ca())[0]
+        return send(member, path, json.dumps(body), headers, method=method, tls=trusting_the_ca())[0]
 
     assert call(active, "owner", "/queues/q", {}, "PUT") == 201
     assert call(active, "owner", "/queues/q", {"producers": ["producer"], "consumers": ["consumer"]}, "PATCH") == 200
@@ -171,7 +171,7 @@ def test_a_caller_with_only_a_certificate_is_redirected(group):
     )
     tls, headers = trusting_the_ca(), {"Content-Type": "application/json"}
     tls.load_cert_chain("ca/client/certificate.pem", "ca/client/key.pem")
-    assert send(active, "/queues/q", "{}", headers, "PUT", tls)[0] == 201
+    assert send(active, "/queues/q", "{}", headers, method="PUT", tls=tls)[0] == 201
     assert [send(member, TASKS, json.dumps(ECHO), headers, tls=tls)[0] for member in (active, standby)] == [202, 307]
 
 
@@ -188,7 +188,7 @@ def test_another_member_at_the_active_coordinators_address_gets_no_token(group):
 
     def is_refused_for_its_certificate():
         status, problem = send(standby, TASKS, json.dumps(ECHO), headers, tls=trusting_the_ca())
-        return status == 503 and "certificate" in problem["detail"] or "forwarding_unavailable" in standby.log
+        return (status == 503 and "certificate" in problem["detail"]) or "forwarding_unavailable" in standby.log
 
     wait_until(is_refused_for_its_certificate, "the standby has tried to forward")
     assert site.requests == []

@@ -56,6 +56,20 @@ class Clients:
             assert time.monotonic() < deadline, "no more results"
 
 
+def start_held_queue(group, journal):
+    """Returns the coordinators, the active one first."""
+    flags = ["--keep", f"{KEEP // 1_000_000}MB"]
+    if journal == "files":
+        coordinators = [group.member("coordinator", "a", ["--data", "a", *flags])]
+    else:
+        coordinators = [group.coordinator(each, *flags) for each in "ab"]
+    active = coordinators[0]
+    active.command += ["--join", group.node().gossip]
+    options = {"hold": True, "defaults": {"task": "http", "args": {"method": "POST"}}}
+    assert active.call("/queues/q", options, method="PUT").status == 201
+    return coordinators
+
+
 def disk_bytes(directory):
     total = 0
     for parent, _, names in os.walk(directory):
@@ -71,15 +85,8 @@ def resident_bytes(member):
 
 @pytest.mark.parametrize("journal", ["files", "postgres"])
 def test_a_held_queue_runs_and_delivers_each_task_once_in_bounded_space(group, server, name, journal):
-    flags = ["--keep", f"{KEEP // 1_000_000}MB"]
-    if journal == "files":
-        coordinators = [group.member("coordinator", "a", ["--data", "a", *flags])]
-    else:
-        coordinators = [group.coordinator(each, *flags) for each in "ab"]
+    coordinators = start_held_queue(group, journal)
     active = coordinators[0]
-    active.command += ["--join", group.node().gossip]
-    options = {"hold": True, "defaults": {"task": "http", "args": {"method": "POST"}}}
-    assert active.call("/queues/q", options, method="PUT").status == 201
     nginx = Nginx("access_log access.log; return 200;", tls=False)
     clients, disk, memory = Clients(coordinators, f"http://127.0.0.1:{nginx.port}"), [], []
 

@@ -8,7 +8,7 @@ import time
 import pytest
 from machine import wait_until
 from nginx import Nginx
-from test_queue import BODY, KEEP, Clients, disk_bytes, failed
+from test_queue import BODY, KEEP, Clients, disk_bytes, failed, start_held_queue
 
 REQUESTS = 10 * KEEP // len(BODY)
 REMINDERS = range(7, REQUESTS, 50)
@@ -36,15 +36,8 @@ class Producers(Clients):
 
 @pytest.mark.parametrize("journal", ["files", "postgres"])
 def test_reminders_refuse_no_producer_and_can_be_cancelled_by_their_receipts(group, journal):
-    flags = ["--keep", f"{KEEP // 1_000_000}MB"]
-    if journal == "files":
-        coordinators = [group.member("coordinator", "a", ["--data", "a", *flags])]
-    else:
-        coordinators = [group.coordinator(each, *flags) for each in "ab"]
+    coordinators = start_held_queue(group, journal)
     active = coordinators[0]
-    active.command += ["--join", group.node().gossip]
-    options = {"hold": True, "defaults": {"task": "http", "args": {"method": "POST"}}}
-    assert active.call("/queues/q", options, method="PUT").status == 201
     nginx = Nginx("access_log access.log; return 200;", tls=False)
     # The standby comes first, so additions are forwarded.
     clients = Producers(coordinators[::-1], f"http://127.0.0.1:{nginx.port}")

@@ -46,6 +46,19 @@ def test_reminders_get_a_second_open_segment_with_the_queues_terms(cluster):
     until(lambda: status(main, "/batches")["batches"] == [])
 
 
+def test_a_restart_gives_an_empty_segment_nothing_of_the_other_kind(cluster):
+    main = cluster(coordinator_flags=FLAGS)
+    queue = Queue(main)
+    assert main.call(f"/batches/{queue.add(LATE)}", {"paused": True}, method="PATCH")[0] == 200
+    first = queue.add(LARGE)
+    # It rotates, and adds nothing.
+    assert post(main, "/queues/q/tasks", [{}])[0] == 400
+    until(lambda: queue.segments("done") == [first])
+    main.restart_coordinator()
+    queue.add(ECHO)
+    assert [result["status"] for result in queue.read(2)] == ["ok", "ok"]
+
+
 def test_a_reminders_key_outlives_any_number_of_other_segments_and_a_restart(cluster):
     main = cluster(coordinator_flags=FLAGS)
     queue = Queue(main, hold=True)

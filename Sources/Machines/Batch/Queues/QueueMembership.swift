@@ -14,6 +14,8 @@ package struct QueueMembership: Sendable, Equatable {
   package var number = 1
   /// Released coordinators skip it, and keep only the segment with the highest number open.
   package var kind = SegmentKind.ordinary
+  /// The number of the segment whose terms it inherits. Nil, as in released journals, means the one before it.
+  package var source: Int?
 
   package init(queue: UUIDv7, name: String, holds: Bool, options: String) {
     (self.queue, self.name, self.holds, self.options) = (queue, name, holds, options)
@@ -26,6 +28,7 @@ package struct QueueMembership: Sendable, Equatable {
     self.init(queue: queue, name: name, holds: json["hold"]?.bool ?? false, options: json["options"]?.string ?? "")
     self.number = number
     if json["delayed"]?.bool == true { kind = .delayed }
+    source = json["source"]?.int
   }
 
   func write(into object: inout JSONWriter) {
@@ -34,6 +37,7 @@ package struct QueueMembership: Sendable, Equatable {
     object.member("segment", number)
     if holds { object.member("hold", true) }
     if kind == .delayed { object.member("delayed", true) }
+    object.member("source", ifPresent: source)
     object.member("options", options)
   }
 }

@@ -91,5 +91,6 @@ final class CancellationEndpoint {
 extension Problem {
   static let recovering = Problem(
     status: 503, code: "starting", title: "The batch is being recovered",
-    detail: "The coordinator does not know yet which of its tasks are running; retry in a second.", retryAfter: 1)
+    detail: "The coordinator does not know which of its tasks are running until a node responds; retry in a second.",
+    retryAfter: 1)
 }

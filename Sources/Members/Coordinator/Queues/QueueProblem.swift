@@ -36,7 +36,8 @@ enum QueueProblem {
       status: 409, code: "queue_segment", title: "The batch is a segment of a queue",
       detail: "Use the queue: `ignareo queue \(name) add` adds tasks, `ignareo queue \(name) pause` stops sending "
         + "them, `ignareo queue \(name) purge` cancels those that have not started, and `ignareo queue \(name) drop` "
-        + "cancels all and deletes their results.", instance: "/queues/\(name)")
+        + "cancels all and deletes their results. DELETE /batches/{id}/tasks?index=… cancels single ones.",
+      instance: "/queues/\(name)")
   }
 
   static func tooManySegments(_ queue: QueueRecord) -> Problem {
@@ -63,7 +64,8 @@ enum QueueProblem {
   }
 
   private static let delayedTasks =
-    "Add delayed tasks in requests of their own: those with a delay_s of 600 or more then keep no other task's segment."
+    "Add delayed tasks in requests of their own: those with a delay_s of 600 or more then keep no other task's "
+    + "segment. Those that are stored already count until they run or are cancelled."
 
   private static func oldest(of queue: QueueRecord) -> String {
     let oldest = queue.unfinished.first { $0.resultCount < $0.total } ?? queue.unfinished.first

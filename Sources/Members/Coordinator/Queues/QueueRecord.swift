@@ -14,7 +14,7 @@ protocol QueueConsumer: AnyObject {
 ///
 /// Guarded by: the loop's thread.
 final class QueueRecord: BatchFollower {
-  /// Its `number` and `kind` are those of the segment that was found first.
+  /// That of the segment that was found first.
   let membership: QueueMembership
   let owner: String?
   let keys: QueueKeys
@@ -63,8 +63,11 @@ final class QueueRecord: BatchFollower {
   /// The oldest first.
   var unfinished: [BatchRecord] { chain.unfinished.compactMap { chain[$0].flatMap { book[$0.id] } } }
   private var openSegments: [BatchRecord] { unfinished.filter(\.isOpen) }
-  /// From the oldest open segment, because a successor may lack a change until it is handed over.
-  var settings: QueueSettings { (openSegments.first ?? newest)?.change.queue ?? QueueSettings() }
+  /// From the oldest open segment of one kind: a successor may lack a change until it is handed over, and a crash may
+  /// leave a change in only one kind.
+  var settings: QueueSettings {
+    (openSegments.first { $0.manifest.queue?.kind == .ordinary } ?? current)?.change.queue ?? QueueSettings()
+  }
   var defaults: [UInt8]? { settings.defaults(over: current?.manifest.defaults) }
   var unfinishedBytes: Int { unfinished.reduce(0) { $0 + $1.journal.account.footprint.stored } }
   var deadLetterCount: Int { deadLetters.count(in: chain) }
@@ -176,7 +179,9 @@ final class QueueRecord: BatchFollower {
     var next = membership
     next.number = last.number + 1
     next.kind = kind
-    book.find((openSegment(kind) ?? openSegments.last)?.id ?? last.id) { [self] segment in
+    let source = openSegment(kind) ?? openSegments.last
+    next.source = source?.manifest.queue?.number
+    book.find(source?.id ?? last.id) { [self, next] segment in
       guard let segment else { return finishRotation(.unreadable) }
       factory.createSuccessor(of: segment, next) { [self] created in
         // The registry has inserted a segment that was created.
@@ -213,18 +218,16 @@ final class QueueRecord: BatchFollower {
   }
 
   /// Makes the newest segment's terms durable, and only then closes its predecessor. The terms may have changed while
-  /// it was being created. The first open segment of a kind has them from the segment before it.
+  /// it was being created.
   private func handOver() {
     let next = { [self] (failure: Problem?) in
       isHandedOver = failure == nil
       if failure == nil { closeOlderSegments() } else { finishRotation(failure) }
     }
-    guard !isHandedOver, let newest, let membership = newest.manifest.queue else { return next(nil) }
-    let older = openSegments.filter { $0 !== newest }
-    let source =
-      older.last { $0.manifest.queue?.kind == membership.kind }
-      ?? older.last { $0.manifest.queue?.number == membership.number - 1 }
-    if let source { factory.copyTerms(from: source, to: newest, next) } else { next(nil) }
+    guard !isHandedOver, let newest, let membership = newest.manifest.queue,
+      let source = chain[membership.source ?? membership.number - 1].flatMap({ book[$0.id] }), source.isOpen
+    else { return next(nil) }
+    factory.copyTerms(from: source, to: newest, next)
   }
 
   private func closeOlderSegments() {

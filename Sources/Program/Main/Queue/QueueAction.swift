@@ -86,6 +86,10 @@ enum QueueAction: Sendable {
     var body = try ChangeCommand.body(flags)
     for flag in ["producer", "consumer"] where flags.has(flag) {
       let names = flags.texts(flag).filter { !$0.isEmpty }
+      // The name of a token or a certificate may have a comma.
+      if let name = names.first(where: { $0.contains(",") }) {
+        Terminal.say("warning: '\(Table.printable(name))' counts as one name; repeat --\(flag) for each")
+      }
       body = body.setting("\(flag)s", to: .writing { $0.array { array in names.forEach { array.string($0) } } })
     }
     // IGNAREO_DEFAULTS is for `create`.

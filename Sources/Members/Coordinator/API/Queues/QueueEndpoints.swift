@@ -44,13 +44,14 @@ final class QueueEndpoints {
     }
   }
 
-  /// - Parameter right: what a request needs unless it only reads.
-  private func find(_ name: String, _ exchange: HTTPExchange, needing right: QueueRight = .manage) throws(Problem)
+  /// - Parameter permission: what a request needs unless it only reads.
+  private func find(_ name: String, _ exchange: HTTPExchange, needing permission: QueuePermission = .manage)
+    throws(Problem)
     -> QueueRecord
   {
     try Self.check(name)
     guard let queue = registry[name] else { throw QueueProblem.missing(name) }
-    if !exchange.request.isSafe { try right.check(exchange.caller, at: queue) }
+    if !exchange.request.isSafe { try permission.check(exchange.caller, at: queue) }
     return queue
   }
 

@@ -112,7 +112,7 @@ final class Forwarder: @unchecked Sendable {
       "forwarding_unavailable",
       [
         "active": active, "cause": failure, "effect": "additions to queues are redirected (307)",
-        "way_out": "let this coordinator --join the cluster, and reach that address",
+        "way_out": "let this coordinator reach that address, trust its CA (--tls-client-ca), and --join its cluster",
       ])
   }
 }

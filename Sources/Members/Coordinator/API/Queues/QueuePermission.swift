@@ -1,8 +1,8 @@
 import Batch
 import Net
 
-/// What a caller with the role `submit` may do to a queue. Its owner has every right, and so has an operator.
-enum QueueRight {
+/// A permission that a caller with the role `submit` needs at a queue. Its owner and operators have all of them.
+enum QueuePermission {
   case add, acknowledge, manage
 
   /// - Parameter caller: nil at an unauthenticated coordinator.
