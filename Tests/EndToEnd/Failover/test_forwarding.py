@@ -45,6 +45,8 @@ def test_an_addition_arrives_as_it_was_sent_and_other_routes_are_redirected(grou
     body = gzip.compress(b'{"args":"compressed"}\n')
     responses = [send(member, f"{TASKS}?task=echo", body, headers) for member in (standby, standby, active)]
     assert [(status, receipt["first_index"]) for status, receipt in responses] == [(202, 1), (200, 1), (200, 1)]
+    wait_until(lambda: active.call("/queues/q").json["ok"] == 2, "both tasks have run")
+    assert {result["value"] for result in active.call("/queues/q/results").json["results"]} == {"curl", "compressed"}
     line = json.dumps({"task": "echo", "args": "x" * 100_000}).encode() + b"\n"
     for large in (line * 100, iter([line] * 100)):
         assert send(standby, TASKS, large, LINES)[0] == 202
@@ -55,7 +57,6 @@ def test_an_addition_arrives_as_it_was_sent_and_other_routes_are_redirected(grou
         ignareo("queue", "q", "add", write("tasks", [json.dumps(*ECHO)]), "--coordinator", standby.http).returncode == 0
     )
     wait_until(lambda: active.call("/queues/q").json["ok"] == 203, "all tasks have run")
-    assert {result["value"] for result in active.call("/queues/q/results").json["results"]} >= {"curl", "compressed"}
 
     for method, path in [("DELETE", TASKS), ("POST", "/queues/q/ack"), ("POST", "/queues/q/retry")]:
         assert standby.call(path, {}, method=method).status == 307
