@@ -1,5 +1,6 @@
 import Batch
 import JSON
+import Messages
 
 /// The body of a `PATCH`: a queue's settings are read back from the journal as they were given, and its changed
 /// defaults are valid fields of a task.
