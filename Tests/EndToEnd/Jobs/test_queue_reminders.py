@@ -25,6 +25,9 @@ def test_reminders_get_a_second_open_segment_with_the_queues_terms(cluster):
     assert [queue.add(LATE, ECHO), queue.add({**LATE, "delay_s": 599}), queue.add(LATE)] == [first, first, delayed]
     segment = status(main, f"/batches/{delayed}")
     assert (segment["priority"], segment["secret_names"]) == (5, ["A"])
+    for batch in (first, delayed):
+        assert main.call(f"/batches/{batch}", method="DELETE")[0] == 409
+        assert main.call(f"/batches/{batch}/close", method="POST")[0] == 409
 
     queue.add(LARGE)
     second = queue.add(ECHO)
@@ -33,9 +36,7 @@ def test_reminders_get_a_second_open_segment_with_the_queues_terms(cluster):
     assert listed == [(1, first, False), (2, delayed, True), (3, second, False)]
     assert (queue.add(ECHO), queue.add(LATE)) == (second, delayed)
     assert "paused" not in status(main, "/queues/q")
-    for batch in (delayed, second):
-        assert main.call(f"/batches/{batch}", method="DELETE")[0] == 409
-        assert main.call(f"/batches/{batch}/close", method="POST")[0] == 409
+    assert main.call(f"/batches/{second}", method="DELETE")[0] == 409
 
     assert queue.add({**LATE, **LARGE}) == delayed
     assert queue.add(LATE) not in (first, second, delayed)
@@ -44,6 +45,21 @@ def test_reminders_get_a_second_open_segment_with_the_queues_terms(cluster):
     main.restart_coordinator()
     assert main.call("/queues/q")[0] == 404
     until(lambda: status(main, "/batches")["batches"] == [])
+
+
+def test_after_a_rotation_reminders_can_be_cancelled_by_their_batch_as_in_released_versions(cluster):
+    main = cluster(coordinator_flags=FLAGS)
+    queue = Queue(main)
+    delayed = queue.add(LATE)
+    queue.add(LARGE)
+    queue.add(ECHO)
+    queue.read(2)
+    assert main.call(f"/batches/{delayed}", method="DELETE")[0] == 200
+    assert [(result["batch"], result["status"]) for result in queue.read(1)] == [(delayed, "cancelled")]
+    main.restart_coordinator()
+    assert queue.add(LATE) != delayed
+    queue.add(ECHO)
+    assert [result["status"] for result in queue.read(1)] == ["ok"]
 
 
 def test_a_restart_gives_an_empty_segment_nothing_of_the_other_kind(cluster):

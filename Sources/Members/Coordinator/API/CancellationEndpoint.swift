@@ -87,10 +87,3 @@ final class CancellationEndpoint {
     return indexes
   }
 }
-
-extension Problem {
-  static let recovering = Problem(
-    status: 503, code: "starting", title: "The batch is being recovered",
-    detail: "The coordinator does not know which of its tasks are running until a node responds; retry in a second.",
-    retryAfter: 1)
-}

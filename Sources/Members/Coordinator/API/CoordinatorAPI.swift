@@ -239,6 +239,11 @@ extension Problem {
     status: 503, code: "starting", title: "The coordinator is starting",
     detail: "It has not joined its cluster yet; retry in a second.", retryAfter: 1)
 
+  static let recovering = Problem(
+    status: 503, code: "starting", title: "The batch is being recovered",
+    detail: "The coordinator does not know which of its tasks are running until a node responds; retry in a second.",
+    retryAfter: 1)
+
   static let draining = Problem(
     status: 503, code: "draining", title: "The coordinator is draining",
     detail: "It is shutting down and accepts no new batches; use another coordinator, or retry after it restarts.",

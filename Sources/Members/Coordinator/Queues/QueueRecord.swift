@@ -75,9 +75,10 @@ final class QueueRecord: BatchFollower {
 
   // MARK: Segments
 
-  /// Whether only a rotation or a drop may end the segment.
+  /// Whether only a rotation or a drop may end the segment. Released clients cancel delayed tasks by their batch ID as
+  /// soon as a later segment exists, and the next delayed addition then creates another one.
   func isInUse(_ id: UUIDv7) -> Bool {
-    chain.segments.last?.id == id || SegmentKind.allCases.contains { openSegment($0)?.id == id }
+    chain.segments.last?.id == id || openSegment(.ordinary)?.id == id
   }
 
   private func isNewestOfItsKind(_ id: UUIDv7) -> Bool { SegmentKind.allCases.contains { chain.newest($0)?.id == id } }

@@ -4,7 +4,7 @@ import Loop
 
 /// Cancels and deletes the segments of a dropped queue.
 ///
-/// Nothing else cancels a queue's newest segment or one that is open, so these cancellations together are the durable
+/// Nothing else cancels a queue's newest or open ordinary segment, so these cancellations together are the durable
 /// record of the drop. The newest one is therefore deleted last.
 /// Guarded by: the loop's thread.
 final class QueueRemoval {

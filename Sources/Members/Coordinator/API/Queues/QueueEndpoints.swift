@@ -187,7 +187,7 @@ final class QueueEndpoints {
 
   // MARK: Segments by their batch ID
 
-  /// Only its queue adds to a segment, and only a rotation or a drop ends the newest one of each kind.
+  /// Only its queue adds to a segment, and only a rotation or a drop ends one that is in use.
   func checkSegment(_ route: CoordinatorRoute, method: String) throws(Problem) {
     guard let id = route.batch else { return }
     switch (route, method) {
