@@ -1,9 +1,13 @@
 """Slow hosts, broken pages, outages and announced resets."""
 
+import contextlib
+import itertools
 import json
+import socket
+import threading
 
 import pytest
-from harness import Site, ignareo, results, write
+from harness import Site, ignareo, results, self_signed, write
 
 
 def urls(site, count):
@@ -32,6 +36,36 @@ def test_broken_pages_at_the_end_are_not_an_outage(status):
 def test_an_outage_at_the_end_uses_no_attempts():
     site = Site(lambda _: 502 if 20 < len(site.requests) <= 36 else 200)
     done = ignareo("run", urls(site, 26), "--attempts", 1, "--limit", "auto,1")
+    assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.parametrize("reads_hello", [False, True], ids=["reset", "closed"])
+@pytest.mark.parametrize("version", ["1.1", "2"])
+def test_connections_that_end_in_the_tls_handshake_are_an_outage(version, reads_hello):
+    """A server that is killed does this, and so does a TCP load balancer that has no backend."""
+    tls = self_signed()
+
+    def serve(listener):
+        for number in itertools.count():
+            try:
+                connection = listener.accept()[0]
+            except OSError:
+                return
+            with connection, contextlib.suppress(OSError):
+                if 5 <= number < 12:
+                    connection.recv(65536, 0 if reads_hello else socket.MSG_PEEK)
+                    continue
+                with tls.wrap_socket(connection, server_side=True) as secured:
+                    secured.recv(65536)
+                    secured.sendall(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=serve, args=[listener], daemon=True).start()
+        url = f"https://127.0.0.1:{listener.getsockname()[1]}"
+        arguments = ({"url": f"{url}/{n}", "verify_tls": False, "http_version": version} for n in range(12))
+        tasks = write("tasks.jsonl", (json.dumps({"task": "http", "args": args}) for args in arguments))
+        done = ignareo("run", tasks, "--attempts", 1, "--limit", "auto,1")
+        listener.shutdown(socket.SHUT_RDWR)
     assert done.returncode == 0, done.stderr
 
 

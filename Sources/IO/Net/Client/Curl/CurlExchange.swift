@@ -284,6 +284,7 @@ final class CurlExchange {
 
   private func fail(_ result: CURLcode, _ handle: EasyHandle) {
     if let refusal = handle.certificateRefusal(handle.failureText) { return transfer.certificateWasRejected(refusal) }
+    if !isWritten, handle.lostHandshake(result) { transfer.hop?.didLoseHandshake() }
     let failure = CurlFailure(
       result, handle, transfer.request, bodyBytes: transfer.body?.byteCount, isWritten: isWritten,
       mustNotResend: mustNotResend, dialProblem: dialProblem)

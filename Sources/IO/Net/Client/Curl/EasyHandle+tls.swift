@@ -18,6 +18,12 @@ extension EasyHandle {
     result == CURLE_PEER_FAILED_VERIFICATION || shim_get_long(easy, CURLINFO_SSL_VERIFYRESULT) > 1
   }
 
+  /// Whether the server closed or reset the connection during the handshake. libcurl has no code of its own for that.
+  func lostHandshake(_ result: CURLcode) -> Bool {
+    let signs = ["SSL_ERROR_SYSCALL", "Connection reset", "Broken pipe", "unexpected eof"]
+    return result == CURLE_SSL_CONNECT_ERROR && signs.contains { failureText.contains($0) }
+  }
+
   /// What is wrong with the texts that a request has for certificates.
   static func flaw(ofTextsIn request: HTTPClientRequest) -> String? {
     do throws(TLSFailure) {

@@ -188,6 +188,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
       transfer.fail(.connect, "connected, but the TLS handshake did not finish within \(timeout.inSeconds) s")
     case .closedInHandshake(let error):
       let reason = error.map { ": \(LoopError.text(of: $0.errno))" } ?? ""
+      transfer.hop?.didLoseHandshake()
       transfer.fail(.tls, "the server closed the connection during the TLS handshake\(reason)")
     }
   }

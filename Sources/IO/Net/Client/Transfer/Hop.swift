@@ -72,6 +72,10 @@ final class Hop {
     outcome = .response(status: head.status, headers: head.headers, latency: MonotonicClock.now - sentAt)
   }
 
+  /// The server closed the connection during the TLS handshake, as one that is killed does, or a TCP load balancer
+  /// without a backend. Other TLS failures say nothing about the host's health.
+  func didLoseHandshake() { outcome = .connectionFailed }
+
   // MARK: Ending
 
   /// Leaves its queue or engine. An unfinished response ends with its connection.
