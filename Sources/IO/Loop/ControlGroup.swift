@@ -7,14 +7,14 @@ enum ControlGroup {
     return (v2 + v1).min()
   }
 
-  /// The CPU quota, rounded up so that all of it can be used; nil if there is none.
-  static var cores: Int? {
+  /// The CPU quota in cores; nil if there is none.
+  static var cores: Double? {
     let v2 = directories(of: "").map { numbers(in: "\($0)/cpu.max") }
     let v1 = directories(of: "cpu").map {
       numbers(in: "\($0)/cpu.cfs_quota_us") + numbers(in: "\($0)/cpu.cfs_period_us")
     }
     // Each is a quota and its period.
-    return (v2 + v1).filter { $0.count == 2 }.map { ($0[0] - 1) / $0[1] + 1 }.min()
+    return (v2 + v1).filter { $0.count == 2 }.map { Double($0[0]) / Double($0[1]) }.min()
   }
 
   /// Omits `max` and `-1`, which mean "unlimited".

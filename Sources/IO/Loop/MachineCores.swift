@@ -2,8 +2,12 @@ import Glibc
 
 /// How many CPU cores this process may use: the machine's, limited by its CPU affinity and its cgroup's quota.
 package enum MachineCores {
-  package static let count: Int = max(
-    1, min(sysconf(Int32(_SC_NPROCESSORS_ONLN)), affinity ?? .max, ControlGroup.cores ?? .max))
+  /// A quota is rounded up, so that all of it can be used.
+  package static let count: Int = max(1, Int(min(Double(available), quota?.rounded(.up) ?? .infinity)))
+  /// The cgroup's quota, which may be a fraction of a core; nil if there is none.
+  package static let quota = ControlGroup.cores
+
+  private static var available: Int { min(sysconf(Int32(_SC_NPROCESSORS_ONLN)), affinity ?? .max) }
 
   /// The number of bits in the mask, which also reflects a cpuset (proc_pid_status(5)).
   private static var affinity: Int? {

@@ -18,13 +18,19 @@ package struct MemberResources: Equatable, Sendable {
 
   /// Cores in use, to a thousandth.
   package let cpu: Double
+  /// An integer, because released coordinators read a fraction as 0.
   package let cpuLimit: Int
+  /// The cgroup's quota in cores, to a thousandth.
+  package let cpuQuota: Double?
   package let memoryBytes: Int
   package let memoryLimitBytes: Int
   package let stores: [Store]
 
-  package init(cpu: Double, cpuLimit: Int, memoryBytes: Int, memoryLimitBytes: Int, stores: [Store] = []) {
-    self.cpu = cpu.isFinite ? (max(0, min(cpu, 1e6)) * 1_000).rounded() / 1_000 : 0
+  package init(
+    cpu: Double, cpuLimit: Int, cpuQuota: Double? = nil, memoryBytes: Int, memoryLimitBytes: Int, stores: [Store] = []
+  ) {
+    self.cpu = bounded(cores: cpu)
+    self.cpuQuota = cpuQuota.map(bounded(cores:)).flatMap { $0 > 0 ? $0 : nil }
     (self.cpuLimit, self.stores) = (bounded(cpuLimit), stores)
     (self.memoryBytes, self.memoryLimitBytes) = (bounded(memoryBytes), bounded(memoryLimitBytes))
   }
@@ -40,7 +46,8 @@ package struct MemberResources: Equatable, Sendable {
       stores.append(Store(name: name.string, freeBytes: free, totalBytes: store["total_bytes"]?.int ?? 0))
     }
     self.init(
-      cpu: cpu, cpuLimit: json["cpu_limit"]?.int ?? 0, memoryBytes: memory, memoryLimitBytes: limit, stores: stores)
+      cpu: cpu, cpuLimit: json["cpu_limit"]?.int ?? 0, cpuQuota: json["cpu_quota"]?.double, memoryBytes: memory,
+      memoryLimitBytes: limit, stores: stores)
   }
 
   package var isShortOfMemory: Bool { memoryLimitBytes > 0 && memoryBytes * 10 > memoryLimitBytes * 9 }
@@ -50,6 +57,7 @@ package struct MemberResources: Equatable, Sendable {
     object.object("resources") {
       $0.member("cpu", cpu)
       $0.member("cpu_limit", cpuLimit)
+      $0.member("cpu_quota", ifPresent: cpuQuota)
       $0.member("memory_bytes", memoryBytes)
       $0.member("memory_limit_bytes", memoryLimitBytes)
       $0.object("stores") { object in
@@ -66,3 +74,7 @@ package struct MemberResources: Equatable, Sendable {
 
 /// JavaScript reads such a number exactly, and a small multiple of it cannot overflow.
 private func bounded(_ number: Int) -> Int { max(0, min(number, 1 << 53)) }
+
+private func bounded(cores: Double) -> Double {
+  cores.isFinite ? (max(0, min(cores, 1e6)) * 1_000).rounded() / 1_000 : 0
+}

@@ -136,8 +136,11 @@ def test_loops_and_capacity_follow_the_cgroup(processes, version):
     container = processes.machine()
     container.shell("mount --bind groups /sys/fs/cgroup")
     inside = [*container.enter, "sh", "-ec", 'mount --bind membership /proc/$$/cgroup; exec "$@"', "sh"]
-    status = call(processes.member("node", on=inside), "/status")[1]
+    node = processes.member("node", on=inside)
+    until(lambda: "resources" in call(node, "/status")[1])
+    status = call(node, "/status")[1]
     assert (len(status["loops"]), status["capacity"]) == (1, 4096)
+    assert (status["resources"]["cpu_limit"], status["resources"]["cpu_quota"]) == (1, {"v1": 1, "v2": 0.5}[version])
 
 
 def test_loops_follow_the_cpu_affinity(processes):

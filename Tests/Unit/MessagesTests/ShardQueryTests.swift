@@ -103,7 +103,7 @@ import Testing
       loopLagMilliseconds: 0.125, isSlow: true, isDraining: true, taskTypes: ["echo", "order"])
     (load.version, load.repeatableTypes, load.connectionsPerHost) = (2, ["order"], 256)
     load.resources = MemberResources(
-      cpu: 1.25, cpuLimit: 2, memoryBytes: 5, memoryLimitBytes: 9,
+      cpu: 1.25, cpuLimit: 2, cpuQuota: 1.5, memoryBytes: 5, memoryLimitBytes: 9,
       stores: [.init(name: "files", freeBytes: 1, totalBytes: .max)])
     var writer = JSONWriter()
     writer.object { load.write(into: &$0) }

@@ -24,7 +24,7 @@ package struct ResourceMonitor: Sendable {
   package var latest: MemberResources? {
     process.latest.map {
       MemberResources(
-        cpu: $0.cores, cpuLimit: MachineCores.count, memoryBytes: $0.residentBytes,
+        cpu: $0.cores, cpuLimit: MachineCores.count, cpuQuota: MachineCores.quota, memoryBytes: $0.residentBytes,
         memoryLimitBytes: MachineMemory.bytes, stores: stores.compactMap(\.latest))
     }
   }
@@ -33,6 +33,9 @@ package struct ResourceMonitor: Sendable {
     guard let resources = latest else { return }
     metrics.gauge("ignareo_cpu_cores", "Cores in use over five seconds, with worker processes.", resources.cpu)
     metrics.gauge("ignareo_cpu_limit_cores", "Cores that this member may use.", resources.cpuLimit)
+    if let quota = resources.cpuQuota {
+      metrics.gauge("ignareo_cpu_quota_cores", "The CPU quota of this member's container or cgroup.", quota)
+    }
     metrics.gauge("ignareo_memory_bytes", "Resident memory, with worker processes.", resources.memoryBytes)
     metrics.gauge("ignareo_memory_limit_bytes", "Memory of the machine or container.", resources.memoryLimitBytes)
     guard !resources.stores.isEmpty else { return }

@@ -8,6 +8,8 @@ import { t } from "./texts.js";
 const period = 5000;
 const samplesKept = 60;
 const coreScale = highest => roundScale(highest, String);
+/** A member that is throttled by its quota reaches the top of its chart. */
+const quotaScale = quota => () => ({ top: quota, labels: [String(quota), String(quota / 2), "0"] });
 const byteScale = highest => roundScale(Math.max(1000, highest), value => bytes(value).replace(".0", ""));
 
 export function resourceCharts(context) {
@@ -51,13 +53,24 @@ function figuresOf({ rate_per_s: speed, resources }) {
   const throughput = { title: t("throughput"), value: speed, words: rate(speed), scale: rateScale };
   const figures = speed === undefined ? [] : [throughput];
   if (!resources) return figures;
-  const { cpu, cpu_limit: limit, memory_bytes: used, memory_limit_bytes: total, stores } = resources;
+  const { memory_bytes: used, memory_limit_bytes: total, stores } = resources;
   const size = (title, value, whole) =>
     ({ title, value, words: t("part_of", { part: bytes(value), whole: bytes(whole) }), scale: byteScale });
   return [
     ...figures,
-    { title: t("cpu"), value: cpu, words: t("cores_of", { part: cores(cpu), whole: limit }), scale: coreScale },
+    cpuFigure(resources),
     size(t("memory"), used, total),
     ...Object.entries(stores).map(([name, disk]) => size(t("store_free", { name }), disk.free_bytes, disk.total_bytes)),
   ];
+}
+
+/** A quota above the member's cores does not limit it. A sample can exceed the quota by a part of its period. */
+function cpuFigure({ cpu, cpu_limit: limit, cpu_quota: quota }) {
+  const isBound = quota <= limit;
+  return {
+    title: t("cpu"),
+    value: isBound ? Math.min(cpu, quota) : cpu,
+    words: t("cores_of", { part: cores(cpu), whole: isBound ? quota : limit }),
+    scale: isBound ? quotaScale(quota) : coreScale,
+  };
 }
