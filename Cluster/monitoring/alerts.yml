@@ -92,6 +92,16 @@ groups:
           summary: "{{ $value }} tasks wait for a node that can run them ({{ $labels.reason }})"
           action: "`ignareo top` names the task type or the tags. Start a node that has them, or cancel the batch."
 
+      - alert: IgnareoWorkStopped
+        expr: ignareo_problems{job="ignareo", severity="error", kind=~"queue_full|paused"} > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} queues or batches have stopped: {{ $labels.kind }}"
+          action: >-
+            `ignareo doctor` names them, with the fix. `queue_full`: no addition was accepted for a minute; check the
+            queue's consumer. `paused`: the coordinator has paused the work; fix the cause and resume it.
+
       - alert: IgnareoTasksFail
         expr: |
           sum by (instance) (rate(ignareo_results_total{job="ignareo", status=~"error|unknown"}[5m]))

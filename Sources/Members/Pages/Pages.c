@@ -93,6 +93,15 @@ BYTES(problems_js) = {
 BYTES(problemtexts_js) = {
 #embed "Files/problemtexts.js"
 };
+BYTES(queue_js) = {
+#embed "Files/queue.js"
+};
+BYTES(queues_js) = {
+#embed "Files/queues.js"
+};
+BYTES(queuetexts_js) = {
+#embed "Files/queuetexts.js"
+};
 BYTES(report_js) = {
 #embed "Files/report.js"
 };
@@ -159,6 +168,9 @@ static const struct PageFile files[] = {
     FILE("parts.css", parts_css),
     FILE("problems.js", problems_js),
     FILE("problemtexts.js", problemtexts_js),
+    FILE("queue.js", queue_js),
+    FILE("queues.js", queues_js),
+    FILE("queuetexts.js", queuetexts_js),
     FILE("report.js", report_js),
     FILE("resources.js", resources_js),
     FILE("results.js", results_js),

@@ -30,6 +30,10 @@ def test_no_page_scrolls_sideways(solo, width):
     batch = api.submit(fail, {"task": "echo", "args": LONG}, slow, name=LONG)
     pages = {"/": "td.name", "/batches": "td.name", "/nodes": "td.name", "/hosts": "td.key"}
     pages |= {f"/batches/{batch}": ".results td", f"/batches/{batch}/tasks/0": "pre"}
+    queue = f"/queues/{LONG[:64]}"
+    api.ask(queue, {"hold": True}, method="PUT")
+    api.ask(f"{queue}/tasks", [fail])
+    pages |= {"/queues": "td.name", queue: ".failures"}
     metrics = {"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": False}
     page.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", metrics)
     wider = """return [document.documentElement, ...document.querySelectorAll(".scroll")]

@@ -261,3 +261,18 @@ def test_a_coordinator_without_nodes_yields_to_the_standby_that_has_one(group, s
     assert_ran_once(site, "order", 10, new.final_results(orders))
     assert "it reaches no node" in old.log
     assert server.sql("SELECT election FROM ignareo_journals", name) == "2"
+
+
+def test_a_group_that_has_lost_its_standby_warns_until_another_starts(group):
+    first, second = group.coordinator("a"), group.coordinator("b")
+    second.wait_until_standby()
+
+    def problems():
+        return [(each["kind"], each["subject"]) for each in second.call("/problems").json["problems"]]
+
+    first.stop()
+    second.wait_until_active()
+    wait_until(lambda: problems() == [("no_standby", "a")], "the missing standby is listed")
+    group.coordinator("c").wait_until_standby()
+    wait_until(lambda: not problems(), "the new standby is known")
+    assert second.log.count("kind=no_standby") == 1

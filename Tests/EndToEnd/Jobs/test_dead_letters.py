@@ -13,6 +13,7 @@ import time
 import pytest
 from harness import Site, ignareo, until
 from test_full_store import post, status, stored
+from test_problems import wait_for
 from test_queues import ECHO, FLAGS, KEEP, LARGE, LATE, Queue, restore
 from test_retention import JOURNALS
 from test_teams import SecuredCluster
@@ -226,6 +227,7 @@ def test_the_queue_with_the_most_loses_its_oldest_and_a_drop_deletes_the_rest(cl
     assert (dead_letters(quiet), status(main, flooded.path)["dead_letters_dropped"]) == (1, 5)
     assert 'ignareo_queue_dead_letters_dropped_total{queue="flooded"} 5' in main.call("/metrics")[1]
     assert "dead_letters_dropped" in pathlib.Path("log").read_text()
+    assert [problem["subject"] for problem in wait_for(main, "dead_letters")] == ["flooded"]
     shop.is_down = False
     command(main, "queue", "flooded", "retry")
     flooded.read(10)

@@ -66,7 +66,8 @@ def test_prometheus_scrapes_a_secured_cluster_with_the_documented_job(in_network
         left = query(f'round((ignareo_certificate_expiry_timestamp_seconds{{certificate="{kind}"}} - time()) / 86400)')
         assert [int(sample["value"][1]) for sample in left] == [days] * 3
     # An alert on a misspelled metric never fires.
-    for name in set(re.findall(r"ignareo_\w+", ALERTS.read_text())):
+    panels = re.findall(r"ignareo_(?:queue_\w+|problems)\b", ALERTS.with_name("dashboard.json").read_text())
+    for name in {*re.findall(r"ignareo_\w+", ALERTS.read_text()), *panels}:
         assert query(name), name
 
 
@@ -113,6 +114,21 @@ def test_the_storage_alert_counts_only_running_batches(running, count):
     test = {
         "interval": "1m",
         "input_series": [{"series": name, "values": f"{value}x5"} for name, value in series.items()],
+        "promql_expr_test": [{"expr": firing, "eval_time": "3m", "exp_samples": [{"value": 1}] * count}],
+    }
+    check_alerts(test)
+
+
+@pytest.mark.parametrize(
+    ("kind", "severity", "count"),
+    [("queue_full", "error", 1), ("paused", "error", 1), ("queue_full", "warning", 0), ("task_type", "error", 0)],
+)
+def test_the_alert_for_stopped_work_covers_only_errors_that_have_no_other_alert(kind, severity, count):
+    series = f'ignareo_problems{{job="ignareo", kind="{kind}", severity="{severity}"}}'
+    firing = 'count(ALERTS{alertname="IgnareoWorkStopped", alertstate="firing"})'
+    test = {
+        "interval": "1m",
+        "input_series": [{"series": series, "values": "1x5"}],
         "promql_expr_test": [{"expr": firing, "eval_time": "3m", "exp_samples": [{"value": 1}] * count}],
     }
     check_alerts(test)

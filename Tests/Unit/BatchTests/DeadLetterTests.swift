@@ -68,6 +68,7 @@ import Testing
     retention.insert(Self.name(1, 10), bytes: 200, copiedAt: 0)
     for segment in [22, 21, 23, 24] { retention.insert(Self.name(2, segment), bytes: 200, copiedAt: Int64(segment)) }
     #expect(retention.nextDrop(at: 100) == nil)
+    #expect(retention.usage?.share == 1 && retention.usage?.queue == Self.id(2))
     retention.insert(Self.name(2, 25), bytes: 201, copiedAt: 25)
     retention.spared = [Self.id(2)]
     #expect(retention.nextDrop(at: 100) == nil)

@@ -36,7 +36,7 @@ import Testing
     .attempt(index: 5, attempts: 1, detail: Array("{}".utf8)[...]),
     .sent(shard: UUIDv7("0197a000-0000-7000-8000-000000000001")!, node: "n3", indexes: [1, 2, .max]),
     .sent(shard: UUIDv7("0197a000-0000-7000-8000-000000000001")!, node: "n3", indexes: [1], history: .max),
-    .returned(indexes: [9]), .cancelled,
+    .returned(indexes: [9]), .cancelled, .suspended(false), .suspended(true, reason: "denied"),
     .lost(.init(node: "n3", life: .max, at: -1, trialSize: 64, indexes: [0, .max])),
     .lost(.init(node: "n3", life: 1, at: 2, trialSize: 0, indexes: [7], survived: 20)), .ended(Array("{}".utf8)[...]),
     .called(Array("{}".utf8)[...]),

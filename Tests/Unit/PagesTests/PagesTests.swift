@@ -71,7 +71,7 @@ import Testing
   func names() {
     let notInReport: Set = [
       "access.js", "app.js", "batch.js", "batches.js", "batchtable.js", "cells.js", "expiry.js", "hosts.js", "input.js",
-      "lines.js", "storage.js",
+      "lines.js", "queue.js", "queues.js", "storage.js",
       "live.js", "nodes.js", "overview.js", "paging.js", "problems.js", "results.js", "submit.js", "task.js",
     ]
     let words = [

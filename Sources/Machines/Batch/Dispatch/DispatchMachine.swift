@@ -129,6 +129,11 @@ package struct DispatchMachine: Sendable {
     !isDeposed && ways.values.contains { ($0.isUnsent || $0.sentAt != nil) && !$0.shard.unrepeatable.isEmpty }
   }
 
+  /// When the batch's oldest task arrived that waits for its first attempt and never had a delay.
+  package mutating func oldestWaiting(in id: UUIDv7) -> Instant? {
+    takeover.holds(id) ? takeover.oldestWaiting(in: id) : scheduler.oldestWaiting(in: id)
+  }
+
   // MARK: The scheduler
 
   /// Tells the scheduler something, behind what it was told before.

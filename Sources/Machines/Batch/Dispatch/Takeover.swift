@@ -29,6 +29,8 @@ package struct Takeover: Sendable {
     var additions: [TaskTable] = []
     var settledParents = 0
     var isOpen: Bool
+    /// The arrival of its oldest task that waits for a first attempt.
+    var oldestWaiting: Instant?
   }
 
   /// What the scheduler is to know of a batch.
@@ -77,15 +79,19 @@ package struct Takeover: Sendable {
     order.append(batch.id)
     waiting[batch.id] = Waiting(
       batch: batch, isCancelled: batch.recovery.isCancelled, isPaused: batch.recovery.isPaused,
-      change: batch.recovery.change, isOpen: batch.recovery.isOpen)
+      change: batch.recovery.change, isOpen: batch.recovery.isOpen,
+      oldestWaiting: batch.recovery.table.firstQueuedArrival.map { batch.acceptedAt + .milliseconds($0) })
   }
 
   /// Whether the scheduler does not have it yet.
   package func holds(_ id: UUIDv7) -> Bool { waiting[id] != nil }
 
+  func oldestWaiting(in id: UUIDv7) -> Instant? { waiting[id]?.isCancelled == false ? waiting[id]?.oldestWaiting : nil }
+
   mutating func add(_ part: TaskTable, to id: UUIDv7, at now: Instant) {
     var part = part
     part.acceptedAt = now
+    if waiting[id]?.oldestWaiting == nil, part.firstQueuedArrival != nil { waiting[id]?.oldestWaiting = now }
     waiting[id]?.additions.append(part)
   }
 

@@ -133,6 +133,8 @@ package struct QueueChain: Sendable {
 
   // MARK: Additions
 
+  package var mayGrow: Bool { unfinished.count < limits.unfinishedSegments }
+
   package func rotation(of heads: PerKind<QueueRotation.Head?>) -> QueueRotation {
     QueueRotation(heads, unfinishedSegments: unfinished.count, limits: limits)
   }

@@ -65,6 +65,8 @@ package struct BatchRecovery: Sendable {
   package private(set) var losses: [JournalRecord.LossRecord] = []
   package private(set) var isCancelled = false
   package private(set) var isPaused = false
+  /// Why a coordinator has paused it.
+  package private(set) var stopReason: String?
   package private(set) var change = BatchChange()
   /// What its tasks took from pools: as many items a task as it has pools, by index.
   package private(set) var taken: [ItemUse] = []
@@ -210,7 +212,9 @@ package struct BatchRecovery: Sendable {
       }
     case .returned(let indexes)?: for index in indexes { sent[index] = nil }
     case .cancelled?: isCancelled = true
-    case .suspended(let isPaused)?: self.isPaused = isPaused
+    case .suspended(let isPaused, let reason)?:
+      self.isPaused = isPaused
+      stopReason = reason
     case .changed(let json)?:
       guard let value = try? JSONValue.parse(json), let later = try? BatchChange(value) else {
         strays += 1

@@ -42,8 +42,8 @@ package enum JournalRecord: Sendable {
   case returned(indexes: [UInt32])
   /// The submitter cancelled the batch.
   case cancelled
-  /// The submitter paused the batch, or let it go on.
-  case suspended(Bool)
+  /// The batch was paused or resumed. Only the coordinator's own pause has a reason, which releases to 0.6.0 skip.
+  case suspended(Bool, reason: String? = nil)
   /// The submitter gave the batch new terms: a `BatchChange` as JSON.
   case changed(ArraySlice<UInt8>)
   case lost(LossRecord)
@@ -114,7 +114,7 @@ package enum JournalRecord: Sendable {
       self = .sent(shard: shard, node: node, indexes: indexes, history: reader.rest.isEmpty ? nil : reader.uint64())
     case .returned: self = .returned(indexes: Self.indexes(&reader))
     case .cancelled: self = .cancelled
-    case .suspended: self = .suspended(reader.uint8() != 0)
+    case .suspended: self = .suspended(reader.uint8() != 0, reason: reader.rest.isEmpty ? nil : reader.text())
     case .changed: self = .changed(reader.rest)
     case .lost: self = .lost(Self.loss(&reader))
     case .paused:
@@ -213,7 +213,11 @@ package enum JournalRecord: Sendable {
     case .returned(let indexes): writer.record(.returned) { $0.indexes(indexes) }
     case .cancelled: writer.record(.cancelled) { _ in }
     case .changed(let change): writer.record(.changed) { $0.raw(change) }
-    case .suspended(let isPaused): writer.record(.suspended) { $0.uint8(isPaused ? 1 : 0) }
+    case .suspended(let isPaused, let reason):
+      writer.record(.suspended) {
+        $0.uint8(isPaused ? 1 : 0)
+        if let reason { $0.text(reason) }
+      }
     case .lost(let loss): loss.write(into: &writer)
     case .paused(let index, let until): writer.pause(of: index, until: until, interval: nil)
     case .paced(let index, let until, let interval): writer.pause(of: index, until: until, interval: interval)

@@ -65,6 +65,11 @@ package struct Scheduler: Sendable {
     assert(Audit.smallBatchesHold(ledger), "the scheduler's counts do not match its tasks")
   }
 
+  /// When the batch's oldest task arrived that waits for its first attempt and never had a delay.
+  mutating func oldestWaiting(in id: UUIDv7) -> Instant? {
+    ledger.batches.id(of: id).flatMap { ledger.batches[$0].oldestWaiting() }
+  }
+
   private mutating func apply(_ input: consuming Input) {
     switch consume input {
     case .batchAdded(let id, let table): add(id, table)

@@ -53,6 +53,9 @@ struct TaskSlot: Sendable {
   /// Whether an attempt is known to have started, or may have in a shard that was lost.
   var hasStarted: Bool { attempts > 0 || hasFailed || mayHaveActed || state == .running && stage == .started }
 
+  /// Here or on a node, and not during a delay.
+  var awaitsFirstAttempt: Bool { (state == .queued || state == .running) && !hasStarted }
+
   mutating func assign(to shard: ShardID, _ stage: Stage) { link = stage.code << Self.stageShift | shard.slot }
 
   /// The same task in an open batch that was accepted so much earlier.

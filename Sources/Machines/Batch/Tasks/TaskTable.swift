@@ -50,6 +50,9 @@ package struct TaskTable: Sendable {
     return counts
   }
 
+  /// In milliseconds after the batch's acceptance.
+  var firstQueuedArrival: Int64? { slots.indices.first { slots[$0].awaitsFirstAttempt }.map { arrivals[$0] } }
+
   package func attempts(of index: Int) -> Int { Int(slots[index].attempts) }
 
   package var count: Int { slots.count }

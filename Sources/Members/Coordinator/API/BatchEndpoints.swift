@@ -37,7 +37,8 @@ final class BatchEndpoints {
       guard let id = UUIDv7(text) else { throw .badParameter("after", text, "a batch ID") }
       after = id
     }
-    BatchListing(exchange, dispatcher, state: state, limit: limit, after: after).go()
+    let segments = try query.choice("segments", of: ["true", "false"]) != "false"
+    BatchListing(exchange, dispatcher, state: state, segments: segments, limit: limit, after: after).go()
   }
 
   func index(_ text: String, in batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) -> Int {

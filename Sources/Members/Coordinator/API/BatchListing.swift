@@ -12,6 +12,7 @@ final class BatchListing: @unchecked Sendable {
   private let exchange: HTTPExchange
   private let dispatcher: Dispatcher
   private let state: String?
+  private let includesSegments: Bool
   private let limit: Int
   /// Where the search goes on: before this one.
   private var place: UUIDv7?
@@ -19,7 +20,8 @@ final class BatchListing: @unchecked Sendable {
   private var documents: [[UInt8]] = []
   private var hasMore = false
 
-  init(_ exchange: HTTPExchange, _ dispatcher: Dispatcher, state: String?, limit: Int, after: UUIDv7?) {
+  init(_ exchange: HTTPExchange, _ dispatcher: Dispatcher, state: String?, segments: Bool, limit: Int, after: UUIDv7?) {
+    includesSegments = segments
     (self.exchange, self.dispatcher) = (exchange, dispatcher)
     (self.state, self.limit, place) = (state, limit, after)
   }
@@ -28,7 +30,8 @@ final class BatchListing: @unchecked Sendable {
   func go() {
     guard exchange.isOpen else { return }
     let (found, last) = dispatcher.book.list(
-      before: place, state: state, upTo: limit + 1 - ids.count, looks: CoordinatorLimits.batchesSwept)
+      before: place, state: state, segments: includesSegments, upTo: limit + 1 - ids.count,
+      looks: CoordinatorLimits.batchesSwept)
     ids += found
     place = last
     if ids.count <= limit, last != nil { return exchange.loop.execute { self.go() } }

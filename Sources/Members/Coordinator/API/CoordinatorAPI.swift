@@ -24,6 +24,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     var report: () -> NodesReport = { NodesReport(members: [], loads: [:]) }
     /// Why it may get no batches although it runs; nil when all is well.
     var unready: () -> Problem? = { nil }
+    /// Whether the journal is in PostgreSQL.
+    var hasDatabase = false
   }
 
   private let batches: BatchEndpoints
@@ -36,6 +38,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private let queues: QueueEndpoints
   private let hosts: HostListing
   private let backups: BackupEndpoint
+  let problems: ProblemWatch
   let feed: DashboardFeed
   /// `GET /openapi.json`, made when it is first asked for: a coordinator starts sooner without it.
   private lazy var description = CoordinatorDescription.json()
@@ -59,14 +62,14 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     results = ResultEndpoints(dispatcher: dispatcher)
     pools = PoolEndpoints(book, journal: journal, room: room, quota: quota)
     backups = BackupEndpoint(folder: folder, pools: book)
-    let names = dispatcher.keyNames
-    hosts = HostListing(dispatcher, names)
-    feed = DashboardFeed(dispatcher, names)
+    hosts = HostListing(dispatcher, dispatcher.keyNames)
+    problems = ProblemWatch(dispatcher, registry, quota)
+    feed = DashboardFeed(dispatcher, problems)
   }
 
   func serve(_ surroundings: Surroundings) {
     self.surroundings = surroundings
-    feed.begin(surroundings.report)
+    feed.begin(surroundings)
   }
 
   /// The surroundings hold the service, which holds this API.
@@ -175,6 +178,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.retryable(let id), _):
       try RetryPreview.start(of: batches.find(id, exchange), batches.dispatcher.book, exchange)
     case (.clusterEvents, _): feed.add(exchange)
+    case (.problems, _): exchange.respond(json: problems.document)
     case (.hosts, _): try hosts.list(exchange)
     case (.activity(let id), _): results.showActivity(try batches.find(id, exchange), exchange)
     case (.report(let id), _): results.report(try batches.find(id, exchange), exchange)
@@ -216,11 +220,14 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.openAPI, _): exchange.respond(json: description)
     case (.login, _): LoginPage.answer(exchange)
     case (.alive, _): exchange.respond(json: Self.alive)
-    case (.ready, _):
-      guard !isDraining else { throw .draining }
-      if let problem = surroundings.unready() { throw problem }
-      exchange.respond(json: Array(#"{"status":"ready"}"#.utf8))
+    case (.ready, _): try reportReadiness(exchange, surroundings)
     }
+  }
+
+  private func reportReadiness(_ exchange: HTTPExchange, _ surroundings: Surroundings) throws(Problem) {
+    guard !isDraining else { throw .draining }
+    if let problem = surroundings.unready() { throw problem }
+    exchange.respond(json: Array(#"{"status":"ready"}"#.utf8))
   }
 
   private func takeOver(_ exchange: HTTPExchange) throws(Problem) {

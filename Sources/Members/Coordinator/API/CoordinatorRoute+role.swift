@@ -9,7 +9,7 @@ extension CoordinatorRoute.Template {
     case .alive, .ready, .login: nil
     case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
       .nodes, .node, .taskTypes, .status, .metrics, .openAPI, .retries, .retryable, .queues, .queueResults,
-      .queueRetryable:
+      .queueRetryable, .problems:
       .read
     case .batches, .batch, .task, .tasks, .close, .code, .retry, .poolItems, .poolClose, .queue, .queueTasks, .queueAck,
       .queueErrors, .queueRetry:

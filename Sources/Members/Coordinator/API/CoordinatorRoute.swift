@@ -7,6 +7,7 @@ enum CoordinatorRoute: Equatable {
   /// One of the page's files.
   case asset(String)
   case clusterEvents
+  case problems
   /// What tasks turn to.
   case hosts
   case batches
@@ -59,6 +60,7 @@ enum CoordinatorRoute: Equatable {
     case (0, _): self = .dashboard
     case (2, "assets"): self = .asset(parts[1])
     case (1, "events"): self = .clusterEvents
+    case (1, "problems"): self = .problems
     case (1, "hosts"): self = .hosts
     case (1, "batches"): self = .batches
     case (2, "batches"): self = .batch(UUIDv7(parts[1]))
@@ -120,6 +122,7 @@ enum CoordinatorRoute: Equatable {
     case .dashboard: .dashboard
     case .asset: .asset
     case .clusterEvents: .clusterEvents
+    case .problems: .problems
     case .hosts: .hosts
     case .activity: .activity
     case .report: .report
@@ -166,7 +169,7 @@ enum CoordinatorRoute: Equatable {
 
   /// A route without what stands in it: what `/openapi.json` describes.
   enum Template: CaseIterable {
-    case dashboard, asset, clusterEvents, hosts, activity, report, code, retries, retryable
+    case dashboard, asset, clusterEvents, problems, hosts, activity, report, code, retries, retryable
     case batches, batch, tasks, close, results, summary, errors, retry, events, task, pools, pool, poolItems, poolClose
     case queues, queue, queueTasks, queueResults, queueAck, queueErrors, queueRetry, queueRetryable
     case nodes, node, nodeDrain, keys, backup, takeover, taskTypes, status, metrics, alive, ready, openAPI, login
@@ -176,6 +179,7 @@ enum CoordinatorRoute: Equatable {
       case .dashboard: "/"
       case .asset: "/assets/{name}"
       case .clusterEvents: "/events"
+      case .problems: "/problems"
       case .hosts: "/hosts"
       case .activity: "/batches/{id}/activity"
       case .report: "/batches/{id}/report"
@@ -232,7 +236,7 @@ enum CoordinatorRoute: Equatable {
       case .close, .retry, .poolItems, .poolClose, .queueAck, .queueRetry, .nodeDrain, .takeover: ["POST"]
       case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
         .nodes, .node, .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI, .retries, .retryable,
-        .queues, .queueResults, .queueRetryable:
+        .queues, .queueResults, .queueRetryable, .problems:
         ["GET", "HEAD"]
       }
     }

@@ -6,11 +6,18 @@ enum DashboardPage {
   /// Whether it is the answer where programs get JSON: it shows the view of its address.
   static func isWanted(at route: CoordinatorRoute, by exchange: HTTPExchange) -> Bool {
     switch route {
-    case .batches, .batch, .task, .nodes, .node, .hosts:
-      ["GET", "HEAD"].contains(exchange.request.method)
-        && exchange.request.headers.accept.best(of: [.json, .html]) == .html
+    case .batches, .batch, .task, .nodes, .node, .hosts: prefersHTML(exchange.request)
+    case .queues, .queue:
+      prefersHTML(exchange.request) && exchange.request.headers["Accept"]?.hasPrefix(javaDefault) != true
     default: false
     }
+  }
+
+  /// The `Accept` of Java's `HttpURLConnection`, which release 0.6.0 serves JSON at the URLs of queues.
+  private static let javaDefault = "text/html, image/gif, image/jpeg,"
+
+  private static func prefersHTML(_ request: HTTPRequestHead) -> Bool {
+    ["GET", "HEAD"].contains(request.method) && request.headers.accept.best(of: [.json, .html]) == .html
   }
 
   static func respond(to exchange: HTTPExchange) {

@@ -22,7 +22,13 @@ protocol AdditionTarget {
   func check(_ task: TaskSpec) throws(TaskSpecError)
   /// - Parameter completion: called once the tasks are durable, or none of them is kept.
   func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void)
+  /// - Parameter request: as much of it as was read.
+  func didRefuse(_ request: Footprint, with problem: Problem)
   func release(key: ScopedKey)
+}
+
+extension AdditionTarget {
+  func didRefuse(_ request: Footprint, with problem: Problem) {}
 }
 
 /// One request as it arrives: its tasks are gathered in memory, so that a request with an error leaves nothing.
@@ -71,7 +77,10 @@ final class TaskAddition: TaskTaker {
       admission.room.held += bytes
     }
     draft.defaults = try Self.defaults(options.defaults, over: target.defaults)
-    if let problem = obstacle { throw problem }
+    if let problem = obstacle {
+      target.didRefuse(.zero, with: problem)
+      throw problem
+    }
   }
 
   func start() { TaskReading(exchange, options, for: self).start() }
@@ -118,6 +127,7 @@ final class TaskAddition: TaskTaker {
 
   func refuse(_ problem: Problem) {
     leave()
+    target.didRefuse(gathering.footprint, with: problem)
     if let key = options.scopedKey(of: exchange) { target.release(key: key) }
     exchange.respond(problem)
   }

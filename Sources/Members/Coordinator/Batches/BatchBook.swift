@@ -88,9 +88,9 @@ final class BatchBook {
 
   /// For a short list: the newest of those that run, then of the others. Those that only the disk has are read now and
   /// are there the next time.
-  func shortList(of most: Int) -> [BatchRecord] {
-    let running = running.sorted { $0.id > $1.id }.prefix(most)
-    let newest = list(before: nil, state: nil, upTo: most + running.count, looks: order.count).ids
+  func shortList(of most: Int, segments: Bool = true) -> [BatchRecord] {
+    let running = running.filter { segments || !isSegment($0.id) }.sorted { $0.id > $1.id }.prefix(most)
+    let newest = list(before: nil, state: nil, segments: segments, upTo: most + running.count, looks: order.count).ids
     let others = newest.filter { unended[$0] == nil }.prefix(most - running.count)
     for id in others where batches[id] == nil { find(id) { _ in } }
     return running + others.compactMap { batches[$0] }
@@ -141,13 +141,17 @@ final class BatchBook {
 
   func isThere(_ id: UUIDv7) -> Bool { batches[id] != nil || shelf[id] != nil }
 
+  func isSegment(_ id: UUIDv7) -> Bool { queues?.isSegment(id) == true }
+
   // MARK: Ended batches
 
   func isShelved(_ id: UUIDv7) -> Bool { shelf[id] != nil }
   var shelvedIDs: [UUIDv7: ShelvedBatch].Keys { shelf.keys }
 
   /// Newest first: up to so many ids, of this state where one is given, and those that were looked at beside.
-  func list(before id: UUIDv7?, state: String?, upTo count: Int, looks: Int) -> (ids: [UUIDv7], last: UUIDv7?) {
+  func list(before id: UUIDv7?, state: String?, segments: Bool = true, upTo count: Int, looks: Int) -> (
+    ids: [UUIDv7], last: UUIDv7?
+  ) {
     var (low, high) = (0, order.count)
     while let id, low < high {
       let middle = (low + high) / 2
@@ -158,6 +162,7 @@ final class BatchBook {
     var ids: [UUIDv7] = []
     for place in (start..<end).reversed() {
       guard let found = self.state(of: order[place]), state == nil || state == found else { continue }
+      guard segments || !isSegment(order[place]) else { continue }
       ids.append(order[place])
       if ids.count == count { return (ids, order[place]) }
     }

@@ -52,6 +52,8 @@ final class BatchRecord {
   var refusal: String?
   /// Why the coordinator has paused it.
   var stopReason: String?
+  /// Why an earlier coordinator has. It is no `stop_reason`, at which a job that is run again would give up.
+  var restoredStopReason: String?
   /// Nil without a callback URL.
   var callback: CallbackState?
   var reads = RetentionQueue.Reads()
@@ -169,6 +171,11 @@ final class BatchRecord {
   /// Recent failed attempts of tasks that are retried; nil if there are none.
   func failingAttempts(_ progress: BatchProgress, at now: Instant) -> ErrorGroups? {
     failing.groups(at: now, isBackingOff: ["backoff", "host_down"].contains { progress.waiting.byName[$0] != nil })
+  }
+
+  /// The largest group of its failed tasks, or of its recent failed attempts.
+  func commonestFailure(_ progress: BatchProgress, at now: Instant) -> ErrorGroups.Group? {
+    [errors, failingAttempts(progress, at: now)].compactMap { $0?.largest }.max { $0.count < $1.count }
   }
 
   func note(_ pause: KeyPause) {

@@ -14,6 +14,10 @@ struct StorageUsage {
     finished = book.journal.byteCount - running
   }
 
+  var runningShare: Double { Double(running) / Double(max(1, limit)) }
+  /// The alert rules for Prometheus have the same threshold.
+  var isFillingUp: Bool { runningShare > 0.8 }
+
   func write(into metrics: inout MetricsWriter) {
     metrics.gauge("ignareo_storage_limit_bytes", "The size limit of --keep.", limit)
     metrics.gauge("ignareo_stored_bytes", "Size of batches and pools. Retention may delete only `finished` ones.") {

@@ -17,8 +17,8 @@ final class DashboardFeed: @unchecked Sendable {
 
   /// How often there is a frame.
   var period: Duration = .seconds(1)
-  /// While nobody looks, what holds tasks up is watched all the same: a page says since when.
-  private let idlePeriod: Duration = .seconds(5)
+  /// Without viewers, only the problems are updated. `GET /problems` promises a look that is at most 5 s old.
+  private let idlePeriod: Duration = .seconds(4)
 
   /// About so many nodes fit into one frame. A larger fleet is read less often, since its changes take several frames.
   private static let nodesPerFrame = 400
@@ -33,13 +33,14 @@ final class DashboardFeed: @unchecked Sendable {
   private var nextReport = 0
   private var timer: LoopTimer?
 
-  init(_ dispatcher: Dispatcher, _ names: KeyNames) {
-    (self.dispatcher, watch) = (dispatcher, ProblemWatch(dispatcher, names))
+  init(_ dispatcher: Dispatcher, _ watch: ProblemWatch) {
+    self.dispatcher = dispatcher
+    self.watch = watch
   }
 
-  /// - Parameter report: the cluster's members now.
-  func begin(_ report: @escaping () -> NodesReport) {
-    self.report = report
+  func begin(_ surroundings: CoordinatorAPI.Surroundings) {
+    report = surroundings.report
+    watch.hasDatabase = surroundings.hasDatabase
     tick()
   }
 
@@ -65,17 +66,13 @@ final class DashboardFeed: @unchecked Sendable {
 
   private func tick() {
     let isDue = number >= nextReport || viewers.values.allSatisfy(\.lacksFrame)
-    let report = isDue ? self.report() : nil
-    if let report {
-      watch.updateMembers(report)
-      nextReport = number + 1 + report.members.count / Self.nodesPerFrame
-    }
-    let problems = watch.look(at: dispatcher.loop.now)
+    let report = watch.look(at: dispatcher.loop.now, members: isDue ? self.report : nil)
+    if let report { nextReport = number + 1 + report.members.count / Self.nodesPerFrame }
     timer?.cancel()
     timer = dispatcher.loop.schedule(after: viewers.isEmpty ? idlePeriod : period) { [weak self] in self?.tick() }
     guard !viewers.isEmpty else { return }
     number += 1
-    frame.take(dispatcher, report, problems: problems)
+    frame.take(dispatcher, report, problems: watch.summary)
     tell()
   }
 

@@ -9,6 +9,12 @@ import Messages
 ///
 /// All sums are of running batches, each of which knows its own, and of what has been counted as it came.
 struct DashboardFrame {
+  struct Problems {
+    /// An array of the worst ones.
+    var json = Array("[]".utf8)
+    var omitted = 0
+  }
+
   /// Members that are told whole when anything of them has changed.
   private var parts: [(name: String, json: [UInt8])] = []
   private var toldParts: [String: [UInt8]] = [:]
@@ -21,7 +27,7 @@ struct DashboardFrame {
   private var time = ""
 
   /// - Parameter report: nil keeps the members as they were.
-  mutating func take(_ dispatcher: Dispatcher, _ report: NodesReport?, problems: [UInt8]) {
+  mutating func take(_ dispatcher: Dispatcher, _ report: NodesReport?, problems: Problems) {
     if let report {
       cluster = Self.cluster(dispatcher, report)
       nodes.take(report)
@@ -30,14 +36,22 @@ struct DashboardFrame {
     time = WallClock.now.rfc3339
     rates = dispatcher.keeper.tally.rates(at: now)
     parts = [
-      ("cluster", cluster), ("problems", problems),
+      ("cluster", cluster), ("problems", problems.json), ("problems_omitted", Self.json { $0.int(problems.omitted) }),
+      ("segments", Self.json { $0.int(dispatcher.book.queues?.segmentCount ?? 0) }),
       ("rate_per_s", Self.json { $0.double(Self.tenths(dispatcher.keeper.tally.rate(at: now))) }),
       ("storage", Self.json { $0.object { StorageUsage(dispatcher.book).write(into: &$0) } }),
     ]
     parts += Self.sums(dispatcher, at: now)
     batchCount = dispatcher.book.count
-    let shown = dispatcher.book.shortList(of: CoordinatorLimits.shownBatches)
-    batches.replace(by: shown.map { BatchRow.make(of: $0, dispatcher) })
+    batches.replace(by: Self.shown(in: dispatcher.book).map { BatchRow.make(of: $0, dispatcher) })
+  }
+
+  /// `top` lists segments too. The dashboard leaves them out, and gets other batches in their place.
+  private static func shown(in book: BatchBook) -> [BatchRecord] {
+    let newest = book.shortList(of: CoordinatorLimits.shownBatches)
+    guard newest.contains(where: { book.isSegment($0.id) }) else { return newest }
+    let others = book.shortList(of: CoordinatorLimits.shownBatches, segments: false)
+    return newest + others.filter { batch in !newest.contains { $0 === batch } }
   }
 
   private static func cluster(_ dispatcher: Dispatcher, _ report: NodesReport) -> [UInt8] {
@@ -116,7 +130,9 @@ struct DashboardFrame {
         object.member(part.name, raw: part.json[...])
       }
       writeBatchChanges(into: &object)
-      nodes.writeChanges(upTo: CoordinatorLimits.frameBytes, into: &object)
+      // Many problems and batches must not keep the nodes from their turn.
+      let end = max(CoordinatorLimits.frameBytes, object.bytes.count + CoordinatorLimits.frameBytes / 8)
+      nodes.writeChanges(upTo: end, into: &object)
     }
     return writer.bytes
   }

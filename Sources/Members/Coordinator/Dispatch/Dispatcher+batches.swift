@@ -9,6 +9,7 @@ extension Dispatcher {
   func restore(_ batch: BatchRecord, _ recovery: consuming BatchRecovery) {
     batch.last.counts = recovery.table.counts
     (batch.last.waitingFor, batch.last.isPaused) = (.capacity, recovery.isPaused)
+    batch.restoredStopReason = recovery.stopReason
     let losses = recovery.losses.map { batch.noted($0) }
     writer.feed(
       .batchRestored(
@@ -29,9 +30,11 @@ extension Dispatcher {
 
   /// The batch is paused, and not by its submitter.
   func recordStop(of batch: BatchRecord, _ reason: String) {
-    log.warning("batch_stopped", ["batch": batch.id.text, "reason": Redactor().text(reason)])
-    batch.journal.append(.suspended(true), commits: true)
-    (batch.last.isPaused, batch.stopReason) = (true, Redactor().text(reason))
+    let reason = Redactor().text(reason)
+    log.warning("batch_stopped", ["batch": batch.id.text, "reason": reason])
+    batch.journal.append(.suspended(true, reason: reason), commits: true)
+    batch.last.isPaused = true
+    batch.stopReason = reason
     batch.marks.add(Mark(at: loop.now, kind: .paused))
     batch.tellFollowers()
     book.queues?.batchStopped(batch.id)
@@ -57,7 +60,9 @@ extension Dispatcher {
       if let override = override(of: batch.id) { leases.send(override) }
     }
     if let isPaused {
-      (batch.last.isPaused, batch.stopReason) = (isPaused, nil)
+      batch.last.isPaused = isPaused
+      batch.stopReason = nil
+      batch.restoredStopReason = nil
       batch.marks.add(Mark(at: loop.now, kind: isPaused ? .paused : .resumed))
     }
     writer.feed(.change(batch.id, change, isPaused: isPaused, writer.request { _ in then() }))
@@ -77,6 +82,11 @@ extension Dispatcher {
     if progress.isPaused, progress.waitingFor == .capacity { progress.waitingFor = .paused }
     progress.counts.hide(batch.unseen)
     return progress
+  }
+
+  /// How long the batch's oldest task has waited for its first attempt. Tasks with a delay do not count.
+  func longestWait(in batch: BatchRecord) -> Duration {
+    query { $0.oldestWaiting(in: batch.id) }.map { max(.zero, loop.now - $0) } ?? .zero
   }
 
   func task(_ index: Int, of batch: BatchRecord) -> TaskProgress? { machine.scheduler.task(index, of: batch.id) }

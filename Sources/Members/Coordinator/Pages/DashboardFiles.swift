@@ -40,8 +40,8 @@ enum DashboardFiles {
 
   /// What report.js needs, each file behind those that it imports.
   static let reportScripts = [
-    "problemtexts.js", "texts.js", "dom.js", "format.js", "api.js", "dialog.js", "sum.js", "canvas.js", "names.js",
-    "heat.js", "failures.js", "waits.js", "details.js", "report.js",
+    "problemtexts.js", "queuetexts.js", "texts.js", "dom.js", "format.js", "api.js", "dialog.js", "sum.js",
+    "canvas.js", "names.js", "heat.js", "failures.js", "waits.js", "details.js", "report.js",
   ]
 
   private static let reportHead = """

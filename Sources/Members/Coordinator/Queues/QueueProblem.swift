@@ -67,7 +67,7 @@ enum QueueProblem {
     "Add delayed tasks in requests of their own: those with a delay_s of 600 or more then keep no other task's "
     + "segment. Those that are stored already count until they run or are cancelled."
 
-  private static func oldest(of queue: QueueRecord) -> String {
+  static func oldest(of queue: QueueRecord) -> String {
     let oldest = queue.unfinished.first { $0.resultCount < $0.total } ?? queue.unfinished.first
     return "`ignareo why \(oldest?.id.text ?? "ID")` explains the oldest unfinished one."
   }

@@ -20,6 +20,7 @@ final class QueueRecord: BatchFollower {
   let keys: QueueKeys
   let deadLetters: DeadLetters
   private(set) var chain: QueueChain
+  var backpressure = QueueBackpressure()
   private(set) var isDropped = false
   /// False once the coordinator is about to close its connections.
   private(set) var allowsWaits = true
@@ -72,6 +73,18 @@ final class QueueRecord: BatchFollower {
   var unfinishedBytes: Int { unfinished.reduce(0) { $0 + $1.journal.account.footprint.stored } }
   var deadLetterCount: Int { deadLetters.count(in: chain) }
   var exceedsShare: Bool { chain.holds && chain.exceedsShare(unfinishedBytes: unfinishedBytes) }
+
+  /// Whether an addition needs a new segment, and too many are unfinished.
+  var lacksSegment: Bool {
+    guard !chain.mayGrow else { return false }
+    return SegmentKind.allCases.contains { rotationState.step(for: $0) == .refuse }
+  }
+  /// Its share of the bytes that retention may not delete.
+  var heldBytes: Int { unfinishedBytes + chain.finished.pinnedBytes }
+  /// 0 without `hold`.
+  var unacknowledgedBytes: Int { chain.holds ? chain.finished.unacknowledgedBytes + unfinishedBytes : 0 }
+  /// How long its oldest task has waited for a first attempt.
+  var longestWait: Duration { unfinished.map(dispatcher.longestWait).max() ?? .zero }
 
   // MARK: Segments
 

@@ -28,10 +28,15 @@ final class QueueRegistry {
   }
 
   subscript(name: String) -> QueueRecord? { named[name] }
+  /// In no order.
+  var all: some Collection<QueueRecord> { named.values }
+  var segmentCount: Int { segments.count }
   var sortedByName: [QueueRecord] { named.values.sorted { $0.name < $1.name } }
 
   /// The size of the finished segments that retention may not delete.
   var pinnedBytes: Int { named.values.reduce(0) { $0 + $1.chain.finished.pinnedBytes } }
+
+  func isSegment(_ batch: UUIDv7) -> Bool { segments[batch] != nil }
 
   /// Nil unless the batch is a segment of a queue that exists.
   func locate(_ batch: UUIDv7) -> (queue: QueueRecord, segment: QueueChain.Segment)? {
@@ -124,6 +129,12 @@ final class QueueRegistry {
     queues.values.compactMap { $0.deadLetters.segments(in: $0.chain).last?.id }.max()
   }
 
+  /// Whether the batch is a segment, and none of its failures is a dead letter any more.
+  func hasSettledFailures(of batch: UUIDv7) -> Bool {
+    guard let segment = locate(batch)?.segment else { return false }
+    return deadLetters[batch]?.index.pending ?? 0 == 0 && copier.uncopied(in: segment) == 0
+  }
+
   /// Also for a segment that its log has outlived: a batch that retries it may displace it while it is being created.
   func queue(withDeadLettersOf batch: UUIDv7) -> QueueRecord? {
     locate(batch)?.queue ?? deadLetters[batch].flatMap { queues[$0.name.queue] }
@@ -150,7 +161,7 @@ final class QueueRegistry {
 
   private func reportDropped(_ count: Int, of log: DeadLetterLogName, _ cause: String) {
     guard count > 0, let queue = queues[log.queue] else { return }
-    queue.deadLetters.dropped += count
+    queue.deadLetters.recordDropped(count)
     dispatcher.log.warning(
       "dead_letters_dropped", ["queue": queue.name, "batch": log.segment.text, "tasks": "\(count)", "cause": cause])
   }

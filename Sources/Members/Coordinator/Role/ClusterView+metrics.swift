@@ -64,7 +64,8 @@ extension ClusterView {
     metrics.counter(
       "ignareo_hedged_total", "Tasks started a second time while the first attempt still ran.",
       service.dispatcher.hedgedTotal)
-    writeQueues(into: &metrics)
+    service.problems.write(into: &metrics)
+    QueueMetrics(service.queues).write(into: &metrics)
     writeCallbacks(into: &metrics)
     metrics.gauge("ignareo_draining", "1 while the coordinator is draining.", service.isDraining ? 1 : 0)
     metrics.gauge("ignareo_connections", "Open API connections.", service.connectionCount)
@@ -97,18 +98,6 @@ extension ClusterView {
     metrics.gauge("ignareo_pool_items", "Items of all pools, by state.") {
       $0.sample(pools.free, ["state": "free"])
       $0.sample(pools.leased, ["state": "leased"])
-    }
-  }
-
-  private func writeQueues(into metrics: inout MetricsWriter) {
-    let queues = service.queues.sortedByName
-    metrics.gauge("ignareo_queue_dead_letters", "Failed tasks that were neither retried nor discarded, by queue.") {
-      for queue in queues { $0.sample(queue.deadLetterCount, ["queue": queue.name]) }
-      if queues.isEmpty { $0.sample(0, [:]) }
-    }
-    metrics.counter("ignareo_queue_dead_letters_dropped_total", "Dead letters that were lost, by queue.") {
-      for queue in queues { $0.sample(queue.deadLetters.dropped, ["queue": queue.name]) }
-      if queues.isEmpty { $0.sample(0, [:]) }
     }
   }
 

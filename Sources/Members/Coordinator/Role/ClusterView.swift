@@ -85,7 +85,7 @@ final class ClusterView: @unchecked Sendable {
         if let conflict = self.membership.nameConflict { return .nameTaken(conflict) }
         if let trouble = self.service.journal.engine.trouble { return .unready(trouble) }
         return self.service.dispatcher.book.refusesBatches() ? .full : nil
-      })
+      }, hasDatabase: groupMetrics.hosts != nil)
   }
 
   /// `GET /status`.

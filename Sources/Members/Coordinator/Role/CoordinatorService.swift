@@ -104,6 +104,7 @@ final class CoordinatorService: @unchecked Sendable {
   var queuedBytes: Int { server?.queuedBytes ?? 0 }
   var isDraining: Bool { api.isDraining }
   var feed: DashboardFeed { api.feed }
+  var problems: ProblemWatch { api.problems }
 
   /// Opens the API and begins to dispatch. Call it after `restore`.
   func serve(_ surroundings: CoordinatorAPI.Surroundings, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {

@@ -6,11 +6,14 @@ const patience = 60000;
 /** Problems by which a coordinator says that a later attempt will be served. */
 const transient = ["starting", "draining", "standby", "deposed", "twin_active", "journal_failing", "key_in_use"];
 
-/** A line that has died without a word must not hold a page for ever; a body gets a second more for each 100 kB. */
-function limited(signal, content) {
+const scanTimeout = 600000;
+/** A body gets a second more for each 100 kB. */
+const timeoutFor = content => 10000 + Math.round((content?.length ?? content?.size ?? 0) / 100);
+
+/** A connection that has died silently must not hold a page for ever. */
+function limited(signal, timeout) {
   if (!AbortSignal.any) return signal;
-  const timeout = AbortSignal.timeout(10000 + Math.round((content?.length ?? content?.size ?? 0) / 100));
-  return AbortSignal.any([timeout, ...(signal ? [signal] : [])]);
+  return AbortSignal.any([AbortSignal.timeout(timeout), ...(signal ? [signal] : [])]);
 }
 
 /** `crypto.randomUUID` is missing on a page without TLS. */
@@ -28,9 +31,10 @@ export const route = pathname => (pathname.startsWith(prefix) ? pathname.slice(p
 
 /**
  * JSON of a GET, or of a change. A change is resent through a failover, a POST with a key so that it takes effect once.
- * A GET fails at once, because its view shows that and polls.
+ * A GET fails at once, because its view shows that and polls. A request that `scans` a queue's dead letters may take
+ * minutes, and has no key, so it is sent only once.
  */
-export async function ask(address, { method = "GET", body, type = "application/json", signal } = {}) {
+export async function ask(address, { method = "GET", body, type = "application/json", signal, scans = false } = {}) {
   const headers = { Accept: "application/json" };
   if (body !== undefined) headers["Content-Type"] = type;
   if (method === "POST") headers["Idempotency-Key"] = newKey();
@@ -39,10 +43,11 @@ export async function ask(address, { method = "GET", body, type = "application/j
   for (;;) {
     try {
       // The browser's cache would mix it with the page of the same address.
-      const options = { method, headers, body: content, cache: "no-store", signal: limited(signal, content) };
+      const timeout = scans ? scanTimeout : timeoutFor(content);
+      const options = { method, headers, body: content, cache: "no-store", signal: limited(signal, timeout) };
       return await attempt(address, options);
     } catch (error) {
-      if (method === "GET" || !error.isTransient || performance.now() > deadline) throw error;
+      if (method === "GET" || scans || !error.isTransient || performance.now() > deadline) throw error;
     }
     await new Promise(resume => setTimeout(resume, 1000));
   }

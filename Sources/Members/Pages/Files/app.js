@@ -11,6 +11,8 @@ import { batches } from "./batches.js";
 import { task } from "./task.js";
 import { nodes } from "./nodes.js";
 import { hosts } from "./hosts.js";
+import { queue } from "./queue.js";
+import { queues } from "./queues.js";
 import { submit } from "./submit.js";
 import { button, notices } from "./dialog.js";
 
@@ -19,6 +21,8 @@ const routes = [
   [/^\/batches$/, batches, path("batches")],
   [/^\/batches\/([^/]+)$/, batch, path("batches")],
   [/^\/batches\/([^/]+)\/tasks\/([^/]+)$/, task, path("batches")],
+  [/^\/queues$/, queues, path("queues")],
+  [/^\/queues\/([^/]+)$/, queue, path("queues")],
   [/^\/nodes$/, nodes, path("nodes")],
   [/^\/nodes\/([^/]+)$/, nodes, path("nodes")],
   [/^\/hosts$/, hosts, path("hosts")],
@@ -27,7 +31,7 @@ const routes = [
 const main = h("main", { id: "main", tabindex: "-1" });
 const links = [
   h("a", { href: path() }, t("overview")),
-  ...["batches", "nodes", "hosts"].map(name => h("a", { href: path(name) }, t(name))),
+  ...["batches", "queues", "nodes", "hosts"].map(name => h("a", { href: path(name) }, t(name))),
 ];
 const state = h("span.live", { role: "status" });
 const news = h("time");

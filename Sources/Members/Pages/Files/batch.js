@@ -114,15 +114,16 @@ export function batch(context, id) {
   }
 
   const family = h("p.soft.about", { hidden: true });
-  function relatives({ retry_of: old, retried_as: next = [] }) {
+  function relatives({ queue, retry_of: old, retried_as: next = [] }) {
     const links = [
-      ...(old ? [[t("retry_of"), old]] : []),
-      ...next.slice(0, 3).map(id => [t("retried_as"), id]),
+      ...(queue ? [[t("segment_of"), "queues", queue]] : []),
+      ...(old ? [[t("retry_of"), "batches", old]] : []),
+      ...next.slice(0, 3).map(id => [t("retried_as"), "batches", id]),
     ];
     const words = links.flat().join(" ");
     if (family.dataset.words === words) return;
     family.dataset.words = words;
-    const made = links.map(([word, id]) => h("span", word, " ", h("a", { href: path("batches", id) }, id), " "));
+    const made = links.map(([word, page, id]) => h("span", word, " ", h("a", { href: path(page, id) }, id), " "));
     family.replaceChildren(...made);
     show(family, links.length > 0);
   }

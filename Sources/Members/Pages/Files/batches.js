@@ -1,4 +1,4 @@
-// All retained batches, newest first, searchable by name, id and owner.
+// All retained batches except the segments of queues, newest first, searchable by name, id and owner.
 import { ask, path } from "./api.js";
 import { batchTable } from "./batchtable.js";
 import { h, show } from "./dom.js";
@@ -25,7 +25,8 @@ export function batches(context) {
     const matches = batch => [batch.name, batch.id, batch.owner].some(words => words?.toLowerCase().includes(term));
     let [rows, after, examined] = [[], cursor, 0];
     do {
-      const query = { limit: term ? searchStep : pageSize, ...(state && { state }), ...(after && { after }) };
+      const limit = term ? searchStep : pageSize;
+      const query = { limit, segments: false, ...(state && { state }), ...(after && { after }) };
       const page = await ask(`${path("batches")}?${new URLSearchParams(query)}`, { signal });
       rows.push(...page.batches.filter(matches));
       after = page.next ?? null;
@@ -54,4 +55,4 @@ export function batches(context) {
 }
 
 /** Null until the event stream has reported the number. */
-const total = rows => (live.tasks ? Math.max(live.batches.count, rows.length) : null);
+const total = rows => (live.tasks ? Math.max(live.batches.count - live.segments, rows.length) : null);

@@ -9,17 +9,18 @@ const shownGroups = 5;
 
 /**
  * `retry({ code, host, status }, count)` reruns all tasks of a group. It is null in a report, which has no cluster:
- * there `tasks` has the examples by their index.
+ * there `tasks` has the examples by their index. A queue's dead letters have no `id`: each group names the segment of
+ * its examples, which may be deleted.
  */
 export function failures(id, retry, tasks = {}) {
   const groups = h("ol.failures");
   const more = h("p.soft");
-  const examples = new Map();
   const node = h("div", groups, more);
 
   function make(group) {
     const index = group.examples?.[0];
     const example = h("p.example");
+    const address = index === undefined ? null : path("batches", group.batch ?? id, "tasks", index);
     const made = h("li",
       h("strong.figure"),
       h("div.what", h("p.code"), h("p.message"), example, h("p.soft.small")),
@@ -28,37 +29,33 @@ export function failures(id, retry, tasks = {}) {
     const again = retry && !group.isRetried && button("", rerun, ".quiet");
     // A group has no status of its own, and the coordinator reruns only errors unless the request names another.
     async function rerun() {
-      const { state } = index === undefined ? {} : await ask(path("batches", id, "tasks", index));
+      const { state } = !id ? { state: "unknown" } : address ? await ask(address) : {};
       const status = ["unknown", "cancelled"].includes(state) && `error,${state}`;
       return retry({ ...conditionOf(group), ...(status && { status }) }, made.alike);
     }
     if (again) actions.append(again);
-    if (index !== undefined) {
-      if (retry || tasks[index]) actions.append(copyButton(t("copy_curl"), () => {
-        if (!examples.get(index)) throw new Error(t("no_example"));
-        return curl(examples.get(index));
-      }));
-      open(example, index);
-    }
+    if (address) open(example, actions, address, index);
     made.again = again;
     return made;
   }
 
-  async function open(line, index) {
-    const link = h("a", { href: path("batches", id, "tasks", index) }, t("task_n", { n: count(index) }));
+  async function open(line, actions, address, index) {
+    const link = h("a", { href: address }, t("task_n", { n: count(index) }));
     line.append(retry ? link : link.textContent);
     try {
-      const { task } = retry ? await ask(path("batches", id, "tasks", index)) : tasks[index];
-      examples.set(index, task);
+      const { task } = retry ? await ask(address) : tasks[index];
       line.append(" ", h("code", brief(task)));
-    } catch {
-      // The group tells enough without it.
+      actions.append(copyButton(t("copy_curl"), () => curl(task)));
+    } catch (error) {
+      // The group says enough without its example.
+      if (error.status === 404) line.remove();
     }
   }
 
   function fill(item, group) {
     const [amount, what] = item.children;
-    const [code, message, , seen] = what.children;
+    const [code, message] = what.children;
+    const seen = what.lastChild;
     item.alike = group.alike;
     text(amount, count(group.count));
     const hosts = group.hosts
@@ -93,7 +90,8 @@ export function failures(id, retry, tasks = {}) {
     list(groups, [...failing, ...shown], key, make, fill);
     const rest = answer.failed - shown.reduce((sum, group) => sum + group.count, 0);
     const others = count(answer.groups.length - shown.length);
-    text(more, rest > 0 ? t("more_failures", { n: count(rest), groups: others }) : "");
+    const command = id ? "ignareo errors ID" : `ignareo queue ${answer.name} errors`;
+    text(more, rest > 0 ? t("more_failures", { n: count(rest), groups: others, command }) : "");
     show(more, rest > 0);
     return answer.failed + failing.length;
   }

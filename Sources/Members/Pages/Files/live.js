@@ -15,6 +15,9 @@ export const live = {
   rate: 0,
   rates: [],
   problems: [],
+  problemsOmitted: 0,
+  /** How many of `batches.count` are segments of queues. */
+  segments: 0,
   batches: { count: 0, rows: new Map(), order: [] },
   nodes: [],
   usage: [],
@@ -127,6 +130,8 @@ export function take(frame) {
   for (const name of ["cluster", "tasks", "storage", "waiting", "problems", "rates"]) {
     if (frame[name]) live[name] = frame[name];
   }
+  live.problemsOmitted = frame.problems_omitted ?? live.problemsOmitted;
+  live.segments = frame.segments ?? live.segments;
   if (frame.rate_per_s !== undefined) live.rate = frame.rate_per_s;
   if (!frame.full) takeRate();
   if (frame.names) takeNames(frame.names);
@@ -151,7 +156,9 @@ function takeBatches({ count, rows = [], gone = [] }) {
   for (const row of rows) batches.rows.set(row.id, row);
   // Running ones first, then newest: an identifier begins with its birth.
   const rank = row => (row.state === "running" ? 0 : 1);
-  batches.order = [...batches.rows.values()].sort((a, b) => rank(a) - rank(b) || (a.id < b.id ? 1 : -1));
+  // Queues have their own page, and a thousand of them would hide all other batches.
+  const listed = [...batches.rows.values()].filter(row => !row.queue);
+  batches.order = listed.sort((a, b) => rank(a) - rank(b) || (a.id < b.id ? 1 : -1));
 }
 
 /** A value each five seconds, as in the first frame. */

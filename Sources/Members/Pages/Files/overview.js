@@ -15,7 +15,7 @@ import { submit } from "./submit.js";
 import { t } from "./texts.js";
 
 export function overview(context) {
-  const verdict = problems();
+  const verdict = problems(context);
   const totals = sum();
   const line = timeChart(context, t("rate_chart"), () => live.rates, rateScale);
   const now = h("strong.figure");
@@ -27,10 +27,11 @@ export function overview(context) {
   const storage = h("p.soft.storage");
   const first = empty(context);
   const more = page => h("a", { href: path(page) }, t("all_" + page));
+  const toQueues = more("queues");
   const work = h("div",
     h("section", { "aria-label": t("tasks") }, totals.node),
     h("section.throughput", h("div.heading", h("h2", t("throughput")), now, idle), line.node),
-    h("section", h("div.heading", h("h2", t("batches")), shown, more("batches")), batches.node, storage));
+    h("section", h("div.heading", h("h2", t("batches")), shown, toQueues, more("batches")), batches.node, storage));
   const problem = trouble();
   const page = h("div",
     verdict.node, first, work,
@@ -52,7 +53,9 @@ export function overview(context) {
       line.paint();
       const rows = live.batches.order.slice(0, 20);
       batches.update(rows);
-      text(shown, t("n_of_m", { n: count(rows.length), m: count(live.batches.count) }));
+      show(batches.node, rows.length > 0);
+      show(toQueues, live.segments > 0);
+      text(shown, t("n_of_m", { n: count(rows.length), m: count(live.batches.count - live.segments) }));
       show(text(storage, live.storage && storageText(live.storage)), Boolean(live.storage));
     }
     cells.update();

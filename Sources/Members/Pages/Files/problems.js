@@ -1,109 +1,115 @@
-// The overview's headline and the list below it: the cluster's problems, the most severe first.
-import { path } from "./api.js";
+// Displays the coordinator's list of problems: the overview's headline, and the list below it.
+import { ask, path, poll } from "./api.js";
 import { shortID } from "./batchtable.js";
 import { attribute, h, list, show, text } from "./dom.js";
 import { expiry } from "./expiry.js";
-import { count, limit, since, span, tasks } from "./format.js";
-import { live, nodeStates } from "./live.js";
-import { storageProblems } from "./storage.js";
-import { t } from "./texts.js";
+import { bytes, count, limit, share, span, tasks, time } from "./format.js";
+import { live, nodeCounts, nodeStates } from "./live.js";
+import { chineseProblems } from "./problemtexts.js";
+import { interpolate, isChinese, t } from "./texts.js";
 
-/** Kinds of problems by level, in order. The user asked for a limit, and upgrades take time: both only inform. */
-const levels = {
-  bad: [
-    "journal", "expired", "dead", "unreachable", "ejected", "impaired", "task_type", "where", "errors", "retries",
-    "host_down", "expiry_bad",
-  ],
-  warn: ["suspect", "node", "degraded", "storage", "dns", "silent", "unknown", "expiry_warn", "failed"],
-  info: ["limit", "outdated"],
-};
-const order = Object.values(levels).flat();
-/** A kind that only a newer coordinator knows is a warning. */
-const rank = ({ kind }) => order.indexOf(order.includes(kind) ? kind : levels.warn.at(-1));
-const levelOf = problem => Object.keys(levels).find(level => levels[level].includes(order[rank(problem)]));
+const levels = { error: "bad", warning: "warn", info: "info" };
 
-export function problems() {
+export function problems(context) {
   const sign = h("i.sign", { "aria-hidden": "true" });
   const headline = h("span");
-  const items = h("ol.problems");
-  function update(isEmpty) {
-    const found = [
-      ...reported(), ...nodeProblems(), ...outcomeProblems(), ...certificateProblems(), ...outdated(),
-      ...storageProblems(live.storage),
-    ];
-    found.sort((a, b) => rank(a) - rank(b));
-    const worst = found.find(problem => levelOf(problem) !== "info");
-    sign.className = "sign " + (worst ? levelOf(worst) : "good");
-    const title = worst && (worst.words ?? t("headline_" + worst.kind, values(withAllStuck(worst, found))));
-    text(headline, title ?? calmHeadline(isEmpty, found.some(({ kind }) => kind === "limit")));
-    list(items, found, identity, () => h("li", h("p"), h("a")), fill);
-    show(items, found.length > 0);
+  const items = problemList();
+  /** The event stream has only the worst ones. Null until the reader asks for the others. */
+  let whole = null;
+  const more = h("button.quiet.more", { type: "button", onclick: showAll });
+
+  function showAll() {
+    whole = live.problems;
+    poll(context, 3, async signal => {
+      ({ problems: whole } = await ask(path("problems"), { signal }));
+    });
   }
-  return { node: h("section.verdict", h("h1", sign, headline), items), update };
+
+  function update(isEmpty) {
+    const worst = live.problems.find(({ severity }) => severity !== "info");
+    sign.className = "sign " + (worst ? levels[worst.severity] : "good");
+    text(headline, worst ? headlineOf(worst) : calmHeadline(isEmpty));
+    items.update([...(whole && live.problemsOmitted ? whole : live.problems), ...outdated()]);
+    show(text(more, t("more_problems", { n: count(live.problemsOmitted) })), live.problemsOmitted > 0 && !whole);
+  }
+  return { node: h("section.verdict", h("h1", sign, headline), items.node, more), update };
 }
 
-/** "Cannot run" counts every task type and tag that lacks a node. */
-function withAllStuck(worst, found) {
-  const stuck = found.filter(({ kind }) => kind === "task_type" || kind === "where");
-  return stuck.includes(worst) ? { ...worst, tasks: stuck.reduce((sum, { tasks }) => sum + tasks, 0) } : worst;
+/** `update(found)` takes entries of `GET /problems`. */
+export function problemList({ hasLinks = true } = {}) {
+  const node = h("ol.problems", { hidden: true });
+  function fill(item, problem) {
+    const [words, link] = item.children;
+    const [target, label] = (hasLinks && destination(problem)) || [];
+    item.className = levels[problem.severity];
+    write(words, description(problem));
+    attribute(link, "href", target);
+    show(text(link, label), Boolean(target));
+  }
+  function update(found) {
+    list(node, found, identity, () => h("li", h("p"), h("a")), fill);
+    show(node, found.length > 0);
+  }
+  return { node, update };
 }
 
-function calmHeadline(isEmpty, isLimited) {
+/** A message has its commands in backticks. */
+function write(paragraph, words) {
+  if (paragraph.dataset.words === words) return;
+  paragraph.dataset.words = words;
+  paragraph.replaceChildren(...words.split("`").map((part, index) => (index % 2 ? h("code", part) : part)));
+}
+
+function calmHeadline(isEmpty) {
   if (isEmpty) return t(live.nodes.some(node => node?.[1] === 0) ? "ready" : "ready_no_nodes");
+  const isLimited = live.problems.some(({ kind }) => kind === "limit");
   return t(isLimited ? "well_limited" : live.tasks.running + live.tasks.queued ? "well" : "well_done");
 }
 
-/** A node with a `problem` has the texts of its state. */
-const reported = () =>
-  live.problems.map(problem => (problem.node && problem.text ? { ...problem, kind: problem.state } : problem));
-
-/** The coordinator reports a node only while it holds tasks. One entry for each state keeps the list short. */
-function nodeProblems() {
-  const known = live.problems.filter(problem => problem.state === "suspect").map(problem => problem.node);
-  return ["dead", "suspect"].flatMap(kind => {
-    const names = live.nodes.filter(node => node && nodeStates[node[1]] === kind).map(([index]) => live.names[index])
-      .filter(name => kind === "dead" || !known.includes(name));
-    return names.length ? [{ kind, names }] : [];
-  });
+/** The name of a problem's texts. */
+function topic({ kind, state, cause, in_doubt: doubt }) {
+  if (kind === "node") return state;
+  return kind === "queue_full" ? `full_${cause}` : doubt ? "in_doubt" : kind;
 }
 
-/** Tasks of running and recently finished batches that did not succeed: the headline must not hide them. */
-function outcomeProblems() {
-  const { unknown, error, running, queued } = live.tasks;
-  const problem = (kind, status, tasks) => {
-    const batch = live.batches.order.find(batch => batch[status] > 0);
-    return { kind, tasks, batch: batch?.id, name: batch?.name };
-  };
-  const isReported = live.problems.some(({ kind }) => kind === "errors");
-  return [
-    unknown > 0 && problem("unknown", "unknown", unknown),
-    error > 0 && running + queued === 0 && !isReported && problem("failed", "error", error),
-  ].filter(Boolean);
+function headlineOf(problem) {
+  if (problem.kind === "certificate") return expiryOf(problem).words;
+  const isStuck = ({ kind }) => kind === "task_type" || kind === "where";
+  // "Cannot run" counts every task type and tag that lacks a node, and "dead" every node in that state.
+  const alike = isStuck(problem) ? live.problems.filter(isStuck) : [problem];
+  const total = Math.max(1, nodeCounts()[nodeStates.indexOf(problem.state)] ?? 0);
+  const summary = { ...problem, total, tasks: alike.reduce((sum, { tasks }) => sum + tasks, 0) };
+  return t("headline_" + (problem.kind === "node" ? problem.state : problem.kind), values(summary));
 }
 
-/** The coordinator reports the certificate that expires first among all live members. */
-function certificateProblems() {
-  const certificate = live.cluster?.certificate;
-  const state = certificate && expiry(certificate);
-  if (!state?.level) return [];
-  return [{ kind: state.hasExpired ? "expired" : "expiry_" + state.level, node: certificate.member, ...state }];
+const expiryOf = ({ node: member, certificate: kind, expires_at }) => expiry({ member, kind, expires_at });
+
+/** The coordinator's messages are in English. */
+function description(problem) {
+  if (problem.kind === "outdated") return t("problem_outdated", values(problem));
+  const end = problem.ends_in_s ? t("about", { time: span(problem.ends_in_s) }) : "";
+  const start = problem.severity === "info" ? "" : ` · ${t("since", { time: time(problem.since) })}`;
+  if (isChinese && problem.kind === "certificate") return expiryOf(problem).detail;
+  const chinese = isChinese && chineseProblems[topic(problem)];
+  const english = problem.message.replace(/^./, first => first.toUpperCase());
+  return (chinese ? interpolate(chinese, values(problem)) : english) + end + start;
 }
 
-/** The coordinator names the first few of the nodes that lack features of its release. */
+/** The coordinator names the first few of the nodes that lack features of its release. Upgrades take time. */
 function outdated() {
   const nodes = live.cluster?.outdated;
-  return nodes ? [{ kind: "outdated", names: nodes.names, total: nodes.count }] : [];
+  return nodes ? [{ kind: "outdated", severity: "info", names: nodes.names, total: nodes.count }] : [];
 }
 
 /** The sentence about those nodes; empty if there are none. */
-export const outdatedText = () => outdated().map(problem => t("problem_outdated", values(problem))).join("");
+export const outdatedText = () => outdated().map(description).join("");
 
-const identity = ({ kind, key, node, type, code, batch, http_status: status }) =>
-  [kind, key ?? node ?? type ?? code ?? batch, status].join();
+const identity = ({ kind, key, type, code, subject, http_status: status }) =>
+  [kind, key ?? type ?? code ?? subject, status].join();
 
 /** The placeholders of a problem's texts. */
 function values(problem) {
-  const { names = [], total = names.length } = problem;
+  const { names = [], total = names.length, queue, batch } = problem;
   const first = names.slice(0, 3).join(", ");
   return {
     ...problem,
@@ -112,34 +118,26 @@ function values(problem) {
     names: total > 3 ? t("and_more", { first, n: count(total - 3) }) : first,
     code: [problem.code, problem.http_status].filter(Boolean).join(" "),
     limit: limit(problem),
-    state: problem.state ? t(problem.state) : "",
     tags: Object.entries(problem.tags ?? {}).map(pair => pair.join("=")).join(", "),
     host: problem.host ? t("at_host", { host: problem.host }) : "",
     count: count(problem.per_minute),
-    age: problem.since ? since(problem.since) : "",
-    end: problem.ends_in_s ? t("about", { time: span(problem.ends_in_s) }) : "",
+    target: queue ? t("see_queue", { name: queue }) : batch && batchLabel(problem),
+    resume: queue ? `ignareo queue ${queue} resume` : `ignareo resume ${batch}`,
+    reason: problem.text ? t("because", { text: problem.text }) : "",
+    keep: bytes(problem.limit_bytes),
+    share: share(problem.running_bytes, problem.limit_bytes),
   };
 }
 
-function fill(item, problem) {
-  const [words, link] = item.children;
-  const [target, label] = destination(problem) ?? [];
-  item.className = levelOf(problem);
-  text(words, problem.detail ?? t("problem_" + problem.kind, values(problem)));
-  attribute(link, "href", target);
-  show(text(link, label), Boolean(target));
-}
+const batchLabel = ({ batch, name }) => t("see_batch", { name: name ?? shortID(batch) });
 
 function destination(problem) {
-  if (problem.kind === "outdated") return [path("nodes"), t("see_node")];
-  if (problem.names) return [`${path("nodes")}?state=${problem.kind}`, t("see_node")];
-  if (problem.node) return [path("nodes", problem.node), t("see_node")];
-  const batch = problem.batch ? { id: problem.batch, name: problem.name } : failingBatch(problem);
-  return batch && [path("batches", batch.id), t("see_batch", { name: batch.name ?? shortID(batch.id) })];
-}
-
-/** Failures are counted over all batches. The link goes to the newest batch whose most frequent error is this one. */
-function failingBatch({ code, host }) {
-  const cause = host ? `${code} at ${host}` : code;
-  return code ? live.batches.order.find(batch => batch.errors_top === cause) : undefined;
+  const { kind, state, node, queue, batch } = problem;
+  if (kind === "outdated") return [path("nodes"), t("see_node")];
+  if (state === "dead") return [`${path("nodes")}?state=dead`, t("see_node")];
+  if (node) return [path("nodes", node), t("see_node")];
+  // Only a segment's own page says what its tasks wait for.
+  const isOfQueue = queue && ["queue_full", "paused", "dead_letters", "failed", "unknown"].includes(kind);
+  if (isOfQueue) return [path("queues", queue), t("see_queue", { name: queue })];
+  return batch && [path("batches", batch), batchLabel(problem)];
 }

@@ -1,5 +1,6 @@
 // All texts of the dashboard: English, Chinese. Words in braces are filled in.
 import { problemTexts } from "./problemtexts.js";
+import { queueTexts } from "./queuetexts.js";
 
 const texts = {
   // The frame
@@ -103,7 +104,7 @@ const texts = {
   well_done: ["All tasks have finished", "全部完成"],
   ready: ["Ready for the first batch", "可以提交第一个批次"],
   ready_no_nodes: ["No nodes yet: start one with ignareo node", "已就绪，但还没有节点：ignareo node"],
-  ...problemTexts,
+  ...problemTexts, ...queueTexts,
   at_host: [" at {host}", "，主机 {host}"],
   see_batch: ["Batch {name}", "批次 {name}"],
   see_node: ["Details", "查看原因"],
@@ -238,12 +239,8 @@ const texts = {
   again_code_host: ["Rerun all {n} with {code} at {host}", "重新运行 {host} 的全部 {n} 个 {code}"],
   again_code: ["Rerun all {n} with {code}", "重新运行全部 {n} 个 {code}"],
   copy_curl: ["Copy as curl", "复制为 curl"],
-  no_example: ["The example has not loaded yet.", "示例尚未加载。"],
   seen: ["{first} to {last}, on {nodes}", "{first} 至 {last}，{nodes}"],
-  more_failures: [
-    "{n} more failures in {groups} smaller groups: see ignareo errors ID",
-    "另有 {n} 次失败，分 {groups} 组：ignareo errors ID",
-  ],
+  more_failures: ["{n} more failures in {groups} smaller groups: see {command}", "另有 {n} 次失败，分 {groups} 组：{command}"],
   mean: ["Mean", "平均"],
   no_host_named: ["no host", "无主机"],
   other_hosts: ["and {n} attempts at other hosts", "以及对其他主机的 {n} 次尝试"],
@@ -393,5 +390,7 @@ export const isChinese = (navigator.languages ?? [navigator.language])
 /** What has no text here is a word of a newer coordinator: it stands as it came. */
 export function t(key, values = {}) {
   const words = texts[key]?.[isChinese ? 1 : 0] ?? key.replace(/^[a-z]+_(?=[a-z])/, "").replaceAll("_", " ");
-  return words.replace(/\{(\w+)\}/g, (_, name) => values[name] ?? "");
+  return interpolate(words, values);
 }
+
+export const interpolate = (words, values) => words.replace(/\{(\w+)\}/g, (_, name) => values[name] ?? "");

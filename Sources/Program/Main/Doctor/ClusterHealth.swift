@@ -86,7 +86,34 @@ enum ClusterHealth {
       start.map { .ill("nodes", "none is alive: batches wait", $0) }
       ?? Diagnosis.well("nodes", "\(Quantity.counted(answer["cluster"]?["alive"]?.int ?? 0, "node")) alive")
     let certificates = CertificateHealth.diagnoses(answer["nodes"]?.elements ?? [], now: WallClock.now)
-    return [count] + problems.prefix(10) + releases(answer) + certificates
+    return [count] + problems.prefix(10) + releases(answer) + certificates + (await otherProblems(client, answer))
+  }
+
+  /// A coordinator up to 0.6.0 has no such list.
+  private static func otherProblems(_ client: ClusterClient, _ nodes: JSONValue) async -> [Diagnosis] {
+    do throws(Failure) { return otherProblems(try await client.poll("/problems"), nodes: nodes) } catch {
+      return error.code == "not_found" ? [] : [.advice("problem", "the list of problems was not read", error.text)]
+    }
+  }
+
+  /// The entries that no other check covers. None fails the command: scripts depend on its exit status, and a cluster
+  /// that scales from zero has tasks without a node.
+  ///
+  /// - Parameters:
+  ///   - response: the body of `GET /problems`.
+  ///   - nodes: that of `GET /nodes`.
+  static func otherProblems(_ response: JSONValue, nodes: JSONValue) -> [Diagnosis] {
+    let reported = Set((nodes["nodes"]?.elements ?? []).filter { $0["problem"] != nil }.map { $0["name"]?.string })
+    let others = (response["problems"]?.elements ?? []).compactMap { problem -> Diagnosis? in
+      func text(_ name: String) -> String { problem[name]?.string ?? "?" }
+      guard text("kind") != "certificate", text("kind") != "node" || !reported.contains(text("subject")) else {
+        return nil
+      }
+      return .advice("problem", "\(text("subject")): \(text("kind")) (\(text("severity")))", text("message"))
+    }
+    guard let omitted = response["omitted"]?.int, omitted > 0 else { return others }
+    let more = "\(Quantity.count(omitted)) more are not listed"
+    return others + [.advice("problem", more, "the metric ignareo_problems counts all by kind")]
   }
 
   /// - Parameter response: the body of `GET /nodes`.

@@ -13,13 +13,12 @@ enum LimitText {
   private static let units: [Substring: Double] = ["s": 1, "m": 60, "min": 60, "h": 3_600]
 
   /// - Parameter limit: in the API's form; null is no limit.
-  static func words(_ limit: JSONValue, separator: String = " and ") -> String {
-    let bounds = [
-      limit["rate_per_s"]?.double.map(words(rate:)), limit["concurrency"]?.int.map { "\(Quantity.count($0)) at once" },
-    ]
-    let words = bounds.compactMap(\.self).joined(separator: separator)
-    if limit["auto"]?.bool == true { return words.isEmpty ? "auto" : "auto, up to \(words)" }
-    return words.isEmpty ? "none" : words
+  static func words(_ json: JSONValue, separator: String = " and ") -> String {
+    var limit = TaskLimit()
+    limit.ratePerSecond = json["rate_per_s"]?.double
+    limit.concurrency = json["concurrency"]?.int
+    limit.isAuto = json["auto"]?.bool == true
+    return limit.words(separator: separator)
   }
 
   /// Converts values of `--limit` to the API's form, applying `--outage-timeout`. `none` becomes null.
@@ -74,14 +73,5 @@ enum LimitText {
         "outage-timeout", "'\(Table.printable(text))' is not a time from 0.001s to 720h, such as 90, 10min or 2h")
     }
     return .seconds(number * unit)
-  }
-
-  /// Uses the smallest unit in which three decimals are exact, so that `500/min` is shown as it was written.
-  private static func words(rate: Double) -> String {
-    for (unit, seconds) in [("s", 1.0), ("min", 60), ("h", 3_600)] {
-      let thousandths = rate * seconds * 1_000
-      if abs(thousandths - thousandths.rounded()) < 1e-6 { return "\(Quantity.exact(rate * seconds))/\(unit)" }
-    }
-    return "\(Quantity.exact(rate))/s"
   }
 }

@@ -56,14 +56,7 @@ enum Quantity {
   }
 
   /// To a thousandth, and no more digits than it takes: for a value that stands beside its limit.
-  static func exact(_ value: Double) -> String {
-    guard value.isFinite, value.magnitude < 1e12 else { return "-" }
-    let thousandths = Int((value.magnitude * 1000).rounded())
-    var fraction = String(String(1000 + thousandths % 1000).dropFirst())
-    while fraction.last == "0" { fraction.removeLast() }
-    let sign = value < 0 && thousandths > 0 ? "-" : ""
-    return sign + count(thousandths / 1000) + (fraction.isEmpty ? "" : "." + fraction)
-  }
+  static func exact(_ value: Double) -> String { value.toThousandths }
 
   static func counted(_ value: Int, _ noun: String) -> String { value.counted(noun) }
 

@@ -13,7 +13,7 @@ struct TopPage {
   ///   - width: the columns that there are.
   ///   - height: the lines; the last batches go first where they do not fit.
   func lines(width: Int = .max, height: Int = .max) -> [String] {
-    let head = verdict + [""] + sums + nodeLines(width: width, height: height) + [""]
+    let head = verdict(height: height) + [""] + sums + nodeLines(width: width, height: height) + [""]
     let table = batches.text(width: width).split(separator: "\n").map(String.init)
     let room = max(0, height - head.count)
     let shown = head + (batches.rows.isEmpty ? ["no batches"] : Array(table.prefix(room)))
@@ -22,50 +22,37 @@ struct TopPage {
 
   // MARK: The verdict
 
-  private var verdict: [String] {
+  /// The problems leave two thirds of a terminal to the rest.
+  private func verdict(height: Int) -> [String] {
     let problems = picture["problems"]?.elements ?? []
+    let count = problems.count + (picture["problems_omitted"]?.int ?? 0)
     let tasks = problems.reduce(0) { $0 + ($1["tasks"]?.int ?? 0) }
     let coordinator = picture["cluster"]?["name"]?.string.map { "  (\($0))" } ?? ""
     let words =
-      problems.isEmpty
+      count == 0
       ? "● all is well"
-      : "● \(Quantity.counted(problems.count, "thing")) to look at, with \(Quantity.counted(tasks, "task"))"
-    return ["\(words)\(coordinator)\(doubt.map { "  \($0)" } ?? "")"] + problems.map { "  " + Self.sentence($0) }
+      : "● \(Quantity.counted(count, "thing")) to look at"
+        + (tasks > 0 ? ", with \(Quantity.counted(tasks, "task"))" : "")
+    let shown = problems.prefix(max(3, height / 3))
+    let rest = count > shown.count ? ["  and \(Quantity.count(count - shown.count)) more; see `ignareo doctor`"] : []
+    return ["\(words)\(coordinator)\(doubt.map { "  \($0)" } ?? "")"] + shown.map { "  " + Self.line(of: $0) } + rest
   }
 
-  static func sentence(_ problem: JSONValue) -> String {
-    func text(_ name: String) -> String { problem[name]?.string ?? "?" }
-    let tasks = Quantity.counted(problem["tasks"]?.int ?? 0, "task")
-    let what =
-      switch problem["kind"]?.string {
-      case "task_type": "\(tasks) for a type that no node has: \(text("type"))"
-      case "where": "\(tasks) for a node with \(tags(problem)), and none has \(text("type"))"
-      case "limit": "\(tasks) at the limit of \(text("key")), \(limit(problem))"
-      case "node" where problem["text"] != nil: "node \(text("node")) is \(text("state")): \(text("text"))"
-      case "node": "\(tasks) on node \(text("node")), which is \(text("state"))"
-      case "journal": "nothing new is sent: \(text("text"))"
-      case "errors": "\(tasks) failed within a minute: \(FailureCause(problem).code)\(place(problem))"
-      case "retries":
-        "\(Quantity.counted(problem["tasks"]?.int ?? 0, "attempt")) failed and being retried: "
-          + "\(FailureCause(problem).code)\(place(problem))"
-      case "dns": "\(tasks) waiting for DNS lookups"
-      case "host_down": "\(tasks) waiting for a host that is down"
-      case "silent": "\(tasks) running, and none has ended for a minute"
-      default: "\(tasks): \(text("kind"))"
-      }
+  private static func line(of problem: JSONValue) -> String {
+    let message = problem["message"]?.string ?? kindAndFields(of: problem)
     let end = problem["ends_in_s"]?.double.map { ", about \(Quantity.span(seconds: $0)) left" } ?? ""
-    let batch = (problem["name"]?.string ?? problem["batch"]?.string).map { "  (batch \($0))" } ?? ""
-    return what + end + batch
+    let batch = problem["name"]?.string ?? problem["batch"]?.string
+    return message + end + (batch.flatMap { message.contains(" \($0) ") ? nil : "  (batch \($0))" } ?? "")
   }
 
-  private static func place(_ problem: JSONValue) -> String { problem["host"]?.string.map { " at \($0)" } ?? "" }
-
-  private static func tags(_ problem: JSONValue) -> String {
-    (problem["tags"]?.members ?? []).map { "\($0.key.string)=\($0.value.string ?? "")" }.joined(separator: ", ")
-  }
-
-  private static func limit(_ problem: JSONValue) -> String {
-    LimitText.words(problem, separator: ", ")
+  /// A coordinator up to 0.6.0 sends no message.
+  private static func kindAndFields(of problem: JSONValue) -> String {
+    let common = ["kind", "tasks", "since", "ends_in_s", "batch", "name"]
+    let fields = (problem.members ?? []).filter { !common.contains($0.key.string) }.map {
+      "\($0.key.string)=\($0.value.string ?? String(decoding: $0.value.bytes, as: UTF8.self))"
+    }
+    let tasks = Quantity.counted(problem["tasks"]?.int ?? 0, "task")
+    return (["\(tasks): \(problem["kind"]?.string ?? "?")"] + fields).joined(separator: ", ")
   }
 
   // MARK: Sums

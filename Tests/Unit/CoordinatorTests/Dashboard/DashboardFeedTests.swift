@@ -59,11 +59,13 @@ import Testing
       let task = #"{"task":"echo","key":"shop.example","limit":{"concurrency":1}}"#
       let path = try await coordinator.submit("[\(task),\(task),\(task)]")
       _ = try await coordinator.wait(for: path) { $0["running"]?.int == 1 }
-      let dispatcher = coordinator.service.dispatcher
-      let watch = ProblemWatch(dispatcher, KeyNames(dispatcher.book))
+      let service = coordinator.service
+      let quota = AdditionQuota(journal: service.journal, keep: service.dispatcher.book.keep)
+      let watch = ProblemWatch(service.dispatcher, service.queues, quota)
       let start = coordinator.loop.now
       func problems(after seconds: Int) throws -> [JSONValue] {
-        try JSONValue.parse(watch.look(at: start + .seconds(seconds))).elements ?? []
+        watch.look(at: start + .seconds(seconds))
+        return try JSONValue.parse(watch.summary.json).elements ?? []
       }
       for seconds in [0, 9] { #expect(try problems(after: seconds).isEmpty) }
       // The key's name is read from a task.
@@ -72,6 +74,8 @@ import Testing
       #expect(limit["kind"]?.string == "limit" && limit["key"]?.string == "shop.example" && limit["tasks"]?.int == 2)
       #expect(limit["concurrency"]?.int == 1 && limit["ends_in_s"]?.isNull == true)
       #expect(try problems(after: 62).compactMap { $0["kind"]?.string } == ["silent", "limit"])
+      #expect(limit["message"]?.string == "2 tasks at the limit of shop.example, 1 at once")
+      #expect(try JSONValue.parse(watch.document)["problems"]?.elements?.map { $0["kind"]?.string } == ["silent"])
     }
   }
 }

@@ -34,14 +34,14 @@ import Testing
     try await TestCoordinator.run { coordinator in
       let dispatcher = coordinator.service.dispatcher
       var frame = DashboardFrame()
-      frame.take(dispatcher, Self.cluster(round: 0), problems: Array("[]".utf8))
+      frame.take(dispatcher, Self.cluster(round: 0), problems: DashboardFrame.Problems())
       let first = frame.everything
       #expect(first.count < 100_000)
       #expect(try JSONValue.parse(first)["nodes"]?.elements?.count == 1_000)
       frame.noteAllTold()
       var told: Set<Int> = []
       for round in 1...6 {
-        frame.take(dispatcher, Self.cluster(round: round), problems: Array("[]".utf8))
+        frame.take(dispatcher, Self.cluster(round: round), problems: DashboardFrame.Problems())
         let changes = frame.takeChanges()
         #expect(changes.count <= 8 << 10)
         let first = try JSONValue.parse(changes)["usage"]?.elements?.first?.elements?.prefix(2).map(\.int)
@@ -51,7 +51,7 @@ import Testing
       #expect(told.count == 1_000 - 1, "the dead one stays as it was")
       var usage: [Int] = []
       for round in 7...16 {
-        frame.take(dispatcher, Self.cluster(round: round), problems: Array("[]".utf8))
+        frame.take(dispatcher, Self.cluster(round: round), problems: DashboardFrame.Problems())
         usage +=
           try JSONValue.parse(frame.takeChanges())["usage"]?.elements?.compactMap { $0.elements?.first?.int } ?? []
       }

@@ -339,7 +339,7 @@ private final class Asker: @unchecked Sendable {
       try await ask(method, "/", is: 200)
       for name in ["app.js", "style.css", "icon.svg"] { try await ask(method, "/assets/\(name)", is: 200) }
       try await ask(method, "/assets/nothing", is: 404)
-      try await ask(method, "/hosts?limit=1", is: 200)
+      for path in ["/hosts?limit=1", "/problems", "/batches?segments=false"] { try await ask(method, path, is: 200) }
     }
     let batch = try await ask("POST", "/batches", #"{"tasks":[{"task":"echo"}]}"#, is: 202)
     for path in ["activity", "report"] {

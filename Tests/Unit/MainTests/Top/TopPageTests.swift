@@ -13,7 +13,7 @@ import Testing
      "tasks":{"total":1000,"ok":500,"error":20,"cancelled":0,"unknown":0,"running":80,"queued":400},
      "waiting":{"capacity":10,"limit":390},"rate_per_s":12410.5,"rates":[0,0,50,50,100,100],
      "problems":[{"kind":"limit","tasks":390,"since":"…","ends_in_s":78,"batch":"b1","name":"prices",
-                  "key":"shop.example","rate_per_s":5}],
+                  "key":"shop.example","rate_per_s":5,"message":"390 tasks at the limit of shop.example, 5/s"}],
      "batches":{"count":2,"rows":[
        {"id":"b1","name":"prices","state":"running","total":900,"ok":400,"error":20,"running":80,"queued":400,
         "rate_per_s":12,"eta_s":40,"waiting_for":"limit","errors_top":"timeout at shop.example"},
@@ -38,6 +38,19 @@ import Testing
         "12,411/s  ▁▄█  in 5 minutes", "nodes: 2 alive, 1 dead (n2)", "",
       ])
     #expect(lines[7].hasPrefix("BATCH  NAME    STATE    DONE") && lines[8].contains("46%") && lines.count == 10)
+  }
+
+  @Test("an older coordinator's problem has its kind and fields, and many problems leave space for the rest")
+  func problems() throws {
+    let old = #"{"kind":"task_type","tasks":2,"since":"…","ends_in_s":null,"type":"render"}"#
+    let new = #"{"kind":"paused","tasks":1,"name":"orders","message":"queue orders is paused"}"#
+    let list = ([old] + Array(repeating: new, count: 9)).joined(separator: ",")
+    let picture = try Self.picture(Self.frame, #"{"problems":[\#(list)],"problems_omitted":90}"#)
+    #expect(
+      Array(TopPage(picture: picture).lines(height: 12).prefix(7)) == [
+        "● 100 things to look at, with 11 tasks  (c1)", "  2 tasks: task_type, type=render", "  queue orders is paused",
+        "  queue orders is paused", "  queue orders is paused", "  and 96 more; see `ignareo doctor`", "",
+      ])
   }
 
   @Test("nodes with a problem come first, then the busiest, and a low terminal gets fewer")

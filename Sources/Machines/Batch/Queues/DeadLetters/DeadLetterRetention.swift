@@ -53,6 +53,16 @@ package struct DeadLetterRetention: Sendable {
     count -= 1
   }
 
+  /// The used part of the nearer limit, and the queue that loses a log when it is reached. Nil without logs.
+  package var usage: (share: Double, queue: UUIDv7)? {
+    let share = max(Double(bytes) / Double(max(1, byteLimit)), Double(count) / Double(Self.mostLogs))
+    return largest.map { (share, $0.key) }
+  }
+
+  private var largest: (key: UUIDv7, value: Share)? {
+    shares.max { ($0.value.bytes, $0.key) < ($1.value.bytes, $1.key) }
+  }
+
   /// The log to drop next; the answer stays the same until it is removed. Beyond the limits, the queue with the most
   /// bytes loses its oldest, so that a flood of failures in one queue leaves the few of another alone.
   package func nextDrop(at now: Int64) -> (log: DeadLetterLogName, cause: Cause)? {
@@ -63,7 +73,6 @@ package struct DeadLetterRetention: Sendable {
       return (DeadLetterLogName(queue: queue, segment: share.logs[0].segment), .age)
     }
     guard count > Self.mostLogs || bytes > byteLimit else { return nil }
-    let largest = shares.max { ($0.value.bytes, $0.key) < ($1.value.bytes, $1.key) }
     guard let (queue, share) = largest, !spared.contains(queue) else { return nil }
     return (DeadLetterLogName(queue: queue, segment: share.logs[0].segment), .size)
   }

@@ -7,6 +7,7 @@ enum Deadlines {
     guard ledger.batches.isActive(batch), case let age = ledger.batches[batch].age(at: ledger.now),
       let parts = ledger.batches[batch].schedule[kind].fire(age: age, at: ledger.now)
     else { return }
+    if kind == .delay { for part in parts { ledger.batches[batch].waitingMark.delayEnded(part) } }
     if kind == .deadline { expire(parts, of: batch, &ledger) } else { requeue(parts, of: batch, &ledger) }
     ledger.arm(kind, of: batch, notBefore: ledger.now + .nanoseconds(1))
     ledger.endIfDone(batch)

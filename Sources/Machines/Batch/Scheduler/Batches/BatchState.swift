@@ -48,6 +48,7 @@ struct BatchState: Sendable {
   private var changedLimits: [TaskKey: TaskLimit] = [:]
 
   var schedule = BatchSchedule()
+  var waitingMark = WaitingMark()
   var stragglers = StragglerWatch()
   var losses = LossHistory()
   var denials = DenialStreak()

@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import HTTP
 import JSON
+import Loop
 import Messages
 import Net
 
@@ -51,7 +52,7 @@ struct QueueAddition: AdditionTarget {
     return queue.exceedsShare ? QueueProblem.unacknowledged(queue) : nil
   }
 
-  var heldBytes: Int { queue.unfinishedBytes + queue.chain.finished.pinnedBytes }
+  var heldBytes: Int { queue.heldBytes }
   var overQuota: Problem { QueueProblem.overQuota(queue) }
 
   func check(_ task: TaskSpec) throws(TaskSpecError) { try Self.check(type: task.type, hasOnce: task.once != nil) }
@@ -80,6 +81,7 @@ struct QueueAddition: AdditionTarget {
         guard let intake = segment.intake, let offer = offer.take() else { preconditionFailure("a closed segment") }
         intake.add(offer) { problem in
           if let problem { return completion(.failure(problem)) }
+          queue.backpressure.recordAcceptance(at: dispatcher.loop.now)
           if var addition {
             addition.receipt = intake.latestReceipt
             queue.keys.bind(addition, to: segment)
@@ -89,6 +91,11 @@ struct QueueAddition: AdditionTarget {
         }
       }
     }
+  }
+
+  func didRefuse(_ request: Footprint, with problem: Problem) {
+    guard problem.code == Problem.full.code || problem.code == JournalTrouble.full.code else { return }
+    queue.backpressure.recordRefusal(of: request, at: dispatcher.loop.now)
   }
 
   func release(key: ScopedKey) { queue.keys.release(key) }

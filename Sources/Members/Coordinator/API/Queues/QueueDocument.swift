@@ -27,6 +27,8 @@ struct QueueDocument {
   func write(into object: inout JSONWriter) {
     writeSummary(into: &object)
     queue.settings.write(into: &object)
+    object.member("oldest_task_s", queue.longestWait.inSeconds.rounded())
+    object.member("refusals", queue.backpressure.refusals)
     object.member("dead_letters", queue.deadLetterCount)
     if queue.deadLetters.dropped > 0 { object.member("dead_letters_dropped", queue.deadLetters.dropped) }
     object.array("segments") { array in
@@ -56,7 +58,7 @@ struct QueueDocument {
     BatchDocument.write(counts, into: &object)
     if !missingTypes.isEmpty { object.member("missing_task_types", missingTypes.sorted()) }
     object.member("bytes", finished.bytes + unfinishedBytes)
-    if queue.chain.holds { object.member("unacknowledged_bytes", finished.unacknowledgedBytes + unfinishedBytes) }
+    if queue.chain.holds { object.member("unacknowledged_bytes", queue.unacknowledgedBytes) }
     object.member("created_at", queue.membership.queue.time.rfc3339)
   }
 

@@ -15,7 +15,7 @@ final class DeadLetterStore {
   /// The segments whose logs have outlived them, and those whose queue is gone.
   private var erased: Set<UUIDv7> = []
   private var orphans: Set<UUIDv7> = []
-  private var retention: DeadLetterRetention
+  private(set) var retention: DeadLetterRetention
   /// Logs that nobody needs. They are deleted a bounded number at a time.
   private var garbage = FIFO<DeadLetterLog>()
   private var nextStep: LoopTimer?

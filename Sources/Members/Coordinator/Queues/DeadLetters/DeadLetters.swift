@@ -12,7 +12,8 @@ final class DeadLetters {
   let store: DeadLetterStore
   let copier: DeadLetterCopier
   /// How many were lost since this coordinator started.
-  var dropped = 0
+  private(set) var dropped = 0
+  private(set) var droppedAt: Instant?
   /// A retry or a discard is in progress.
   private(set) var isLocked = false
   var onRetrySettled: () -> Void = {}
@@ -35,6 +36,11 @@ final class DeadLetters {
   }
 
   var allowsRotation: Bool { unsettledRetries == 0 && (keys.isLoaded || !needsKeys) }
+
+  func recordDropped(_ count: Int) {
+    dropped += count
+    droppedAt = dispatcher.loop.now
+  }
 
   /// Including the failures that are not copied yet.
   func count(in chain: QueueChain) -> Int {

@@ -1,0 +1,53 @@
+import Batch
+import Clockwork
+import JSON
+import Messages
+
+/// The keys whose limits hold back the most tasks.
+///
+/// Guarded by: the loop's thread.
+struct LimitNotices {
+  /// There may be a million keys, so each look examines this many, and again those that were the worst.
+  private static let keysPerLook = 2_000
+  private static let listed = 3
+
+  private let dispatcher: Dispatcher
+  private var nextKey = 0
+  private var worstKeys: [TaskKey] = []
+
+  init(_ dispatcher: Dispatcher) { self.dispatcher = dispatcher }
+
+  mutating func all(at now: Instant) -> [ClusterProblem] {
+    let scheduler = dispatcher.machine.scheduler
+    let (keys, next) = scheduler.throttledKeys(from: nextKey, examining: Self.keysPerLook)
+    let again = worstKeys.filter { key in !keys.contains { $0.key == key } }.compactMap { scheduler.throttledKey($0) }
+    let worst = (keys + again).sorted { $0.tasks > $1.tasks }.prefix(Self.listed)
+    nextKey = next
+    worstKeys = worst.map(\.key)
+    dispatcher.keyNames.learn(worst.map { KeyNames.Example(key: $0.key, batch: $0.batch, index: $0.example) })
+    return worst.map { notice(of: $0, at: now) }
+  }
+
+  private func notice(of key: ThrottledKey, at now: Instant) -> ClusterProblem {
+    let name = dispatcher.keyNames[key.key]?.name
+    var notice = ClusterProblem(
+      .limit, .info, of: ClusterProblem.Subject(dispatcher.book[key.batch]), key: key.key, tasks: key.tasks,
+      message:
+        "\(key.tasks.counted("task")) at the limit of \(name ?? "their key"), \(key.limit.words(separator: ", "))"
+    ) {
+      $0.member("key", ifPresent: name)
+      key.limit.write(into: &$0)
+    }
+    notice.endsIn = end(of: key, at: now)
+    return notice
+  }
+
+  /// From its rate, and under a concurrency limit from the duration of its tasks.
+  private func end(of key: ThrottledKey, at now: Instant) -> Double? {
+    let byRate = key.limit.ratePerSecond.map { Double(key.tasks) / $0 }
+    guard let slots = key.limit.concurrency else { return byRate }
+    // The batch's other keys may have much quicker tasks.
+    let usual = dispatcher.keeper.keys.usualTime(of: key.key, at: now)
+    return usual.map { max(Double(key.tasks) * $0 / Double(slots), byRate ?? 0) }
+  }
+}

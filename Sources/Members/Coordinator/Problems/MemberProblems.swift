@@ -1,0 +1,142 @@
+import Batch
+import Clockwork
+import Gossip
+import JSON
+import Messages
+
+/// The problems of members: their states, their certificates, and a missing standby.
+struct MemberProblems {
+  private static let urgentExpiry = Duration.seconds(7 * 86_400)
+
+  /// With each one's `problem` in `/nodes`.
+  private var dead: [(name: String, problem: String?)] = []
+  private var suspects: [String] = []
+  private var faults: [(name: String, problem: NodeProblem)] = []
+  private var certificates: [ClusterProblem] = []
+  private var missingStandby: ClusterProblem?
+
+  init() {}
+
+  init(_ report: NodesReport, hasDatabase: Bool, at time: Timestamp) {
+    for member in report.members {
+      let problem = report.problem(of: member)
+      if let problem { faults.append((member.name, problem)) }
+      guard member.meta.role == .node else { continue }
+      let condition = report.condition(of: member)
+      if condition == .dead { dead.append((member.name, problem?.text)) }
+      if condition == .suspect { suspects.append(member.name) }
+    }
+    certificates = Self.certificates(of: report.members, at: time)
+    missingStandby = hasDatabase ? Self.missingStandby(in: report) : nil
+  }
+
+  /// - Parameter unreachable: the nodes that gossip, but do not respond over HTTP.
+  func all(with scheduler: borrowing Scheduler, unreachable: [(name: String, cause: String)]) -> [ClusterProblem] {
+    let inDoubt = scheduler.nodesInDoubt
+    let tasks = Dictionary(inDoubt.map { ($0.name, $0.tasks) }, uniquingKeysWith: +)
+    var named: Set<String> = []
+    var found = certificates + [missingStandby].compactMap(\.self)
+    // A member has one entry, for the first of these states that applies.
+    func add(_ name: String, _ state: NodeState, _ text: String? = nil) {
+      if named.insert(name).inserted { found.append(state.problem(of: name, text, tasks: tasks[name] ?? 0)) }
+    }
+    for node in dead { add(node.name, .dead, node.problem ?? "it stopped responding without leaving the cluster") }
+    for node in inDoubt { add(node.name, node.availability == .slow ? .slow : .suspect) }
+    for node in unreachable { add(node.name, .unreachable, node.cause) }
+    for node in scheduler.ejectedNodes { add(node.name, .ejected, node.cause) }
+    for node in scheduler.impairedNodes { add(node.name, .impaired, node.problem) }
+    for (name, problem) in faults { add(name, problem.severity == .error ? .impaired : .degraded, problem.text) }
+    for name in suspects { add(name, .suspect) }
+    return found
+  }
+
+  private static func missingStandby(in report: NodesReport) -> ClusterProblem? {
+    let others = report.members.filter { $0.meta.role == .coordinator && !$0.isSelf }
+    guard !others.contains(where: { $0.isListening && $0.meta.isStandby }),
+      let name = others.filter({ report.condition(of: $0) == .dead }).map(\.name).min()
+    else { return nil }
+    return ClusterProblem(
+      .noStandby, .warning, of: .member(name),
+      message: "coordinator \(name) is dead, and no standby could take over from the active one. Restart it, or start "
+        + "another coordinator with the same --journal")
+  }
+
+  /// The members share their CA, so only its earliest expiry is listed.
+  private static func certificates(of members: [ClusterMember], at time: Timestamp) -> [ClusterProblem] {
+    let due = members.filter(\.isListening).flatMap { member in
+      member.meta.expiries.filter { $0.isNear(at: time) }.map { (name: member.name, expiry: $0) }
+    }
+    let ca = due.filter { $0.expiry.kind == .ca }.min { ($0.expiry.time, $0.name) < ($1.expiry.time, $1.name) }
+    return (due.filter { $0.expiry.kind == .member } + [ca].compactMap(\.self)).map { name, expiry in
+      let left = time.duration(to: expiry.time)
+      let hasExpired = left <= .zero
+      let remedy =
+        expiry.kind == .ca
+        ? expiry.kind.remedy
+        : expiry.kind.remedy.replacing("NAME", with: name)
+          + ". For a wildcard certificate, issue its name, such as 'node-*'"
+      var problem = ClusterProblem(
+        hasExpired ? .expiredCertificate : .expiringCertificate, left < urgentExpiry ? .error : .warning,
+        of: .member(name), key: expiry.kind == .ca ? nil : name,
+        message: "the \(expiry.kind == .ca ? "CA certificate" : "certificate") of \(name) "
+          + "\(hasExpired ? "expired" : "expires") on \(expiry.time.rfc3339.prefix(10)); \(remedy)"
+      ) {
+        $0.member("certificate", expiry.kind.rawValue)
+        $0.member("expires_at", expiry.time.rfc3339)
+      }
+      problem.weight = -Int(expiry.time.milliseconds)
+      return problem
+    }
+  }
+}
+
+/// The `state` of a problem of the kind `node`.
+private enum NodeState: String {
+  case dead, unreachable, ejected, impaired, suspect, slow, degraded
+
+  /// - Parameter text: the evidence.
+  func problem(of name: String, _ text: String?, tasks: Int) -> ClusterProblem {
+    let (cause, severity) = classification
+    return ClusterProblem(
+      cause, severity, of: .member(name), key: name, tasks: tasks, message: message(name, text, tasks: tasks)
+    ) {
+      $0.member("state", rawValue)
+      $0.member("text", ifPresent: text.map(Redactor().text))
+    }
+  }
+
+  private var classification: (ProblemCause, ProblemSeverity) {
+    switch self {
+    case .dead: (.deadNode, .error)
+    case .unreachable: (.unreachableNode, .error)
+    case .ejected: (.ejectedNode, .error)
+    case .impaired: (.impairedNode, .error)
+    case .suspect: (.suspectNode, .warning)
+    case .slow: (.slowNode, .warning)
+    case .degraded: (.degradedNode, .warning)
+    }
+  }
+
+  /// Nil where the evidence includes it.
+  private var fix: String? {
+    switch self {
+    case .dead: "Check its log, and restart it. A dead node is listed for an hour"
+    case .ejected: "Check its DNS, routes and CA certificates"
+    case .suspect: "If it responds to no probe, it is declared dead; check its machine and network"
+    case .slow: "Its event loop lags; give it more CPU, or lower its --capacity"
+    case .unreachable, .impaired, .degraded: nil
+    }
+  }
+
+  private func message(_ name: String, _ text: String?, tasks: Int) -> String {
+    let finding =
+      if let text {
+        "node \(name) is \(rawValue): \(text)"
+      } else if tasks > 0 {
+        "\(tasks.counted("task")) on node \(name), which is \(rawValue)"
+      } else {
+        "node \(name) is \(rawValue)"
+      }
+    return [finding, fix].compactMap(\.self).joined(separator: ". ")
+  }
+}

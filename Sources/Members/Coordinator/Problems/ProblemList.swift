@@ -1,0 +1,83 @@
+import Clockwork
+
+/// The problems that last, from one look to the next: since when each does, how severe that makes it, and their order.
+///
+/// A pure machine: `ProblemWatch` feeds it.
+struct ProblemList {
+  struct Entry {
+    let problem: ClusterProblem
+    let since: Timestamp
+  }
+
+  private struct History {
+    let since: Instant
+    let time: Timestamp
+    var isLogged = false
+  }
+
+  /// The rest are logged by later looks.
+  static let loggedPerLook = 100
+
+  private var histories: [ClusterProblem.ID: History] = [:]
+  /// The worst first.
+  private(set) var entries: [Entry] = []
+
+  /// - Parameters:
+  ///   - found: all problems that exist now.
+  ///   - time: `now` on the wall clock.
+  /// - Returns: those whose beginning is to be logged.
+  mutating func update(_ found: [ClusterProblem], at now: Instant, _ time: Timestamp) -> [ClusterProblem] {
+    let earlier = exchange(&histories, with: Dictionary(minimumCapacity: found.count))
+    var lasting: [Entry] = []
+    var begun: [ClusterProblem] = []
+    for var problem in found {
+      var history = earlier[problem.id] ?? History(since: now, time: time)
+      defer { histories[problem.id] = history }
+      guard now - history.since >= problem.cause.patience else { continue }
+      let stalledSince = max(history.since, problem.progressAt ?? history.since)
+      if let escalation = problem.cause.escalation, now - stalledSince >= escalation { problem.severity = .error }
+      if !history.isLogged, begun.count < Self.loggedPerLook, problem.cause.isLogged {
+        history.isLogged = true
+        begun.append(problem)
+      }
+      lasting.append(Entry(problem: problem, since: history.time))
+    }
+    entries = Self.ranked(lasting)
+    return begun
+  }
+
+  /// The order of equals is stable from look to look, although they are found in that of a dictionary.
+  private static func ranked(_ entries: [Entry]) -> [Entry] {
+    let ranks = entries.enumerated().map { index, entry in
+      let problem = entry.problem
+      let rank = (problem.cause.rawValue, -problem.weight, entry.since, problem.id.hashValue)
+      return (severity: problem.severity, rank: rank, index: index)
+    }
+    return ranks.sorted { $0.severity == $1.severity ? $0.rank < $1.rank : $0.severity > $1.severity }
+      .map { entries[$0.index] }
+  }
+
+  /// The worst errors and warnings. Each cause gets an entry before any gets a second, even beyond `limit`, so that one
+  /// cannot hide the others.
+  func worst(_ limit: Int) -> (entries: [Entry], omitted: Int) {
+    let problems = entries.prefix { $0.problem.severity > .info }
+    var unlisted = Set(problems.lazy.map(\.problem.cause))
+    var spare = limit - unlisted.count
+    let listed = problems.filter { entry in
+      if unlisted.remove(entry.problem.cause) != nil { return true }
+      spare -= 1
+      return spare >= 0
+    }
+    return (listed, problems.count - listed.count)
+  }
+
+  /// The entries that only inform.
+  var notices: [Entry] { entries.filter { $0.problem.severity == .info } }
+
+  /// All problems of a severity, by kind. A kind that has none counts 0.
+  func counts(of severity: ProblemSeverity) -> [String: Int] {
+    let kinds = ProblemCause.allCases.filter { $0 != .limit }.map { ($0.kind, 0) }
+    let found = entries.lazy.filter { $0.problem.severity == severity }.map { ($0.problem.cause.kind, 1) }
+    return Dictionary(kinds + found, uniquingKeysWith: +)
+  }
+}

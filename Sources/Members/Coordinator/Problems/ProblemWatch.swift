@@ -1,0 +1,108 @@
+import Batch
+import Clockwork
+import Gossip
+import JSON
+import Loop
+import Messages
+import Net
+
+/// The cluster's one list of problems. `GET /problems`, the event stream, the metric and the log show its latest look.
+///
+/// Guarded by: the loop's thread.
+final class ProblemWatch {
+  private static let listed = 100
+  /// A frame of the event stream is sent each second, and a released `top` prints all of its problems.
+  private static let streamed = 10
+
+  private let dispatcher: Dispatcher
+  private let queues: QueueProblems
+  private var tasks: TaskProblems
+  private var limits: LimitNotices
+  private var members = MemberProblems()
+  private var list = ProblemList()
+  private var lookTimes = DurationHistogram()
+  /// Whether the journal is in PostgreSQL, where a standby can take over.
+  var hasDatabase = false
+
+  init(_ dispatcher: Dispatcher, _ registry: QueueRegistry, _ quota: AdditionQuota) {
+    self.dispatcher = dispatcher
+    queues = QueueProblems(registry, quota)
+    tasks = TaskProblems(dispatcher)
+    limits = LimitNotices(dispatcher)
+  }
+
+  /// Call it every few seconds, even without readers: only that shows how long a problem lasts.
+  ///
+  /// - Parameter makeReport: nil keeps the members as they were.
+  /// - Returns: the report that it made.
+  @discardableResult func look(at now: Instant, members makeReport: (() -> NodesReport)? = nil) -> NodesReport? {
+    let start = MonotonicClock.now
+    defer { lookTimes.record(MonotonicClock.now - start) }
+    let report = makeReport?()
+    if let report { members = MemberProblems(report, hasDatabase: hasDatabase, at: WallClock.now) }
+    let found = [
+      storage(), members.all(with: dispatcher.machine.scheduler, unreachable: dispatcher.findings.unreachable),
+      queues.all(at: now), tasks.all(at: now), limits.all(at: now),
+    ]
+    for problem in list.update(Array(found.joined()), at: now, WallClock.now) {
+      dispatcher.log.warning(
+        "problem", ["kind": problem.cause.kind, "subject": problem.subject.text, "message": problem.message])
+    }
+    return report
+  }
+
+  private func storage() -> [ClusterProblem] {
+    var found: [ClusterProblem] = []
+    if let cause = dispatcher.fullBecause ?? dispatcher.book.journal.engine.trouble?.text {
+      let text = Redactor().text(cause)
+      found.append(
+        ClusterProblem(
+          .journal, .error, of: .cluster, tasks: dispatcher.taskTotals.waiting,
+          message: "nothing new is sent: \(text). Batches continue by themselves when the journal can be written"
+        ) { $0.member("text", text) })
+    }
+    if case let usage = StorageUsage(dispatcher.book), usage.isFillingUp {
+      found.append(
+        ClusterProblem(
+          .storage, .warning, of: .cluster,
+          message: "running batches and pools use \(Int(usage.runningShare * 100))% of --keep. Close long-lived ones, "
+            + "or raise --keep", fields: usage.write))
+    }
+    return found
+  }
+
+  // MARK: The latest look
+
+  /// `GET /problems`.
+  var document: [UInt8] {
+    let (entries, omitted) = list.worst(Self.listed)
+    var writer = JSONWriter()
+    writer.object {
+      $0.array("problems") { write(entries, into: &$0) }
+      $0.member("omitted", omitted)
+    }
+    return writer.bytes
+  }
+
+  var summary: DashboardFrame.Problems {
+    let (entries, omitted) = list.worst(Self.streamed)
+    var writer = JSONWriter()
+    writer.array { write(entries + list.notices, into: &$0) }
+    return DashboardFrame.Problems(json: writer.bytes, omitted: omitted)
+  }
+
+  private func write(_ entries: [ProblemList.Entry], into array: inout JSONWriter) {
+    for entry in entries { entry.problem.write(since: entry.since, into: &array) }
+  }
+
+  func write(into metrics: inout MetricsWriter) {
+    metrics.gauge("ignareo_problems", "The problems of GET /problems, by kind and severity.") {
+      for severity in [ProblemSeverity.error, .warning] {
+        for (kind, count) in list.counts(of: severity).sorted(by: { $0.key < $1.key }) {
+          $0.sample(count, ["kind": kind, "severity": severity.name])
+        }
+      }
+    }
+    metrics.histogram("ignareo_look_duration_seconds", "Time to update the list of problems.") { $0.sample(lookTimes) }
+  }
+}

@@ -1,0 +1,86 @@
+import Batch
+import Clockwork
+import JSON
+
+/// The problems of queues: refused additions, pauses, and dead letters that are being lost.
+///
+/// Guarded by: the loop's thread.
+struct QueueProblems {
+  /// The `cause` of `queue_full`.
+  private enum Shortage: String { case unacknowledged, unfinished, segments, storage }
+
+  private static let deadLetterWarningShare = 0.8
+  private static let dropsRemembered = Duration.seconds(3_600)
+
+  private let registry: QueueRegistry
+  private let quota: AdditionQuota
+
+  init(_ registry: QueueRegistry, _ quota: AdditionQuota) {
+    self.registry = registry
+    self.quota = quota
+  }
+
+  func all(at now: Instant) -> [ClusterProblem] {
+    guard !registry.all.isEmpty else { return [] }
+    let isStorageFull = registry.dispatcher.book.isFull()
+    let usage = registry.deadLetters.retention.usage
+    var found: [ClusterProblem] = []
+    for queue in registry.all {
+      let subject = ClusterProblem.Subject.queue(queue.name, segment: queue.chain.segments.last?.id)
+      if let shortage = shortage(of: queue, at: now) ?? (isStorageFull ? .storage : nil) {
+        found.append(full(queue, subject, shortage))
+      }
+      if let pause = ClusterProblem(pauseOf: queue.unfinished, subject, registry.dispatcher) { found.append(pause) }
+      let share = usage?.queue == queue.membership.queue ? usage?.share : nil
+      if let loss = deadLetters(of: queue, subject, share: share ?? 0, at: now) { found.append(loss) }
+    }
+    return found
+  }
+
+  private func shortage(of queue: QueueRecord, at now: Instant) -> Shortage? {
+    if queue.exceedsShare {
+      return queue.chain.isPinned(unfinishedBytes: queue.unfinishedBytes) ? .unfinished : .unacknowledged
+    }
+    if queue.lacksSegment { return .segments }
+    return quota.admits(queue.backpressure.expectedRequest(at: now), heldBytes: queue.heldBytes) ? nil : .storage
+  }
+
+  private func full(_ queue: QueueRecord, _ subject: ClusterProblem.Subject, _ shortage: Shortage) -> ClusterProblem {
+    var problem = ClusterProblem(
+      .queueFull, .warning, of: subject, key: queue.membership.queue,
+      message: "queue \(queue.name) refuses additions: \(Self.explain(shortage, of: queue))"
+    ) { $0.member("cause", shortage.rawValue) }
+    problem.progressAt = queue.backpressure.acceptedAt
+    return problem
+  }
+
+  private static func explain(_ shortage: Shortage, of queue: QueueRecord) -> String {
+    switch shortage {
+    case .unacknowledged:
+      "its unacknowledged results exceed a quarter of --keep. Check its consumer, such as "
+        + "`ignareo queue \(queue.name) results --cursor FILE`, or raise --keep"
+    case .unfinished:
+      "its unfinished segments exceed a quarter of --keep. Let their tasks finish, or raise --keep; "
+        + QueueProblem.oldest(of: queue)
+    case .segments: "too many of its segments still have tasks. Let them finish; \(QueueProblem.oldest(of: queue))"
+    case .storage: "running batches, pools and queues fill the storage. Let some finish or cancel them, or raise --keep"
+    }
+  }
+
+  /// - Parameter share: the used part of the bound on all dead letters, for the queue that would lose some first.
+  private func deadLetters(of queue: QueueRecord, _ subject: ClusterProblem.Subject, share: Double, at now: Instant)
+    -> ClusterProblem?
+  {
+    let hasDropped = queue.deadLetters.droppedAt.map { now - $0 < Self.dropsRemembered } ?? false
+    guard hasDropped || share >= Self.deadLetterWarningShare else { return nil }
+    let (name, dropped) = (queue.name, queue.deadLetters.dropped)
+    let finding =
+      hasDropped
+      ? "queue \(name) has dropped dead letters within the last hour, \(dropped.grouped) since the coordinator started"
+      : "queue \(name) will soon drop dead letters: they use \(Int(min(1, share) * 100))% of their bound"
+    return ClusterProblem(
+      .deadLetters, .warning, of: subject, key: queue.membership.queue,
+      message: "\(finding). `ignareo queue \(name) errors` shows them; retry or discard them, or raise --keep"
+    ) { $0.member("dropped", ifPresent: hasDropped ? dropped : nil) }
+  }
+}

@@ -1,0 +1,51 @@
+import Batch
+import Clockwork
+import Net
+
+/// The metrics with the label `queue`. They come from counters, so a scrape reads no log.
+///
+/// Guarded by: the loop's thread.
+struct QueueMetrics {
+  private let queues: [QueueRecord]
+  private let dispatcher: Dispatcher
+
+  init(_ registry: QueueRegistry) {
+    queues = registry.sortedByName
+    dispatcher = registry.dispatcher
+  }
+
+  func write(into metrics: inout MetricsWriter) {
+    metrics.gauge("ignareo_queue_tasks", "Unfinished tasks, by queue and state.") {
+      for queue in queues {
+        let counts = queue.unfinished.reduce(into: TaskCounts()) { $0.add(dispatcher.progress(of: $1).counts) }
+        $0.sample(counts.waiting, ["queue": queue.name, "state": "queued"])
+        $0.sample(counts.running, ["queue": queue.name, "state": "running"])
+      }
+      if queues.isEmpty { $0.sample(0, [:]) }
+    }
+    metrics.gauge(
+      "ignareo_queue_oldest_task_seconds", "Age of the oldest task that waits for its first attempt and had no delay."
+    ) {
+      for queue in queues { $0.sample(queue.longestWait.inSeconds, ["queue": queue.name]) }
+      if queues.isEmpty { $0.sample(0, [:]) }
+    }
+    metrics.gauge("ignareo_queue_unacknowledged_bytes", "Size of the segments that a queue holds for its consumer.") {
+      sample(\.unacknowledgedBytes, into: &$0)
+    }
+    metrics.counter("ignareo_queue_refusals_total", "Additions that were refused for lack of space or segments.") {
+      sample(\.backpressure.refusals, into: &$0)
+    }
+    metrics.gauge("ignareo_queue_dead_letters", "Failed tasks that were neither retried nor discarded, by queue.") {
+      sample(\.deadLetterCount, into: &$0)
+    }
+    metrics.counter("ignareo_queue_dead_letters_dropped_total", "Dead letters that were lost, by queue.") {
+      sample(\.deadLetters.dropped, into: &$0)
+    }
+  }
+
+  private func sample(_ value: (QueueRecord) -> Int, into samples: inout MetricsWriter.Samples) {
+    for queue in queues { samples.sample(value(queue), ["queue": queue.name]) }
+    // A sum over no series would have no value.
+    if queues.isEmpty { samples.sample(0, [:]) }
+  }
+}

@@ -1,0 +1,100 @@
+// All queues by name, with the figures that show a stuck consumer or a backlog.
+import { mayChange } from "./access.js";
+import { ask, path } from "./api.js";
+import { button, form } from "./dialog.js";
+import { attribute, h, list, show, table, text } from "./dom.js";
+import { bytes, count, span } from "./format.js";
+import { pageSize, paging } from "./paging.js";
+import { problemList } from "./problems.js";
+import { t } from "./texts.js";
+
+const refreshPause = 2000;
+
+/** The texts of a queue's figures, by the name of their column. */
+export const queueFigures = queue => ({
+  queued: count(queue.queued),
+  running: count(queue.running),
+  oldest: queue.oldest_task_s ? span(queue.oldest_task_s) : "–",
+  unacknowledged: bytes(queue.unacknowledged_bytes),
+  refusals: count(queue.refusals),
+  dead: count(queue.dead_letters),
+});
+
+/** `problems` are the queue's own. */
+export function queueState(node, queue, problems) {
+  const full = problems.find(({ kind }) => kind === "queue_full");
+  const isStopped = problems.some(({ kind, severity }) => kind === "paused" && severity === "error");
+  const words = [full && "queue_full", queue.paused && (isStopped ? "queue_stopped" : "queue_paused")].filter(Boolean);
+  const isError = isStopped || full?.severity === "error";
+  node.className = "state " + (isError ? "error" : full ? "partial" : queue.paused ? "paused" : "running");
+  return text(node, words.length ? words.map(word => t(word)).join(", ") : t("queue_open"));
+}
+
+/** Pauses or resumes the queue that `update` was last given, and then calls `done`. */
+export function pauseButton(done, classes) {
+  let queue = null;
+  async function send(paused) {
+    await ask(path("queues", queue.name), { method: "PATCH", body: { paused } });
+    done();
+    return t(paused ? "is_paused" : "goes_on");
+  }
+  // Resuming after a doubt ends tasks as unknown.
+  const confirm = () => form({
+    title: t("resume_sure", queue), body: h("p", queue.stop_reason), action: t("resume"), isGrave: true,
+    send: () => send(false),
+  });
+  const node = button("", () => (queue.in_doubt ? confirm() : send(!queue.paused)), classes);
+  function update(latest) {
+    queue = latest;
+    show(text(node, t(queue.paused ? "resume" : "pause")), mayChange(queue));
+  }
+  return { node, update };
+}
+
+export function queues(context) {
+  const numbers = Object.keys(queueFigures({}));
+  const columns = { name: t("name"), ...Object.fromEntries(numbers.map(name => [name, t("column_" + name)])) };
+  const wide = ["running", "unacknowledged", "refusals", "actions"];
+  const { node, body, make } = table(t("queues"), { ...columns, actions: "" }, { numbers, wide });
+  const troubles = problemList();
+  const none = h("section.empty", { hidden: true }, h("h2", t("no_queues")), h("p", t("no_queues_how")),
+    h("div.command", h("pre", "ignareo queue orders create --hold")));
+
+  function begin() {
+    const row = make();
+    row.pause = pauseButton(() => pages.reload(), ".quiet");
+    row.parts.name.append(h("a"), " ", h("small"));
+    row.parts.actions.append(row.pause.node);
+    return row;
+  }
+
+  function fill({ parts, pause }, queue, problems) {
+    const [link, state] = parts.name.children;
+    attribute(text(link, queue.name), "href", path("queues", queue.name));
+    queueState(state, queue, problems.filter(problem => problem.queue === queue.name));
+    for (const [name, value] of Object.entries(queueFigures(queue))) text(parts[name], value);
+    parts.dead.classList.toggle("bad", queue.dead_letters > 0);
+    pause.update(queue);
+  }
+
+  const pages = paging(context, {}, async ({ cursor, signal }) => {
+    const query = new URLSearchParams({ limit: pageSize, ...(cursor && { after: cursor }) });
+    const [page, { problems }] =
+      await Promise.all([ask(`${path("queues")}?${query}`, { signal }), ask(path("problems"), { signal })]);
+    list(body, page.queues, queue => queue.name, begin, (row, queue) => fill(row, queue, problems));
+    troubles.update(problems.filter(problem => problem.queue).slice(0, 5));
+    const isEmpty = page.queues.length === 0 && !cursor;
+    show(none, isEmpty);
+    show(listed, !isEmpty);
+    return { next: page.next ?? null, note: () => t("n_queues", { n: count(page.queues.length) }) };
+  });
+  const listed = h("section.queues", pages.node, node);
+
+  const timer = setInterval(() => {
+    if (!document.hidden && !pages.isLoading()) pages.reload();
+  }, refreshPause);
+  context.atEnd(() => clearInterval(timer));
+  context.title(t("queues"));
+  pages.reload();
+  return h("div", h("section.head", h("h1", t("queues"))), troubles.node, none, listed);
+}

@@ -1,0 +1,11 @@
+extension Double {
+  /// With up to three decimals: `1,200`, `0.25`. A dash if it is too large or not a number.
+  package var toThousandths: String {
+    guard isFinite, magnitude < 1e12 else { return "-" }
+    let thousandths = Int((magnitude * 1000).rounded())
+    var fraction = String(String(1000 + thousandths % 1000).dropFirst())
+    while fraction.last == "0" { fraction.removeLast() }
+    let sign = self < 0 && thousandths > 0 ? "-" : ""
+    return sign + (thousandths / 1000).grouped + (fraction.isEmpty ? "" : "." + fraction)
+  }
+}

@@ -1,0 +1,20 @@
+import Clockwork
+
+extension TaskLimit {
+  /// Such as `5/s and 2 at once`, `auto, up to 500/min`, or `none`.
+  package func words(separator: String = " and ") -> String {
+    let bounds = [ratePerSecond.map(Self.words(rate:)), concurrency.map { "\($0.grouped) at once" }]
+    let words = bounds.compactMap(\.self).joined(separator: separator)
+    if isAuto { return words.isEmpty ? "auto" : "auto, up to \(words)" }
+    return words.isEmpty ? "none" : words
+  }
+
+  /// Uses the smallest unit in which three decimals are exact, so that `500/min` is shown as it was written.
+  private static func words(rate: Double) -> String {
+    for (unit, seconds) in [("s", 1.0), ("min", 60), ("h", 3_600)] {
+      let thousandths = rate * seconds * 1_000
+      if abs(thousandths - thousandths.rounded()) < 1e-6 { return "\((rate * seconds).toThousandths)/\(unit)" }
+    }
+    return "\(rate.toThousandths)/s"
+  }
+}

@@ -1,0 +1,140 @@
+"""`GET /problems`, and the log, metrics, `doctor` and `top` that show the same list."""
+
+import json
+import pathlib
+import re
+
+from harness import Site, ignareo, until
+from test_full_store import post, status
+from test_queues import ECHO, FLAGS, LARGE, LATE, Queue
+from test_retention import submit
+
+RENDER = {"task": "render"}
+
+
+def problems(main, kind=None):
+    return [each for each in status(main, "/problems")["problems"] if kind in (None, each["kind"])]
+
+
+def wait_for(main, kind):
+    until(lambda: problems(main, kind))
+    return problems(main, kind)
+
+
+def metric(main, series):
+    return float(re.search(f"^{re.escape(series)} (.*)", main.call("/metrics")[1], re.MULTILINE)[1])
+
+
+def logged(kind):
+    return re.findall(f" problem kind={kind} subject=(\\S+)", pathlib.Path("log").read_text())
+
+
+def fill(queue):
+    """Adds results that nobody acknowledges, until an addition is refused."""
+    while post(queue.main, f"{queue.path}/tasks", [LARGE])[0] == 202:
+        queue.read(1)
+
+
+def test_a_queue_without_its_consumer_is_named_everywhere(cluster):
+    main = cluster(coordinator_flags=FLAGS)
+    queue, _ = Queue(main, "invoices", hold=True), Queue(main, "healthy", hold=True)
+    fill(queue)
+    [problem] = wait_for(main, "queue_full")
+    assert (problem["subject"], problem["severity"], problem["cause"]) == ("invoices", "warning", "unacknowledged")
+    assert "ignareo queue invoices results --cursor" in problem["message"]
+    assert metric(main, 'ignareo_problems{kind="queue_full",severity="warning"}') == 1
+    assert metric(main, 'ignareo_queue_refusals_total{queue="invoices"}') == 1
+    assert metric(main, 'ignareo_queue_refusals_total{queue="healthy"}') == 0
+    assert metric(main, 'ignareo_queue_unacknowledged_bytes{queue="invoices"}') > 250_000
+
+    assert problem["message"] in ignareo("top", "--coordinator", main.url).stdout
+    doctor = json.loads(ignareo("doctor", "--json", "--coordinator", main.url).stdout)
+    [check] = [check for check in doctor["checks"] if check["name"] == "problem"]
+    assert (check["ok"], check["way_out"]) == (True, problem["message"])
+
+    queue.settle()
+    queue.page()
+    queue.acknowledge()
+    until(lambda: not problems(main))
+    assert logged("queue_full") == ["invoices"]
+
+
+def test_a_queue_is_full_for_a_request_that_the_storage_cannot_take(cluster):
+    main = cluster(nodes=0, coordinator_flags=FLAGS)
+    queue = Queue(main)
+    while post(main, f"{queue.path}/tasks", [{**RENDER, "args": "x" * 100_000}])[0] == 202:
+        pass
+    assert wait_for(main, "queue_full")[0]["cause"] == "storage"
+    queue.add(RENDER)
+    until(lambda: not problems(main, "queue_full"))
+
+
+def test_a_pause_is_an_error_only_if_the_coordinator_made_it_even_after_a_restart(cluster):
+    main = cluster()
+    by_hand, idle = Queue(main, "by-hand"), Queue(main, "idle")
+    by_hand.add(LATE)
+    for queue in (by_hand, idle):
+        queue.change(paused=True)
+    by_hand.add(ECHO, ECHO)
+    assert len(by_hand.segments("running")) == 2
+    batch = submit(main, LATE)
+    assert main.call(batch, {"paused": True}, method="PATCH")[0] == 200
+    denied = Queue(main, "denied", stop_after=2)
+    url = Site(lambda _: 403).url
+    task = {"task": "http", "args": {"url": f"{url}/?token=hunter22"}, "key": "@host", "limit": {"concurrency": 1}}
+    denied.add(*[task] * 20)
+
+    def pauses():
+        return {each["subject"]: each["severity"] for each in problems(main, "paused")}
+
+    expected = {"denied": "error", "by-hand": "warning", batch.removeprefix("/batches/"): "warning"}
+    until(lambda: pauses() == expected)
+    assert sorted(logged("paused")) == sorted(expected)
+    main.restart_coordinator()
+    until(lambda: pauses() == expected)
+    worst, *others = problems(main, "paused")
+    assert "403" in worst["message"]
+    assert "hunter22" not in main.call("/problems")[1]
+    assert [each["tasks"] for each in others] == [3, 1]
+
+
+def test_the_list_is_cut_without_losing_a_kind_and_doctor_still_passes(cluster):
+    main = cluster()
+    for number in range(120):
+        submit(main, {"task": f"render-{number}"})
+    paused = submit(main, LATE)
+    main.call(paused, {"paused": True}, method="PATCH")
+    wait_for(main, "paused")
+    listed = status(main, "/problems")
+    assert [each["kind"] for each in listed["problems"]] == ["task_type"] * 99 + ["paused"]
+    assert listed["omitted"] == 21
+    assert metric(main, 'ignareo_problems{kind="task_type",severity="error"}') == 120
+    checks = json.loads(ignareo("doctor", "--json", "--coordinator", main.url).stdout)["checks"]
+    assert [check["ok"] for check in checks if check["name"] == "problem"] == [True] * 101
+
+
+def test_failures_of_a_queue_stop_being_a_problem_when_they_are_discarded(cluster):
+    main = cluster()
+    queue = Queue(main)
+    queue.add(*[ECHO] * 200)
+    queue.read(200)
+    queue.add({"task": "fail", "args": {"code": "assertion"}})
+    assert wait_for(main, "failed")[0]["subject"] == "q"
+    assert main.call(f"{queue.path}/errors", method="DELETE")[0] == 200
+    until(lambda: not problems(main))
+
+
+def test_the_oldest_task_of_a_queue_ages_also_while_no_node_has_answered_a_restart(cluster):
+    main = cluster(nodes=0)
+    queue = Queue(main)
+    oldest = 'ignareo_queue_oldest_task_seconds{queue="q"}'
+    queue.add(LATE)
+    assert metric(main, oldest) == 0
+    queue.add({"task": "sleep", "args": {"seconds": 600}})
+    until(lambda: metric(main, oldest) > 1)
+    main.restart_coordinator()
+    assert metric(main, oldest) > 1
+    assert metric(main, 'ignareo_queue_tasks{queue="q",state="queued"}') == 2
+    main.member("node", "--join", main.gossip)
+    until(lambda: metric(main, 'ignareo_queue_tasks{queue="q",state="running"}') == 1)
+    assert metric(main, oldest) == 0
