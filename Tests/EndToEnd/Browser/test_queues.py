@@ -33,7 +33,7 @@ def test_a_full_queue_is_the_headline_and_leads_to_its_figures(incident):
     page.open("/")
     page.sees("h1", "Queue invoices refuses new tasks")
     assert page.count(".sign.good") == 0
-    page.sees(".problems code", "ignareo queue invoices results")
+    page.sees(".problems", "Restart its consumer")
     page.click(".problems a", "Queue invoices")
     page.sees(".head .state", "full")
     page.sees(".figures", "Refusals\n1")
@@ -48,7 +48,7 @@ def test_the_incident_is_described_in_chinese(incident):
     try:
         page.open("/")
         page.sees("h1", "队列 invoices 拒绝新任务")
-        page.sees(".problems", "请检查其消费者")
+        page.sees(".problems", "请重启其消费者")
     finally:
         page.driver.execute_cdp_cmd("Page.removeScriptToEvaluateOnNewDocument", added)
 
@@ -82,7 +82,7 @@ def test_lists_of_batches_omit_segments_but_links_reach_them(solo):
         page.until(lambda: page.column("td.name a") == ["plain"])
         page.sees(".heading", "1 of 1")
     assert len(api.ask("/batches")["batches"]) == 26
-    page.click(".problems a", "Batch q")
+    page.click(".problems a", "Segment of q")
     page.sees(".reasons", "render")
     assert page.driver.current_url.rpartition("/")[2] in segments
     page.click(".about a", "q")

@@ -3,6 +3,7 @@
 import json
 import pathlib
 import re
+import shutil
 
 from harness import Site, ignareo, until
 from test_full_store import post, status
@@ -41,7 +42,7 @@ def test_a_queue_without_its_consumer_is_named_everywhere(cluster):
     fill(queue)
     [problem] = wait_for(main, "queue_full")
     assert (problem["subject"], problem["severity"], problem["cause"]) == ("invoices", "warning", "unacknowledged")
-    assert "ignareo queue invoices results --cursor" in problem["message"]
+    assert "Restart its consumer" in problem["message"]
     assert metric(main, 'ignareo_problems{kind="queue_full",severity="warning"}') == 1
     assert metric(main, 'ignareo_queue_refusals_total{queue="invoices"}') == 1
     assert metric(main, 'ignareo_queue_refusals_total{queue="healthy"}') == 0
@@ -80,8 +81,9 @@ def test_a_pause_is_an_error_only_if_the_coordinator_made_it_even_after_a_restar
     batch = submit(main, LATE)
     assert main.call(batch, {"paused": True}, method="PATCH")[0] == 200
     denied = Queue(main, "denied", stop_after=2)
-    url = Site(lambda _: 403).url
-    task = {"task": "http", "args": {"url": f"{url}/?token=hunter22"}, "key": "@host", "limit": {"concurrency": 1}}
+    url = Site(lambda request: (403, f"not {request.headers['x-api-key']}")).url
+    args = {"url": f"{url}/?token=hunter22", "headers": {"X-Api-Key": "hunter33"}}
+    task = {"task": "http", "args": args, "key": "@host", "limit": {"concurrency": 1}}
     denied.add(*[task] * 20)
 
     def pauses():
@@ -94,7 +96,7 @@ def test_a_pause_is_an_error_only_if_the_coordinator_made_it_even_after_a_restar
     until(lambda: pauses() == expected)
     worst, *others = problems(main, "paused")
     assert "403" in worst["message"]
-    assert "hunter22" not in main.call("/problems")[1]
+    assert "hunter" not in main.call("/problems")[1]
     assert [each["tasks"] for each in others] == [3, 1]
 
 
@@ -116,12 +118,26 @@ def test_the_list_is_cut_without_losing_a_kind_and_doctor_still_passes(cluster):
 def test_failures_of_a_queue_stop_being_a_problem_when_they_are_discarded(cluster):
     main = cluster()
     queue = Queue(main)
-    queue.add(*[ECHO] * 200)
-    queue.read(200)
-    queue.add({"task": "fail", "args": {"code": "assertion"}})
-    assert wait_for(main, "failed")[0]["subject"] == "q"
-    assert main.call(f"{queue.path}/errors", method="DELETE")[0] == 200
-    until(lambda: not problems(main))
+    queue.add(*[ECHO] * 400)
+    queue.read(400)
+    for _ in range(2):
+        queue.add({"task": "fail", "args": {"code": "assertion"}})
+        [failed] = wait_for(main, "failed")
+        assert (failed["subject"], failed["tasks"]) == ("q", 1)
+        assert main.call(f"{queue.path}/errors", method="DELETE")[0] == 200
+        until(lambda: not problems(main))
+
+
+def test_the_suggested_command_resumes_a_queue_that_has_lost_its_secrets(cluster):
+    main = cluster(nodes=0)
+    Queue(main, secrets={"KEY": "first-value"}).add(LATE)
+    shutil.rmtree("data/secrets")
+    main.restart_coordinator()
+    [pause] = wait_for(main, "paused")
+    _, *words = pause["message"].split("`")[1].split()
+    done = ignareo(*words, "--coordinator", main.url, env={"KEY": "second-value"})
+    assert (pause["severity"], done.returncode) == ("error", 0), done.stderr
+    until(lambda: not problems(main, "paused"))
 
 
 def test_the_oldest_task_of_a_queue_ages_also_while_no_node_has_answered_a_restart(cluster):

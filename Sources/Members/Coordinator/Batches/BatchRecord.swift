@@ -173,11 +173,6 @@ final class BatchRecord {
     failing.groups(at: now, isBackingOff: ["backoff", "host_down"].contains { progress.waiting.byName[$0] != nil })
   }
 
-  /// The largest group of its failed tasks, or of its recent failed attempts.
-  func commonestFailure(_ progress: BatchProgress, at now: Instant) -> ErrorGroups.Group? {
-    [errors, failingAttempts(progress, at: now)].compactMap { $0?.largest }.max { $0.count < $1.count }
-  }
-
   func note(_ pause: KeyPause) {
     let until = timestamp(of: pause.until)
     if let key = pause.key { pauses.add(key, until: until, interval: pause.interval) }

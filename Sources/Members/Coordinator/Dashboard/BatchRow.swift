@@ -28,7 +28,8 @@ enum BatchRow {
       $0.key("eta_s")
       if let left = pace.left { $0.double(left) } else { $0.null() }
       $0.member("waiting_for", ifPresent: progress.waitingFor?.name)
-      $0.member("errors_top", ifPresent: batch.commonestFailure(progress, at: dispatcher.loop.now).map(text))
+      let causes = [batch.errors, batch.failingAttempts(progress, at: dispatcher.loop.now)].compactMap { $0?.largest }
+      $0.member("errors_top", ifPresent: causes.max { $0.count < $1.count }.map(text))
     }
     return (batch.id, ToldRows.Row(state: batch.outcome == nil ? 0 : 1, json: writer.bytes))
   }

@@ -1,28 +1,51 @@
 import Batch
 import Clockwork
 
-/// The last minute's failures by code and HTTP status. Its size does not depend on the number of hosts.
+/// The last minute's failures by code and HTTP status. Its size does not depend on the number of hosts or batches.
 struct FailureRates {
-  private static let mostCauses = 200
-  private static let sweepEvery: Duration = .seconds(5)
+  struct Rate {
+    /// It names a host only if most of the failures occurred there.
+    let source: ErrorSource
+    let count: Int
+    /// Nil unless one batch or queue had most of them.
+    let batch: BatchLabel?
+  }
 
-  /// A count, with a Boyer-Moore majority vote on the host.
-  private struct Votes {
-    var count = 0
-    var host: String?
+  /// A Boyer-Moore majority vote.
+  private struct Vote<Key: Equatable, Value> {
+    var key: Key?
+    var value: Value?
     var lead = 0
 
-    mutating func add(_ other: Votes) {
-      count += other.count
-      lead += other.host == host ? other.lead : -other.lead
-      if lead < 0 { (host, lead) = (other.host, -lead) }
+    mutating func add(_ later: Vote) {
+      let agrees = later.key == key
+      lead += agrees ? later.lead : -later.lead
+      guard lead < 0 || agrees && later.lead > 0 else { return }
+      self = Vote(key: later.key, value: later.value, lead: abs(lead))
+    }
+
+    func winner(of count: Int) -> Value? { lead * 2 > count ? value : nil }
+  }
+
+  private struct Votes {
+    var count = 0
+    var host = Vote<String, String>()
+    var batch = Vote<UUIDv7, BatchLabel>()
+
+    mutating func add(_ later: Votes) {
+      count += later.count
+      host.add(later.host)
+      batch.add(later.batch)
     }
   }
+
+  private static let mostCauses = 200
+  private static let sweepEvery: Duration = .seconds(5)
 
   private var causes: [ErrorSource: RecentSlots<Votes>] = [:]
   private var sweptAt = Instant.zero
 
-  mutating func note(_ source: ErrorSource, at now: Instant) {
+  mutating func note(_ source: ErrorSource, of batch: BatchLabel?, at now: Instant) {
     let cause = source.withoutHost
     if causes[cause] == nil {
       if causes.count >= Self.mostCauses, now - sweptAt >= Self.sweepEvery {
@@ -32,16 +55,18 @@ struct FailureRates {
       guard causes.count < Self.mostCauses else { return }
       causes[cause] = RecentSlots(12, of: Votes())
     }
-    causes[cause]?.update(at: now) { $0.add(Votes(count: 1, host: source.host, lead: 1)) }
+    let votes = Votes(
+      count: 1, host: Vote(key: source.host, value: source.host, lead: 1),
+      batch: Vote(key: batch?.owner, value: batch, lead: 1))
+    causes[cause]?.update(at: now) { $0.add(votes) }
   }
 
-  /// A source names a host only if most of its failures occurred there.
-  func sources(moreFrequentThan threshold: Int, at now: Instant) -> [(source: ErrorSource, count: Int)] {
+  func sources(moreFrequentThan threshold: Int, at now: Instant) -> [Rate] {
     causes.compactMap { cause, slots in
       let votes = Self.sum(slots, at: now)
       guard votes.count > threshold else { return nil }
-      let host = votes.lead * 2 > votes.count ? votes.host : nil
-      return (ErrorSource(code: cause.code, host: host, httpStatus: cause.httpStatus), votes.count)
+      let source = ErrorSource(code: cause.code, host: votes.host.winner(of: votes.count), httpStatus: cause.httpStatus)
+      return Rate(source: source, count: votes.count, batch: votes.batch.winner(of: votes.count))
     }
   }
 

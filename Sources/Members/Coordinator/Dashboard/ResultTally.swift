@@ -4,10 +4,14 @@ import Net
 
 /// Results of all batches over the last minutes, counted as they come: whoever looks at the cluster reads no task.
 struct ResultTally {
+  private static let failedBatchesKept = 1_000
+
   private var meter: RateMeter
   /// For five minutes, and for the slot that is being filled.
   private var results = RecentSlots(61, of: 0)
   private var ended = RecentSlots(60, of: TaskCounts())
+  /// The last batches that ended with failures, the oldest first.
+  private var failedBatches = FIFO<(batch: BatchLabel, counts: TaskCounts, at: Instant)>()
   private var failures = FailureRates()
   private var retries = FailureRates()
   /// Since this coordinator began.
@@ -27,12 +31,20 @@ struct ResultTally {
   }
 
   /// A batch has ended with these.
-  mutating func noteEnd(_ counts: TaskCounts, at now: Instant) { ended.update(at: now) { $0.add(counts) } }
+  mutating func noteEnd(of batch: BatchLabel, _ counts: TaskCounts, at now: Instant) {
+    ended.update(at: now) { $0.add(counts) }
+    if counts.failures > 0 { failedBatches.append((batch, counts, now)) }
+    if failedBatches.count > Self.failedBatchesKept { _ = failedBatches.popFirst() }
+  }
 
-  mutating func note(_ source: ErrorSource, at now: Instant) { failures.note(source, at: now) }
+  mutating func note(_ source: ErrorSource, of batch: BatchLabel? = nil, at now: Instant) {
+    failures.note(source, of: batch, at: now)
+  }
 
   /// An attempt has failed, and its task is retried.
-  mutating func noteRetry(_ source: ErrorSource, at now: Instant) { retries.note(source, at: now) }
+  mutating func noteRetry(_ source: ErrorSource, of batch: BatchLabel, at now: Instant) {
+    retries.note(source, of: batch, at: now)
+  }
 
   /// How long each of them waited for its last attempt.
   mutating func noteWaits(of ends: [TaskEnd]) {
@@ -59,13 +71,18 @@ struct ResultTally {
     ended.list(at: now).reduce(into: TaskCounts()) { $0.add($1) }
   }
 
+  /// Those of them that have failures.
+  func failedLately(at now: Instant) -> [(batch: BatchLabel, counts: TaskCounts)] {
+    failedBatches.filter { now - $0.at < .seconds(300) }.map { ($0.batch, $0.counts) }
+  }
+
   /// Failures of the last minute whose source gave more than a hundredth of all results in it.
-  func frequentFailures(at now: Instant) -> [(source: ErrorSource, count: Int)] {
+  func frequentFailures(at now: Instant) -> [FailureRates.Rate] {
     failures.sources(moreFrequentThan: resultsOfLastMinute(at: now) / 100, at: now)
   }
 
   /// Causes of more than one retry per ten results. Fewer retries are routine.
-  func frequentRetries(at now: Instant) -> [(source: ErrorSource, count: Int)] {
+  func frequentRetries(at now: Instant) -> [FailureRates.Rate] {
     retries.sources(moreFrequentThan: resultsOfLastMinute(at: now) / 10, at: now)
   }
 

@@ -84,6 +84,16 @@ extension Dispatcher {
     return progress
   }
 
+  /// All running batches, at a fraction of the cost of their `progress`.
+  var loads: [(batch: BatchRecord, load: BatchLoad)] {
+    let known = machine.scheduler.loads
+    return book.running.map { batch in
+      var load = known[batch.id] ?? BatchLoad(counts: batch.last.counts, isCancelled: batch.last.isCancelled)
+      load.counts.hide(batch.unseen)
+      return (batch, load)
+    }
+  }
+
   /// How long the batch's oldest task has waited for its first attempt. Tasks with a delay do not count.
   func longestWait(in batch: BatchRecord) -> Duration {
     query { $0.oldestWaiting(in: batch.id) }.map { max(.zero, loop.now - $0) } ?? .zero

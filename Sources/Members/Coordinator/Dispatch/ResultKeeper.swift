@@ -71,7 +71,7 @@ final class ResultKeeper {
   func note(_ failed: FailedAttempt, toldBy shard: UUIDv7?, of batch: BatchRecord) {
     let source = batch.note(failed, toldBy: shard)
     keys.note(failed, source)
-    tally.noteRetry(source, at: loop.now)
+    tally.noteRetry(source, of: BatchLabel(batch), at: loop.now)
   }
 
   /// A reader has stopped following the batch.
@@ -134,7 +134,7 @@ final class ResultKeeper {
     tally.noteWaits(of: group.ends)
     keys.note(group.ends, at: now)
     batch.note(group.ends, group.counts, at: now) { end, source in
-      tally.note(source, at: now)
+      tally.note(source, of: BatchLabel(batch), at: now)
       if end.attempts > 0, let key = end.target.subject { keys.noteFailure(at: key, status: source.httpStatus, now) }
     }
   }
@@ -161,7 +161,7 @@ final class ResultKeeper {
     batch.finish(outcome.progress, at: outcome.finishedAt, worked: outcome.workedAt, growth: outcome.growth)
     onEnded(batch)
     let counts = outcome.progress.counts
-    tally.noteEnd(counts, at: loop.now)
+    tally.noteEnd(of: BatchLabel(batch), counts, at: loop.now)
     log.info(
       "batch_ended",
       [

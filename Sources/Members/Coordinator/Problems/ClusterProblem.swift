@@ -8,7 +8,8 @@ struct ClusterProblem {
   /// Stays the same while the problem lasts, whatever its figures do.
   struct ID: Hashable {
     let cause: ProblemCause
-    fileprivate let key: AnyHashable
+    /// A hash, which compares much faster than an `AnyHashable`. It differs between processes.
+    let key: Int
   }
 
   enum Subject {
@@ -19,7 +20,7 @@ struct ClusterProblem {
     case queue(String, segment: UUIDv7?)
 
     /// The cluster if there is no such batch.
-    init(_ batch: BatchRecord?) { self = batch.map { .batch(BatchLabel($0)) } ?? .cluster }
+    init(_ batch: BatchLabel?) { self = batch.map { .batch($0) } ?? .cluster }
 
     var text: String {
       switch self {
@@ -52,7 +53,7 @@ struct ClusterProblem {
     _ cause: ProblemCause, _ severity: ProblemSeverity, of subject: Subject, key: some Hashable = 0, tasks: Int = 0,
     message: @autoclosure @escaping () -> String, fields: @escaping (inout JSONWriter) -> Void = { _ in }
   ) {
-    id = ID(cause: cause, key: key)
+    id = ID(cause: cause, key: key.hashValue)
     self.severity = severity
     self.subject = subject
     self.tasks = tasks
@@ -94,19 +95,5 @@ struct ClusterProblem {
       object.member("name", name)
       object.member("queue", name)
     }
-  }
-}
-
-/// How a problem names a batch.
-struct BatchLabel {
-  let id: UUIDv7
-  let name: String?
-  /// Of a segment.
-  let queue: String?
-
-  init(_ batch: BatchRecord) {
-    id = batch.id
-    name = batch.name
-    queue = batch.manifest.queue?.name
   }
 }

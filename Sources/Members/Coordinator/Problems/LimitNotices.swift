@@ -31,7 +31,8 @@ struct LimitNotices {
   private func notice(of key: ThrottledKey, at now: Instant) -> ClusterProblem {
     let name = dispatcher.keyNames[key.key]?.name
     var notice = ClusterProblem(
-      .limit, .info, of: ClusterProblem.Subject(dispatcher.book[key.batch]), key: key.key, tasks: key.tasks,
+      .limit, .info, of: ClusterProblem.Subject(dispatcher.book[key.batch].map(BatchLabel.init)), key: key.key,
+      tasks: key.tasks,
       message:
         "\(key.tasks.counted("task")) at the limit of \(name ?? "their key"), \(key.limit.words(separator: ", "))"
     ) {

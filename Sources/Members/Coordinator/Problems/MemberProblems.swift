@@ -18,15 +18,19 @@ struct MemberProblems {
   init() {}
 
   init(_ report: NodesReport, hasDatabase: Bool, at time: Timestamp) {
+    var expiring: [(name: String, expiry: CertificateExpiry)] = []
     for member in report.members {
       let problem = report.problem(of: member)
-      if let problem { faults.append((member.name, problem)) }
+      // The scheduler and the polls report the other errors. A silent node may be dead, and not yet declared so.
+      if let problem, problem.severity == .warning || member.problem != nil { faults.append((member.name, problem)) }
+      for expiry in member.meta.expiries where member.isListening && expiry.isNear(at: time) {
+        expiring.append((member.name, expiry))
+      }
       guard member.meta.role == .node else { continue }
-      let condition = report.condition(of: member)
-      if condition == .dead { dead.append((member.name, problem?.text)) }
-      if condition == .suspect { suspects.append(member.name) }
+      if member.isDead { dead.append((member.name, problem?.text)) }
+      if member.isSuspect { suspects.append(member.name) }
     }
-    certificates = Self.certificates(of: report.members, at: time)
+    certificates = Self.certificates(expiring, at: time)
     missingStandby = hasDatabase ? Self.missingStandby(in: report) : nil
   }
 
@@ -53,7 +57,7 @@ struct MemberProblems {
   private static func missingStandby(in report: NodesReport) -> ClusterProblem? {
     let others = report.members.filter { $0.meta.role == .coordinator && !$0.isSelf }
     guard !others.contains(where: { $0.isListening && $0.meta.isStandby }),
-      let name = others.filter({ report.condition(of: $0) == .dead }).map(\.name).min()
+      let name = others.filter(\.isDead).map(\.name).min()
     else { return nil }
     return ClusterProblem(
       .noStandby, .warning, of: .member(name),
@@ -62,10 +66,9 @@ struct MemberProblems {
   }
 
   /// The members share their CA, so only its earliest expiry is listed.
-  private static func certificates(of members: [ClusterMember], at time: Timestamp) -> [ClusterProblem] {
-    let due = members.filter(\.isListening).flatMap { member in
-      member.meta.expiries.filter { $0.isNear(at: time) }.map { (name: member.name, expiry: $0) }
-    }
+  private static func certificates(_ due: [(name: String, expiry: CertificateExpiry)], at time: Timestamp)
+    -> [ClusterProblem]
+  {
     let ca = due.filter { $0.expiry.kind == .ca }.min { ($0.expiry.time, $0.name) < ($1.expiry.time, $1.name) }
     return (due.filter { $0.expiry.kind == .member } + [ca].compactMap(\.self)).map { name, expiry in
       let left = time.duration(to: expiry.time)

@@ -50,7 +50,7 @@ struct ProblemList {
   private static func ranked(_ entries: [Entry]) -> [Entry] {
     let ranks = entries.enumerated().map { index, entry in
       let problem = entry.problem
-      let rank = (problem.cause.rawValue, -problem.weight, entry.since, problem.id.hashValue)
+      let rank = (problem.cause.rawValue, -problem.weight, entry.since, problem.id.key)
       return (severity: problem.severity, rank: rank, index: index)
     }
     return ranks.sorted { $0.severity == $1.severity ? $0.rank < $1.rank : $0.severity > $1.severity }

@@ -2,7 +2,7 @@ import Batch
 import Clockwork
 import JSON
 
-/// The problems of queues: refused additions, pauses, and dead letters that are being lost.
+/// The problems of queues: refused additions, and dead letters that are being lost.
 ///
 /// Guarded by: the loop's thread.
 struct QueueProblems {
@@ -30,7 +30,6 @@ struct QueueProblems {
       if let shortage = shortage(of: queue, at: now) ?? (isStorageFull ? .storage : nil) {
         found.append(full(queue, subject, shortage))
       }
-      if let pause = ClusterProblem(pauseOf: queue.unfinished, subject, registry.dispatcher) { found.append(pause) }
       let share = usage?.queue == queue.membership.queue ? usage?.share : nil
       if let loss = deadLetters(of: queue, subject, share: share ?? 0, at: now) { found.append(loss) }
     }
@@ -57,8 +56,7 @@ struct QueueProblems {
   private static func explain(_ shortage: Shortage, of queue: QueueRecord) -> String {
     switch shortage {
     case .unacknowledged:
-      "its unacknowledged results exceed a quarter of --keep. Check its consumer, such as "
-        + "`ignareo queue \(queue.name) results --cursor FILE`, or raise --keep"
+      "its unacknowledged results exceed a quarter of --keep. Restart its consumer, or raise --keep"
     case .unfinished:
       "its unfinished segments exceed a quarter of --keep. Let their tasks finish, or raise --keep; "
         + QueueProblem.oldest(of: queue)

@@ -9,19 +9,12 @@ import Messages
 struct TaskProblems {
   /// Tasks with one status, and the batch that has most of them.
   private struct Outcomes {
-    private(set) var tasks: Int
-    private(set) var batch: BatchRecord?
-    private var tasksOfBatch = 0
+    private(set) var tasks = 0
+    private(set) var worst: (batch: BatchLabel, tasks: Int)?
 
-    init(tasks: Int) { self.tasks = tasks }
-
-    mutating func add(_ count: Int, of batch: BatchRecord) {
+    mutating func add(_ count: Int, of batch: BatchLabel) {
       tasks += count
-      guard count > tasksOfBatch || count == tasksOfBatch && self.batch.map({ batch.id > $0.id }) == true else {
-        return
-      }
-      self.batch = batch
-      tasksOfBatch = count
+      if count > 0, worst.map({ (count, batch.id) > ($0.tasks, $0.batch.id) }) ?? true { worst = (batch, count) }
     }
   }
 
@@ -33,16 +26,23 @@ struct TaskProblems {
   init(_ dispatcher: Dispatcher) { self.dispatcher = dispatcher }
 
   mutating func all(at now: Instant) -> [ClusterProblem] {
-    let totals = dispatcher.taskTotals
-    let failures = failures(unfinished: totals.waiting + totals.running, at: now)
-    let isFailing = failures.contains { $0.cause == .errors }
-    return constraints() + failures + runningBatches(isFailing: isFailing, at: now) + silence(running: totals.running)
+    let loads = dispatcher.loads
+    let totals = loads.reduce(into: TaskCounts()) { $0.add($1.load.counts) }
+    let unfinished = totals.waiting + totals.running
+    let failures = failures(unfinished: unfinished, at: now)
+    let isOver = unfinished == 0 && !failures.contains { $0.cause == .errors }
+    let found = [
+      constraints(), failures, outcomes(of: loads, includesErrors: isOver, at: now),
+      loads.filter(\.load.awaitsHosts).flatMap { waits(of: $0.batch) }, Pause.problems(among: loads, dispatcher),
+      silence(running: totals.running),
+    ]
+    return Array(found.joined())
   }
 
   private func constraints() -> [ClusterProblem] {
     dispatcher.machine.scheduler.unmetConstraints.map { unmet in
       let (type, tags) = (unmet.constraint.type, unmet.constraint.tags)
-      let subject = ClusterProblem.Subject(unmet.batch.flatMap { book[$0] })
+      let subject = ClusterProblem.Subject(unmet.batch.flatMap { book[$0] }.map(BatchLabel.init))
       guard unmet.hasType else {
         return ClusterProblem(
           .taskType, .error, of: subject, key: unmet.constraint, tasks: unmet.tasks,
@@ -62,80 +62,75 @@ struct TaskProblems {
     }
   }
 
-  // MARK: Failures of the last minute
+  // MARK: Failures
 
   private func failures(unfinished: Int, at now: Instant) -> [ClusterProblem] {
     let errors = dispatcher.keeper.tally.frequentFailures(at: now)
     let retries = unfinished > 0 ? dispatcher.keeper.tally.frequentRetries(at: now) : []
-    guard !errors.isEmpty || !retries.isEmpty else { return [] }
-    let recent = book.shortList(of: CoordinatorLimits.shownBatches).compactMap { batch in
-      batch.commonestFailure(dispatcher.progress(of: batch), at: now).map { (batch: batch, failure: $0) }
-    }
-    func problem(_ cause: ProblemCause, _ source: ErrorSource, _ count: Int, tasks: Int) -> ClusterProblem {
-      let batch = recent.first { $0.failure.code == source.code && $0.failure.host == source.host }?.batch
-      let finding =
-        cause == .errors
-        ? "\(count.counted("task")) failed within a minute" : "\(count.counted("attempt")) failed and being retried"
-      let code = [source.code, source.httpStatus.map(String.init), source.host.map { "at \($0)" }].compactMap(\.self)
-      return ClusterProblem(
-        cause, .error, of: ClusterProblem.Subject(batch), key: source, tasks: tasks,
-        message: "\(finding): \(code.joined(separator: " ")). \(Self.errorsCommand(for: batch)) shows the causes"
-      ) {
-        $0.member("code", source.code)
-        $0.member("host", ifPresent: source.host)
-        $0.member("http_status", ifPresent: source.httpStatus)
-        $0.member("per_minute", count)
-      }
-    }
-    return errors.map { problem(.errors, $0, $1, tasks: $1) }
-      + retries.map { problem(.retries, $0, $1, tasks: min($1, unfinished)) }
+    return errors.map { failure(.errors, $0, tasks: $0.count) }
+      + retries.map { failure(.retries, $0, tasks: min($0.count, unfinished)) }
   }
 
-  private static func errorsCommand(for batch: BatchRecord?) -> String { "`ignareo errors \(batch?.id.text ?? "ID")`" }
-
-  // MARK: Running batches
-
-  /// - Parameter isFailing: whether the failures of the last minute are listed already.
-  private func runningBatches(isFailing: Bool, at now: Instant) -> [ClusterProblem] {
-    let ended = dispatcher.keeper.tally.endedLately(at: now)
-    var unknown = Outcomes(tasks: ended.unknown)
-    var failed = Outcomes(tasks: ended.error)
-    var isIdle = true
-    var found: [ClusterProblem] = []
-    for batch in book.running {
-      let progress = dispatcher.progress(of: batch)
-      if progress.counts.waiting + progress.counts.running > 0 { isIdle = false }
-      if progress.counts.waiting > 0 { found += waits(of: batch, progress) }
-      // A segment runs for up to a day, and keeps counting failures that were retried or discarded.
-      guard progress.counts.failures > 0, book.queues?.hasSettledFailures(of: batch.id) != true else { continue }
-      unknown.add(progress.counts.unknown, of: batch)
-      failed.add(progress.counts.error, of: batch)
-    }
-    if unknown.tasks > 0 {
-      found.append(outcome(.unknown, unknown, \.unknown, "may or may not have taken effect. Check that at the target"))
-    }
-    if failed.tasks > 0, isIdle, !isFailing {
-      found.append(outcome(.failed, failed, \.error, "failed in recent batches"))
-    }
-    return found
-  }
-
-  private func outcome(_ cause: ProblemCause, _ outcomes: Outcomes, _ count: (TaskCounts) -> Int, _ finding: String)
-    -> ClusterProblem
-  {
-    let batch =
-      outcomes.batch
-      ?? book.shortList(of: CoordinatorLimits.shownBatches).first {
-        $0.outcome.map { count($0.progress.counts) } ?? 0 > 0
-      }
+  private func failure(_ cause: ProblemCause, _ rate: FailureRates.Rate, tasks: Int) -> ClusterProblem {
+    let (source, count) = (rate.source, rate.count)
+    let finding =
+      cause == .errors
+      ? "\(count.counted("task")) failed within a minute" : "\(count.counted("attempt")) failed and being retried"
+    let code = [source.code, source.httpStatus.map(String.init), source.host.map { "at \($0)" }].compactMap(\.self)
     return ClusterProblem(
-      cause, .warning, of: ClusterProblem.Subject(batch), tasks: outcomes.tasks,
-      message: "\(outcomes.tasks.counted("task")) \(finding); \(Self.errorsCommand(for: batch)) shows the causes")
+      cause, .error, of: ClusterProblem.Subject(rate.batch), key: source, tasks: tasks,
+      message: "\(finding): \(code.joined(separator: " ")). \(Self.hint(for: rate.batch, areFinal: cause == .errors))"
+    ) {
+      $0.member("code", source.code)
+      $0.member("host", ifPresent: source.host)
+      $0.member("http_status", ifPresent: source.httpStatus)
+      $0.member("per_minute", count)
+    }
   }
 
-  private func waits(of batch: BatchRecord, _ progress: BatchProgress) -> [ClusterProblem] {
+  /// - Parameter areFinal: whether the tasks have ended, and so are dead letters in a queue.
+  private static func hint(for batch: BatchLabel?, areFinal: Bool = true) -> String {
+    guard let batch else { return "`ignareo top` shows which batches fail" }
+    let command = (areFinal ? batch.queue : nil).map { "queue \($0) errors" } ?? "errors \(batch.id.text)"
+    return "`ignareo \(command)` shows the causes"
+  }
+
+  /// The `unknown` and failed tasks of batches that run or have just ended.
+  private func outcomes(of loads: [(batch: BatchRecord, load: BatchLoad)], includesErrors: Bool, at now: Instant)
+    -> [ClusterProblem]
+  {
+    let running = loads.filter { $0.load.counts.failures > 0 }.map {
+      (batch: BatchLabel($0.batch), counts: $0.load.counts)
+    }
+    var unknown = Outcomes()
+    var failed = Outcomes()
+    for (batch, counts) in running + dispatcher.keeper.tally.failedLately(at: now) {
+      // A segment keeps counting the failures that were retried or discarded.
+      let left =
+        batch.queue != nil ? book.queues?.deadLetterCount(of: batch.id) ?? 0 : book.isThere(batch.id) ? .max : 0
+      unknown.add(min(counts.unknown, left), of: batch)
+      if includesErrors { failed.add(min(counts.error, left), of: batch) }
+    }
+    return [
+      problem(.unknown, unknown, "may or may not have taken effect. Check that at the target"),
+      problem(.failed, failed, "failed in recent batches"),
+    ].compactMap(\.self)
+  }
+
+  private func problem(_ cause: ProblemCause, _ outcomes: Outcomes, _ finding: String) -> ClusterProblem? {
+    outcomes.worst.map { batch, _ in
+      ClusterProblem(
+        cause, .warning, of: .batch(batch), tasks: outcomes.tasks,
+        message: "\(outcomes.tasks.counted("task")) \(finding). \(Self.hint(for: batch))")
+    }
+  }
+
+  // MARK: Waits
+
+  private func waits(of batch: BatchRecord) -> [ClusterProblem] {
     let id = batch.id
-    let subject = ClusterProblem.Subject(batch)
+    let progress = dispatcher.progress(of: batch)
+    let subject = ClusterProblem.Subject.batch(BatchLabel(batch))
     var found: [ClusterProblem] = []
     if let tasks = progress.waiting.byName["dns"], tasks > progress.counts.running {
       found.append(
@@ -149,9 +144,7 @@ struct TaskProblems {
           .hostDown, .error, of: subject, key: id, tasks: tasks,
           message: "\(tasks.counted("task")) waiting for a host that is down. `ignareo why \(id.text)` names it"))
     }
-    // `QueueProblems` has the pauses of segments.
-    guard batch.isPaused, !book.isSegment(id) else { return found }
-    return found + [ClusterProblem(pauseOf: [batch], subject, dispatcher)].compactMap(\.self)
+    return found
   }
 
   private mutating func silence(running: Int) -> [ClusterProblem] {

@@ -43,7 +43,7 @@ enum QueueProblem {
   static func tooManySegments(_ queue: QueueRecord) -> Problem {
     backpressure(
       queue, "The queue has too many unfinished segments",
-      "\(queue.chain.unfinished.count) segments still have tasks. Retry when one has finished; \(oldest(of: queue)) "
+      "\(queue.chain.unfinished.count) segments still have tasks. Retry when one has finished; \(oldest(of: queue)). "
         + delayedTasks,
       retryAfter: 10)
   }
@@ -53,7 +53,7 @@ enum QueueProblem {
       queue, "The queue has used its share of the storage",
       "Its unacknowledged segments exceed a quarter of --keep. Retry when a consumer has acknowledged them "
         + "(`ignareo queue \(queue.name) results --cursor FILE`), or raise --keep. A segment is freed only once all "
-        + "its tasks have ended; \(oldest(of: queue)) \(delayedTasks)", retryAfter: 1)
+        + "its tasks have ended; \(oldest(of: queue)). \(delayedTasks)", retryAfter: 1)
   }
 
   static func overQuota(_ queue: QueueRecord) -> Problem {
@@ -69,7 +69,7 @@ enum QueueProblem {
 
   static func oldest(of queue: QueueRecord) -> String {
     let oldest = queue.unfinished.first { $0.resultCount < $0.total } ?? queue.unfinished.first
-    return "`ignareo why \(oldest?.id.text ?? "ID")` explains the oldest unfinished one."
+    return "`ignareo why \(oldest?.id.text ?? "ID")` explains the oldest unfinished one"
   }
 
   private static func backpressure(_ queue: QueueRecord, _ title: String, _ detail: String, retryAfter: Int) -> Problem

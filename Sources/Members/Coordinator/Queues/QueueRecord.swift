@@ -70,7 +70,9 @@ final class QueueRecord: BatchFollower {
     (openSegments.first { $0.manifest.queue?.kind == .ordinary } ?? current)?.change.queue ?? QueueSettings()
   }
   var defaults: [UInt8]? { settings.defaults(over: current?.manifest.defaults) }
-  var unfinishedBytes: Int { unfinished.reduce(0) { $0 + $1.journal.account.footprint.stored } }
+  var unfinishedBytes: Int {
+    chain.unfinished.reduce(0) { $0 + (chain[$1].flatMap { book[$0.id] }?.journal.account.footprint.stored ?? 0) }
+  }
   var deadLetterCount: Int { deadLetters.count(in: chain) }
   var exceedsShare: Bool { chain.holds && chain.exceedsShare(unfinishedBytes: unfinishedBytes) }
 

@@ -129,10 +129,9 @@ final class QueueRegistry {
     queues.values.compactMap { $0.deadLetters.segments(in: $0.chain).last?.id }.max()
   }
 
-  /// Whether the batch is a segment, and none of its failures is a dead letter any more.
-  func hasSettledFailures(of batch: UUIDv7) -> Bool {
-    guard let segment = locate(batch)?.segment else { return false }
-    return deadLetters[batch]?.index.pending ?? 0 == 0 && copier.uncopied(in: segment) == 0
+  /// Of one segment, whether it is kept or not.
+  func deadLetterCount(of segment: UUIDv7) -> Int {
+    (deadLetters[segment]?.index.pending ?? 0) + copier.uncopied(in: segment)
   }
 
   /// Also for a segment that its log has outlived: a batch that retries it may displace it while it is being created.

@@ -109,7 +109,7 @@ const identity = ({ kind, key, type, code, subject, http_status: status }) =>
 
 /** The placeholders of a problem's texts. */
 function values(problem) {
-  const { names = [], total = names.length, queue, batch } = problem;
+  const { names = [], total = names.length, queue, batch, secrets = [] } = problem;
   const first = names.slice(0, 3).join(", ");
   return {
     ...problem,
@@ -122,7 +122,8 @@ function values(problem) {
     host: problem.host ? t("at_host", { host: problem.host }) : "",
     count: count(problem.per_minute),
     target: queue ? t("see_queue", { name: queue }) : batch && batchLabel(problem),
-    resume: queue ? `ignareo queue ${queue} resume` : `ignareo resume ${batch}`,
+    resume: [queue ? `ignareo queue ${queue} resume` : `ignareo resume ${batch}`, ...secrets].join(" --secret "),
+    errors: queue ? `ignareo queue ${queue} errors` : batch ? `ignareo errors ${batch}` : "ignareo top",
     reason: problem.text ? t("because", { text: problem.text }) : "",
     keep: bytes(problem.limit_bytes),
     share: share(problem.running_bytes, problem.limit_bytes),
@@ -137,7 +138,7 @@ function destination(problem) {
   if (state === "dead") return [`${path("nodes")}?state=dead`, t("see_node")];
   if (node) return [path("nodes", node), t("see_node")];
   // Only a segment's own page says what its tasks wait for.
-  const isOfQueue = queue && ["queue_full", "paused", "dead_letters", "failed", "unknown"].includes(kind);
+  const isOfQueue = queue && ["queue_full", "paused", "dead_letters", "errors", "failed", "unknown"].includes(kind);
   if (isOfQueue) return [path("queues", queue), t("see_queue", { name: queue })];
-  return batch && [path("batches", batch), batchLabel(problem)];
+  return batch && [path("batches", batch), queue ? t("see_segment", { name: queue }) : batchLabel(problem)];
 }

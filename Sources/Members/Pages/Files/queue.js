@@ -25,8 +25,9 @@ export function queue(context, name) {
   const dead = deadLetters(context, name, () => refresh());
   const segments = segmentTable();
 
-  function fill(queue, problems) {
-    queueState(state, queue, problems);
+  function fill(queue, listed) {
+    const problems = listed.problems.filter(problem => problem.queue === name);
+    queueState(state, queue, listed);
     const notes = [t("since", { time: time(queue.created_at) }), queue.owner, queue.hold && t("queue_held")];
     text(about, notes.filter(Boolean).join(" · "));
     troubles.update(problems);
@@ -41,12 +42,12 @@ export function queue(context, name) {
     segments.update(queue.segments);
   }
 
-  context.failed = problem.says;
+  context.failed = error => problem.says(error.status === 404 ? new Error(t("no_queue", { name })) : error);
   context.title(name);
   const refresh = poll(context, 2, async signal => {
-    const [queue, { problems }] =
+    const [queue, listed] =
       await Promise.all([ask(path("queues", name), { signal }), ask(path("problems"), { signal })]);
-    fill(queue, problems.filter(problem => problem.queue === name));
+    fill(queue, listed);
     problem.says(null);
     show(page, true);
   });

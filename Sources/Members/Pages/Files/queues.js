@@ -9,6 +9,7 @@ import { problemList } from "./problems.js";
 import { t } from "./texts.js";
 
 const refreshPause = 2000;
+const shownProblems = 5;
 
 /** The texts of a queue's figures, by the name of their column. */
 export const queueFigures = queue => ({
@@ -20,14 +21,16 @@ export const queueFigures = queue => ({
   dead: count(queue.dead_letters),
 });
 
-/** `problems` are the queue's own. */
-export function queueState(node, queue, problems) {
+/** `listed` is the response to `GET /problems`. If that omits some, a queue without an entry may still be full. */
+export function queueState(node, queue, listed) {
+  const problems = listed.problems.filter(problem => problem.queue === queue.name);
   const full = problems.find(({ kind }) => kind === "queue_full");
   const isStopped = problems.some(({ kind, severity }) => kind === "paused" && severity === "error");
   const words = [full && "queue_full", queue.paused && (isStopped ? "queue_stopped" : "queue_paused")].filter(Boolean);
   const isError = isStopped || full?.severity === "error";
   node.className = "state " + (isError ? "error" : full ? "partial" : queue.paused ? "paused" : "running");
-  return text(node, words.length ? words.map(word => t(word)).join(", ") : t("queue_open"));
+  show(node, words.length > 0 || listed.omitted === 0);
+  text(node, words.length ? words.map(word => t(word)).join(", ") : t("queue_open"));
 }
 
 /** Pauses or resumes the queue that `update` was last given, and then calls `done`. */
@@ -57,6 +60,7 @@ export function queues(context) {
   const wide = ["running", "unacknowledged", "refusals", "actions"];
   const { node, body, make } = table(t("queues"), { ...columns, actions: "" }, { numbers, wide });
   const troubles = problemList();
+  const others = h("p.soft.about", { hidden: true });
   const none = h("section.empty", { hidden: true }, h("h2", t("no_queues")), h("p", t("no_queues_how")),
     h("div.command", h("pre", "ignareo queue orders create --hold")));
 
@@ -68,10 +72,10 @@ export function queues(context) {
     return row;
   }
 
-  function fill({ parts, pause }, queue, problems) {
+  function fill({ parts, pause }, queue, listed) {
     const [link, state] = parts.name.children;
     attribute(text(link, queue.name), "href", path("queues", queue.name));
-    queueState(state, queue, problems.filter(problem => problem.queue === queue.name));
+    queueState(state, queue, listed);
     for (const [name, value] of Object.entries(queueFigures(queue))) text(parts[name], value);
     parts.dead.classList.toggle("bad", queue.dead_letters > 0);
     pause.update(queue);
@@ -79,10 +83,13 @@ export function queues(context) {
 
   const pages = paging(context, {}, async ({ cursor, signal }) => {
     const query = new URLSearchParams({ limit: pageSize, ...(cursor && { after: cursor }) });
-    const [page, { problems }] =
+    const [page, found] =
       await Promise.all([ask(`${path("queues")}?${query}`, { signal }), ask(path("problems"), { signal })]);
-    list(body, page.queues, queue => queue.name, begin, (row, queue) => fill(row, queue, problems));
-    troubles.update(problems.filter(problem => problem.queue).slice(0, 5));
+    list(body, page.queues, queue => queue.name, begin, (row, queue) => fill(row, queue, found));
+    const problems = found.problems.filter(problem => problem.queue);
+    troubles.update(problems.slice(0, shownProblems));
+    const rest = problems.length - shownProblems;
+    show(text(others, t("other_problems", { n: count(rest) })), rest > 0);
     const isEmpty = page.queues.length === 0 && !cursor;
     show(none, isEmpty);
     show(listed, !isEmpty);
@@ -96,5 +103,5 @@ export function queues(context) {
   context.atEnd(() => clearInterval(timer));
   context.title(t("queues"));
   pages.reload();
-  return h("div", h("section.head", h("h1", t("queues"))), troubles.node, none, listed);
+  return h("div", h("section.head", h("h1", t("queues"))), troubles.node, others, none, listed);
 }

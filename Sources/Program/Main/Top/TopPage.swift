@@ -13,7 +13,7 @@ struct TopPage {
   ///   - width: the columns that there are.
   ///   - height: the lines; the last batches go first where they do not fit.
   func lines(width: Int = .max, height: Int = .max) -> [String] {
-    let head = verdict(height: height) + [""] + sums + nodeLines(width: width, height: height) + [""]
+    let head = verdict(width: width, height: height) + [""] + sums + nodeLines(width: width, height: height) + [""]
     let table = batches.text(width: width).split(separator: "\n").map(String.init)
     let room = max(0, height - head.count)
     let shown = head + (batches.rows.isEmpty ? ["no batches"] : Array(table.prefix(room)))
@@ -22,8 +22,8 @@ struct TopPage {
 
   // MARK: The verdict
 
-  /// The problems leave two thirds of a terminal to the rest.
-  private func verdict(height: Int) -> [String] {
+  /// With two lines each, the problems leave two thirds of a terminal to the rest.
+  private func verdict(width: Int, height: Int) -> [String] {
     let problems = picture["problems"]?.elements ?? []
     let count = problems.count + (picture["problems_omitted"]?.int ?? 0)
     let tasks = problems.reduce(0) { $0 + ($1["tasks"]?.int ?? 0) }
@@ -33,16 +33,21 @@ struct TopPage {
       ? "● all is well"
       : "● \(Quantity.counted(count, "thing")) to look at"
         + (tasks > 0 ? ", with \(Quantity.counted(tasks, "task"))" : "")
-    let shown = problems.prefix(max(3, height / 3))
+    let shown = problems.prefix(max(3, height / 6))
     let rest = count > shown.count ? ["  and \(Quantity.count(count - shown.count)) more; see `ignareo doctor`"] : []
-    return ["\(words)\(coordinator)\(doubt.map { "  \($0)" } ?? "")"] + shown.map { "  " + Self.line(of: $0) } + rest
+    return ["\(words)\(coordinator)\(doubt.map { "  \($0)" } ?? "")"]
+      + shown.flatMap { Self.lines(of: $0, width: width) } + rest
   }
 
-  private static func line(of problem: JSONValue) -> String {
+  /// The fix gets a line of its own if it would be cut off.
+  private static func lines(of problem: JSONValue, width: Int) -> [String] {
     let message = problem["message"]?.string ?? kindAndFields(of: problem)
     let end = problem["ends_in_s"]?.double.map { ", about \(Quantity.span(seconds: $0)) left" } ?? ""
     let batch = problem["name"]?.string ?? problem["batch"]?.string
-    return message + end + (batch.flatMap { message.contains(" \($0) ") ? nil : "  (batch \($0))" } ?? "")
+    let suffix = end + (batch.flatMap { message.contains(" \($0) ") ? nil : "  (batch \($0))" } ?? "")
+    let line = "  " + message + suffix
+    guard TextWidth.of(line) > width, let stop = message.firstRange(of: ". ") else { return [line] }
+    return ["  " + message[..<stop.lowerBound] + suffix, "    " + message[stop.upperBound...]]
   }
 
   /// A coordinator up to 0.6.0 sends no message.

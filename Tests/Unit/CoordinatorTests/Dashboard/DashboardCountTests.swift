@@ -44,6 +44,22 @@ import Testing
     #expect(found.map(\.source) == [ErrorSource(code: "dns")] && found.map(\.count) == [999])
   }
 
+  @Test("a failure names the batch or queue that has most of it, and none otherwise")
+  func attribution() {
+    var random = SplitMix64(seed: 1)
+    let ids = (0..<3).map { UUIDv7(at: Timestamp(milliseconds: $0), using: &random) }
+    let segments = ids[..<2].map { BatchLabel(id: $0, queue: "q", owner: ids[0]) }
+    let other = BatchLabel(id: ids[2], owner: ids[2])
+    let source = ErrorSource(code: "dns")
+    var tally = ResultTally(since: Self.second(0))
+    for (second, batch) in (segments + [other]).enumerated() {
+      for _ in 0..<(second < 2 ? 50 : 1) { tally.note(source, of: batch, at: Self.second(10 * second)) }
+    }
+    #expect(tally.frequentFailures(at: Self.second(30)).map(\.batch?.id) == [ids[1]])
+    for _ in 0..<100 { tally.note(source, of: other, at: Self.second(31)) }
+    #expect(tally.frequentFailures(at: Self.second(32)).map(\.batch?.id) == [nil])
+  }
+
   @Test("kinds of failures are bounded, and those that are over make room")
   func bound() {
     var tally = ResultTally(since: Self.second(0))

@@ -47,10 +47,18 @@ import Testing
     let list = ([old] + Array(repeating: new, count: 9)).joined(separator: ",")
     let picture = try Self.picture(Self.frame, #"{"problems":[\#(list)],"problems_omitted":90}"#)
     #expect(
-      Array(TopPage(picture: picture).lines(height: 12).prefix(7)) == [
+      Array(TopPage(picture: picture).lines(height: 24).prefix(7)) == [
         "● 100 things to look at, with 11 tasks  (c1)", "  2 tasks: task_type, type=render", "  queue orders is paused",
         "  queue orders is paused", "  queue orders is paused", "  and 96 more; see `ignareo doctor`", "",
       ])
+  }
+
+  @Test("in a narrow terminal, a problem keeps its batch, and its fix gets the next line")
+  func narrow() throws {
+    let frame = #"{"problems":[{"name":"nightly","message":"no node has render. Start one that has it"}]}"#
+    let page = TopPage(picture: try Self.picture(frame))
+    #expect(page.lines(width: 40)[1...2] == ["  no node has render  (batch nightly)", "    Start one that has it"])
+    #expect(page.lines()[1] == "  no node has render. Start one that has it  (batch nightly)")
   }
 
   @Test("nodes with a problem come first, then the busiest, and a low terminal gets fewer")

@@ -1,0 +1,32 @@
+package import Clockwork
+import Messages
+
+/// The counts of a `BatchProgress` without its reasons, for a survey of thousands of batches.
+package struct BatchLoad: Sendable {
+  package var counts: TaskCounts
+  package let isCancelled: Bool
+  /// Whether tasks wait for DNS, or for a host that is down.
+  package let awaitsHosts: Bool
+
+  package init(counts: TaskCounts, isCancelled: Bool, awaitsHosts: Bool = false) {
+    self.counts = counts
+    self.isCancelled = isCancelled
+    self.awaitsHosts = awaitsHosts
+  }
+}
+
+extension Scheduler {
+  /// Of all batches that have not ended.
+  package var loads: [UUIDv7: BatchLoad] {
+    var loads: [UUIDv7: BatchLoad] = Dictionary(minimumCapacity: ledger.batches.count)
+    for batch in ledger.batches.ids {
+      let (held, parked) = (ledger.batches[batch].held, ledger.batches[batch].queued.parked)
+      var counts = ledger.batches[batch].counts
+      counts.showAsQueued(held.total)
+      loads[ledger.batches[batch].id] = BatchLoad(
+        counts: counts, isCancelled: ledger.batches[batch].isCancelled,
+        awaitsHosts: held[.dns] + parked[.dns] + held[.hostDown] + parked[.hostDown] > 0)
+    }
+    return loads
+  }
+}

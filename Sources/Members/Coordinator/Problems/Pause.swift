@@ -1,0 +1,71 @@
+import Batch
+import Clockwork
+import JSON
+import Messages
+
+/// A paused batch, or the paused segments of one queue.
+///
+/// Guarded by: the loop's thread.
+struct Pause {
+  private let label: BatchLabel
+  private var tasks = 0
+  /// The one that explains it best: one in doubt, or else one that the coordinator has paused.
+  private var cause: BatchRecord
+
+  /// The pauses in which tasks wait.
+  static func problems(among loads: [(batch: BatchRecord, load: BatchLoad)], _ dispatcher: Dispatcher)
+    -> [ClusterProblem]
+  {
+    var pauses: [UUIDv7: Pause] = [:]
+    for (batch, load) in loads where batch.isPaused && !load.isCancelled {
+      pauses[batch.manifest.queue?.queue ?? batch.id, default: Pause(batch)].add(batch, waiting: load.counts.waiting)
+    }
+    return pauses.values.lazy.filter { $0.tasks > 0 }.map { $0.problem(dispatcher) }
+  }
+
+  private init(_ batch: BatchRecord) {
+    label = BatchLabel(batch)
+    cause = batch
+  }
+
+  private mutating func add(_ batch: BatchRecord, waiting: Int) {
+    tasks += waiting
+    if cause.pendingDoubt == nil, batch.pendingDoubt != nil || Self.reason(of: cause) == nil { cause = batch }
+  }
+
+  private static func reason(of batch: BatchRecord) -> String? { batch.shownStopReason ?? batch.restoredStopReason }
+
+  private func problem(_ dispatcher: Dispatcher) -> ClusterProblem {
+    let reason = Self.reason(of: cause)
+    let subject = label.queue.map { ClusterProblem.Subject.queue($0, segment: cause.id) } ?? .batch(label)
+    return ClusterProblem(
+      .paused, reason == nil ? .warning : .error, of: subject, key: label.owner, tasks: tasks,
+      message: message(reason, missingSecrets: dispatcher.missingSecrets(of: cause))
+    ) {
+      $0.member("text", ifPresent: reason.map(Self.withoutResponse))
+      $0.member("in_doubt", ifPresent: cause.pendingDoubt?.cause.rawValue)
+      if case let missing = dispatcher.missingSecrets(of: cause), !missing.isEmpty { $0.member("secrets", missing) }
+    }
+  }
+
+  private func message(_ reason: String?, missingSecrets: [String]) -> String {
+    let name = label.queue.map { "queue \($0)" } ?? "batch \(label.id.text)"
+    let finding = "\(name) is paused with \(tasks.counted("waiting task"))"
+    let explained = reason.map { "\(finding): \(Self.withoutResponse($0))" } ?? finding
+    let secrets = missingSecrets.map { "--secret \($0)" }
+    // The reason of a doubt names the commands.
+    guard cause.pendingDoubt == nil else {
+      return secrets.isEmpty ? explained : "\(explained). Add `\(secrets.joined(separator: " "))`"
+    }
+    let command = label.queue.map { "ignareo queue \($0) resume" } ?? "ignareo resume \(label.id.text)"
+    return "\(explained). `\(([command] + secrets).joined(separator: " "))` continues it"
+  }
+
+  /// A server that denies a credential may quote it, and only the task would show what to mask.
+  private static func withoutResponse(_ reason: String) -> String {
+    guard let start = reason.firstRange(of: ": '"), let end = reason.ranges(of: "'; expected").last else {
+      return reason
+    }
+    return String(reason[..<start.lowerBound] + reason[end.lowerBound...].dropFirst())
+  }
+}
