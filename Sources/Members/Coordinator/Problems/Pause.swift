@@ -16,8 +16,9 @@ struct Pause {
   static func problems(among loads: [(batch: BatchRecord, load: BatchLoad)], _ dispatcher: Dispatcher)
     -> [ClusterProblem]
   {
-    var pauses: [UUIDv7: Pause] = [:]
-    for (batch, load) in loads where batch.isPaused && !load.isCancelled {
+    let paused = loads.filter { $0.batch.isPaused && !$0.load.isCancelled }
+    var pauses: [UUIDv7: Pause] = Dictionary(minimumCapacity: paused.count)
+    for (batch, load) in paused {
       pauses[batch.manifest.queue?.queue ?? batch.id, default: Pause(batch)].add(batch, waiting: load.counts.waiting)
     }
     return pauses.values.lazy.filter { $0.tasks > 0 }.map { $0.problem(dispatcher) }

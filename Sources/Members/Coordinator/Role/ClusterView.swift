@@ -35,7 +35,7 @@ final class ClusterView: @unchecked Sendable {
       membership: membership, board: board, ownResources: resources,
       faults: { [dispatcher = service.dispatcher, watch] members in
         let scheduler = dispatcher.machine.scheduler
-        var faults: [String: NodeFault] = [:]
+        var faults: [String: NodeFault] = Dictionary(minimumCapacity: members.count)
         for node in scheduler.ejectedNodes { faults[node.name, default: NodeFault()].ejection = node.cause }
         for node in scheduler.impairedNodes { faults[node.name, default: NodeFault()].impairment = node.problem }
         for (name, text) in scheduler.declinedPrograms { faults[name, default: NodeFault()].decline = text }

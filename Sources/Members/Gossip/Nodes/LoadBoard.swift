@@ -104,7 +104,9 @@ package final class LoadBoard: @unchecked Sendable {
   /// The last known loads, by name.
   package var loads: [String: MemberLoad] {
     loop.assertCurrent()
-    return entries.compactMapValues(\.load)
+    var loads: [String: MemberLoad] = Dictionary(minimumCapacity: entries.count)
+    for (name, entry) in entries { loads[name] = entry.load }
+    return loads
   }
 
   package func silence(of member: ClusterMember) -> NodeSilence? {
