@@ -33,15 +33,17 @@ def logged(kind):
 def fill(queue):
     """Adds results that nobody acknowledges, until an addition is refused."""
     while post(queue.main, f"{queue.path}/tasks", [LARGE])[0] == 202:
-        queue.read(1)
+        until(lambda: (counts := status(queue.main, queue.path))["ok"] == counts["total"])
 
 
 def test_a_queue_without_its_consumer_is_named_everywhere(cluster):
     main = cluster(coordinator_flags=FLAGS)
     queue, _ = Queue(main, "invoices", hold=True), Queue(main, "healthy", hold=True)
     fill(queue)
-    [problem] = wait_for(main, "queue_full")
-    assert (problem["subject"], problem["severity"], problem["cause"]) == ("invoices", "warning", "unacknowledged")
+    # The cause is `unfinished` until the last closed segment has ended.
+    until(lambda: [each["cause"] for each in problems(main, "queue_full")] == ["unacknowledged"])
+    [problem] = problems(main)
+    assert (problem["subject"], problem["severity"]) == ("invoices", "warning")
     assert "Restart its consumer" in problem["message"]
     assert metric(main, 'ignareo_problems{kind="queue_full",severity="warning"}') == 1
     assert metric(main, 'ignareo_queue_refusals_total{queue="invoices"}') == 1
@@ -53,10 +55,12 @@ def test_a_queue_without_its_consumer_is_named_everywhere(cluster):
     [check] = [check for check in doctor["checks"] if check["name"] == "problem"]
     assert (check["ok"], check["way_out"]) == (True, problem["message"])
 
-    queue.settle()
-    queue.page()
-    queue.acknowledge()
-    until(lambda: not problems(main))
+    def has_recovered():
+        queue.page()
+        queue.acknowledge()
+        return not problems(main)
+
+    until(has_recovered)
     assert logged("queue_full") == ["invoices"]
 
 

@@ -1,6 +1,6 @@
 package import Clockwork
 
-/// What a queue's producers have met since the coordinator started.
+/// A queue's refused and accepted additions since the coordinator started.
 package struct QueueBackpressure: Sendable {
   /// Several times the longest `Retry-After` of a refusal.
   private static let retryWindow = Duration.seconds(60)

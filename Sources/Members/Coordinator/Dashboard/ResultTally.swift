@@ -71,7 +71,7 @@ struct ResultTally {
     ended.list(at: now).reduce(into: TaskCounts()) { $0.add($1) }
   }
 
-  /// Those of them that have failures.
+  /// The batches that ended with failures within the last five minutes.
   func failedLately(at now: Instant) -> [(batch: BatchLabel, counts: TaskCounts)] {
     failedBatches.filter { now - $0.at < .seconds(300) }.map { ($0.batch, $0.counts) }
   }

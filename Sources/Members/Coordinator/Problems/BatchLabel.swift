@@ -5,7 +5,7 @@ import Clockwork
 struct BatchLabel {
   let id: UUIDv7
   var name: String?
-  /// Of a segment.
+  /// The queue's name, if the batch is a segment.
   var queue: String?
   /// The same for all segments of a queue, and otherwise the batch's own ID.
   let owner: UUIDv7

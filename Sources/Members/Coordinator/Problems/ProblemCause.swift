@@ -1,4 +1,4 @@
-/// What can be wrong with a cluster. Among problems of one severity, an earlier case ranks first.
+/// The causes of a cluster's problems. Among problems of one severity, an earlier case ranks first.
 enum ProblemCause: Int, CaseIterable {
   case journal, expiredCertificate
   case deadNode, unreachableNode, ejectedNode, impairedNode

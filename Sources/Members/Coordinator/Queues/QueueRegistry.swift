@@ -129,7 +129,7 @@ final class QueueRegistry {
     queues.values.compactMap { $0.deadLetters.segments(in: $0.chain).last?.id }.max()
   }
 
-  /// Of one segment, whether it is kept or not.
+  /// A segment's dead letters may outlive it, and still count.
   func deadLetterCount(of segment: UUIDv7) -> Int {
     (deadLetters[segment]?.index.pending ?? 0) + copier.uncopied(in: segment)
   }

@@ -16,7 +16,7 @@ package struct BatchLoad: Sendable {
 }
 
 extension Scheduler {
-  /// Of all batches that have not ended.
+  /// The load of each batch that has not ended.
   package var loads: [UUIDv7: BatchLoad] {
     var loads: [UUIDv7: BatchLoad] = Dictionary(minimumCapacity: ledger.batches.count)
     for batch in ledger.batches.ids {
