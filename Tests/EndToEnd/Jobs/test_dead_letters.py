@@ -223,11 +223,14 @@ def test_the_queue_with_the_most_loses_its_oldest_and_a_drop_deletes_the_rest(cl
     rotate_away(quiet, run(quiet, *shop.orders([0])))
     for first in (10, 20, 30):
         rotate_away(flooded, run(flooded, *shop.orders(range(first, first + 5), padding=10_000)))
+        if first == 20:
+            [warning] = wait_for(main, "dead_letters")
+            assert warning["message"].startswith("queue flooded will soon drop dead letters")
     until(lambda: dead_letters(flooded) == 10)
     assert (dead_letters(quiet), status(main, flooded.path)["dead_letters_dropped"]) == (1, 5)
     assert 'ignareo_queue_dead_letters_dropped_total{queue="flooded"} 5' in main.call("/metrics")[1]
     assert "dead_letters_dropped" in pathlib.Path("log").read_text()
-    assert [problem["subject"] for problem in wait_for(main, "dead_letters")] == ["flooded"]
+    until(lambda: [problem.get("dropped") for problem in wait_for(main, "dead_letters")] == [5])
     shop.is_down = False
     command(main, "queue", "flooded", "retry")
     flooded.read(10)

@@ -46,6 +46,9 @@ import Testing
     try await TestCoordinator.run(in: folder.path) { coordinator in
       let refusal = try await coordinator.send("POST", "/queues/q/tasks", body: Self.task)
       #expect(refusal.status == 503 && refusal.text.contains(ids[0]) && refusal.headers["Retry-After"] != nil)
+      coordinator.service.problems.look(at: coordinator.loop.now)
+      let problems = try await coordinator.get("/problems").json["problems"]?.elements ?? []
+      #expect(problems.filter { $0["kind"]?.string == "queue_full" }.map { $0["cause"]?.string } == ["segments"])
       try coordinator.node("n1")
       _ = try await coordinator.done("/batches/\(ids[0])")
       let segment = try await coordinator.send("POST", "/queues/q/tasks", body: Self.task).json["batch"]?.string
