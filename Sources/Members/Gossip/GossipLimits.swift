@@ -1,69 +1,70 @@
-/// Every bound of the membership's shell; the machine's own are in `Swim.Limits`.
+/// The limits of the I/O around the `Swim` state machine, whose own limits are in `Swim.Limits`.
 enum GossipLimits {
-  /// Memory of incoming streams, all together, unread answers included: one may be long, but not many at once. Beyond
-  /// it `StreamEviction` says which end.
+  /// The memory of all incoming streams together, including unread responses. It allows one large stream, but not many
+  /// at once. Beyond it, `StreamEviction` chooses streams to close.
   static let incomingBytes = 64 << 20
-  /// Answered streams that wait for their peers to close; a further one is closed without waiting.
+  /// The number of finished streams that may wait for their peers to close. A further one is closed at once.
   static let lingeringStreams = 128
-  /// Ports tried when the kernel's choice for TCP is taken for UDP.
+  /// How many ephemeral ports to try when the one that the kernel chose for TCP is in use for UDP.
   static let portAttempts = 32
-  /// How long a start waits for the first word through a join address, to learn whether its name is taken.
+  /// How long startup waits for the first response from a seed member, which shows whether the name is taken.
   static let firstWord: Duration = .seconds(1)
-  /// A process that learns so soon that its name is taken ends; later it goes on and says so.
+  /// A process that loses a name conflict this soon after its start exits. Later it only logs the conflict.
   static let nameSettling: Duration = .seconds(10)
-  /// Between two attempts to tell another member of this one's name that it has to go.
+  /// The minimum interval between push/pulls that tell a member with the same name that it has lost the conflict.
   static let rivalMeeting: Duration = .seconds(1)
-  /// Between two attempts to resolve a join name that has no address, and once one has.
+  /// How often a `--join` host name is resolved: while it has no address, and once it has one.
   static let resolveAgain: Duration = .seconds(2)
   static let resolveRefresh: Duration = .seconds(60)
-  /// The same complaint is logged again after so long.
+  /// The minimum interval between repetitions of a warning.
   static let complaintInterval: Duration = .seconds(60)
-  /// How long a member waits for the one before it in its folder to be found dead, and how often it asks.
+  /// How long a restarted member waits for its previous process to be declared dead, and how often it checks.
   static let predecessorWait: Duration = .seconds(45)
   static let predecessorLook: Duration = .seconds(1)
-  /// Dropped garbage is logged at most this often, summed up.
+  /// The minimum interval between log lines about dropped packets. Each line sums up the interval.
   static let garbageLogInterval: Duration = .seconds(1)
-  /// One source's garbage of one kind is logged again after a second, two, four … and at most so long; and how many
-  /// sources are told apart for that.
+  /// Logging for one source and reason backs off exponentially from a second up to this interval. The second limit is
+  /// the number of sources that have their own backoff.
   static let garbageLongestWait: Duration = .seconds(600)
   static let garbageSources = 256
-  /// Changes of members that are logged one by one in each second; those beyond are summed up in one line.
+  /// The number of membership changes logged individually per second. The rest are summarized in one line.
   static let memberLinesASecond = 20
   static let memberLogInterval: Duration = .seconds(1)
-  /// Peers written to disk and dialled after a restart, peers held for that, and the file's bytes that are read.
+  /// How many peers are saved for rejoining after a restart, how many are tracked in memory to choose those from, and
+  /// the largest peers file that is read.
   static let peersRemembered = 64
   static let peersHeld = 1024
   static let peersFileBytes = 65_536
-  /// Between a change of the members and its writing; more changes come meanwhile.
+  /// The delay between a membership change and saving the peers, which coalesces further changes.
   static let peersSaveDelay: Duration = .seconds(1)
-  /// How long a leave waits for the last of it.
+  /// How long leaving waits for the last save of the peers.
   static let peersSettle: Duration = .seconds(5)
-  /// Suspects that `/metrics` names one by one.
+  /// The maximum number of suspects that `/metrics` lists by name.
   static let suspectSamples = 32
-  /// Addresses that one log line names.
+  /// The maximum number of addresses in one log line.
   static let addressesLogged = 8
-  /// Packet loss explains fewer consecutive probes that succeed only over TCP.
+  /// After this many consecutive probes that succeed only over TCP, UDP counts as blocked. Packet loss explains fewer.
   static let notableStreamOnlyProbes = 3
-  /// A wake that comes so late says that this process is slow, and the machine should know.
+  /// A timer that fires this late shows that this process is slow, which is reported to the state machine.
   static let notableLag: Duration = .milliseconds(100)
 
-  /// Keys of one member: each is tried on what comes in.
+  /// The maximum size of a keyring. Decryption tries each key in turn.
   static let keys = 16
-  /// A key file, and an order about keys with its answer.
+  /// The maximum sizes of a key file, and of a key request or its response.
   static let keyFileBytes = 65_536
   static let keyOrderBytes = 65_536
-  /// How long an order about keys may be under way between its asker and its member.
+  /// How long the challenge that protects a key request from replay stays valid.
   static let challengeLife: Duration = .seconds(60)
-  /// How long a member may take to answer about its keys, and how many are asked at once.
+  /// The timeout of a key request to one member, and the number of concurrent requests.
   static let keyCall: Duration = .seconds(5)
   static let keyCalls = 32
-  /// The same for a member that is listed dead: it may only have been cut off. So many of them are asked, those that
-  /// died last, since each that is really gone takes all of that time.
+  /// The same for dead members, which may only be partitioned. Only those that died most recently get the request,
+  /// since each one that is really gone takes the whole timeout.
   static let keyCallToTheDead: Duration = .seconds(2)
   static let keyCallsToTheDead = 64
-  /// Members of which it is held that they understand another key than the first, and for how long.
+  /// How many peers are remembered to need a key other than the primary key, and for how long.
   static let peerKeys = 1024
   static let peerKeyLife: Duration = .seconds(60)
-  /// Requests to `/keys` under way at once in one member.
+  /// The maximum number of concurrent requests to `/keys` on one member.
   static let keyReports = 4
 }

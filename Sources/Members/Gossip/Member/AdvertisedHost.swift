@@ -5,7 +5,7 @@ import Loop
 
 /// Chooses the addresses that a member advertises to the others.
 struct AdvertisedHost {
-  /// For each name that only helps to choose among this machine's addresses.
+  /// The timeout for resolving a name that only helps to choose among this machine's addresses.
   private static let hintTimeout = Duration.seconds(2)
 
   private let options: MembershipOptions
@@ -67,8 +67,8 @@ struct AdvertisedHost {
       ])
   }
 
-  /// The gossip address: `--advertise` as it was resolved, else the bound one, else (bound to a wildcard) this
-  /// machine's own.
+  /// Returns the gossip address to advertise: the resolved `--advertise`, else the bound address, else, if that is a
+  /// wildcard, one of this machine's addresses.
   func gossip(bound: SocketAddress) throws(StartError) -> SocketAddress {
     let port = options.advertisedPort ?? bound.port
     let fitting = candidates.first { $0.isIPv6 == bound.isIPv6 }
@@ -85,7 +85,8 @@ struct AdvertisedHost {
     return fitting.with(port: port)
   }
 
-  /// The API's address. Without `--advertise-http`, a loopback one stays, since no other host could reach it anyway.
+  /// Returns the HTTP address to advertise. Without `--advertise-http`, a loopback address is kept, since no other host
+  /// could reach the API anyway.
   func http(bound: SocketAddress, gossip: SocketAddress) -> Authority {
     if let given = options.advertisedHTTP {
       return Authority(host: given.host, port: given.port == 0 ? bound.port : given.port)
@@ -94,8 +95,8 @@ struct AdvertisedHost {
     return Authority(host: host ?? (bound.isUnspecified ? gossip.ip : bound.ip), port: bound.port)
   }
 
-  /// Replacements for a name that resolves to loopback: its other addresses, those that lead to the seed members, and
-  /// those of the default route. The first private address might belong to a container bridge.
+  /// Returns replacements for a name that resolves to loopback: its other addresses, those that lead to the seed
+  /// members, and those of the default route. The first private address might belong to a container bridge.
   private static func addresses(
     forOwnName name: String, _ options: MembershipOptions, on loop: EventLoop
   ) async -> [SocketAddress] {
@@ -107,11 +108,11 @@ struct AdvertisedHost {
     return (found + LocalAddresses.ofDefaultRoute).filter(\.isRoutable)
   }
 
-  /// This machine's addresses on its routes to the first seed member that a private network leads to.
+  /// Returns this machine's source addresses toward the first seed member that it reaches over a private network.
   private static func privateRoutes(
     to seeds: [Authority], like listening: SocketAddress, on loop: EventLoop
   ) async -> [SocketAddress] {
-    // For all names together, or a long list without DNS would delay the start.
+    // All names share one deadline, or a long list would delay the start when DNS is down.
     let deadline = loop.now + hintTimeout
     for seed in seeds where seed.hostIsAddress || loop.now < deadline {
       let timeout = max(deadline - loop.now, .milliseconds(1))

@@ -7,7 +7,7 @@ package struct CertificateExpiry: Hashable, Sendable {
   package enum Kind: String, CaseIterable, Sendable {
     case member, ca
 
-    /// In `GET /nodes`.
+    /// The field's name in `GET /nodes`.
     var field: String { self == .member ? "certificate_expires_at" : "ca_expires_at" }
 
     package var remedy: String {
@@ -20,7 +20,7 @@ package struct CertificateExpiry: Hashable, Sendable {
   private static let warningPeriod: Duration = .seconds(30 * 86_400)
 
   package let kind: Kind
-  /// Since 1970.
+  /// The expiry in Unix time.
   let seconds: Int
 
   package init(_ kind: Kind, seconds: Int) { (self.kind, self.seconds) = (kind, max(0, min(seconds, Self.latest))) }
@@ -29,7 +29,7 @@ package struct CertificateExpiry: Hashable, Sendable {
 
   package func isNear(at now: Timestamp) -> Bool { now.duration(to: time) < Self.warningPeriod }
 
-  /// Rounded toward zero, and negative after the expiry.
+  /// Returns whole days, rounded toward zero. The result is negative after the expiry.
   package func daysLeft(at now: Timestamp) -> Int { Int((time.milliseconds - now.milliseconds) / 86_400_000) }
 }
 

@@ -3,27 +3,28 @@ import HTTP
 package import Loop
 package import Swim
 
-/// One member of the cluster as this process sees it, with what it says of itself.
+/// A snapshot of one cluster member as this process sees it, with its decoded metadata.
 package struct ClusterMember: Sendable {
   package let name: String
-  /// Where it gossips.
+  /// The member's gossip address.
   package let gossip: SocketAddress
   package let state: MemberState
   package let incarnation: UInt32
-  /// When `state` began, by this machine's calendar.
+  /// When `state` began, by this machine's wall clock.
   package let since: Timestamp
   package var meta: MemberMeta
-  /// While suspect, and of one that died by that: who accused it.
+  /// The members that suspect this one. Set while it is suspect, and after the suspicion timed out.
   package let suspectedBy: [String]
-  /// Of a suspect: until this process gives it up, unless it answers.
+  /// For a suspect, the time until this process declares it dead unless it refutes.
   package let diesIn: Duration?
-  /// Of the probes, smoothed; nil for this process, before the first answer, and for whoever answers no more.
+  /// The smoothed round-trip time of probes. Nil for this process, before the first ack, and for a dead or departed
+  /// member.
   package let roundTrip: Duration?
-  /// What is wrong with it, with the way out, in words for people; nil when all is well.
+  /// A description of the member's problem and its remedy, for operators; nil if it has none.
   package let problem: String?
   /// Whether this process's recent probes reached it only over TCP.
   package let lacksUDP: Bool
-  /// Whether it is this process.
+  /// Whether the member is this process.
   package let isSelf: Bool
 
   package init(
@@ -37,7 +38,7 @@ package struct ClusterMember: Sendable {
     (self.lacksUDP, self.isSelf) = (lacksUDP, isSelf)
   }
 
-  /// Where it can be dialled, as far as that is known without a name server.
+  /// The addresses that the member listens on, as far as they are known without DNS.
   package var listeners: [SocketAddress] {
     guard let http = meta.http else { return [gossip] }
     return [gossip, gossip.with(port: http.port)] + [SocketAddress(ip: http.host, port: http.port)].compactMap(\.self)
@@ -46,22 +47,22 @@ package struct ClusterMember: Sendable {
   package var isAlive: Bool { state == .alive }
   package var isSuspect: Bool { state == .suspect }
   package var isDead: Bool { state == .dead }
-  /// A suspect one may still answer.
+  /// Whether the member may still respond, which includes a suspect.
   package var isListening: Bool { state == .alive || state == .suspect }
 }
 
-/// What happened to a member.
+/// A change in a member's state, as reported to observers.
 package enum MemberChange: String, Sendable {
-  /// New, or alive again after it was dead or left.
+  /// The member is new, or is alive again after it died or left.
   case joined
-  /// It says something else of itself, or moved.
+  /// The member's metadata or address changed.
   case updated
   case suspected
-  /// No longer suspect.
+  /// The member refuted a suspicion.
   case refuted
   case died
-  /// It said good-bye.
+  /// The member left gracefully.
   case left
-  /// An hour after it died or left: no longer listed.
+  /// The member was removed from the list, an hour after it died or left.
   case forgotten
 }

@@ -1,12 +1,12 @@
 import Swim
 
-/// Which network the gossip's timings are for: one site, the internet, or one machine.
+/// The kind of network that gossip timings are tuned for: one site, the internet, or one machine.
 package enum GossipProfile: String, CaseIterable, Sendable {
   case lan, wan, local
 
-  /// The machine's figures for this profile.
+  /// Returns the state machine's configuration for this profile.
   ///
-  /// - Parameter wrappingBytes: what each datagram grows by on its way out.
+  /// - Parameter wrappingBytes: the overhead that the label and encryption add to each datagram.
   func figures(wrappingBytes: Int = 0) -> Swim.Configuration {
     var figures: Swim.Configuration =
       switch self {

@@ -35,13 +35,13 @@ enum InterfaceChoice {
 }
 
 extension SocketAddress {
-  /// Neither loopback nor link-local.
+  /// Whether the address is neither loopback nor link-local.
   var isRoutable: Bool {
     if isLoopback { return false }
     return isIPv6 ? !(ipBytes[0] == 0xfe && ipBytes[1] & 0xc0 == 0x80) : !(ipBytes[0] == 169 && ipBytes[1] == 254)
   }
 
-  /// RFC 1918, RFC 4193.
+  /// Whether the address is in a private range (RFC 1918, RFC 4193).
   var isPrivate: Bool {
     if isIPv6 { return ipBytes[0] & 0xfe == 0xfc }
     switch (ipBytes[0], ipBytes[1]) {
@@ -50,6 +50,6 @@ extension SocketAddress {
     }
   }
 
-  /// RFC 6598's range, which VPNs such as Tailscale use.
+  /// Whether the address is in the shared range of RFC 6598, which VPNs such as Tailscale use.
   var isShared: Bool { !isIPv6 && ipBytes[0] == 100 && 64...127 ~= ipBytes[1] }
 }

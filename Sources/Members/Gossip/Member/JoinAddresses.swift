@@ -2,7 +2,7 @@ import Clockwork
 import HTTP
 import Loop
 
-/// The addresses behind the names of `--join`: resolved for ever, since names move, and told whenever they change.
+/// Resolves the host names of `--join` periodically, since their addresses can change, and reports each change.
 final class JoinAddresses: @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let loop: EventLoop
@@ -19,7 +19,7 @@ final class JoinAddresses: @unchecked Sendable {
     }
   }
 
-  /// Every address known so far, in the order of the names, each once.
+  /// Every address known so far, in the order of the names, without duplicates.
   var all: [SocketAddress] {
     var seen: Set<SocketAddress> = []
     return resolved.joined().filter { seen.insert($0).inserted }

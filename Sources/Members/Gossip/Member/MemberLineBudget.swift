@@ -1,11 +1,11 @@
 import Clockwork
 import Swim
 
-/// Says which changes of members are logged one by one, and counts the others until they are summed up.
+/// A rate limit on log lines about membership changes. It counts the suppressed ones for a summary.
 struct MemberLineBudget {
   enum Verdict: Equatable {
     case line
-    /// `isFirst`: a sum is due in a while.
+    /// The line is suppressed. For the first one since the last summary, the caller schedules the next summary.
     case counted(isFirst: Bool)
   }
 
@@ -23,7 +23,7 @@ struct MemberLineBudget {
     return .counted(isFirst: counts.isEmpty)
   }
 
-  /// How many were counted since the last sum, by kind.
+  /// Returns the number of suppressed lines by kind, and resets the counts.
   mutating func takeSum() -> [String: Int] {
     defer { counts = [:] }
     return counts
@@ -31,7 +31,8 @@ struct MemberLineBudget {
 }
 
 extension MemberEvent {
-  /// In a word, what there is one of for each member and what is logged; nil for the others.
+  /// The name under which this event is rate limited; nil unless it is logged once per member, and so can flood the
+  /// log.
   var kind: String? {
     switch self {
     case .joined: "joined"

@@ -3,31 +3,33 @@ package import HTTP
 import JSON
 import Messages
 
-/// What a member says of itself in its gossip meta: at most 512 bytes, one JSON object.
+/// The metadata that a member gossips about itself: one JSON object of at most 512 bytes.
 ///
 ///     {"ignareo":"0.5.0","role":"node","http":"10.0.0.7:55568","started":1767225600000000,"slow":true}
 ///
-/// `tags`, `draining`, `slow`, `standby`, `open` and `lost` are left out when empty, false or zero. JSON, because other
-/// memberlist programs show meta as text. A member with TLS adds `"expires":{"member":1838505600,"ca":2082585600}`.
+/// `tags`, `draining`, `slow`, `standby`, `open` and `lost` are omitted when empty, false or zero. It is JSON because
+/// other memberlist programs display metadata as text. A member with TLS adds
+/// `"expires":{"member":1838505600,"ca":2082585600}`.
 package struct MemberMeta: Hashable, Sendable {
-  /// memberlist's bound on a member's meta.
+  /// memberlist's limit on a member's metadata.
   package static let limitBytes = 512
 
-  /// nil: not one of ours, "other" in lists.
+  /// Nil for a memberlist peer that is not Ignareo, which lists show as "other".
   package var role: MemberRole?
-  /// Where its HTTP API is dialled.
+  /// The advertised address of the member's HTTP API.
   package var http: Authority?
   package var version: String?
-  /// When its process began, in microseconds since 1970 by its own calendar: tells a life from the one before, and
-  /// which of two with one name came first.
+  /// When the member's process started, in microseconds since 1970 by its own wall clock. It reveals restarts, and
+  /// decides name conflicts.
   package var started: Int64?
   package var tags: [String: String]
   package var isDraining: Bool
-  /// Its loops lag so much that it should get no new work. Slow is not suspect: it says so itself.
+  /// Whether the member's event loops lag so much that it should get no new work. Unlike a suspicion, the member
+  /// reports this itself.
   package var isSlow = false
-  /// A coordinator of a PostgreSQL group that is not the active one.
+  /// Whether the member is a coordinator of a PostgreSQL group, and not the active one.
   package var isStandby = false
-  /// Others reach its API, and it asks nobody who he is.
+  /// Whether other hosts can reach the member's API without authentication.
   package var isOpen = false
   /// A node's direct tasks, which no coordinator knows, that were unfinished when its drain timed out.
   package var lostDirectTasks = 0
@@ -42,13 +44,13 @@ package struct MemberMeta: Hashable, Sendable {
     self.started = started
   }
 
-  /// `node`, `coordinator`, or `other` for a peer that is not ours.
+  /// `node`, `coordinator`, or `other` for a peer that is not Ignareo.
   package var roleName: String { role?.rawValue ?? "other" }
 
-  /// A plain memberlist peer, or a program that uses gossip for something else.
+  /// The metadata of a plain memberlist peer, or of another program that shares the gossip.
   package static let foreign = MemberMeta(role: nil, http: nil, version: nil)
 
-  /// Reads a member's bytes; whatever is not ours is `foreign`.
+  /// Decodes gossiped metadata. Anything that is not Ignareo's format becomes `foreign`.
   package init(bytes: [UInt8]) {
     self = .foreign
     guard bytes.first == UInt8(ascii: "{"), bytes.count <= Self.limitBytes, let value = try? JSONValue.parse(bytes),
@@ -71,7 +73,8 @@ package struct MemberMeta: Hashable, Sendable {
     }
   }
 
-  /// Without the expiry times if long tags leave no space for them: they must not displace `draining` or `slow`.
+  /// The encoded metadata. It omits the expiry times if long tags leave no space for them, because they must not
+  /// displace `draining` or `slow`.
   package var bytes: [UInt8] {
     let all = encoded(with: expiries)
     return all.count <= Self.limitBytes ? all : encoded(with: [])
@@ -102,10 +105,10 @@ package struct MemberMeta: Hashable, Sendable {
     return writer.bytes
   }
 
-  /// - Throws: when the tags leave no room for the rest, now or once the member drains or is slow.
+  /// - Throws: if the tags make the metadata too long, now or once the member drains or is slow.
   package func checkFits() throws(UsageError) {
     var longest = self
-    // That it is open is told where there is room.
+    // `open` gets no reserved space: it is gossiped only if it fits.
     (longest.isDraining, longest.isSlow) = (true, true)
     let excess = longest.bytes.count - Self.limitBytes
     guard excess > 0 else { return }

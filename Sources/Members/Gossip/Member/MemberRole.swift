@@ -1,2 +1,2 @@
-/// What a process of ours does in the cluster.
+/// The role of an Ignareo process in the cluster.
 package enum MemberRole: String, CaseIterable, Sendable { case node, coordinator }

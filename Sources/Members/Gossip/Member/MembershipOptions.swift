@@ -1,33 +1,34 @@
 package import HTTP
 
-/// What a member is told at its start of the cluster and of its place there.
+/// The settings that a member starts with: its name, its addresses and the cluster to join.
 package struct MembershipOptions: Sendable {
-  /// The member's name in the cluster; nil takes the host's name and the gossip port, as `host-7946`.
+  /// The member's name in the cluster; nil derives one from the host name and the gossip port, such as `host-7946`.
   package var name: String?
-  /// What a name must look like that is taken from the host's: its certificate's, with one `*`.
+  /// The pattern that a derived name must match to fit the member's certificate. It replaces the single `*`.
   package var namePattern = "*"
-  /// Where gossip listens, UDP and TCP on one port; port 0 picks one that is free for both.
+  /// The address that gossip listens on, for both UDP and TCP. Port 0 picks a port that is free for both.
   package var gossip: Authority
-  /// The host that others dial; nil takes the bound one, and this machine's own address where that is a wildcard.
+  /// The host that other members connect to; nil uses the bound address, or this machine's own if that is a wildcard.
   package var advertise: String?
-  /// The gossip port that others connect to, if NAT maps it; nil takes the bound one.
+  /// The gossip port that other members connect to, if NAT maps it; nil uses the bound port.
   package var advertisedPort: UInt16?
-  /// Where others connect to the HTTP API; port 0 takes the bound one.
+  /// The address at which other members reach the HTTP API; port 0 uses the bound port.
   package var advertisedHTTP: Authority?
   /// Whether gossip is encrypted, and the API requires TLS and credentials.
   package var isSecured = false
   package var join: [Authority] = []
   package var profile = GossipProfile.lan
-  /// A file of base64 keys, one a line: the first encrypts, all are tried. nil: gossip in the clear.
+  /// The path of a file with one base64 key per line. The first key encrypts, and all are tried for decryption. Nil
+  /// leaves gossip unencrypted.
   package var gossipKeyFile: String?
   /// Set for a member with a credentials directory, which renewals overwrite: see `KeyHistory`.
   package var keepsKeyHistory = false
-  /// Keeps clusters apart that can reach each other; empty for none. At most 255 bytes.
+  /// memberlist's label, which separates clusters on one network; empty for none. At most 255 bytes.
   package var gossipLabel = ""
-  /// Whether gossip is compressed on its way out; what comes in is read either way.
+  /// Whether outgoing gossip is compressed. Compressed incoming gossip is always accepted.
   package var compressesGossip = false
 
-  /// The contract's defaults for a role.
+  /// Creates the default options of a role.
   package init(role: MemberRole) {
     gossip = Authority(host: "127.0.0.1", port: role == .node ? 7947 : 7946)
   }

@@ -3,7 +3,7 @@ import Glibc
 import HTTP
 import Loop
 
-/// Another member as it was last known.
+/// The last known address of another member.
 struct RememberedPeer: Hashable, Sendable {
   var name: String
   var address: SocketAddress
@@ -11,20 +11,20 @@ struct RememberedPeer: Hashable, Sendable {
   var lastAlive: Int64
 }
 
-/// `DIR/peers`: whom a member knew, so that one that is started again finds its cluster without `--join`.
+/// The file `DIR/peers`, which lets a restarted member find its cluster without `--join`.
 ///
-/// One line a peer, such as `10.0.0.7:7946 1767225600 n1`: where it gossips, when it was last known to be alive, and
-/// its name, which may hold spaces. A new file takes the place of the old one whole, so that a crash leaves one or the
-/// other. Every call blocks.
+/// Each line is one peer, such as `10.0.0.7:7946 1767225600 n1`: its gossip address, when it was last known to be
+/// alive, and its name, which may contain spaces. The file is replaced atomically, so a crash leaves the old or the new
+/// version. Every call blocks.
 struct PeersFile: Sendable {
   private let folder: String
-  /// Held as long as the process lives: two members with one folder would each write over what the other knows, and
-  /// join clusters that have nothing to do with each other.
+  /// Held for the life of the process. Two members with one directory would overwrite each other's peers, and could
+  /// join unrelated clusters.
   private let lock: File.LastingLock
 
   private var path: String { "\(folder)/peers" }
 
-  /// Opens the folder, making it if there is none.
+  /// Locks the directory, and creates it if necessary.
   ///
   /// - Throws: `EWOULDBLOCK` if another process uses it.
   static func open(folder: String) throws(FileError) -> PeersFile {
@@ -39,15 +39,15 @@ struct PeersFile: Sendable {
 
   func close() { lock.release() }
 
-  /// - Returns: the peers, and how many lines mean nothing. No file means that nobody is remembered.
+  /// Returns the saved peers and the number of invalid lines. A missing file has no peers.
   func read() throws(FileError) -> (peers: [RememberedPeer], badLines: Int) {
     Self.parse(try File.contentsIfExists(at: path, limit: GossipLimits.peersFileBytes)?[...] ?? [])
   }
 
-  /// A power cut that brings the old file back costs a member nothing but its newest peers.
+  /// Replaces the file. If a power failure brings back the old version, only the newest peers are lost.
   func write(_ peers: [RememberedPeer]) throws(FileError) { try AtomicFile.write(Self.text(of: peers), to: path) }
 
-  // MARK: The text
+  // MARK: File format
 
   static func text(of peers: [RememberedPeer]) -> [UInt8] {
     let head = "# whom this member knew: address, last alive (seconds since 1970), name\n"
@@ -75,7 +75,8 @@ struct PeersFile: Sendable {
     return RememberedPeer(name: String(parts[2]), address: address, lastAlive: lastAlive)
   }
 
-  /// A foreign member's name may be anything; one that would break a line is not remembered.
+  /// Whether the name fits on a line. Another memberlist program can choose any name; one that does not fit is not
+  /// saved.
   static func canHold(_ name: String) -> Bool {
     !name.isEmpty && name.utf8.count <= 255 && name.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7f }
   }

@@ -1,11 +1,11 @@
 import Clockwork
 import Loop
 
-/// Remembers the other members on disk, the living ones above all: `PeersFile` is written anew a moment after each
+/// Keeps the `PeersFile` up to date: it tracks the other members, prefers live ones, and saves shortly after each
 /// change.
 ///
-/// Without a file that can be used a member starts all the same and says that it will not find its cluster again by
-/// itself. Guarded by: the loop's thread; each entry asserts it.
+/// If the file is unusable, the member still starts, and warns that it cannot find its cluster after a restart. Guarded
+/// by: the loop's thread; each entry asserts it.
 final class PeersMemory: @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
@@ -16,12 +16,12 @@ final class PeersMemory: @unchecked Sendable {
   private var isDirty = false
   private var isSaving = false
   private var timer: LoopTimer?
-  /// Saves that failed; the last of them is tried again by `timer` where `retries`.
+  /// The number of failed saves. While `retries` is set, `timer` is the retry of the last one.
   private var failures = 0
   private var retries = false
   private var complained: Instant?
 
-  /// Reads at once: a start waits for it anyway.
+  /// Reads the file synchronously, since startup has to wait for it anyway.
   init(folder: String, on loop: EventLoop, log: Log) {
     loop.assertCurrent()
     (self.loop, self.log) = (loop, log)
@@ -41,7 +41,7 @@ final class PeersMemory: @unchecked Sendable {
           ])
       }
     } catch {
-      // What cannot be read is not written over either.
+      // A file that cannot be read must not be overwritten.
       file?.close()
       file = nil
       log.warning(
@@ -54,13 +54,13 @@ final class PeersMemory: @unchecked Sendable {
     self.file = file
   }
 
-  /// Whom to ask for the cluster, those who were last alive first.
+  /// The addresses to rejoin through, most recently alive first.
   var addresses: [SocketAddress] {
     loop.assertCurrent()
     return newest.map(\.address)
   }
 
-  /// Whether the folder was a member's before, and none of the others had that name.
+  /// Whether a member used this directory before, and none of its peers had the name.
   func remembersCluster(without name: String) -> Bool {
     loop.assertCurrent()
     return wasUsed && peers[name] == nil
@@ -80,7 +80,7 @@ final class PeersMemory: @unchecked Sendable {
       alive.remove(member.name)
       peers[member.name]?.lastAlive = now
     case .left:
-      // It said good-bye, and another program may soon have its address.
+      // The member left for good, and another program may soon have its address.
       alive.remove(member.name)
       peers[member.name] = nil
     case .suspected, .forgotten: return
@@ -89,7 +89,7 @@ final class PeersMemory: @unchecked Sendable {
     planSaving(after: GossipLimits.peersSaveDelay)
   }
 
-  /// Returns when what is known is on disk, or could not be written.
+  /// Returns once the peers are on disk, or the write has failed.
   func save() async {
     loop.assertCurrent()
     cancelTimer()
@@ -114,8 +114,8 @@ final class PeersMemory: @unchecked Sendable {
     if isDirty { planSaving(after: failure == nil ? GossipLimits.peersSaveDelay : GossipLimits.complaintInterval) }
   }
 
-  /// Returns when nothing is left to be saved, or the disk refuses it or has had its time: whoever leaves is not kept
-  /// by it.
+  /// Waits until all changes are saved. A failed write or the deadline ends the wait, so that a bad disk cannot delay
+  /// leaving.
   func settle() async {
     loop.assertCurrent()
     let deadline = loop.now + GossipLimits.peersSettle
@@ -130,7 +130,7 @@ final class PeersMemory: @unchecked Sendable {
     loop.assertCurrent()
     cancelTimer()
     file?.close()
-    // Its descriptor's number may be somebody else's by now.
+    // The closed descriptor's number may be reused.
     file = nil
   }
 
@@ -144,7 +144,7 @@ final class PeersMemory: @unchecked Sendable {
     return Array(sorted.prefix(GossipLimits.peersRemembered))
   }
 
-  /// Many more are held than are written, so that those written are good ones.
+  /// Bounds the tracked peers. Far more are tracked than saved, so that there are live ones to choose from.
   private func boundPeers() {
     guard peers.count > GossipLimits.peersHeld else { return }
     for peer in peers.values.filter({ !alive.contains($0.name) }) { peers[peer.name] = nil }
@@ -154,7 +154,7 @@ final class PeersMemory: @unchecked Sendable {
     }
   }
 
-  /// What is new is not kept waiting by what is tried again.
+  /// Schedules a save. A new change replaces a pending retry, whose delay is much longer.
   private func planSaving(after delay: Duration) {
     if retries, delay < GossipLimits.complaintInterval { cancelTimer() }
     guard timer == nil, !isSaving, file != nil else { return }

@@ -1,14 +1,14 @@
 import Clockwork
 
-/// Finds members that were started again before anybody missed them: they never died in anybody's view, and only the
-/// start in their meta tells.
+/// Detects members that restarted before any failure was detected. They never appear dead, so only the start time in
+/// their metadata reveals the restart.
 struct RestartWatch {
   private var starts: [String: Int64] = [:]
-  /// Only of those that did so, and only while they live.
+  /// When each live member's restart was detected.
   private var restarts: [String: Instant] = [:]
   private(set) var count = 0
 
-  /// - Returns: whether this is another life of a member that was thought to live on.
+  /// Records a change, and returns whether it reveals a restart.
   mutating func note(_ change: MemberChange, _ name: String, started: Int64?, at now: Instant) -> Bool {
     switch change {
     case .joined:
@@ -28,6 +28,6 @@ struct RestartWatch {
     return false
   }
 
-  /// When its present life was noticed, where that is not when its state began.
+  /// Returns when the member's latest restart was detected; nil if it has not restarted since it joined.
   func moment(of name: String) -> Instant? { restarts[name] }
 }

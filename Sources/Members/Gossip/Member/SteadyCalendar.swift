@@ -1,13 +1,14 @@
 import Clockwork
 import Loop
 
-/// Moments of the loop's clock as times of the calendar: the same moment is the same time each time it is asked for,
-/// to the millisecond, unless the machine's clock was set meanwhile.
+/// Converts monotonic instants to wall-clock time. An instant always gives the same millisecond, unless the system
+/// clock was set in between.
 struct SteadyCalendar {
-  /// Two readings of two clocks differ by less; a step by more is somebody who set the clock.
+  /// In milliseconds. Jitter between reading the two clocks is smaller; a larger difference means that the clock was
+  /// set.
   private static let tolerance: Int64 = 500
 
-  /// The calendar's milliseconds at the clock's zero.
+  /// The wall-clock time of the monotonic clock's zero, in milliseconds.
   private var zero: Int64?
 
   mutating func time(of moment: Instant, now: Instant, wall: Timestamp = WallClock.now) -> Timestamp {
