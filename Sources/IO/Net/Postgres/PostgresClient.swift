@@ -3,14 +3,16 @@ package import Loop
 package import Postgres
 import TLS
 
-/// Runs transactions on the writable primary among a URL's hosts, one at a time and in order, over one connection that
-/// is dialed on demand. It never resends a request.
+/// A PostgreSQL client that runs transactions on the writable primary among a URL's hosts. Transactions run one at a
+/// time, in order, over a single connection that is opened on demand. A request is never resent.
 ///
-/// Guarded by: the loop's thread; each entry asserts it, except `init` and the async `execute`.
+/// Guarded by: the event loop's thread; every entry point asserts this, except `init` and the async `execute`.
 package final class PostgresClient: @unchecked Sendable {
   package typealias Completion = (Result<PostgresResult, PostgresError>) -> Void
 
-  /// Guarded by: the loop's thread.
+  /// A queued or running transaction.
+  ///
+  /// Guarded by: the event loop's thread.
   private final class Request: @unchecked Sendable {
     let statements: [PostgresStatement]
     let deadline: Instant
@@ -30,7 +32,7 @@ package final class PostgresClient: @unchecked Sendable {
     case closed
   }
 
-  /// If this returns a host, the next request goes to no other.
+  /// Returns the only host that the next request may be sent to, or nil to allow any of the URL's hosts.
   package var pinnedHost: () -> PostgresURL.Host? = { nil }
 
   private let url: PostgresURL
@@ -38,12 +40,12 @@ package final class PostgresClient: @unchecked Sendable {
   private let context: TLSContext
   private var state = State.disconnected
   private var queue: [Request] = []
-  /// The index of the host that the next search starts with.
+  /// The index of the host that the next `PrimarySearch` tries first.
   private var firstHost = 0
 
-  /// Reads the CA certificates, which blocks for up to 60 ms with the system's.
+  /// Creates a client and loads its CA certificates, which blocks for up to 60 ms with the system CA bundle.
   ///
-  /// - Throws: if they cannot be read.
+  /// - Throws: if the CA certificates cannot be loaded.
   package init(_ url: PostgresURL, on loop: EventLoop) throws(PostgresError) {
     (self.url, self.loop) = (url, loop)
     var file: String?
@@ -65,9 +67,9 @@ package final class PostgresClient: @unchecked Sendable {
   /// Runs the statements in one implicit transaction.
   ///
   /// - Parameters:
-  ///   - timeout: includes queueing and connecting. If it ends while the request is under way, the connection is reset,
-  ///     and the server may still commit the transaction.
-  ///   - completion: called once, after this returns.
+  ///   - timeout: includes the time spent queueing and connecting. If it expires while the request is in flight, the
+  ///     connection is reset, but the server may still commit the transaction.
+  ///   - completion: called once, after this method returns.
   package func execute(_ statements: [PostgresStatement], timeout: Duration, completion: @escaping Completion) {
     loop.assertCurrent()
     let request = Request(statements, deadline: MonotonicClock.now + timeout, completion: completion)
@@ -83,7 +85,8 @@ package final class PostgresClient: @unchecked Sendable {
     startNext()
   }
 
-  /// From any thread. Cancelling the task does not end the request.
+  /// Runs the statements in one implicit transaction. May be called from any thread. Canceling the task does not cancel
+  /// the request.
   package func execute(
     _ statements: [PostgresStatement], timeout: Duration
   ) async throws(PostgresError) -> PostgresResult {
@@ -95,7 +98,8 @@ package final class PostgresClient: @unchecked Sendable {
     return try result.get()
   }
 
-  /// Fails all pending and later requests. An owner must call it, because the loop keeps an open connection alive.
+  /// Closes the connection, and fails all pending and future requests. The owner must call this, because the event loop
+  /// retains an open connection.
   package func close() {
     loop.assertCurrent()
     switch state {
@@ -171,7 +175,8 @@ package final class PostgresClient: @unchecked Sendable {
   private func finish(_ request: Request, _ result: Result<PostgresResult, PostgresError>, next: State) {
     state = next
     complete(request, result)
-    // In a job of its own: the connection may have received its end together with this response.
+    // The next request starts in a later event loop job, because the server's close may have arrived together with this
+    // response.
     if !queue.isEmpty { loop.execute { [self] in startNext() } }
   }
 

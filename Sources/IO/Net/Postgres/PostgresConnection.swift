@@ -2,22 +2,25 @@ import Loop
 import Postgres
 import TLS
 
-/// One connection to one host, from the name lookup on: the shell of `PostgresSession`.
+/// A connection to one PostgreSQL host. It resolves the name, connects, and performs the I/O for the `PostgresSession`
+/// protocol state machine.
 ///
-/// Guarded by: the loop's thread.
+/// Guarded by: the event loop's thread.
 final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
   enum Event {
     case ready
     case completed(Result<PostgresResult, PostgresError>)
-    /// The last event. The flag says whether the server might accept the opposite choice of TLS or plaintext.
+    /// The connection has failed, and no more events follow. `mayDependOnTLS` is true if the server might accept a
+    /// retry with plaintext instead of TLS, or the reverse.
     case failed(PostgresError, mayDependOnTLS: Bool)
   }
 
-  /// Reads the password file and derives keys. Nil if the process cannot start a thread; the loop then does both.
+  /// The thread that reads the password file and derives SCRAM keys. Nil if the thread could not be started, in which
+  /// case both run on the event loop.
   private static let loginThread = try? SideThread("scram")
 
   let host: PostgresURL.Host
-  /// Called after `init` has returned, and never after `close()`.
+  /// The event callback. It is called only after `init` has returned, and never after `close()`.
   var onEvent: ((Event) -> Void)?
 
   private let url: PostgresURL
@@ -29,7 +32,10 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
   private var socket: TCPConnection?
   private var session: PostgresSession?
 
-  /// - Parameter dialTimeout: the owner has its own deadline for the whole startup.
+  /// Starts connecting to `host`.
+  ///
+  /// - Parameter dialTimeout: the timeout for the TCP connect only. The caller enforces its own deadline for the whole
+  ///   startup.
   init(
     to host: PostgresURL.Host, of url: PostgresURL, encryption: PostgresSession.Encryption, context: TLSContext,
     dialTimeout: Duration, on loop: EventLoop
@@ -67,7 +73,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
       self.socket = socket
       socket.delegate = self
       guard let path = url.passwordFile else { return startSession(url) }
-      // For each connection, so that a rotated password needs no restart.
+      // The password file is reread for each connection, so that rotating the password needs no restart.
       let read = { @Sendable [url, host] in url.withPassword(for: host, from: (try? File.contents(at: path)) ?? []) }
       guard let thread = Self.loginThread else { return startSession(read()) }
       thread.run(on: loop, read) { [self] in startSession($0) }
@@ -99,7 +105,8 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
         thread.run(on: loop, { derivation.run() }, then: { [self] in handle(.keyDerived($0)) })
       case .ready: onEvent?(.ready)
       case .completed(let result): onEvent?(.completed(result.mapError { $0.at(host) }))
-      // 28000 is how pg_hba.conf refuses a connection.
+      // SQLSTATE 28000 (`invalid_authorization_specification`) is what the server returns when `pg_hba.conf` rejects a
+      // connection.
       case .failed(let error): fail(error, mayDependOnTLS: error.sqlState == "28000")
       }
     }

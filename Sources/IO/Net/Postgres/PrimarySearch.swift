@@ -3,9 +3,10 @@ import Loop
 import Postgres
 import TLS
 
-/// Tries each host of a URL once, in order, until one is a writable primary.
+/// Finds the writable primary by trying each host of a PostgreSQL URL once, in order, like libpq with
+/// `target_session_attrs=read-write`.
 ///
-/// Guarded by: the loop's thread.
+/// Guarded by: the event loop's thread.
 final class PrimarySearch {
   private let url: PostgresURL
   private let context: TLSContext
@@ -18,10 +19,14 @@ final class PrimarySearch {
   private var connection: PostgresConnection?
   private var hostTimer: LoopTimer?
 
-  /// The index of the primary once it is found; after a failure, where the next search should start.
+  /// The index of the host being tried. After a success, that is the primary; after a failure, it is the host that the
+  /// next search should try first.
   var hostIndex: Int { (firstHost + failedHosts) % url.hosts.count }
 
-  /// - Parameter completion: called once, after this returns and by the deadline, unless `cancel()` comes first.
+  /// Starts the search.
+  ///
+  /// - Parameter completion: called once, after this initializer returns and no later than `deadline`, unless
+  ///   `cancel()` is called first.
   init(
     _ url: PostgresURL, startingAt firstHost: Int, context: TLSContext, deadline: Instant, on loop: EventLoop,
     completion: @escaping (Result<PostgresConnection, PostgresError>) -> Void
@@ -37,7 +42,7 @@ final class PrimarySearch {
     connection.take()?.close()
   }
 
-  /// The attempts that libpq makes for each `sslmode`.
+  /// The encryption modes to try for each host, in the order that libpq uses for the URL's `sslmode`.
   private var encryptions: [PostgresSession.Encryption] {
     switch url.sslMode {
     case .require, .verifyCA, .verifyFull: [.required]
@@ -55,7 +60,7 @@ final class PrimarySearch {
     hostTimer = loop.schedule(at: hostDeadline) { [self] in
       let message = "timed out while connecting; check that the server is running and reachable"
       errors.append(PostgresError(message: message).at(url.hosts[hostIndex]))
-      // A host that got only the remains of the timeout is first in the next search, so that it cannot starve.
+      // A host that got only the remainder of the timeout is tried first in the next search, so that it is not starved.
       if hostDeadline == deadline, failedHosts > 0 { return finish(.failure(PostgresError(combining: errors))) }
       skipHost()
     }
@@ -73,7 +78,7 @@ final class PrimarySearch {
         connection = nil
         finish(.success(attempt))
       case .failed(let error, let mayDependOnTLS):
-        // A refusal of the first choice says nothing about a server that then turns out to be a replica.
+        // If the fallback attempt finds a read-only standby, the error from the first encryption mode is irrelevant.
         if error.isReadOnly, encryptions.startIndex > 0 { errors.removeLast() }
         errors.append(error)
         if mayDependOnTLS, encryptions.count > 1 { connect(encryptions.dropFirst()) } else { skipHost() }

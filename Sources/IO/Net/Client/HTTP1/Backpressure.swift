@@ -1,18 +1,19 @@
 import Clockwork
 import Loop
 
-/// Keeps pools from starting requests while the consumer of the responses is congested, and restarts them gradually.
+/// Stops connection pools from starting requests while the consumer of the responses is congested, and ramps them up
+/// gradually afterward.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class Backpressure {
   private let loop: EventLoop
   private let isCongested: @Sendable () -> Bool
   private let pools = PoolQueue()
-  /// The consumer is on another thread, so it is polled while pools wait.
+  /// The poll timer. The consumer runs on another thread, so its state is polled while any pool is waiting.
   private var timer: LoopTimer?
   private var lastPoll: Instant?
   private var burst = 0
-  /// The starts that are left until the next poll.
+  /// The number of requests that may still start before the next poll.
   private var allowance = Int.max
 
   init(on loop: EventLoop, isCongested: @escaping @Sendable () -> Bool) {
@@ -22,7 +23,8 @@ final class Backpressure {
   var isHoldingBack: Bool { timer != nil }
   var hasHeldBackRecently: Bool { lastPoll.map { loop.now - $0 < ClientLimits.congestionMemory } ?? false }
 
-  /// Whether the pool may start one request. If not, it is served again when its turn comes.
+  /// Returns whether `pool` may start one request now. If not, the pool is queued, and its `serve()` is called when its
+  /// turn comes.
   func admits(_ pool: HostPool) -> Bool {
     if pools.admits(pool, isAvailable: allowance > 0 && !isCongested()) {
       allowance -= 1

@@ -3,35 +3,37 @@ import HTTP
 import Loop
 import TLS
 
-/// One keep-alive HTTP/1.1 connection, which carries one request at a time.
+/// A keep-alive HTTP/1.1 client connection, which carries one request at a time.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Sendable {
   private enum State {
     case idle
-    /// It belongs to a transfer that the gate has not cleared yet.
+    /// The connection is assigned to a transfer that has not yet been cleared to send, for example by its
+    /// `RequestGate`.
     case reserved(HTTPTransfer)
     case busy(HTTPTransfer)
-    /// libcurl reads the response. If the parser understood the head, it follows along to find the end.
+    /// The response bytes are being forwarded to libcurl, which parses them. If `isFramed`, `parser` understood the
+    /// head and keeps parsing to find the end of the response.
     case relaying(CurlRelay, isFramed: Bool)
     case closed
   }
 
   private enum Response {
     case awaited, inHead, inBody, complete
-    /// The response has ended, and the request body is still being sent.
+    /// The response is complete, but the request body is still being sent.
     case aheadOfRequest
   }
 
-  /// How far the available bytes got the response.
+  /// The result of parsing the available bytes of a response.
   private enum Progress {
     case needsMore, paused, ended, failed
-    /// The rest of the body is not wanted.
+    /// The rest of the body is not needed.
     case satisfied
     case relayed(CurlRelay.Reason, head: [UInt8])
   }
 
-  /// For the engine's list of idle connections.
+  /// The link in the engine's list of idle connections.
   @exclusivity(unchecked) var link = ListLink<HTTP1Connection>()
   private(set) var idleSince = Instant.zero
 
@@ -41,24 +43,26 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   private let pool: HostPool
   private let openedAt: Instant
   @exclusivity(unchecked) private var state = State.idle
-  // Unchecked: the parser calls nothing back.
+  // Exclusivity checks are unnecessary because the parser makes no callbacks.
   @exclusivity(unchecked) private var parser = HTTPResponseParser(limits: ClientLimits.message)
   @exclusivity(unchecked) private var response = Response.awaited
-  /// Bytes that arrived while the body was paused; nil while it is not.
+  /// The bytes that arrived while the response body was paused; nil if it is not paused.
   @exclusivity(unchecked) private var backlog: [UInt8]?
   private var interimBytes = 0
   private var keepsAlive = false
-  /// The response accepted the request before the server had its whole body.
+  /// Whether the response head arrived before the whole request body was delivered, and the rest must still be sent
+  /// (see `HTTPClientRequest.mustFinishBody`).
   @exclusivity(unchecked) private var isEarly = false
   @exclusivity(unchecked) private var upload: UploadSender?
-  /// Nil until the current request is written.
+  /// The value of `tcp.sentBytes` at the start of the current request; nil until that request is written.
   @exclusivity(unchecked) private var sentAtStart: Int?
-  /// When TCP and TLS were established; nil once the connection has been idle.
+  /// The times at which the TCP and TLS handshakes completed; nil once the connection has been idle, which marks it as
+  /// reused.
   @exclusivity(unchecked) private var establishment: (tcp: Instant, tls: Instant?)?
   private var requestedAt = Instant.zero
   private var firstByteAt = Instant.zero
 
-  /// - Parameter dialled: the server, or its proxy.
+  /// - Parameter dialled: the origin that `tcp` is connected to: the server or its proxy.
   init(_ tcp: TCPConnection, context: TLSContext?, to dialled: Origin, connectedAt: Instant, in pool: HostPool) {
     (self.tcp, self.context, self.dialled, self.pool, openedAt) = (tcp, context, dialled, pool, connectedAt)
     establishment = (connectedAt, context == nil ? nil : MonotonicClock.now)
@@ -66,7 +70,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     tcp.startReading()
   }
 
-  /// Whether the kernel has taken any of the current request.
+  /// Whether any bytes of the current request have been passed to the kernel.
   var hasSent: Bool { sentAtStart.map { tcp.sentBytes > $0 } ?? false }
 
   var awaitsDelivery: Bool { response == .aheadOfRequest }
@@ -77,14 +81,15 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     return isSmall && !awaitsDelivery || tcp.isAcknowledged
   }
 
-  /// Whether the host has moved to another address, or the trusted CAs have changed.
+  /// Returns whether the connection must not be reused, because the trusted CAs have changed or the host name no longer
+  /// resolves to the peer's address.
   func isObsolete(at now: Instant) -> Bool {
     if context !== pool.tickets.context { return true }
     return dialled.addresses.generation > 1 && now - openedAt >= ClientLimits.addressGrace
       && !dialled.addresses.all.contains(tcp.peer)
   }
 
-  // MARK: The request
+  // MARK: Sending the request
 
   func assign(to transfer: HTTPTransfer) {
     (state, sentAtStart, response) = (.reserved(transfer), nil, .awaited)
@@ -104,11 +109,12 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     var head: [UInt8] = []
     HTTP1RequestHead.append(transfer, hop, userAgent: pool.engine.userAgent, into: &head)
     upload = UploadSender(source, head: head)
-    // In a later job, because an upload that is too short fails a transfer whose creator may be on the stack.
+    // Sending is deferred to a later event loop job, because an upload that ends early fails the transfer, and the code
+    // that started the transfer may still be on the stack.
     tcp.loop.execute { [self] in sendUpload(of: transfer) }
   }
 
-  /// Continues an upload that has more data, or whose connection has drained.
+  /// Sends more of the upload. Called when the upload has new data or the connection's write buffer has drained.
   func sendUpload(of transfer: HTTPTransfer) {
     guard carries(transfer), let progress = upload?.send(on: tcp) else { return }
     transfer.recordActivity()
@@ -118,7 +124,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     }
   }
 
-  /// The transfer has left. An unfinished response ends with the connection.
+  /// Closes the connection if it is still assigned to `transfer`, which is detaching from it. This aborts an unfinished
+  /// response.
   func release(_ transfer: HTTPTransfer) {
     switch state {
     case .reserved(let current), .busy(let current): if current === transfer { close() }
@@ -133,7 +140,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   func becomeIdle() {
     (state, upload, establishment, idleSince) = (.idle, nil, nil, tcp.loop.now)
     storeTickets()
-    // A relay may have stopped reading, and the server's close must be noticed.
+    // A relay may have paused reading, and an idle connection must read to detect that the server has closed it.
     tcp.startReading()
     pool.connectionDidBecomeIdle(self)
   }
@@ -153,12 +160,12 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     pool.tickets.store(exchange(&stream.tickets, with: []), for: context)
   }
 
-  // MARK: The response
+  // MARK: Receiving the response
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
     switch state {
     case .idle: close()
-    // Unsolicited bytes, such as a 408, must not be taken for the response to a request that is not sent yet.
+    // Unsolicited bytes, such as a 408, must not be mistaken for the response to a request that has not been sent yet.
     case .reserved(let transfer): lose(transfer, nil)
     case .busy(let transfer) where upload?.hasBegun == false: lose(transfer, nil)
     case .busy where awaitsDelivery: keepsAlive = false
@@ -170,7 +177,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     }
   }
 
-  /// Continues a paused body.
+  /// Resumes reading a paused response body, starting with the buffered bytes.
   func resume(_ transfer: HTTPTransfer) {
     guard carries(transfer), let bytes = backlog.take() else { return }
     read(bytes.span, transfer)
@@ -187,7 +194,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       backlog = []
       keep(bytes, from: offset)
       tcp.stopReading()
-      // Not paused by its owner: a highly compressed body yields to the loop's other work.
+      // If the transfer itself is not paused, a highly compressed body is only yielding to other work on the event
+      // loop.
       if !transfer.isPaused { tcp.loop.execute { [self] in resume(transfer) } }
     case .ended: finish(transfer, isReusable: offset == bytes.count)
     case .satisfied: finish(transfer, isReusable: false)
@@ -196,7 +204,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   }
 
   private func keep(_ bytes: Span<UInt8>, from offset: Int) {
-    // Guarded by: copied within the call.
+    // Guarded by: the closure's scope; the bytes are copied before it returns.
     bytes.extracting(offset..<bytes.count).withUnsafeBufferPointer { backlog?.append(contentsOf: $0) }
   }
 
@@ -217,7 +225,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
         case .head(let head):
           if let reason = CurlRelay.Reason(head, for: transfer) { return .relayed(reason, head: head.bytes) }
           deliver(head, to: transfer)
-        // Guarded by: the loop's receive buffer, until this call returns.
+        // Guarded by: the event loop's receive buffer, which stays valid until this call returns.
         case .body(let range): _ = bytes.extracting(range).withUnsafeBytes { body?.append($0) }
         case .end: response = .complete
         }
@@ -236,7 +244,9 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
         status: head.status, url: transfer.request.url, httpVersion: version, headers: head.headers), length: length)
   }
 
-  /// libcurl is more lenient with heads. It would also reject a complete head with ambiguous framing.
+  /// Handles a parse error by failing the transfer or, for a partly parsed head, by relaying the response to libcurl,
+  /// whose head parser is more lenient. A complete head with ambiguous framing is not relayed, because libcurl would
+  /// reject it too.
   private func recover(from error: HTTPError, _ transfer: HTTPTransfer) -> Progress {
     let head = response == .inHead ? parser.unfinishedHead : []
     // An HTTP/2 server starts with its SETTINGS frame (RFC 9113, section 3.4).
@@ -250,11 +260,12 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     return .failed
   }
 
-  /// The connection is idle before the transfer ends, so that the next request to get its slot finds it.
+  /// Completes the exchange. The connection returns to the pool before the transfer ends, so that the request that gets
+  /// the transfer's slot next can reuse it.
   private func finish(_ transfer: HTTPTransfer, isReusable: Bool) {
     guard !isEarly else {
       (response, keepsAlive, isEarly) = (.aheadOfRequest, keepsAlive && isReusable, false)
-      // The response may have been paused, and a server that cannot write may stop reading.
+      // Reading may have been paused, and a server that is blocked on writing may stop reading the request body.
       tcp.startReading()
       return awaitDelivery(of: transfer, pollingAfter: ClientLimits.deliveryPolls.lowerBound)
     }
@@ -265,7 +276,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     pool.serve()
   }
 
-  /// The transfer's timeouts bound the wait.
+  /// Polls, with exponential backoff, until the server has acknowledged the whole request. The transfer's timeouts
+  /// bound the wait.
   private func awaitDelivery(of transfer: HTTPTransfer, pollingAfter delay: Duration) {
     guard carries(transfer) else { return }
     if isRequestDelivered { return finish(transfer, isReusable: true) }
@@ -276,7 +288,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   }
 
   private func recycle() {
-    // After an early response, the unsent rest of the request would be taken for the next one.
+    // If the response came before the request was fully sent, the server would misread the rest of that request and the
+    // next one, so the connection cannot be reused.
     let isClean = tcp.queuedBytes == 0 && upload?.isOver ?? true
     if isClean, tcp.isOpen, tcp.tls?.peerHasEnded != true { becomeIdle() } else { close() }
   }
@@ -325,7 +338,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     pool.serve()
   }
 
-  /// The relay's transfer has left.
+  /// Closes the connection if it is still forwarding to `relay`, whose transfer has detached.
   func release(_ relay: CurlRelay) {
     if case .relaying(let current, _) = state, current === relay { close() }
   }
@@ -333,7 +346,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   func pauseForRelay() { tcp.stopReading() }
   func resumeForRelay() { tcp.startReading() }
 
-  // MARK: The connection's end
+  // MARK: Drain and close events
 
   func connectionDrained(_ connection: TCPConnection) {
     if upload != nil, case .busy(let transfer) = state { sendUpload(of: transfer) }
@@ -345,7 +358,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       pool.origin.keepAlive.ended(after: tcp.loop.now - idleSince)
       close()
     case .reserved(let transfer): lose(transfer, error)
-    // A server that has only closed its sending side may still read.
+    // A server that has only half-closed the connection may still be reading the request.
     case .busy where awaitsDelivery: keepsAlive = false
     case .busy(let transfer): if response == .awaited { lose(transfer, error) } else { cutOff(transfer, error) }
     case .relaying(let relay, _):

@@ -2,9 +2,10 @@ import Clockwork
 import Loop
 import TLS
 
-/// Establishes one connection for a pool within one timeout: TCP, then a proxy's tunnel, then TLS.
+/// An attempt to establish one connection for a connection pool. The TCP connect, the proxy's `CONNECT` tunnel if any,
+/// and the TLS handshake share one timeout.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   enum Failure {
     case forbidden
@@ -15,7 +16,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     case handshakeTimeout
   }
 
-  /// What the dial holds of its pool's credit and of the engine's bound on handshakes.
+  /// The dial's claim on one unit of its pool's dial credit and, with TLS, on one of the engine's handshake slots.
   struct Permit {
     let handshakes: HandshakeQueue?
   }
@@ -23,7 +24,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   private enum State {
     case loadingContext
     case connecting(TCPDial)
-    /// The process is out of descriptors or ports.
+    /// The process has run out of file descriptors or local ports, and the dial is waiting to retry.
     case awaitingSocket
     case tunnelling(TCPConnection, TunnelHandshake)
     case securing(TCPConnection)
@@ -31,7 +32,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   }
 
   let pool: HostPool
-  /// Nil once that transfer has got another connection.
+  /// The transfer that the dial was started for; nil once that transfer has been given another connection.
   private(set) var transfer: HTTPTransfer?
   var link = ListLink<HTTP1Dial>()
 
@@ -43,7 +44,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   private var permit: Permit?
   private var context: TLSContext?
   private var connectedAt = Instant.zero
-  /// Bounds the steps that `TCPDial` does not.
+  /// The timer for the steps that the timeout of `TCPDial` does not cover.
   private var timer: LoopTimer?
   private var slowTimer: LoopTimer?
 
@@ -57,9 +58,9 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
 
   private var loop: EventLoop { pool.engine.loop }
 
-  /// Reports to the pool only after it has returned.
+  /// Starts the dial. The outcome is reported to the pool asynchronously, never from within this call.
   func start() {
-    // DNS may have changed since the target rules were checked.
+    // The target rules may deny every address, because the DNS records may have changed since the hop was checked.
     guard !addresses.isEmpty else { return timer = loop.schedule(after: .zero) { self.fail(.forbidden) } }
     slowTimer = loop.schedule(after: ClientLimits.slowDial) { self.pool.dialIsSlow(self) }
     guard case .tls(let demand, _, _) = pool.key else { return connect() }
@@ -77,7 +78,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   func disown() { transfer = nil }
   func takePermit() -> Permit? { permit.take() }
 
-  /// Reports nothing more, and leaves no descriptor open.
+  /// Stops the dial and closes its socket. No outcome is reported to the pool afterward.
   func cancel() {
     switch finish() {
     case .connecting(let dial): dial.cancel()
@@ -170,7 +171,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
 
   // MARK: Failures
 
-  /// Passes a failure on to the transfer, if there still is one.
+  /// Reports `failure` to the dial's transfer, if the dial still has one.
   func report(_ failure: Failure) {
     guard let transfer else { return }
     transfer.dialDidFail()
@@ -178,7 +179,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     case .forbidden: transfer.fail(.forbidden, "its name now resolves only to denied addresses")
     case .connect(let error): transfer.fail(.connect, cause(of: error))
     case .tunnel(let reason): transfer.fail(.connect, reason)
-    // libcurl cannot verify a member's name.
+    // Requests to a cluster member cannot fall back to libcurl, which cannot verify the member name in a certificate.
     case .tls(let failure) where failure.isWithoutCommonProtocol && transfer.request.member == nil:
       transfer.protocolWasRefused()
     case .tls(let failure):

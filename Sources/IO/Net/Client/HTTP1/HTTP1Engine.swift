@@ -2,13 +2,14 @@ import Clockwork
 import HTTP
 import Loop
 
-/// HTTP/1.1 directly on the loop's sockets: what the connection pools of all hosts share.
+/// The built-in HTTP/1.1 engine, which runs directly on the event loop's sockets. It holds the state that the
+/// connection pools of all hosts share.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class HTTP1Engine {
   let loop: EventLoop
   let contexts: ClientContexts
-  /// The `User-Agent` line.
+  /// The serialized `User-Agent` header line.
   let userAgent: [UInt8]?
   let handshakes = HandshakeQueue(limit: ClientLimits.handshakes)
   let backpressure: Backpressure?
@@ -16,7 +17,7 @@ final class HTTP1Engine {
 
   private let configuration: HTTPClientConfiguration
   private let slots: ConnectionSlots
-  /// Of all pools, the longest idle first.
+  /// The idle connections of all pools, least recently used first.
   @exclusivity(unchecked) private var idle = LinkedList<HTTP1Connection>()
   private var idleTimer: LoopTimer?
   private var peakLoad = (requests: 0, at: Instant.zero)
@@ -28,7 +29,8 @@ final class HTTP1Engine {
     backpressure = configuration.isCongested.map { Backpressure(on: loop, isCongested: $0) }
   }
 
-  /// libcurl is needed for HTTP/2, SOCKS and HTTPS proxies, encodings other than `gzip` and `deflate`, and IPv6 zones.
+  /// Returns whether this engine can run `transfer`. libcurl is needed for HTTP/2, `CONNECT` requests, SOCKS and HTTPS
+  /// proxies, content codings other than `gzip` and `deflate`, and IPv6 zone IDs.
   static func canCarry(_ transfer: HTTPTransfer, on route: Route) -> Bool {
     guard route.proxy?.isPlainHTTP ?? true, !route.dialled.addresses.all.isEmpty else { return false }
     guard transfer.request.version != .http2, !route.target.speaksOnlyHTTP2, transfer.request.method != "CONNECT" else {
@@ -37,7 +39,8 @@ final class HTTP1Engine {
     return !CurlEngine.mustDecode(transfer, on: route)
   }
 
-  /// Forwarded requests share the proxy's connections, whatever their target. A tunnel leads to one target.
+  /// Returns the connection pool for `transfer`. Plain HTTP requests through a proxy share the proxy's pool, whatever
+  /// their target. A tunnel leads to a single target, so it belongs to a pool of that target.
   func pool(for transfer: HTTPTransfer, on route: Route) -> HostPool {
     guard route.endpoint.isTLS else { return route.dialled.pool(for: .plain, in: self) }
     let tunnel = route.proxy.map {
@@ -47,16 +50,19 @@ final class HTTP1Engine {
     return route.target.pool(for: key, in: self)
   }
 
-  /// How long a transfer may wait for a busy connection instead of dialling; nil if it should not.
+  /// Returns how long `transfer` may wait for a busy connection instead of dialing a new one, or nil if it should not
+  /// wait.
   ///
-  /// The more work the loop has, the less a wait delays the job as a whole.
+  /// The limit grows with the number of requests in flight: the more work the event loop has, the less one wait delays
+  /// the workload as a whole.
   func patience(of transfer: HTTPTransfer, isTLS: Bool) -> Duration? {
-    // The gate has already spaced a limited request, and a further delay would lower its rate.
+    // The `RequestGate` has already paced a rate-limited request, and a further delay would lower its rate.
     guard configuration.prefersReuse, transfer.hop?.isGated != true, transfer.request.notBefore == nil else {
       return nil
     }
     if backpressure?.isHoldingBack == true { return ClientLimits.longestReuseWait }
-    // The peak, because connections that are dialled near the end of a burst serve one request each.
+    // The recent peak load is used instead of the current load, because connections that are dialed near the end of a
+    // burst would serve only one request each.
     if slots.inUse >= peakLoad.requests || loop.now - peakLoad.at > ClientLimits.longestReuseWait {
       peakLoad = (slots.inUse, loop.now)
     }
@@ -69,7 +75,7 @@ final class HTTP1Engine {
     return backpressure?.hasHeldBackRecently == true ? .congested : .light
   }
 
-  /// The origin's addresses that the target rules allow this transfer to dial.
+  /// Returns the addresses of `origin` that the target rules allow `transfer` to connect to.
   func addresses(of origin: Origin, for transfer: HTTPTransfer) -> [SocketAddress] {
     if configuration.isInProcess { return [.inProcess(port: origin.port)] }
     return origin.addresses.all.filter { transfer.client.denial(of: origin.host, at: $0, for: transfer) == nil }
@@ -99,13 +105,15 @@ final class HTTP1Engine {
 
   func connectionDidBecomeBusy(_ connection: HTTP1Connection) { idle.remove(connection) }
 
-  /// Called before either engine dials: every slot may need a descriptor, and idle connections get the rest.
+  /// Closes idle connections that exceed `maxConnections`. Every slot in use may need a file descriptor, and idle
+  /// connections get only the remainder. Called before this engine or libcurl dials.
   func closeSurplusIdleConnections() {
     let surplus = idle.count + slots.inUse - configuration.maxConnections
     for _ in 0..<min(max(0, surplus), ClientLimits.closedPerTurn) { idle.first?.close() }
   }
 
-  /// The process is out of descriptors or local ports. Returns whether there was an idle connection to give up.
+  /// Resets some idle connections when the process has run out of file descriptors or local ports. Returns false if
+  /// there were none.
   @discardableResult
   func reclaimSockets() -> Bool {
     guard !idle.isEmpty else { return false }

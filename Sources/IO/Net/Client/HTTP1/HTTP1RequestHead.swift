@@ -1,7 +1,8 @@
 import Glibc
 import HTTP
 
-/// Serializes the head of a request, with the same lines in the same order as libcurl.
+/// Serializes the request line and header section of an HTTP/1.1 request, with the same fields in the same order as
+/// libcurl.
 enum HTTP1RequestHead {
   static func append(_ transfer: HTTPTransfer, _ hop: Hop, userAgent: [UInt8]?, into bytes: inout [UInt8]) {
     let endpoint = hop.route.endpoint
@@ -19,7 +20,8 @@ enum HTTP1RequestHead {
     }
   }
 
-  /// The same for most requests to a host.
+  /// Returns the bytes after the request target for a request without custom headers or a body. Most requests to a host
+  /// are like that, so the result is cached in the `Endpoint`.
   private static func plainTail(of transfer: HTTPTransfer, _ hop: Hop, _ userAgent: [UInt8]?) -> [UInt8] {
     let endpoint = hop.route.endpoint
     let known = transfer.request.acceptsCompression ? endpoint.plainTails.compressed : endpoint.plainTails.identity
@@ -76,7 +78,7 @@ enum HTTP1RequestHead {
     append("\r\n", to: &bytes)
   }
 
-  /// How a server is told where the body ends.
+  /// The message framing, which determines where the request body ends (RFC 9112, section 6).
   private enum Framing {
     case none
     case length(Int)
@@ -89,7 +91,8 @@ enum HTTP1RequestHead {
       case .none:
         switch transfer.request.method {
         case "GET": self = .none
-        // A server may wait for a body of no bytes (RFC 9110, section 8.6).
+        // These methods get `Content-Length: 0`, because a server may otherwise wait for a body (RFC 9110, section
+        // 8.6).
         case "POST", "PUT", "PATCH": self = .length(0)
         default: self = .none
         }
@@ -100,14 +103,14 @@ enum HTTP1RequestHead {
   private static func appendTarget(_ url: String, from start: Int, to bytes: inout [UInt8]) {
     var url = url
     url.withUTF8 { text in
-      // Guarded by: the URL, whose text it is until this returns.
+      // Guarded by: `url`, which owns the bytes until this closure returns.
       let rest = UnsafeRawBufferPointer(text).dropFirst(start)
       if rest.first != UInt8(ascii: "/") { bytes.append(UInt8(ascii: "/")) }
       bytes += rest.prefix(bytesBeforeFragment(UnsafeRawBufferPointer(rebasing: rest)))
     }
   }
 
-  /// The fragment is the asker's own affair.
+  /// Returns the number of bytes before the URL's fragment, which is never sent to the server.
   private static func bytesBeforeFragment(_ rest: UnsafeRawBufferPointer) -> Int {
     guard let start = rest.baseAddress, let hash = memchr(start, Int32(UInt8(ascii: "#")), rest.count) else {
       return rest.count
@@ -119,16 +122,17 @@ enum HTTP1RequestHead {
     headers.forEach { name, value in
       switch name.count {
       case 4 where name.elementsEqual("host".utf8, by: same): return
-      // Bodies are sent at once: a server that wants to be asked first gets its body all the same, and none can refuse
-      // the question (417) again and again.
+      // `Expect` is dropped because the body is always sent immediately. A server that would send 100 (Continue) still
+      // gets the body, and no server can keep rejecting the expectation with 417.
       case 6 where name.elementsEqual("expect".utf8, by: same): return
-      // The jar's and the request's own go out in one field.
+      // The cookie jar's cookies and the request's own have already been written as one field.
       case 6 where name.elementsEqual("cookie".utf8, by: same): return
-      // The framing is the client's own.
+      // The client sets the framing fields itself.
       case 14 where name.elementsEqual("content-length".utf8, by: same): return
       case 15 where decodes && name.elementsEqual("accept-encoding".utf8, by: same): return
       case 17 where name.elementsEqual("transfer-encoding".utf8, by: same): return
-      // The proxy has it already, and the server at the end of a tunnel must not get it.
+      // This field has already been sent to the proxy, and the origin server at the end of a tunnel must not receive
+      // it.
       case 19 where isProxied && name.elementsEqual("proxy-authorization".utf8, by: same): return
       default: break
       }
@@ -145,7 +149,7 @@ enum HTTP1RequestHead {
 
   @inline(__always)
   private static func append(_ text: StaticString, to bytes: inout [UInt8]) {
-    // The program's own constant: it lives as long as the program.
+    // The pointer is always valid, because a `StaticString` lives as long as the process.
     bytes.append(contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
   }
 }

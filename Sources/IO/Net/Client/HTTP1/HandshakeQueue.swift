@@ -1,6 +1,6 @@
-/// Bounds concurrent TLS handshakes.
+/// Limits the number of concurrent TLS handshakes, and queues the connection pools that are waiting to start one.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class HandshakeQueue {
   private let limit: Int
   private let pools = PoolQueue()
@@ -11,7 +11,8 @@ final class HandshakeQueue {
 
   var isBusy: Bool { active >= ClientLimits.busyHandshakes }
 
-  /// If this returns false, the pool is served again when its turn comes.
+  /// Acquires a handshake slot for `pool`. If this returns false, the pool is queued, and its `serve()` is called when
+  /// its turn comes.
   func acquire(for pool: HostPool) -> Bool {
     guard pools.admits(pool, isAvailable: active < limit) else { return false }
     active += 1

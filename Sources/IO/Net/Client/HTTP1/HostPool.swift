@@ -2,7 +2,7 @@ import Clockwork
 import Loop
 import TLS
 
-/// What requests must have in common to share connections to an origin.
+/// The properties that requests to an origin must have in common to share a connection pool.
 enum PoolKey: Hashable {
   struct Tunnel: Hashable {
     let proxy: String
@@ -10,33 +10,34 @@ enum PoolKey: Hashable {
   }
 
   case plain
-  /// - Parameter member: the cluster member that the server must prove to be.
+  /// - Parameter member: the name of the cluster member that the server's certificate must identify.
   case tls(TLSDemand, member: String?, Tunnel?)
 }
 
-/// The interchangeable HTTP/1.1 connections to one origin, and the transfers that wait for one.
+/// A connection pool: the interchangeable HTTP/1.1 connections to one origin, and the transfers waiting for one.
 ///
-/// A transfer takes an idle connection if there is one. Otherwise it queues, and gets whichever comes first: a
-/// connection that another request frees, or permission to dial.
-/// Guarded by: the loop of its client.
+/// A transfer takes an idle connection if there is one. Otherwise it is queued, and gets whichever comes first: a
+/// connection that another request releases, or permission to dial.
+/// Guarded by: the client's event loop.
 final class HostPool {
   let key: PoolKey
   let origin: Origin
   let engine: HTTP1Engine
   @exclusivity(unchecked) var tickets = SessionTickets()
 
-  /// The most recently used one is last.
+  /// The idle connections, most recently used last.
   @exclusivity(unchecked) private var idle: [HTTP1Connection] = []
   @exclusivity(unchecked) private var queue = LinkedList<HTTPTransfer>()
   @exclusivity(unchecked) private var claimedDials = LinkedList<HTTP1Dial>()
-  /// Dials whose transfer got a freed connection first. They serve the next transfer.
+  /// Dials in progress whose transfer was given a released connection first. Their connections go to the next queued
+  /// transfers.
   @exclusivity(unchecked) private var spareDials = LinkedList<HTTP1Dial>()
-  /// How many more dials may start. As in TCP's slow start, each one that completes makes room for two.
+  /// The number of additional dials that may start. As in TCP slow start, each dial that succeeds allows two new ones.
   @exclusivity(unchecked) private var dialCredit: Int
   @exclusivity(unchecked) private var openCount = 0
   @exclusivity(unchecked) private var growth: PoolGrowth
   @exclusivity(unchecked) private var growthTimer: (due: Instant, handle: LoopTimer)?
-  /// Whether the latest response left its connection open, so that waiting for a busy one makes sense.
+  /// Whether the latest response left its connection open. If not, waiting for a busy connection is pointless.
   @exclusivity(unchecked) private var serverKeepsAlive = true
 
   init(_ key: PoolKey, at origin: Origin, in engine: HTTP1Engine) {
@@ -63,7 +64,7 @@ final class HostPool {
     retireIfEmpty()
   }
 
-  /// Gives connections to the waiting transfers, and dials for them as far as the bounds allow.
+  /// Assigns idle connections to the waiting transfers, and dials new ones as far as the limits allow.
   func serve() {
     while let transfer = queue.first {
       let canReuse = hasIdleConnection(for: transfer)
@@ -98,7 +99,8 @@ final class HostPool {
 
   // MARK: Connections
 
-  /// The caller calls `serve()` once the gate knows the outcome of the previous request.
+  /// Adds `connection` to the idle list without serving the queue. The caller calls `serve()` once the `RequestGate`
+  /// has been given the outcome of the previous request.
   func connectionDidBecomeIdle(_ connection: HTTP1Connection) {
     idle.append(connection)
     engine.connectionDidBecomeIdle(connection)
@@ -118,12 +120,13 @@ final class HostPool {
     }
     openCount -= 1
     engine.connectionDidClose(connection)
-    // In a later job, because the gate has yet to learn why the connection closed.
+    // Serving is deferred, because the `RequestGate` has not yet been notified of why the connection closed.
     if !queue.isEmpty { engine.loop.schedule(after: .zero) { self.serve() } }
     retireIfEmpty()
   }
 
-  /// Closes obsolete connections on the way.
+  /// Returns whether `transfer` can use the most recent idle connection, after closing obsolete ones at the end of
+  /// `idle`.
   private func hasIdleConnection(for transfer: HTTPTransfer) -> Bool {
     let now = engine.loop.now
     while let newest = idle.last, newest.isObsolete(at: now) { newest.close() }
@@ -145,7 +148,8 @@ final class HostPool {
     guard dialCredit > 0, queue.count > spareDials.count else { return false }
     guard let patience = engine.patience(of: transfer, isTLS: key != .plain) else { return true }
     guard openCount > 0 else {
-      // With the CPU busy, a second handshake delays all hosts more than it speeds up this one.
+      // While the CPU is busy with handshakes, a second one for this host delays all hosts more than it speeds up this
+      // one.
       let awaitsFirstHandshake = key != .plain && dialCredit < ClientLimits.initialDials.tls
       return !(awaitsFirstHandshake && engine.handshakes.isBusy)
     }
@@ -156,7 +160,7 @@ final class HostPool {
     let due = growth.nextDial(
       queued: queue.count, connections: connections, patience: patience, load: engine.load)
     guard due > engine.loop.now else { return true }
-    // The load changes without notice, so the decision is revisited sooner.
+    // The pool is not notified when the load changes, so it may reevaluate the decision before `due`.
     let review = min(due, engine.loop.now + ClientLimits.slowDial)
     if review < growthTimer?.due ?? .distantFuture {
       growthTimer?.handle.cancel()
@@ -188,7 +192,7 @@ final class HostPool {
     if dial.transfer == nil { spareDials.remove(dial) } else { claimedDials.remove(dial) }
   }
 
-  /// Its transfer has ended, so the dial is abandoned.
+  /// Cancels a dial that is no longer needed, because its transfer has ended or the pool is closing.
   func cancel(_ dial: HTTP1Dial) {
     unlink(dial)
     dial.cancel()
@@ -196,7 +200,8 @@ final class HostPool {
     retireIfEmpty()
   }
 
-  /// The window grows here too, so that all requests to a dead host fail soon instead of a few per connect timeout.
+  /// Returns the credit of a slow dial early. The credit grows as on success, so that all requests to a dead host fail
+  /// quickly instead of a few per connect timeout.
   func dialIsSlow(_ dial: HTTP1Dial) { returnCredit(of: dial, growing: true) }
 
   func dial(_ dial: HTTP1Dial, didConnect connection: HTTP1Connection) {
@@ -218,7 +223,8 @@ final class HostPool {
     retireIfEmpty()
   }
 
-  /// A new connection suits every transfer, also one that must not be resent.
+  /// Dequeues the transfer that gets a spare dial's connection. A new connection is safe for any transfer, even one
+  /// that must not be resent.
   private func nextTransferForSpare() -> HTTPTransfer? {
     while let transfer = queue.popFirst() {
       if transfer.mayStart() { return transfer }

@@ -1,23 +1,26 @@
 import Clockwork
 
-/// Decides whether a pool with busy connections dials another one, or lets its queue wait for them.
+/// The policy that decides whether a connection pool whose connections are all busy dials another one, or lets its
+/// queued transfers wait.
 ///
-/// A new connection costs the CPU time of several requests, and with TLS that of dozens. It is worth that if the pool's
-/// connections are reused often, or if the queue would otherwise wait too long.
+/// A new connection costs as much CPU time as several requests, or dozens with TLS. That pays off if the pool's
+/// connections are reused often, or if queued transfers would otherwise wait too long.
 struct PoolGrowth {
-  /// What keeps the loop busy, and so delays responses that more connections would not speed up.
+  /// The kind of load on the event loop. Local load delays responses, and more connections would not speed those up.
   enum Load {
     case light
-    /// The consumer of the responses lags. Silence is no sign of a slow host, but the lowest latency still is.
+    /// The consumer of the responses is lagging. A lack of responses then does not indicate a slow host, but a high
+    /// minimum latency still does.
     case congested
-    /// Many TLS handshakes inflate every latency.
+    /// Many concurrent TLS handshakes are inflating all latency samples.
     case handshaking
   }
 
   private let responsesPerDial: Int
   private var responses = 0
-  /// The lowest seen, because a busy loop inflates the others, and more handshakes would make it busier. A proxy's
-  /// responses come from fast and slow hosts, so for those it is a moving average.
+  /// The host's estimated latency. It is the minimum sample, because a busy event loop inflates the other samples, and
+  /// more handshakes would make it busier. For a forwarding proxy, whose responses come from both fast and slow hosts,
+  /// it is a moving average.
   private var latency: Duration?
   private var lastProgress = Instant.zero
 
@@ -33,14 +36,14 @@ struct PoolGrowth {
     (responses, lastProgress) = (responses + 1, now)
   }
 
-  /// The time at which to dial, unless a response arrives first.
+  /// Returns the time at which the pool should dial, unless a response arrives first.
   ///
   /// - Parameters:
-  ///   - connections: the pool's, dials included; at least one.
-  ///   - patience: how long a transfer may wait.
+  ///   - connections: the number of connections in the pool, including dials in progress; at least one.
+  ///   - patience: the maximum time that a transfer should wait for a busy connection.
   func nextDial(queued: Int, connections: Int, patience: Duration, load: Load = .light) -> Instant {
     guard responses < connections * responsesPerDial else { return .zero }
-    // The latency at which the last transfer in the queue would wait that long.
+    // At this latency, the last transfer in the queue would wait for exactly `patience`.
     let tolerable = queued > connections ? patience * connections / queued : patience
     if load != .handshaking, latency ?? .zero > tolerable { return .zero }
     return lastProgress + (load == .light ? tolerable : patience)

@@ -1,18 +1,18 @@
 import Clockwork
 import Loop
 
-/// Pools that take turns at a shared resource, one request per turn.
+/// A round-robin queue of connection pools that are waiting for a shared resource. Each turn admits one request.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class PoolQueue {
   @exclusivity(unchecked) private var waiting = FIFO<HostPool>()
   private var members: Set<ObjectIdentifier> = []
-  /// The pool that is being served, until it has used its turn.
+  /// The pool whose turn it is; nil once it has used that turn.
   private var current: HostPool?
 
   var isEmpty: Bool { waiting.isEmpty }
 
-  /// Whether the pool may use the resource now. If not, it is queued.
+  /// Returns whether `pool` may use the resource now. If not, the pool is queued.
   func admits(_ pool: HostPool, isAvailable: Bool) -> Bool {
     if isAvailable, waiting.isEmpty || current === pool {
       current = nil

@@ -1,6 +1,6 @@
 import HTTP
 
-/// Asks an HTTP proxy for a tunnel and reads its response (RFC 9110, section 9.3.6).
+/// The `CONNECT` exchange that opens a tunnel through an HTTP proxy (RFC 9110, section 9.3.6).
 struct TunnelHandshake {
   enum Progress: Equatable {
     case needsMore, established
@@ -10,10 +10,12 @@ struct TunnelHandshake {
   private var parser = HTTPResponseParser(limits: ClientLimits.message)
   private var receivedBytes = 0
 
-  /// Only the head of the response matters, whatever framing it announces.
+  /// Parses the response as if to a `HEAD` request: only its head matters, whatever framing it declares.
   init() { parser.requestMethod = "HEAD" }
 
-  /// - Parameter userAgent: a whole header line.
+  /// Returns the serialized `CONNECT` request.
+  ///
+  /// - Parameter userAgent: the complete `User-Agent` header line.
   static func request(to authority: String, authorization: [UInt8]?, userAgent: [UInt8]?) -> [UInt8] {
     var bytes = Array("CONNECT \(authority) HTTP/1.1\r\nHost: \(authority)\r\n".utf8)
     if let authorization { bytes += Array("Proxy-Authorization: ".utf8) + authorization + "\r\n".utf8 }
@@ -31,7 +33,7 @@ struct TunnelHandshake {
           let hint = head.status == 407 ? "; check the proxy's user name and password" : ""
           return .failed("the proxy responded to CONNECT with status \(head.status)\(hint)")
         }
-        // In TLS the client speaks first, so these bytes cannot be the server's.
+        // In TLS the client sends first, so any bytes after the head cannot have come from the origin server.
         return offset == bytes.count ? .established : .failed("the proxy sent data before the TLS handshake")
       }
       return .needsMore

@@ -1,18 +1,19 @@
 import Loop
 
-/// Sends an upload on a connection as fast as the server takes it: with its announced length, or chunked (RFC 9112,
-/// section 7.1) where it has none.
+/// Streams a request body to a connection as fast as the server reads it. The body is sent with its declared length, or
+/// with the chunked transfer coding (RFC 9112, section 7.1) if it has none.
 struct UploadSender {
   enum Progress {
-    /// Goes on when the upload has more, or the connection has drained.
+    /// Sending continues when the upload has more data or the connection's write buffer has drained.
     case underWay
     case over
-    /// The upload has ended before its announced length: nothing can complete the request.
+    /// The upload ended before its declared length, so the request cannot be completed.
     case tooShort(sent: Int, of: Int)
   }
 
   private let upload: HTTPUpload
-  /// The request's head leaves with a source's first block, so that a quick server cannot respond between the two.
+  /// The request head; nil once written. If the upload has a `source`, the head is held back and sent with the first
+  /// block, so that a fast server cannot respond between the two.
   private var head: [UInt8]?
   private var sent = 0
   private(set) var isOver = false
@@ -30,7 +31,8 @@ struct UploadSender {
     while !isOver, !connection.isCongested {
       let left = upload.byteCount.map { $0 - sent } ?? .max
       if left == 0 { break }
-      // A source budgets its blocks, so they must not pile up in the connection.
+      // An `UploadSource` limits the memory of its blocks, so they must not accumulate in the connection's write
+      // buffer.
       if upload.source != nil, sent > 0, connection.queuedBytes > 0 {
         connection.requestDrainNotice()
         break

@@ -1,13 +1,14 @@
 import Clockwork
 import Loop
 
-/// The addresses of one origin. After their TTL they stay in use while they are refreshed in the background.
+/// The cached DNS addresses of one origin. After their TTL expires, they stay in use while they are refreshed in the
+/// background.
 struct AddressCache {
   enum Status { case usable, needsRefresh, missing }
 
-  /// Empty for an IPv6 literal with a zone, which only libcurl dials.
+  /// The addresses. Empty for an IPv6 literal with a zone ID, which only libcurl can connect to.
   private(set) var all: [SocketAddress] = []
-  /// Counts changes of `all`; 0 for a literal.
+  /// The number of times that `all` has changed; always 0 for an IP literal.
   private(set) var generation = 0
   private var refreshAt = Instant.zero
   private var usableUntil = Instant.zero
@@ -16,7 +17,8 @@ struct AddressCache {
 
   init(literal: [SocketAddress]) { (all, refreshAt, usableUntil) = (literal, .distantFuture, .distantFuture) }
 
-  /// After `needsRefresh`, the caller starts a lookup and reports its end with `store` or `refreshDidFail`.
+  /// Returns the state of the cache. If it is `needsRefresh`, the caller must start a lookup and report the result with
+  /// `store` or `refreshDidFail`.
   mutating func status(at now: Instant) -> Status {
     guard now < usableUntil else { return .missing }
     guard now >= refreshAt else { return .usable }

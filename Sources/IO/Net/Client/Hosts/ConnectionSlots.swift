@@ -1,16 +1,18 @@
 import Clockwork
 import Loop
 
-/// Bounds a client's requests in flight, per host and in total. Requests to one host are served in order; when the
-/// total is the limit, hosts take turns.
+/// Limits a client's requests in flight, per host and in total; each request holds one slot. Requests to the same host
+/// get slots in FIFO order. When the total limit is reached, hosts are served round-robin.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class ConnectionSlots: @unchecked Sendable {
-  /// Guarded by: the same loop.
+  /// The slot counts and the wait queue of one host.
+  ///
+  /// Guarded by: the client's event loop.
   final class Host: @unchecked Sendable {
     fileprivate let name: String
     @exclusivity(unchecked) fileprivate var inUse = 0
-    /// Slots on loan from the pool that all loops share.
+    /// The number of slots borrowed from `SharedSlots`, which all event loops share.
     fileprivate var borrowed = 0
     fileprivate var isBorrowing = false
     fileprivate var isStarved = false
@@ -25,7 +27,7 @@ final class ConnectionSlots: @unchecked Sendable {
   private let perHost: Int
   private let total: Int
   private let shared: SharedSlots?
-  /// Hosts that are below their own limit, and wait for the total to fall.
+  /// The hosts that are below their per-host limit, but are blocked by the total limit.
   @exclusivity(unchecked) private var starved = FIFO<Host>()
   @exclusivity(unchecked) private(set) var inUse = 0
 
@@ -34,7 +36,8 @@ final class ConnectionSlots: @unchecked Sendable {
     (shared, self.loop) = (configuration.sharedSlots, loop)
   }
 
-  /// If this returns false, the transfer is queued and gets `slotWasGranted()` later.
+  /// Acquires a slot for `transfer`. If this returns false, the transfer is queued, and its `slotWasGranted()` is
+  /// called later.
   func acquire(_ host: Host, for transfer: HTTPTransfer) -> Bool {
     if host.queue.isEmpty, hasFreeSlot(host), inUse < total {
       occupy(host)
@@ -76,7 +79,8 @@ final class ConnectionSlots: @unchecked Sendable {
     wait(host)
   }
 
-  /// Registers the host for whichever limit holds its queue up.
+  /// Makes a host with queued transfers wait on the limit that blocks it: it borrows a shared slot at the per-host
+  /// limit, and joins `starved` at the total limit.
   private func wait(_ host: Host) {
     guard !host.queue.isEmpty else { return }
     guard hasFreeSlot(host) else { return borrow(for: host) }
@@ -90,12 +94,13 @@ final class ConnectionSlots: @unchecked Sendable {
       host.borrowed += 1
       serve(host)
       returnBorrowed(host)
-      // A starved host could not use another loan either.
+      // A host that is blocked by the total limit could not use another borrowed slot either.
       if !host.isStarved { wait(host) }
     }
   }
 
-  /// A host with more waiters borrows again, and so queues after the other loops.
+  /// Returns the host's unused borrowed slots. A host that still has queued transfers must borrow again, which puts it
+  /// in line after the other event loops.
   private func returnBorrowed(_ host: Host) {
     while host.borrowed > 0, hasFreeSlot(host) {
       host.borrowed -= 1

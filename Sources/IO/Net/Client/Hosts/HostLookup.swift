@@ -1,9 +1,10 @@
 import Clockwork
 import Loop
 
-/// One wait for an origin's addresses. The loop's resolver merges concurrent lookups of a name.
+/// A DNS lookup that fills an origin's `AddressCache`. The event loop's resolver coalesces concurrent lookups of the
+/// same name.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class HostLookup {
   private let origin: Origin
   private let group: UInt64
@@ -13,7 +14,8 @@ final class HostLookup {
   private var lookup: Resolver.Lookup?
   private var retry: LoopTimer?
 
-  /// Whether the origin's addresses can be used right away. Refreshes them in the background if they are stale.
+  /// Returns whether the origin's cached addresses can be used immediately. Starts a background refresh if they are
+  /// stale.
   static func isUnnecessary(for origin: Origin, group: Int, in client: HTTPClient) -> Bool {
     let status = origin.addresses.status(at: client.loop.now)
     if status == .needsRefresh {
@@ -24,7 +26,9 @@ final class HostLookup {
     return status != .missing
   }
 
-  /// - Parameter completion: called once, after this returns, unless the lookup is cancelled.
+  /// Starts the lookup.
+  ///
+  /// - Parameter completion: called once, after this initializer returns, unless the lookup is canceled.
   init(_ origin: Origin, group: Int, in client: HTTPClient, completion: @escaping (_ failure: String?) -> Void) {
     (self.origin, self.client, self.completion) = (origin, client, completion)
     self.group = UInt64(truncatingIfNeeded: group)

@@ -1,24 +1,25 @@
 import Clockwork
 import Loop
 
-/// A host and port, with what one client knows about it and holds for it.
+/// A client's state for one host and port: cached addresses, connection slots, connection pools and observed server
+/// behavior.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class Origin {
   let host: String
   let port: UInt16
-  /// `host:port`, with IPv6 in brackets.
+  /// The origin as `host:port`, with an IPv6 address in brackets.
   let name: String
   let slots: ConnectionSlots.Host
   @exclusivity(unchecked) var addresses: AddressCache
   @exclusivity(unchecked) var keepAlive = KeepAliveHistory()
   @exclusivity(unchecked) var speaksOnlyHTTP2 = false
-  /// The keys of its endpoints in the `OriginTable`.
+  /// The URL prefixes under which the `OriginTable` stores this origin's endpoints.
   var prefixes: [String] = []
-  /// The generation of `addresses` that libcurl's DNS cache has.
+  /// The generation of `addresses` that was last loaded into libcurl's DNS cache.
   var curlGeneration = 0
 
-  /// Nearly all origins have one pool; the others are for further certificates and proxies.
+  /// The only connection pool of nearly every origin. `otherPools` holds those for additional TLS settings and proxies.
   @exclusivity(unchecked) private var mainPool: HostPool?
   private var otherPools: [PoolKey: HostPool] = [:]
   private var foreignEncodingUntil = Instant.zero
@@ -31,7 +32,7 @@ final class Origin {
     addresses = parts.isLiteral ? AddressCache(literal: parts.literalAddresses) : AddressCache()
   }
 
-  /// Whether it recently sent, unasked, an encoding that only libcurl decodes.
+  /// Returns whether the server recently sent a content coding that was not requested and that only libcurl can decode.
   func usesForeignEncoding(at now: Instant) -> Bool { now < foreignEncodingUntil }
   func recordForeignEncoding(at now: Instant) { foreignEncodingUntil = now + ClientLimits.foreignEncodingTTL }
 
@@ -45,16 +46,16 @@ final class Origin {
     return pool
   }
 
-  /// The main pool stays, for the sake of its session tickets.
+  /// Removes a pool that has become empty. The main pool is kept, to preserve its TLS session tickets.
   func poolDidEmpty(_ pool: HostPool) {
     guard pool !== mainPool else { return }
-    // In a later job, because the pool may be about to dial.
+    // Removal is deferred, because the pool may be about to dial.
     pool.engine.loop.schedule(after: .zero) { [self] in
       if pool.isEmpty, otherPools[pool.key] === pool { otherPools[pool.key] = nil }
     }
   }
 
-  /// Closes its idle connections and unclaimed dials. No hop may be using it.
+  /// Closes the origin's idle connections and spare dials. No `Hop` may be using the origin.
   func close() {
     mainPool.take()?.close()
     for pool in exchange(&otherPools, with: [:]).values { pool.close() }
@@ -65,6 +66,7 @@ final class Origin {
   func retain() { (hops, wasUsed) = (hops + 1, true) }
   func release() { hops -= 1 }
 
-  /// Whether no hop has used it since the previous call.
+  /// Clears the CLOCK reference bit, and returns whether the origin can be evicted: no `Hop` retains it now, and none
+  /// has started using it since the previous call.
   func sweep() -> Bool { !exchange(&wasUsed, with: false) && hops == 0 }
 }

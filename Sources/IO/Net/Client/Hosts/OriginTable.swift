@@ -3,16 +3,17 @@ import Glibc
 import HTTP
 import Loop
 
-/// Finds the route of a request, and evicts origins that are no longer used.
+/// A client's cache of origins and endpoints. It maps each request to its `Route`, and evicts origins that are no
+/// longer used.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class OriginTable {
   private var origins: [String: Origin] = [:]
-  /// Oldest first. Eviction gives a recently used origin a second chance (the CLOCK algorithm).
+  /// The origins in eviction order, oldest first. A recently used origin gets a second chance (the CLOCK algorithm).
   private var ring = FIFO<Origin>()
-  /// By normalized URL prefix: a lookup is cheaper than parsing the URL.
+  /// The endpoints by normalized URL prefix. A dictionary lookup is cheaper than parsing the URL.
   private var endpoints: [String: Endpoint] = [:]
-  /// Most requests go where the previous one went.
+  /// The most recently looked-up endpoint. Most requests go to the same endpoint as the previous one.
   private var latest: (prefix: [UInt8], endpoint: Endpoint)?
   private var latestProxy: (text: String, proxy: Proxy)?
   private let onEviction: (Origin) -> Void
@@ -21,9 +22,10 @@ final class OriginTable {
 
   var count: Int { origins.count }
 
-  /// Normalizes the request's URL, which moves credentials from the URL into a header.
+  /// Returns the route for `request`. Also normalizes the request's URL, which moves any credentials from the URL into
+  /// a header.
   func route(for request: inout HTTPClientRequest) throws(URLFlaw) -> Route {
-    // First, so that neither origin of this route is evicted before the hop retains it.
+    // Eviction runs first, so that neither the target nor the proxy of this route is evicted before the hop retains it.
     if origins.count >= ClientLimits.origins { evict() }
     let endpoint = if let known = knownEndpoint(of: request.url) { known } else { try parse(&request) }
     guard let text = request.proxy else { return Route(endpoint: endpoint, proxy: nil) }
@@ -73,7 +75,8 @@ final class OriginTable {
     return origin
   }
 
-  /// Examines more origins than one route can add, so the table shrinks again after a burst.
+  /// Evicts unused origins. Each call examines more origins than one route can add, so the table shrinks again after a
+  /// burst.
   private func evict() {
     for _ in 0..<ClientLimits.originsSwept {
       guard origins.count >= ClientLimits.origins, let origin = ring.popFirst() else { return }
@@ -90,13 +93,13 @@ final class OriginTable {
     }
   }
 
-  // MARK: URLs that need no parsing
+  // MARK: Fast path for normalized URLs
 
-  /// Whether the URL is `start` followed by only a normalized path and query.
+  /// Returns whether `url` consists of `start` followed by nothing but a normalized path and query.
   private static func isNormalized(_ url: String, after start: [UInt8]) -> Bool {
     var url = url
     return url.withUTF8 { url in
-      // Guarded by: both texts, which outlive the call.
+      // Guarded by: `url` and `start`, whose buffers outlive the call.
       guard url.count >= start.count, memcmp(url.baseAddress!, start, start.count) == 0 else { return false }
       guard url.count > start.count else { return true }
       let next = url[start.count]
@@ -105,7 +108,7 @@ final class OriginTable {
     }
   }
 
-  /// The part before the path, if the rest is normalized.
+  /// Returns the scheme and authority of `url`, or nil unless its path and query are already normalized.
   private static func prefix(of url: String) -> String? {
     var url = url
     return url.withUTF8 { url in

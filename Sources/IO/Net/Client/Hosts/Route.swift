@@ -1,13 +1,13 @@
 import HTTP
 
-/// Where a hop goes, and through which proxy.
+/// The destination of one HTTP request, and the proxy that it goes through, if any.
 struct Route: CustomStringConvertible {
   let endpoint: Endpoint
   let proxy: Proxy?
 
-  /// Slots and limits are those of the target, with or without a proxy.
+  /// The origin in the request's URL. Connection slots and limits apply to this origin, even if a proxy is used.
   var target: Origin { endpoint.origin }
-  /// The origin that is resolved and connected to.
+  /// The origin that the client resolves and connects to: the proxy if there is one, otherwise the target.
   var dialled: Origin { proxy?.origin ?? endpoint.origin }
   /// Whether the proxy relays bytes (`CONNECT`) instead of forwarding the request.
   var isTunnelled: Bool { proxy != nil && endpoint.isTLS }
@@ -16,7 +16,7 @@ struct Route: CustomStringConvertible {
 
   func cookiePlace(_ url: String) -> CookiePlace { CookiePlace(url: url, host: target.host, isTLS: endpoint.isTLS) }
 
-  /// Keeps its origins in their table until `release`.
+  /// Prevents the route's origins from being evicted from the `OriginTable` until `release` is called.
   func retain() {
     target.retain()
     proxy?.origin.retain()
@@ -28,14 +28,15 @@ struct Route: CustomStringConvertible {
   }
 }
 
-/// A normalized URL prefix, `https://host:port`, with what all requests to it have in common.
+/// A normalized URL prefix, such as `https://host:port`, and the cached data that all requests to it share.
 final class Endpoint {
   let origin: Origin
   let isTLS: Bool
   let prefix: String
-  /// The `Host` line.
+  /// The serialized `Host` header line.
   let hostLine: [UInt8]
-  /// The bytes after the request target, for requests without headers or a body. Built at first use.
+  /// The serialized request head after the request target, for requests without custom headers or a body, with and
+  /// without `Accept-Encoding`. Built on first use.
   @exclusivity(unchecked) var plainTails: (compressed: [UInt8]?, identity: [UInt8]?)
 
   init(_ parts: URLParts, prefix: String, at origin: Origin) {
@@ -44,16 +45,17 @@ final class Endpoint {
   }
 }
 
+/// A proxy server: its parsed URL and its origin.
 final class Proxy {
   let url: ProxyURL
   let origin: Origin
 
   init(_ url: ProxyURL, at origin: Origin) { (self.url, self.origin) = (url, origin) }
 
-  /// SOCKS and TLS to the proxy itself need libcurl.
+  /// Whether this is a plain HTTP proxy. SOCKS and HTTPS proxies require libcurl.
   var isPlainHTTP: Bool { url.parts.scheme == "http" }
 
-  /// The value of `Proxy-Authorization`. A request's own header overrides the credentials in the URL.
+  /// Returns the value of `Proxy-Authorization`. A header in the request overrides the credentials in the proxy URL.
   func authorization(for headers: HTTPHeaders) -> [UInt8]? {
     headers.firstValue("proxy-authorization").map { Array($0) } ?? url.authorization.map { Array($0.utf8) }
   }

@@ -1,10 +1,11 @@
 import Clockwork
 package import Loop
 
-/// The remainder of a per-host limit that several loops have divided evenly, lent for one request at a time in FIFO
-/// order. A limit of three for two loops is one slot for each and one that they share.
+/// The connection slots that remain after a per-host limit is divided evenly among several event loops. Each is lent
+/// for one request at a time, in FIFO order. For example, a limit of three on two loops gives each loop one slot, and
+/// leaves one to share.
 ///
-/// Guarded by: its loop; other loops send messages there.
+/// Guarded by: `loop`; other event loops submit their calls to it.
 package final class SharedSlots: @unchecked Sendable {
   private struct Host {
     var lent = 0
@@ -18,12 +19,13 @@ package final class SharedSlots: @unchecked Sendable {
 
   private let loop: EventLoop
   private let perHost: Int
-  /// Only hosts with a slot on loan.
+  /// The state of each host that currently has a slot on loan.
   private var hosts: [String: Host] = [:]
 
-  /// Divides `limit` among `clients`: the slots that each owns, and the remainder if there is one.
+  /// Divides `limit` among `clients`. Returns the number of slots that each client owns, and the shared remainder if
+  /// there is one.
   ///
-  /// - Parameter loop: manages the remainder.
+  /// - Parameter loop: the event loop that manages the remainder.
   package static func divide(_ limit: Int, among clients: Int, on loop: EventLoop) -> (own: Int, shared: SharedSlots?) {
     let rest = limit % clients
     return (limit / clients, rest == 0 ? nil : SharedSlots(rest, on: loop))
@@ -31,7 +33,8 @@ package final class SharedSlots: @unchecked Sendable {
 
   init(_ perHost: Int, on loop: EventLoop) { (self.perHost, self.loop) = (perHost, loop) }
 
-  /// Calls `granted` on `borrower`'s loop once, however long that takes; the borrower must give the slot back.
+  /// Requests a slot for `host`. Calls `granted` once on the `borrower` loop, with no timeout. The borrower must return
+  /// the slot with `giveBack`.
   func ask(for host: String, by borrower: EventLoop, granted: @escaping @Sendable () -> Void) {
     loop.execute { [self] in
       if hosts[host, default: Host()].lent < perHost {
@@ -51,13 +54,13 @@ package final class SharedSlots: @unchecked Sendable {
     }
   }
 
-  /// Pending requests for a slot. Call it on its loop.
+  /// The number of pending requests for a slot. Must be read on `loop`.
   var waitingCount: Int {
     loop.assertCurrent()
     return hosts.values.map(\.waiting.count).reduce(0, +)
   }
 
-  /// Hosts with a slot on loan. Call it on its loop.
+  /// The number of hosts that have a slot on loan. Must be read on `loop`.
   var hostCount: Int {
     loop.assertCurrent()
     return hosts.count

@@ -4,8 +4,8 @@ import Glibc
 import Loop
 import TLS
 
-/// Certificate authorities from files, read once for the whole process, and again when their file has changed: reading
-/// the system's takes 30 to 60 ms, and is done on a thread of its own.
+/// A process-wide cache of CA bundles loaded from files. A file is parsed once, and again only if it has changed.
+/// Parsing the system bundle takes 30 to 60 ms, so it runs off the event loop.
 enum AuthorityFiles {
   private struct File {
     var authorities: TLSAuthorities?
@@ -15,7 +15,7 @@ enum AuthorityFiles {
 
   private static let files = Lock<[String: File]>([:])
 
-  /// Calls `done` once, on `loop`, with what stands in the file now.
+  /// Loads the CA certificates that the file at `path` currently contains, and calls `done` once on `loop`.
   static func read(
     _ path: String, on loop: EventLoop, _ done: @escaping @Sendable (Result<TLSAuthorities, TLSFailure>) -> Void
   ) {
@@ -55,12 +55,14 @@ enum AuthorityFiles {
     for reader in readers { reader(result) }
   }
 
-  // MARK: The system's
+  // MARK: The system CA bundle
 
-  /// The PEM file that is trusted by default, including the certificates in `SSL_CERT_DIR`; nil if there is none.
+  /// The path of the PEM bundle that is trusted by default, which includes the certificates in `SSL_CERT_DIR`; nil if
+  /// there is none.
   static let system: String? = merged?.path ?? bundle
 
-  /// Call it before anything but `read` opens `system`. Its first call may block for some milliseconds.
+  /// Fills the merged bundle, if there is one. Call this before opening `system` by any means other than `read`. The
+  /// first call may block for a few milliseconds.
   static func prepareSystem() { _ = firstMerge }
 
   private static let firstMerge: Void? = merged?.keepFresh()
@@ -68,9 +70,10 @@ enum AuthorityFiles {
     MergedCABundle(bundle: bundle, directories: String(cString: $0))
   }
 
-  /// `SSL_CERT_FILE`, which OpenSSL's programs obey, or where this system keeps its authorities; nil: nowhere.
+  /// The path of the system CA bundle: `SSL_CERT_FILE`, as in OpenSSL, or else the first readable default location; nil
+  /// if there is none.
   private static let bundle: String? = {
-    // Where this system's libcurl was built to look.
+    // This is the default CA bundle path that the system's libcurl was built with.
     let libcurls = curl_version_info(CURLVERSION_SEVENTH)?.pointee.cainfo.map { String(cString: $0) }
     let places = [
       getenv("SSL_CERT_FILE").map { String(cString: $0) }, libcurls, "/etc/ssl/certs/ca-certificates.crt",

@@ -2,16 +2,17 @@ import Clockwork
 import Loop
 import TLS
 
-/// The TLS contexts of one client, each made at its first use.
+/// A client's cache of TLS contexts, one for each combination of trusted CAs and client certificate. Each context is
+/// created on first use.
 ///
-/// Guarded by: the loop of the client that holds it.
+/// Guarded by: the client's event loop.
 final class ClientContexts: @unchecked Sendable {
   typealias Made = (Result<TLSContext, TLSFailure>) -> Void
 
   private struct Entry {
     var context: TLSContext?
     var authorities: TLSAuthorities?
-    /// When the authorities' file was last looked at.
+    /// The time at which the CA file was last checked for changes.
     var lookedAt = Instant.zero
     var lastUsed = Instant.zero
     var isLooking = false
@@ -20,12 +21,12 @@ final class ClientContexts: @unchecked Sendable {
 
   private let loop: EventLoop
   private var entries: [TLSDemand: Entry] = [:]
-  /// What was asked for last and will mostly be asked for next.
+  /// The result of the latest lookup, which the next lookup is likely to repeat.
   private var latest: (demand: TLSDemand, context: TLSContext)?
 
   init(loop: EventLoop) { self.loop = loop }
 
-  /// Nil where it is still to be made.
+  /// Returns the cached context for `demand`, or nil if it has not been created yet.
   func known(_ demand: TLSDemand) -> TLSContext? {
     if let latest, latest.demand == demand { return latest.context }
     guard let context = entries[demand]?.context else { return nil }
@@ -38,7 +39,8 @@ final class ClientContexts: @unchecked Sendable {
     "this machine has no CA certificates to verify it with: install Debian's ca-certificates, or set "
       + "SSL_CERT_FILE or SSL_CERT_DIR")
 
-  /// For a new connection. Calls `made` once, at once where the context is there.
+  /// Gets the context for a new connection, creating it or rechecking its CA file as needed. Calls `made` once,
+  /// synchronously if the context is cached.
   func get(_ demand: TLSDemand, _ made: @escaping Made) {
     if entries[demand] == nil, entries.count >= ClientLimits.tlsContexts { forgetSome() }
     var entry = entries[demand] ?? Entry()
@@ -56,7 +58,7 @@ final class ClientContexts: @unchecked Sendable {
     switch demand.believed {
     case .anybody: make(demand, believing: nil)
     case .nobody:
-      // Not from within the call: who asks is still setting itself up.
+      // The failure is reported asynchronously, because the caller is still initializing.
       loop.execute { [self] in finish(demand, .failure(Self.noAuthorities), nil) }
     case .file(let path):
       AuthorityFiles.read(path, on: loop) { [self] result in
@@ -80,7 +82,7 @@ final class ClientContexts: @unchecked Sendable {
     offLoop(demand) { () throws(TLSFailure) in (try Self.context(demand, authorities), authorities) }
   }
 
-  /// Reading texts and keys takes as long as they are long.
+  /// Creates a context off the event loop, because the time to parse PEM certificates and keys grows with their size.
   private func offLoop(
     _ demand: TLSDemand, _ make: @escaping @Sendable () throws(TLSFailure) -> (TLSContext, TLSAuthorities?)
   ) {
@@ -113,12 +115,13 @@ final class ClientContexts: @unchecked Sendable {
       (entry.context, entry.authorities) = (context, authorities)
       latest = nil
     }
-    // A file that cannot be read now goes on as it was; one that never could is tried again at the next request.
+    // If a reload fails, the previous context stays in use. If the first load fails, the next request tries again.
     entries[demand] = entry.context == nil ? nil : entry
     for made in waiting { made(result) }
   }
 
-  /// Half of those that nobody waits for, the longest unused first: a certificate for each task must not pile up.
+  /// Evicts the least recently used half of the entries that are not being loaded, so that the cache stays bounded even
+  /// if every task has its own client certificate.
   private func forgetSome() {
     let idle = entries.filter { !$0.value.isLooking }.sorted { $0.value.lastUsed < $1.value.lastUsed }
     for (demand, _) in idle.prefix((idle.count + 1) / 2) { entries[demand] = nil }

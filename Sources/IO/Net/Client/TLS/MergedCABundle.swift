@@ -3,26 +3,27 @@ import Glibc
 import Loop
 import TLS
 
-/// One PEM bundle, in an anonymous file, of the system's CA bundle and the certificates in `SSL_CERT_DIR`.
+/// A single PEM bundle, kept in an anonymous in-memory file, that combines the system CA bundle with the certificates
+/// in `SSL_CERT_DIR`.
 ///
-/// Given the directory itself, OpenSSL would search it on the event loop during handshakes, and libcurl would parse the
-/// whole bundle again for each connection.
+/// If they were given the directory itself, OpenSSL would search it on the event loop during handshakes, and libcurl
+/// would parse the whole bundle again for each connection.
 final class MergedCABundle: Sendable {
   private static let fileBytes = 16 << 20
   private static let refreshSeconds: UInt32 = 60
 
   private let bundle: String?
   private let directories: [String]
-  /// Open for the life of the process. A refresh replaces the file behind it atomically.
+  /// The file descriptor of the bundle, open for the life of the process. A refresh atomically points it at a new file.
   private let descriptor: Int32
-  /// The certificates in that file. Guarded by: its lock, which also serializes refreshes.
+  /// The current contents of the bundle. Guarded by: its lock, which also serializes refreshes.
   private let contents = Lock<[UInt8]>([])
 
   var path: String { "/proc/self/fd/\(descriptor)" }
 
-  /// Nil without a directory or without certificates, or if the file cannot be created.
+  /// Returns nil if `directories` is empty, if there are no certificates, or if the file cannot be created.
   ///
-  /// - Parameter directories: separated by colons, as in OpenSSL.
+  /// - Parameter directories: a colon-separated list, as in OpenSSL.
   init?(bundle: String?, directories: String) {
     (self.bundle, self.directories) = (bundle, directories.split(separator: ":").map(String.init))
     guard !self.directories.isEmpty else { return nil }
@@ -35,7 +36,8 @@ final class MergedCABundle: Sendable {
     }
   }
 
-  /// Reads the sources. The file may be empty until the first call, which spares commands that use no TLS. Blocks.
+  /// Rereads the system bundle and the directories, and replaces the file if they have changed. This call blocks. The
+  /// file may be empty until the first call, so that commands that use no TLS avoid the cost.
   func refresh() {
     contents.withLock { contents in
       let merged = merge()
@@ -49,7 +51,8 @@ final class MergedCABundle: Sendable {
     }
   }
 
-  /// Refreshes now, and then periodically on a thread: libcurl reopens `path` without notice.
+  /// Refreshes the bundle now, and then periodically on a background thread, because libcurl may reopen `path` at any
+  /// time.
   func keepFresh() {
     refresh()
     try? SideThread("ca-bundle").run { [self] in
@@ -66,7 +69,7 @@ final class MergedCABundle: Sendable {
     for directory in directories {
       for name in ((try? Directory.names(in: directory)) ?? []).sorted() {
         for text in Self.certificates(in: Self.read("\(directory)/\(name)") ?? []) where known.insert(text).inserted {
-          // OpenSSL rejects a whole bundle for one corrupt certificate.
+          // Each certificate is validated first, because OpenSSL rejects a whole bundle if one certificate is corrupt.
           if (try? TLSAuthorities(pem: text)) != nil { merged += "\n\(text)\n".utf8 }
         }
       }
@@ -74,7 +77,8 @@ final class MergedCABundle: Sendable {
     return merged
   }
 
-  /// Nil for a directory, or for a pipe, which could block forever.
+  /// Returns the contents of a regular file, or nil for anything else, such as a directory or a pipe, which could block
+  /// forever.
   private static func read(_ path: String) -> [UInt8]? {
     guard (try? FileStatus(at: path).isRegular) == true else { return nil }
     return try? File.contents(at: path, limit: fileBytes)

@@ -1,13 +1,15 @@
 import TLS
 
-/// The TLS session tickets of one server, which spare later connections most of the handshake.
+/// A cache of one server's TLS session tickets, which let later connections resume a session instead of doing a full
+/// handshake.
 struct SessionTickets {
-  /// That of the latest dial. It changes with the CA file, and tickets are valid only for the context that got them.
+  /// The TLS context of the latest dial. It changes when the CA file does, and tickets are valid only for the context
+  /// that received them.
   private(set) var context: TLSContext?
-  /// The newest is last.
+  /// The cached tickets, newest last.
   private var tickets: [TLSTicket] = []
 
-  /// A ticket is used once, unless it is the only one (RFC 8446, appendix C.4).
+  /// Returns the newest ticket. A ticket is used only once (RFC 8446, appendix C.4), unless it is the last one left.
   mutating func take(for context: TLSContext) -> TLSTicket? {
     if context !== self.context { (self.context, tickets) = (context, []) }
     return tickets.count > 1 ? tickets.removeLast() : tickets.last

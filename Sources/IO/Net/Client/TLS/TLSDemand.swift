@@ -1,16 +1,18 @@
-/// What a request wants of TLS. Those that want the same share contexts, connections and tickets.
+/// The TLS settings of a request: its trust roots and client certificate. Requests with equal settings share TLS
+/// contexts, connections and session tickets.
 struct TLSDemand: Hashable, Sendable {
+  /// The source of the CA certificates that the server's certificate is verified against.
   enum Believed: Hashable, Sendable {
-    /// Nobody is asked who the server is.
+    /// Certificate verification is disabled.
     case anybody
     case file(String)
     case text(String)
-    /// Somebody should be asked, and there are no authorities.
+    /// Verification is required, but no CA certificates are available.
     case nobody
   }
 
   var believed: Believed
-  /// The client's certificate and key, as text.
+  /// The client certificate and its private key, in PEM format.
   var certificate: String?
 
   init(_ request: HTTPClientRequest, _ configuration: HTTPClientConfiguration) {

@@ -1,12 +1,13 @@
 import Clockwork
 import Loop
 
-/// Transfers whose timeout is far away and has no timer yet. Most of them end before they get one.
+/// Delays arming the timeout timers of transfers whose deadline is far away. Most transfers end within the delay, and
+/// so never need a timer.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class DeferredTimers {
   private static let delay = Duration.milliseconds(500)
-  /// Bounds the timers that one turn arms.
+  /// The maximum number of deferred transfers, which bounds the timers armed in one iteration of the event loop.
   private static let capacity = 4_096
 
   private let loop: EventLoop
@@ -15,7 +16,7 @@ final class DeferredTimers {
 
   init(on loop: EventLoop) { self.loop = loop }
 
-  /// Returns false if the transfer has to arm its own timer now.
+  /// Defers the timer of `transfer`. Returns false if the transfer must arm its timer now instead.
   func add(_ transfer: HTTPTransfer, deadline: Instant?) -> Bool {
     guard let deadline, deadline > transfer.startedAt + .seconds(2), transfers.count < Self.capacity else {
       return false

@@ -2,7 +2,8 @@ import COpenSSL
 import HTTP
 import Messages
 
-/// Decides whether a response calls for another request, a redirect or the reply to a digest challenge, and builds it.
+/// Decides whether a response requires a follow-up request, to follow a redirect or to meet a Digest authentication
+/// challenge, and builds that request.
 struct FollowUps {
   struct Failure: Error {
     let code: HTTPClientError.Code
@@ -16,10 +17,10 @@ struct FollowUps {
 
   private var pending: Pending?
   private(set) var redirects = 0
-  /// Challenges replied to since the last redirect.
+  /// The number of Digest challenges replied to since the last redirect.
   private var challenges = 0
 
-  /// Whether the current response leads to another request, and is hidden from the caller.
+  /// Whether the current response leads to a follow-up request. Such a response is not delivered to the caller.
   var isPending: Bool { pending != nil }
   var isRedirect: Bool { if case .redirect = pending { true } else { false } }
 
@@ -27,13 +28,13 @@ struct FollowUps {
     if request.followsRedirects, let redirect = Redirect.Answer(head) {
       pending = .redirect(redirect)
     } else if head.status == 401, request.digest != nil, let challenge = DigestChallenge(head.headers) {
-      // A second challenge rejects the password, unless it says that only the nonce was stale.
+      // A second challenge means that the credentials were rejected, unless it says that only the nonce was stale.
       let isFirst = challenges == 0 || challenge.isStale && challenges < ClientLimits.digestChallenges
       pending = isFirst ? .challenge(challenge) : nil
     }
   }
 
-  /// Nil if the current response is final.
+  /// Returns the follow-up request, or nil if the current response is final.
   mutating func next(after request: HTTPClientRequest, masks: [SecretMask]) throws(Failure) -> HTTPClientRequest? {
     switch pending.take() {
     case nil: nil
@@ -91,7 +92,7 @@ struct FollowUps {
     return next
   }
 
-  /// The request target of a normalized URL.
+  /// Returns the request target (path and query) of a normalized URL.
   private static func target(of url: String) -> String {
     let target = (try? ParsedURL(request: Array(url.utf8)))?.pathAndQuery ?? []
     return (target.first == UInt8(ascii: "/") ? "" : "/") + String(decoding: target, as: UTF8.self)
@@ -106,7 +107,7 @@ struct FollowUps {
       }
     var digest = [UInt8](repeating: 0, count: Int(EVP_MAX_MD_SIZE))
     var count: UInt32 = 0
-    // Where OpenSSL's policy forbids MD5, the reply has an empty digest and the server rejects it.
+    // If OpenSSL's policy forbids MD5, the digest is empty and the server rejects the credentials.
     guard EVP_Digest(bytes, bytes.count, &digest, &count, kind, nil) == 1 else { return [] }
     return Array(digest[..<Int(count)])
   }

@@ -2,30 +2,32 @@ import Clockwork
 import HTTP
 import Loop
 
-/// One request in progress, with its redirects: the shell of `TransferStateMachine`.
+/// An HTTP request in progress, including its redirects and authentication retries, each of which is a `Hop`. It feeds
+/// events to `TransferStateMachine` and performs the actions that the state machine returns.
 ///
-/// Guarded by: the loop's thread; each entry from another module asserts it.
+/// Guarded by: the event loop's thread; every entry point from another module asserts this.
 package final class HTTPTransfer: ListElement, @unchecked Sendable {
   let client: HTTPClient
-  // Exclusivity is unchecked where every access is a plain load or store: the checks cost a tenth of a request.
-  /// That of the current hop. Read it member by member: a copy retains each of its parts.
+  // Exclusivity checks are disabled where every access is a plain load or store, because they would cost a tenth of a
+  // request's CPU time.
+  /// The request of the current hop. Access its properties directly: copying the struct retains each of its fields.
   @exclusivity(unchecked) private(set) var request: HTTPClientRequest
   let startedAt = MonotonicClock.now
   @exclusivity(unchecked) private(set) var hop: Hop?
-  /// That of the current response, once its head has arrived.
+  /// The body of the current response; nil until the response head has arrived.
   @exclusivity(unchecked) private(set) var body: ResponseBody?
-  /// For the one queue that it waits in.
+  /// The link for the queue that the transfer is waiting in. It is in at most one queue at a time.
   @exclusivity(unchecked) var link = ListLink<HTTPTransfer>()
-  /// Its position among the client's active transfers.
+  /// The transfer's index in the client's array of active transfers.
   @exclusivity(unchecked) var index = -1
-  /// Its position in the client's `DeferredTimers`; negative if it is not there.
+  /// The transfer's index in the client's `DeferredTimers`; negative if it is not in there.
   @exclusivity(unchecked) var deferredIndex = -1
 
   @exclusivity(unchecked) private var machine: TransferStateMachine
   @exclusivity(unchecked) private var followUps = FollowUps()
   @exclusivity(unchecked) private var owner = TransferOwner.none
   @exclusivity(unchecked) private var observer: (any TransferObserver)?
-  /// That of the final response.
+  /// The head of the final response.
   @exclusivity(unchecked) private var head: HTTPClientResponse.Head?
   @exclusivity(unchecked) private var failure: HTTPClientError?
   @exclusivity(unchecked) private var timer: (deadline: Instant, handle: LoopTimer)?
@@ -39,26 +41,27 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     self.request = consume request
   }
 
-  // MARK: For the owner
+  // MARK: Called by the owner
 
-  /// Replaces the request's `bodyUse`, for an owner that decides by the final head.
+  /// Overrides the request's `bodyUse`, for an owner that chooses where the body goes based on the final response head.
   @exclusivity(unchecked) package var sink: (any BodySink)?
 
-  /// How long after its `notBefore` the request was written.
+  /// The delay between the request's `notBefore` time and the time at which it was written.
   @exclusivity(unchecked) package private(set) var lateness: Duration?
 
-  /// If so, a server may have acted on the request, whatever the final status is.
+  /// Whether a redirect was followed. If so, a server may have acted on the request, whatever the final status is.
   package var wasRedirected: Bool { followUps.redirects > 0 }
 
-  /// Closes its connection, or resets its HTTP/2 stream. `onEnd` is called with the code `cancelled` before this
-  /// returns; from within `onHead` and `onBody`, right after they return.
+  /// Cancels the transfer, which closes its connection or resets its HTTP/2 stream. `onEnd` is called with the code
+  /// `cancelled` before this returns or, if this is called from within `onHead` or `onBody`, right after that callback
+  /// returns.
   package func cancel() {
     client.loop.assertCurrent()
     fail(.cancelled, "cancelled")
   }
 
-  /// Stops delivering the body, so that TCP slows the server down. The head may still arrive, and so may the end of an
-  /// empty body.
+  /// Stops delivering the response body, so that TCP flow control slows the server down. The head may still be
+  /// delivered, and so may the end of an empty body.
   package func pause() {
     client.loop.assertCurrent()
     isPausedByOwner = true
@@ -73,7 +76,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     resumeBody()
   }
 
-  /// The outcome of an awaited transfer. Moves the body out, so call it once.
+  /// Returns the response of a transfer that was awaited, or throws its error. This moves the body out, so call it only
+  /// once.
   package func takeResponse() throws(HTTPClientError) -> HTTPClientResponse {
     guard case .notified(let outcome) = owner else { preconditionFailure("the transfer has not ended") }
     let timing = try outcome.get()
@@ -81,19 +85,19 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     return body.response(head, timing, redirects: followUps.redirects)
   }
 
-  // MARK: For the client and its queues
+  // MARK: Called by the client and its queues
 
   var isActive: Bool { machine.isActive }
   var isPaused: Bool { isPausedByOwner || machine.wait == .memory }
-  /// Whether it may go out on a connection that has carried another request.
+  /// Whether the request may be sent on a connection that has already carried another request.
   var mayReuseConnection: Bool { !machine.needsNewConnection }
 
-  /// Reading `request.mayBeSentTwice` would copy the request.
+  /// Whether the request is safe to resend. Equivalent to `request.mayBeSentTwice`, which would copy the request.
   var mayBeSentTwice: Bool {
     HTTPClientRequest.mayBeSentTwice(request.method, request.body, isIdempotent: request.isIdempotent)
   }
 
-  /// Calls the owner back only after it has returned.
+  /// Starts the transfer. The owner's callbacks are never called from within this call.
   func start(for owner: TransferOwner) {
     self.owner = owner
     guard failure == nil else { return failSoon(.cancelled, "cancelled") }
@@ -108,7 +112,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     handle(.slotGranted)
   }
 
-  /// Asked before it is given a connection or a dial. If this returns false, it is ending.
+  /// Returns whether the transfer may proceed, or false if it is ending. Called before the transfer is given a
+  /// connection or a dial.
   func mayStart() -> Bool {
     if machine.isActive, observer?.transferMayStart() == false { failSoon(.cancelled, "cancelled") }
     return machine.isActive
@@ -124,7 +129,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     handle(.connectionAssigned)
   }
 
-  /// It waits for a descriptor, a port or memory.
+  /// Records that the transfer is waiting for a file descriptor, a local port or memory.
   func block() { handle(.blocked) }
 
   func unblockBody() {
@@ -140,19 +145,21 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     }
   }
 
-  // MARK: For the engines
+  // MARK: Called by the engines
 
   func recordActivity() { machine.clock.recordActivity(at: client.loop.now) }
   func recordTransmission() { machine.recordTransmission() }
   func removeHeader(_ name: String) { request.headers.remove(name) }
 
-  /// - Parameter length: of the body on the wire, if announced.
-  /// - Returns: whether the engine should continue.
+  /// Handles the head of a response.
+  ///
+  /// - Parameter length: the length of the body on the wire, if the response declares it.
+  /// - Returns: whether the engine should continue reading.
   func receive(_ head: HTTPClientResponse.Head, length: Int?, isDecoded: Bool = false) -> Bool {
     guard machine.isActive, let hop else { return false }
     recordActivity()
     hop.didReceive(head)
-    // Redirects set cookies too: login pages do little else.
+    // Cookies are stored from redirect responses too, which is how login pages usually set them.
     request.cookies?.take(head.headers, from: hop.route.cookiePlace(request.url))
     if head.status >= 300 { followUps.inspect(head, of: request) }
     let callbacks: TransferOwner.Callbacks? = if case .streaming(let callbacks) = owner { callbacks } else { nil }
@@ -170,7 +177,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     return sink?.route(head, of: self) ?? BodyRoute(request.bodyUse)
   }
 
-  /// The response is complete, or the rest of it is not wanted.
+  /// Ends the transfer or starts its next hop. Called when the response is complete, or the rest of it is not needed.
   func responseDidEnd(_ timing: HTTPClientTiming) {
     guard machine.isActive, let hop else { return }
     guard followUps.isPending else { return end(.success(timing)) }
@@ -188,9 +195,9 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     handle(.nextHop(mayHaveActed: isRedirect))
   }
 
-  /// The connection closed before any of the response arrived.
+  /// Handles a connection that closed before any of the response arrived.
   ///
-  /// - Parameter reason: the error, if it did not close cleanly.
+  /// - Parameter reason: the error message, or nil if the connection closed cleanly.
   func connectionWasLost(wasReused: Bool, reason: String?) {
     let wasSent = hop?.isSent == true
     hop?.holder = .none
@@ -199,7 +206,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     handle(input, lossReason: reason)
   }
 
-  /// The server rejected this side's certificate, so it has executed nothing.
+  /// Fails the transfer because the server rejected the client certificate, which means that it did not process the
+  /// request.
   func certificateWasRejected(_ cause: String) {
     hop?.detach(self)
     fail(.tls, cause, certificate: .own)
@@ -207,7 +215,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   func dialDidFail() { hop?.holder = .none }
 
-  /// The HTTP/1.1 engine has made the request, and libcurl reads the response.
+  /// Hands the response over to libcurl after the HTTP/1.1 engine has sent the request.
   func relayResponse(through relay: CurlRelay) {
     machine.recordTransmission()
     let exchange = CurlExchange(self, currentHop, relay: relay)
@@ -215,13 +223,13 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     exchange.send()
   }
 
-  /// The server speaks only HTTP/2, which libcurl carries from now on.
+  /// Handles a server that supports only HTTP/2. This request and later ones to the origin go through libcurl.
   func protocolWasRefused() {
     hop?.route.target.speaksOnlyHTTP2 = true
     handle(.protocolRefused)
   }
 
-  // MARK: Steps
+  // MARK: State machine actions
 
   private func handle(_ input: TransferStateMachine.Input, lossReason: String? = nil) {
     let oldWait = machine.wait
@@ -329,7 +337,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   // MARK: Timeouts
 
-  /// A timer that is too early checks again when it fires, so a received byte costs no timer.
+  /// Arms the timeout timer, unless it is deferred or already set to fire by the deadline. A timer that fires early
+  /// rearms itself, so receiving data never has to reschedule it.
   func armTimer() {
     guard deferredIndex < 0, let deadline = machine.clock.deadline, deadline < timer?.deadline ?? .distantFuture else {
       return
@@ -350,7 +359,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   // MARK: Ending
 
-  /// Ends it as soon as no engine is on the stack. The first failure is the one reported.
+  /// Fails the transfer, and ends it as soon as no engine is on the stack. Only the first failure is reported.
   ///
   /// - Returns: false, for engine callbacks that return whether to continue.
   @discardableResult
@@ -359,15 +368,17 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     return false
   }
 
-  /// Stops it now, and ends it in a later job: the caller may be its creator, or a queue that is serving waiters.
+  /// Aborts the transfer now, but ends it in a later event loop job, because the caller may be the code that started it
+  /// or a queue that is serving its waiters.
   func failSoon(_ code: HTTPClientError.Code, _ cause: String) {
-    // The loop may flush a written request before that job runs.
+    // The event loop may flush a buffered request before that job runs.
     if machine.phase == .exchanging { machine.recordTransmission() }
     guard let error = abort(code, cause, nil) else { return }
     client.loop.execute { self.end(.failure(error)) }
   }
 
-  /// Nil if it has ended, or has not started; then `start` ends it.
+  /// Records the first failure, and returns the error to end the transfer with. Returns nil if the transfer has already
+  /// ended, or if it has not started, in which case `start` ends it.
   private func abort(
     _ code: HTTPClientError.Code, _ cause: String, _ certificate: HTTPClientError.Certificate?
   ) -> HTTPClientError? {

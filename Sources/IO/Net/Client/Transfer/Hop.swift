@@ -2,11 +2,12 @@ import Clockwork
 import HTTP
 import Loop
 
-/// One request of a transfer: its route, and what it holds until it ends.
+/// A single request/response exchange of an `HTTPTransfer`: the initial request, a redirect or an authentication retry.
+/// It tracks the route and the resources that must be released when the exchange ends.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the client's event loop.
 final class Hop {
-  /// The queue that the hop waits in, or the engine that carries it.
+  /// The lookup, queue or dial that the hop is waiting on, or the connection or libcurl exchange that is running it.
   enum Holder {
     case none
     case lookup(HostLookup)
@@ -18,15 +19,15 @@ final class Hop {
   }
 
   let route: Route
-  /// The value of its `Cookie` header: the jar's cookies and the request's own.
+  /// The value of the `Cookie` header: the cookie jar's cookies and the request's own.
   @exclusivity(unchecked) private(set) var cookies: [UInt8]?
-  /// When it left the last queue before its connection.
+  /// The time at which the hop left the last queue before getting its connection.
   var startedAt: Instant
-  /// Only its transfer sets this.
+  /// The hop's current `Holder`. Outside this type, only its `HTTPTransfer` sets this.
   @exclusivity(unchecked) var holder = Holder.none
   @exclusivity(unchecked) var hasSlot = false
   @exclusivity(unchecked) private var permit: (any RequestPermit)?
-  /// Set while it waits for its request's `notBefore`.
+  /// The timer that runs while the hop waits for its request's `notBefore` time.
   @exclusivity(unchecked) var startTimer: LoopTimer?
   private var sentAt: Instant?
   private var outcome: HopOutcome?
@@ -36,7 +37,7 @@ final class Hop {
     route.retain()
   }
 
-  /// Whether its engine has transmitted any of the request.
+  /// Whether any bytes of the request have been sent.
   var isSent: Bool {
     switch holder {
     case .connection(let connection): connection.hasSent
@@ -47,13 +48,13 @@ final class Hop {
 
   var awaitsDelivery: Bool { if case .connection(let connection) = holder { connection.awaitsDelivery } else { false } }
 
-  /// Runs after the queues, so that the jar is read as late as possible.
+  /// Builds the `Cookie` header. Called after all queueing, so that the cookie jar is read as late as possible.
   func loadCookies(from jar: (any CookieSource)?, for url: String, adding headers: HTTPHeaders) {
     let stored = jar?.field(for: route.cookiePlace(url))
     cookies = stored == nil && headers.isEmpty ? nil : CookieField.value(headers, jar: stored)
   }
 
-  // MARK: The gate
+  // MARK: The request gate
 
   var isGated: Bool { permit != nil }
 
@@ -72,13 +73,14 @@ final class Hop {
     outcome = .response(status: head.status, headers: head.headers, latency: MonotonicClock.now - sentAt)
   }
 
-  /// The server closed the connection during the TLS handshake, as one that is killed does, or a TCP load balancer
-  /// without a backend. Other TLS failures say nothing about the host's health.
+  /// Records that the server closed the connection during the TLS handshake, as a killed server does, or a TCP load
+  /// balancer without a backend. This counts as a connection failure; other TLS failures say nothing about the host's
+  /// health.
   func didLoseHandshake() { outcome = .connectionFailed }
 
   // MARK: Ending
 
-  /// Leaves its queue or engine. An unfinished response ends with its connection.
+  /// Detaches the hop from its `holder`. If a response is unfinished, its connection is closed.
   func detach(_ transfer: HTTPTransfer) {
     switch exchange(&holder, with: .none) {
     case .none: break
@@ -91,7 +93,8 @@ final class Hop {
     }
   }
 
-  /// The gate learns the outcome before the slot is freed, so that a `Retry-After` applies to the next request.
+  /// Releases the hop's gate permit, route and connection slot. The gate gets the outcome before the slot is freed, so
+  /// that a `Retry-After` applies to the next request.
   func release(in client: HTTPClient, failure: HTTPClientError.Code? = nil) {
     startTimer.take()?.cancel()
     if let permit = permit.take() {

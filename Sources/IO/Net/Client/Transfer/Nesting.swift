@@ -1,19 +1,22 @@
-/// Whether an engine is on the stack: owners are called from within libcurl and from within the reading of an answer,
-/// and what they ask for there must wait until the outermost call has returned. libcurl must never be entered from
-/// inside one of its callbacks, and a connection must not be closed under the parser that reads from it.
+/// A reentrancy guard that defers work while an HTTP engine is on the call stack.
 ///
-/// Guarded by: the loop of the client that holds it.
+/// A transfer's callbacks run inside libcurl or inside the HTTP/1.1 response parsing loop, and any operation that they
+/// request must wait until the outermost engine call has returned. libcurl must never be reentered from one of its
+/// callbacks, and a connection must not be closed while the parser is reading from it.
+///
+/// Guarded by: the client's event loop.
 final class Nesting {
   private var depth = 0
   private var deferred: [() -> Void] = []
 
   var isInside: Bool { depth > 0 }
 
-  /// Runs `work` once no engine is on the stack: at once when none is.
+  /// Runs `work` immediately if no engine is on the stack, and otherwise when the outermost engine call returns.
   func afterwards(_ work: @escaping () -> Void) {
     if isInside { deferred.append(work) } else { work() }
   }
 
+  /// Runs `call` as an engine call. The deferred work runs when the outermost such call returns.
   func inside<Result>(_ call: () -> Result) -> Result {
     depth += 1
     defer {

@@ -1,19 +1,19 @@
 import HTTP
 import Messages
 
-/// What becomes of a request that is sent elsewhere (RFC 9110, section 15.4).
+/// The rules for building the request that follows a redirect (RFC 9110, section 15.4).
 ///
-/// The client follows redirects itself instead of leaving it to libcurl: each hop then waits for its name and its place
-/// like any other request, and nobody is shown the head of an answer that only points on.
+/// The client follows redirects itself instead of leaving that to libcurl, so that each hop goes through DNS resolution
+/// and waits for a connection slot like any other request, and callers never see the head of an intermediate response.
 enum Redirect {
-  /// An answer that points on.
+  /// A redirect response: status 301, 302, 303, 307 or 308, with a `Location`.
   struct Answer {
     let status: Int
-    /// The server's own bytes: a path may be in any charset.
+    /// The raw bytes of the `Location` field, because a path may be in any character encoding.
     let location: [UInt8]
     let headers: HTTPHeaders
 
-    /// Nil for every other answer.
+    /// Returns nil if the response is not a redirect.
     init?(_ head: HTTPClientResponse.Head) {
       switch head.status {
       case 301, 302, 303, 307, 308: break
@@ -25,7 +25,8 @@ enum Redirect {
       headers = head.headers
     }
 
-    /// Where it points, for people: without what may be secret, a password and the query.
+    /// The location for use in error messages, truncated and without the parts that may be secret: the userinfo, the
+    /// query and the fragment.
     var place: String {
       let shown = location.prefix { $0 != UInt8(ascii: "?") && $0 != UInt8(ascii: "#") }.prefix(200)
       let host = shown.firstRange(of: Array("//".utf8)).map { shown[$0.upperBound...] } ?? []
@@ -38,11 +39,12 @@ enum Redirect {
 
   enum Outcome {
     case request(HTTPClientRequest)
-    /// 307 and 308 repeat the body, and an upload's bytes are gone.
+    /// The redirect requires resending the body, as 307 and 308 do, but the body was a streamed upload that cannot be
+    /// replayed.
     case bodyIsGone
-    /// The redirect would repeat a body with credentials at another origin.
+    /// The redirect would resend a body that contains credentials to another origin.
     case bodyIsConfined
-    /// See `HTTPClientRequest.objectionToGet`.
+    /// The caller refused to let the redirect change the method to GET. See `HTTPClientRequest.objectionToGet`.
     case objection(String)
   }
 
@@ -59,7 +61,7 @@ enum Redirect {
     } else if !request.body.isReplayable {
       return .bodyIsGone
     }
-    // It proves a password for the address of before alone.
+    // A Digest `Authorization` header is valid only for the previous URL.
     if next.digest != nil { next.headers.remove("Authorization") }
     if !keepsCredentials(from: request.url, to: url.address) {
       let scope = CredentialScope(masks: masks, isStrict: request.hasStrictScope)

@@ -1,6 +1,6 @@
 import Clockwork
 
-/// A transfer's total timeout and idle timeout, on a clock that can be stopped.
+/// Tracks a transfer's total timeout and idle timeout on a clock that can be paused.
 struct TransferClock {
   enum Expiry: Equatable {
     case total(Duration)
@@ -9,9 +9,10 @@ struct TransferClock {
 
   private let timeout: Duration?
   private let idleTimeout: Duration?
-  /// Moves forward by the time that the clock was stopped.
+  /// The start of the total timeout, shifted forward by the time that the clock has been stopped.
   private var origin: Instant
-  /// Nil while the owner has paused the body, because that silence is not the server's.
+  /// The start of the idle timeout; nil while the caller has paused the response body, because the server is not the
+  /// cause of that inactivity.
   private var lastActivity: Instant?
   private var stoppedAt: Instant?
 

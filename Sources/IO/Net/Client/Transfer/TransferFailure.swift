@@ -1,15 +1,15 @@
 import Clockwork
 
-/// The wording of failures that both engines report.
+/// The error messages that the HTTP/1.1 engine and the libcurl engine share.
 enum TransferFailure {
-  /// How far a transfer got.
+  /// A snapshot of a transfer's progress, for timeout messages.
   struct Progress: CustomStringConvertible {
     let phase: TransferStateMachine.Phase
     let isSent: Bool
     let awaitsDelivery: Bool
     let status: Int?
     let bodyBytes: Int
-    /// The number of the redirect that is being read.
+    /// The 1-based number of the redirect whose response is being read, if any.
     let redirect: Int?
 
     var description: String {

@@ -1,18 +1,21 @@
 package import Messages
 
-/// Follows a transfer through the client's queues. The transfer's timeout does not run while it waits in one.
+/// Observes a transfer as it moves through the client's queues. The timeouts of an observed transfer are paused while
+/// it waits in a queue.
 package protocol TransferObserver: AnyObject {
-  /// Nil means that the transfer is not waiting. The last call before its end has `new` nil.
+  /// Called when the transfer enters or leaves a queue; nil means that it is not waiting. In the last call before the
+  /// transfer ends, `new` is nil.
   func transferWaitDidChange(from old: RequestWait?, to new: RequestWait?)
-  /// A hop has left the queues, and is about to dial or take a connection. Returning false cancels the transfer.
+  /// Called when a hop has left the queues and is about to dial or take a connection. Returning false cancels the
+  /// transfer.
   func transferMayStart() -> Bool
-  /// The secrets that must not follow a redirect out of their `CredentialScope`.
+  /// The secrets that a redirect must not carry outside their `CredentialScope`.
   var masks: [SecretMask] { get }
 }
 
 /// The queue in which a transfer waits.
 package enum RequestWait: Sendable {
   case dns, gate, connection
-  /// The memory budget has paused its body.
+  /// The response body is paused because the memory budget is exhausted.
   case memory
 }

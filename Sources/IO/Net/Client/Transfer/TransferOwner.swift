@@ -11,11 +11,11 @@ enum TransferOwner {
   }
 
   case none
-  /// Receives the response as it arrives.
+  /// The owner receives the response through callbacks as it arrives.
   case streaming(Callbacks)
-  /// Is resumed once the whole response has been collected.
+  /// The owner is a suspended task, which is resumed once the whole response has been collected.
   case awaiting(UnsafeContinuation<Void, Never>)
-  /// Has been notified, and is no longer retained.
+  /// The owner has been notified of the outcome, and is no longer retained.
   case notified(Outcome)
 
   func notify(_ outcome: Outcome) {

@@ -1,19 +1,20 @@
 import Clockwork
 
-/// The life of one transfer: what it needs next, whether its timeout is running, and whether it may be resent.
+/// The state machine of an `HTTPTransfer`. It decides the next step, whether the timeouts are running, and whether the
+/// request may be resent.
 ///
-/// Every hop (the first request, a redirect, the reply to a digest challenge) takes the same path:
+/// Every hop (the first request, a redirect or the reply to a Digest challenge) goes through the same phases:
 ///
 ///     resolving → awaitingAdmission → awaitingSlot → awaitingConnection → [connecting] → awaitingStart → exchanging
 ///
-/// Each input names the step that has completed, and the returned action names the next one. The shell reports
-/// `blocked` when a step cannot complete at once, so a request that never waits never touches its clock.
+/// Each input names the step that has completed, and the returned action names the next one. `HTTPTransfer` reports
+/// `blocked` when a step cannot complete immediately, so a request that never waits never stops or resumes its clock.
 struct TransferStateMachine {
   enum Phase {
     case created, resolving, awaitingAdmission, awaitingSlot, awaitingConnection, connecting, awaitingStart, exchanging
-    /// Its connection closed while it was waiting at the gate.
+    /// The connection closed while the transfer was waiting for permission to send.
     case awaitingStartUnconnected
-    /// It has failed, but an engine or its creator is still on the stack.
+    /// The transfer has failed but cannot end yet, because an engine or the code that started it is still on the stack.
     case aborting
     case ended
   }
@@ -22,13 +23,14 @@ struct TransferStateMachine {
     case start, resolved, admitted, slotGranted, dialStarted, connectionAssigned, startGranted
     /// The current step has to wait in one of the client's queues.
     case blocked
-    /// The memory budget lets the body continue.
+    /// The memory budget allows the response body to resume.
     case unblocked
     /// The connection closed before any of the response arrived.
     case connectionLost(wasReused: Bool, wasSent: Bool, isIdempotent: Bool)
-    /// The server refused HTTP/1.1 during the handshake, so libcurl has to take the hop.
+    /// The server refused HTTP/1.1 during the TLS handshake (ALPN), so the hop must fall back to libcurl.
     case protocolRefused
-    /// The response asks for another request. A digest challenge, unlike a redirect, means that nothing was executed.
+    /// The response requires a follow-up request. A Digest challenge, unlike a redirect, means that the server did not
+    /// process the request.
     case nextHop(mayHaveActed: Bool)
     case abort, end
   }
@@ -41,13 +43,14 @@ struct TransferStateMachine {
   enum Loss { case newConnectionClosed, notIdempotent }
 
   private(set) var phase = Phase.created
-  /// The queue that it is waiting in.
+  /// The queue that the transfer is waiting in, if any.
   private(set) var wait: RequestWait?
-  /// Whether an earlier transmission, of this hop or a previous one, may have been executed.
+  /// Whether a server may have processed an earlier transmission, of this hop or a previous one.
   private(set) var mayHaveActed = false
-  /// Set after a reused connection died, so that a request which crashes its server is resent only once.
+  /// Whether the next attempt must use a new connection. Set after a reused connection is lost, so that a request that
+  /// crashes its server is resent only once.
   private(set) var needsNewConnection = false
-  /// Whether the gate has granted a start that no transmission has used up.
+  /// Whether the `RequestGate` has granted permission to send, and no transmission has consumed it yet.
   private var hasStart = false
   private var excludesWaits = false
   var clock: TransferClock
@@ -56,10 +59,12 @@ struct TransferStateMachine {
 
   var isActive: Bool { phase != .aborting && phase != .ended }
 
-  /// Stops the clock in every queue. Otherwise it stops only while the memory budget pauses the body.
+  /// Excludes the time spent in any queue from the timeouts. By default, the clock stops only while the memory budget
+  /// pauses the response body.
   mutating func excludeWaits() { excludesWaits = true }
 
-  /// For an engine that resends by itself, or hands the response to the other engine.
+  /// Records that a server may have processed the request. Used, for example, when an engine resends by itself or hands
+  /// the response to the other engine.
   mutating func recordTransmission() { mayHaveActed = true }
 
   mutating func handle(_ input: Input, at now: Instant) -> Action {
@@ -80,7 +85,8 @@ struct TransferStateMachine {
     case (.awaitingStart, .startGranted):
       hasStart = true
       return enter(.exchanging, .send, at: now)
-    // Servers close a connection that stays silent, which is not their fault. Dialling again now could go on forever.
+    // Servers routinely close a connection on which no request arrives. The transfer redials only once it is cleared to
+    // send, because redialing now could repeat forever.
     case (.awaitingStart, .connectionLost):
       phase = .awaitingStartUnconnected
       return .none
