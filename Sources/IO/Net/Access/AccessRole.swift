@@ -1,10 +1,10 @@
-/// What somebody may do with a member; each role may do what those before it may.
+/// A client's authorization level for a member's API. Each role includes the permissions of the roles before it.
 package enum AccessRole: String, CaseIterable, Comparable, Sendable {
-  /// See status, batches and results.
+  /// Allows reading status, batches and results.
   case read
-  /// Submit batches and tasks, and change those of one's own.
+  /// Allows submitting batches and tasks, and changing the client's own.
   case submit
-  /// Everything: drain, keys, batches of others.
+  /// Allows everything, including draining, managing keys and changing other clients' batches.
   case operate
 
   package static func < (left: AccessRole, right: AccessRole) -> Bool { left.rank < right.rank }
@@ -18,12 +18,12 @@ package enum AccessRole: String, CaseIterable, Comparable, Sendable {
   }
 }
 
-/// Who made a request at a locked server, as was proven.
+/// The authenticated identity and role of a client.
 package struct Caller: Sendable, Equatable {
-  /// A token's name, or a member's.
+  /// The name of the token, or of the member in the client certificate.
   package let name: String
   package let role: AccessRole
-  /// Of his token; nil: he has shown a certificate.
+  /// The SHA-256 digest of the token, or nil if the client authenticated with a certificate.
   let digest: [UInt8]?
 
   package var hasToken: Bool { digest != nil }

@@ -2,10 +2,11 @@ import COpenSSL
 import Digests
 import HTTP
 
-/// A secret that lets its holder in. Whoever keeps it keeps its digest alone.
+/// A bearer token for the API. Servers store only its SHA-256 digest.
 package struct AccessToken: Sendable {
   private static let prefix = "ign_"
-  /// Nobody's guess: the digest needs no salt, and no slow hash.
+  /// The number of random bytes in a token. 256 bits cannot be guessed, so the digest needs neither a salt nor a slow
+  /// hash.
   private static let randomBytes = 32
 
   package let text: String

@@ -3,13 +3,13 @@ import HTTP
 package import Loop
 package import TLS
 
-/// Lets requests in to a locked server: with a token, with the cookie that a browser got for one, or with the
-/// certificate of a member.
+/// Authenticates and authorizes the requests to a secured server. A client presents a bearer token, a login cookie that
+/// contains a token, or a member's TLS client certificate.
 ///
-/// Guarded by: the thread of the server's loop.
+/// Guarded by: the thread of the server's event loop.
 package final class Doorkeeper: @unchecked Sendable {
   package var tokens: TokenList
-  /// What a certificate is good for, by the names in it; nil: nothing.
+  /// Maps the names in a client certificate to a role, or to nil if the certificate grants no access.
   private let holderMay: (CertifiedNames) -> AccessRole?
   private let log: Log
   private var failures = FailedCalls()
@@ -19,14 +19,15 @@ package final class Doorkeeper: @unchecked Sendable {
     (self.tokens, self.log, self.holderMay) = (tokens, log, holderMay)
   }
 
-  /// Whether he would get in again.
+  /// Returns whether the caller's credentials are still valid. Only tokens are rechecked, not certificates.
   func knows(_ caller: Caller) -> Bool { caller.digest == nil || tokens.callers.contains(caller) }
 
-  /// Calls `pass` for who may do what he asks for, and answers the others.
+  /// Calls `pass` if the request is authorized, and otherwise responds with 401 or 403. Requests for the login page are
+  /// handled here.
   ///
   /// - Parameters:
-  ///   - role: that it takes; nil: anybody may.
-  ///   - names: whom the client's certificate is for, where he has shown one.
+  ///   - role: the required role, or nil if the route is public.
+  ///   - names: the names in the client certificate, if the client presented one.
   func receive(
     _ exchange: HTTPExchange, needing role: AccessRole?, from names: CertifiedNames?, _ pass: () -> Void
   ) {
@@ -49,13 +50,16 @@ package final class Doorkeeper: @unchecked Sendable {
 
   func caller(with token: AccessToken) -> Caller? { tokens.caller(with: token) }
 
-  /// - Parameter isWrong: a token was shown, and is none.
+  /// Rejects an unauthenticated request.
+  ///
+  /// - Parameter isWrong: whether the client presented an invalid token, rather than none.
   private func refuse(_ exchange: HTTPExchange, isWrong: Bool) {
     guard isWrong else { return Self.answer(exchange, isWrong: false) }
     punish(exchange) { Self.answer(exchange, isWrong: true) }
   }
 
-  /// Answers who has shown a wrong token, now or a little later.
+  /// Records a failed authentication attempt and calls `answer`, after a delay if the client's address has failed
+  /// repeatedly.
   func punish(_ exchange: HTTPExchange, _ answer: @escaping () -> Void) {
     let (pause, told) = failures.note(exchange.peer, at: exchange.loop.now)
     if let told {
@@ -120,7 +124,7 @@ extension Problem {
     return problem
   }
 
-  /// - Parameter role: what the request takes.
+  /// Returns the 403 for a caller whose role is lower than the required `role`.
   package static func forbidden(_ caller: Caller, needing role: AccessRole) -> Problem {
     Problem(
       status: 403, code: "forbidden", title: "Your role does not allow that",

@@ -1,15 +1,15 @@
 import Clockwork
 import Loop
 
-/// Who has shown wrong tokens of late: each further one is answered later. Those who share an address with him and show
-/// good ones wait for nothing.
+/// Tracks recent authentication failures per client address, to delay the responses with exponential backoff. Requests
+/// with a valid token are never delayed, even from the same address.
 struct FailedCalls {
   private struct Entry {
     var count = 0
     var latest: Instant
   }
 
-  /// Typing mistakes.
+  /// The number of failures that are not delayed, to allow for typing mistakes.
   private static let free = 3
   private static let firstPause: Duration = .milliseconds(100)
   private static let longestPause: Duration = .seconds(5)
@@ -18,19 +18,21 @@ struct FailedCalls {
 
   private var entries: [[UInt8]: Entry] = [:]
 
-  /// - Returns: how long his answer waits, and how many there were where the log is to be told.
+  /// Records a failure.
+  ///
+  /// - Returns: the delay before responding, and the address's failure count if this failure should be logged.
   mutating func note(_ address: SocketAddress, at now: Instant) -> (pause: Duration, told: Int?) {
     let key = address.network
     if entries[key] == nil, entries.count >= Self.most {
       entries = entries.filter { now - $0.value.latest < Self.remembered }
-      // More of them than can be remembered are one.
+      // The table is full, so all untracked addresses get the maximum delay.
       if entries.count >= Self.most { return (Self.longestPause, nil) }
     }
     var entry = entries[key] ?? Entry(latest: now)
     if now - entry.latest >= Self.remembered { entry = Entry(latest: now) }
     entry.count += 1
     entry.latest = now
-    // The first, the second, the fourth, the eighth.
+    // Log only when the count is a power of two.
     let isTold = entry.count & (entry.count - 1) == 0
     entries[key] = entry
     guard entry.count > Self.free else { return (.zero, isTold ? entry.count : nil) }
@@ -40,6 +42,7 @@ struct FailedCalls {
 }
 
 extension SocketAddress {
-  /// One who may choose among many addresses has them in one network: of IPv6 that is 64 bits.
+  /// The key for per-client limits: the IPv4 address, or the /64 prefix for IPv6, because one IPv6 client can use any
+  /// address in its subnet.
   var network: [UInt8] { isIPv6 ? Array(ipBytes.prefix(8)) : ipBytes }
 }

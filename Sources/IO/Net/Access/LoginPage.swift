@@ -1,15 +1,15 @@
 import HTTP
 
-/// `/login`: a browser gives a token, and gets a cookie for it that no script can read and no other site makes it send.
+/// The `/login` page, where a browser submits a token and receives it as an `HttpOnly`, `SameSite=Strict` cookie.
 ///
-/// Every URL in it is relative, because a reverse proxy may serve the member under a sub-path.
+/// Every URL in the page is relative, because a reverse proxy may serve the member under a sub-path.
 package enum LoginPage {
   package static let path = "/login"
   package static let cookie = "ignareo"
   private static let bodyBytes = 4_096
   private static let cookieSeconds = 30 * 86_400
 
-  /// At a server that anybody may use.
+  /// Handles a request for the login page on a server that does not require authentication.
   package static func answer(_ exchange: HTTPExchange) { answer(exchange, nil) }
 
   static func answer(_ exchange: HTTPExchange, _ door: Doorkeeper?) {
@@ -39,15 +39,16 @@ package enum LoginPage {
     exchange.respond(status: 303, headers: ["Location": next, "Set-Cookie": cookie, "Cache-Control": "no-store"])
   }
 
-  /// Without `Path`, the browser scopes the cookie to the directory of `/login`, so the other applications behind the
-  /// same proxy do not receive the token.
+  /// Returns the `Set-Cookie` value. It has no `Path`, so the browser scopes the cookie to the directory of `/login`,
+  /// and other applications behind the same proxy do not receive the token.
   private static func field(_ value: String, lastsFor seconds: Int, _ exchange: HTTPExchange) -> String {
     // Behind TLS termination, `Origin` has the scheme that the browser uses.
     let isSecure = exchange.isOverTLS || exchange.request.headers["Origin"]?.hasPrefix("https://") == true
     return "\(cookie)=\(value); Max-Age=\(seconds); HttpOnly; SameSite=Strict\(isSecure ? "; Secure" : "")"
   }
 
-  /// A path of this server: `//host` and `/\host` are another's.
+  /// Returns whether `path` is local to this server, to prevent open redirects. Browsers resolve `//host` and `/\host`
+  /// to another host.
   private static func isOwn(_ path: String) -> Bool {
     path.hasPrefix("/") && !path.hasPrefix("//") && path.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && $0 != 0x5c }
   }

@@ -1,16 +1,16 @@
 import COpenSSL
 
-/// The tokens that a member takes, as their file has them: a line each of role, name and digest.
+/// The tokens that a member accepts, parsed from the token file. Each line has a role, a name and a SHA-256 digest:
 ///
 ///     submit ci 2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae
 package struct TokenList: Sendable {
   static let digestBytes = 32
-  /// Each request is held against all of them.
+  /// The maximum number of tokens. It is limited because each request's token is compared with all of them.
   private static let most = 1_000
   private static let nameBytes = 64
 
   package struct Flaw: Error, Equatable {
-    /// Behind the file's name.
+    /// The error message, worded to follow the file name.
     package let text: String
   }
 
@@ -19,12 +19,12 @@ package struct TokenList: Sendable {
 
   package init() {}
 
-  /// Blank lines and those that begin with `#` say nothing.
+  /// Parses a token file. Blank lines and lines that start with `#` are ignored.
   package init(_ text: String) throws(Flaw) {
     for (number, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
       let words = line.split(whereSeparator: \.isWhitespace).map(String.init)
       guard let first = words.first, !first.hasPrefix("#") else { continue }
-      // No message repeats the line: it may hold a token that somebody took for its digest.
+      // Error messages never quote the line, because it may contain a token that was pasted in place of its digest.
       guard let role = AccessRole(rawValue: first) else {
         throw Flaw(text: "line \(number + 1) must start with read, submit or operate")
       }
@@ -44,7 +44,7 @@ package struct TokenList: Sendable {
 
   package func has(_ name: String) -> Bool { callers.contains { $0.name == name } }
 
-  /// A further line of the file.
+  /// Returns the token file's line for `token`.
   package static func line(_ token: AccessToken, name: String, role: AccessRole) -> String {
     let digits = token.digest.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     return "\(role.rawValue) \(name) \(digits)\n"
@@ -54,7 +54,8 @@ package struct TokenList: Sendable {
     1...nameBytes ~= name.utf8.count && !name.hasPrefix("#") && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f }
   }
 
-  /// Takes as long whoever it is, and whether it is anybody.
+  /// Returns the caller that `token` identifies, or nil if it is unknown. The lookup takes constant time, regardless of
+  /// which entry matches or whether any does.
   func caller(with token: AccessToken) -> Caller? {
     let digest = token.digest
     var found: Caller?

@@ -1,32 +1,32 @@
 import Glibc
 
-/// Cuts a stream of bytes into lines, whatever pieces it comes in. NDJSON (and text for people): empty lines mean
-/// nothing and are left out, a carriage return before the line break is taken off.
+/// An incremental line splitter for NDJSON and plain text, which accepts input in chunks of any size. It skips blank
+/// lines and strips a carriage return before the newline.
 package struct LineSplitter {
-  /// A line longer than the limit; what follows it cannot be understood.
+  /// The error for a line that exceeds the limit. The splitter cannot continue after it.
   package struct TooLong: Error {
-    /// Its number, from 1.
+    /// The 1-based line number.
     package let line: Int
-    /// Its first bytes, which may say what it is about.
+    /// The first bytes of the line, which may help to identify it.
     package let beginning: ArraySlice<UInt8>
   }
 
   private static let beginningBytes = 64
 
   package let limit: Int
-  /// The beginning of a line whose end has not come.
+  /// The buffered start of a line whose newline has not arrived.
   private var rest: [UInt8] = []
-  /// Of the line that was read last, from 1, empty ones counted.
+  /// The 1-based number of the last line read. Blank lines are counted.
   package private(set) var number = 0
 
-  /// - Parameter limit: bytes that a line may have, its line break not counted; what is held never exceeds it by more
-  ///   than one piece. Without one, no call throws.
+  /// - Parameter limit: the maximum line length in bytes, excluding the line ending. The buffer never exceeds it by
+  ///   more than one chunk. With the default, no method throws.
   package init(limit: Int = .max - 1) { self.limit = limit }
 
-  /// What is kept of a line whose end has not come.
+  /// The number of bytes buffered for an incomplete line.
   package var heldBytes: Int { rest.count }
 
-  /// Calls `body` with each line that ends in `bytes`, and its number.
+  /// Calls `body` with each line that ends in `bytes`, and with its line number.
   package mutating func take(
     _ bytes: [UInt8], _ body: (ArraySlice<UInt8>, Int) -> Void
   ) throws(TooLong) {
@@ -36,16 +36,17 @@ package struct LineSplitter {
     }
   }
 
-  /// The same, until `body` wants no further line.
+  /// Calls `body` with each line that ends in `bytes`, and with its line number, until `body` returns false.
   ///
-  /// - Returns: what has not been looked at.
+  /// - Returns: the unconsumed rest of `bytes`.
   package mutating func take(
     _ bytes: ArraySlice<UInt8>, while body: (ArraySlice<UInt8>, Int) -> Bool
   ) throws(TooLong) -> ArraySlice<UInt8> {
     var start = bytes.startIndex
     while let end = Self.lineBreak(in: bytes, from: start) {
       if end == start, rest.isEmpty {
-        // Packed, a megabyte holds a thousand of them, and one by one they would cost more than any task.
+        // Skip runs of newlines in bulk. One compressed megabyte can expand to a gigabyte of them, and handling them
+        // one by one would cost more than any task.
         let blank = Self.blankLines(in: bytes, from: start)
         (number, start) = (number + blank, start + blank)
         continue
@@ -66,7 +67,7 @@ package struct LineSplitter {
     guard start < bytes.endIndex else { return [] }
     if rest.isEmpty, bytes.endIndex - start > 4_096 { rest.reserveCapacity(2 * (bytes.endIndex - start)) }
     rest += bytes[start...]
-    // One byte more may still be the carriage return.
+    // Allow one extra byte, which may be the carriage return of a CRLF.
     if rest.count > limit + 1 {
       number += 1
       throw TooLong(line: number, beginning: rest.prefix(Self.beginningBytes))
@@ -74,7 +75,7 @@ package struct LineSplitter {
     return []
   }
 
-  /// How many line breaks stand there one behind the other.
+  /// Returns the number of consecutive newlines at `start`.
   private static func blankLines(in bytes: ArraySlice<UInt8>, from start: Int) -> Int {
     bytes.withUnsafeBytes { buffer in
       let first = start - bytes.startIndex
@@ -87,7 +88,7 @@ package struct LineSplitter {
     }
   }
 
-  /// By `memchr`, which looks at 32 bytes in a step.
+  /// Returns the index of the first newline at or after `start`, or nil. Uses `memchr`, which scans 32 bytes at a time.
   package static func lineBreak(in bytes: ArraySlice<UInt8>, from start: Int) -> Int? {
     bytes.withUnsafeBytes { buffer in
       let offset = start - bytes.startIndex
@@ -98,7 +99,7 @@ package struct LineSplitter {
     }
   }
 
-  /// Gives the last line, which may lack its line break.
+  /// Calls `body` with the last line if it has no trailing newline. Call it at the end of the input.
   package mutating func finish(_ body: (ArraySlice<UInt8>, Int) -> Void) throws(TooLong) {
     let line = rest
     rest = []
@@ -108,7 +109,7 @@ package struct LineSplitter {
 
   private func give(_ line: ArraySlice<UInt8>, _ body: (ArraySlice<UInt8>, Int) -> Void) throws(TooLong) {
     var line = line.last == 0x0d ? line.dropLast() : line
-    // Windows' editors begin a file with a byte order mark; of a table without rows some programs write nothing else.
+    // Windows editors start a file with a byte order mark, and some programs export an empty table as nothing else.
     if number == 1, line.starts(with: [0xef, 0xbb, 0xbf] as [UInt8]) { line = line.dropFirst(3) }
     guard line.count <= limit else {
       throw TooLong(line: number, beginning: line.prefix(Self.beginningBytes))

@@ -1,9 +1,10 @@
 import Clockwork
 
-/// How often something took how long, in buckets that are the same everywhere: those of many processes add up, and a
-/// quantile over all of them is Prometheus' to compute.
+/// A Prometheus histogram of durations. All instances use the same buckets, so Prometheus can aggregate them across
+/// processes and compute quantiles.
 package struct DurationHistogram: Sendable, Equatable {
-  /// What a bucket's durations do not exceed: from what the network makes of a request to what an hour's flow takes.
+  /// The inclusive upper bounds of the buckets. They range from the latency of a fast request to the duration of a long
+  /// flow.
   package static let bounds: [Duration] = [
     .milliseconds(1), .microseconds(2_500), .milliseconds(5), .milliseconds(10), .milliseconds(25), .milliseconds(50),
     .milliseconds(100), .milliseconds(250), .milliseconds(500), .seconds(1), .milliseconds(2_500), .seconds(5),
@@ -12,7 +13,8 @@ package struct DurationHistogram: Sendable, Equatable {
   private static let nanoseconds = bounds.map(\.inNanoseconds)
 
   private var counts = BucketCounts()
-  /// Ten thousand tasks at once make ten thousand seconds each second: nanoseconds in 64 bits last for ten days.
+  /// The sum of all durations. It is a `Duration` because 10,000 concurrent tasks add 10,000 seconds per second, which
+  /// would overflow 64-bit nanoseconds in ten days.
   private var sum = Duration.zero
 
   package init() {}
@@ -32,7 +34,7 @@ package struct DurationHistogram: Sendable, Equatable {
     return Double(seconds) + Double(attoseconds) / 1e18
   }
 
-  /// Each bucket's bound in seconds, infinity last, and how many fell into it and into no lower one.
+  /// Each bucket's upper bound in seconds, ending with infinity, and its non-cumulative count.
   var buckets: [(bound: Double, count: Int)] {
     (Self.bounds.map(\.inSeconds) + [.infinity]).enumerated().map { ($1, Int(counts[$0])) }
   }

@@ -1,7 +1,7 @@
 import HTTP
 
 extension HTTPExchange {
-  /// Answers with metrics, in the format that is most welcome; in Prometheus' own where nothing or neither is.
+  /// Responds with metrics in the format that the `Accept` header prefers. The default is the Prometheus text format.
   package func respondMetrics(_ write: (inout MetricsWriter) -> Void) {
     let isOpenMetrics = request.headers.accept.best(of: [.prometheusText, .openMetricsText]) == .openMetricsText
     var metrics = MetricsWriter(isOpenMetrics ? .openMetrics : .prometheus)

@@ -1,4 +1,4 @@
-/// Metrics as Prometheus reads them: its text format 0.0.4, or OpenMetrics 1.0 for a client that asks for it.
+/// A writer for the Prometheus text exposition format 0.0.4 and for OpenMetrics 1.0.
 ///
 ///     var metrics = MetricsWriter(.prometheus)
 ///     metrics.gauge("ignareo_tasks", "Tasks that this node knows, by state.") {
@@ -6,12 +6,12 @@
 ///     }
 ///     let bytes = metrics.end()
 ///
-/// Names follow Prometheus' conventions: base units in the name (`_seconds`, `_bytes`), `_total` behind a counter's.
-/// They are the program's own, so that a wrong one traps; a label's value may be any text.
+/// Names follow the Prometheus conventions: a base unit suffix (`_seconds`, `_bytes`), and `_total` for counters. Names
+/// come from the program itself, so an invalid one traps. A label value may be any text.
 package struct MetricsWriter: Sendable {
   package enum Format: Sendable { case prometheus, openMetrics }
 
-  /// One family while it is written: every sample has its name.
+  /// A writer for the samples of one metric family, which all share its name.
   package struct Samples {
     fileprivate var writer: MetricsWriter
     fileprivate let name: String
@@ -24,7 +24,7 @@ package struct MetricsWriter: Sendable {
       writer.line(name, labels, MetricsWriter.text(of: value))
     }
 
-    /// Its buckets, each with all that took no longer, its sum in seconds and its count.
+    /// Writes a histogram's cumulative buckets, its sum in seconds and its count.
     package mutating func sample(_ histogram: DurationHistogram, _ labels: KeyValuePairs<String, String> = [:]) {
       var count = 0
       for (bound, number) in histogram.buckets {
@@ -42,7 +42,7 @@ package struct MetricsWriter: Sendable {
 
   package init(_ format: Format = .prometheus) { self.format = format }
 
-  /// What may rise and fall.
+  /// Writes a gauge, a value that can go up and down.
   package mutating func gauge(_ name: String, _ help: String, _ body: (inout Samples) -> Void) {
     precondition(!name.hasSuffix("_total"), "\(name) is called like a counter")
     family(name, samples: name, "gauge", help, body)
@@ -56,10 +56,10 @@ package struct MetricsWriter: Sendable {
     gauge(name, help) { $0.sample(value) }
   }
 
-  /// What only rises until the process ends.
+  /// Writes a counter, a value that only increases until the process exits.
   package mutating func counter(_ name: String, _ help: String, _ body: (inout Samples) -> Void) {
     precondition(name.hasSuffix("_total"), "the counter \(name) does not end in _total")
-    // To OpenMetrics the suffix belongs to the sample, not to the family.
+    // In OpenMetrics, the `_total` suffix is part of the sample name but not of the family name.
     family(format == .openMetrics ? String(name.dropLast(6)) : name, samples: name, "counter", help, body)
   }
 
@@ -72,7 +72,7 @@ package struct MetricsWriter: Sendable {
     family(name, samples: name, "histogram", help, body)
   }
 
-  /// The whole text.
+  /// Finishes the output and returns it.
   package consuming func end() -> [UInt8] {
     var bytes = bytes
     if format == .openMetrics { bytes += "# EOF\n".utf8 }
@@ -88,7 +88,7 @@ package struct MetricsWriter: Sendable {
     append(help, escapingQuotes: format == .openMetrics)
     bytes += "\n# TYPE \(name) \(type)\n".utf8
     var part = Samples(writer: self, name: samples)
-    // The bytes are the part's alone until it gives them back, so that they are not copied.
+    // Drop this reference so that `part` owns the buffer uniquely, which avoids a copy-on-write.
     bytes = []
     body(&part)
     self = part.writer
@@ -133,7 +133,7 @@ package struct MetricsWriter: Sendable {
     return value.isInfinite ? (value < 0 ? "-Inf" : "+Inf") : "\(value)"
   }
 
-  /// `[a-zA-Z_][a-zA-Z0-9_]*`: colons are for Prometheus' own rules.
+  /// Returns whether `text` matches `[a-zA-Z_][a-zA-Z0-9_]*`. Colons are reserved for Prometheus recording rules.
   private static func isName(_ text: String) -> Bool {
     guard let first = text.utf8.first, first > UInt8(ascii: "9") else { return false }
     return text.utf8.allSatisfy { byte in

@@ -1,7 +1,8 @@
 package import Loop
 
 extension ProcessUsage {
-  /// Under the names that every client library of Prometheus gives them, so that every dashboard knows them.
+  /// Writes the process metrics under the standard names of the Prometheus client libraries, so that existing
+  /// dashboards work.
   package func write(into metrics: inout MetricsWriter) {
     metrics.gauge(
       "process_start_time_seconds", "Start time of the process, in seconds since 1970-01-01T00:00:00Z.", startedAt)

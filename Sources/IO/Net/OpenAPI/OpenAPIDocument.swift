@@ -11,9 +11,9 @@ import OpenAPIFiles
 /// The files are part of the program, so an invalid one traps.
 package struct OpenAPIDocument {
   package struct Route: Sendable {
-    /// With its parameters in braces: `/tasks/{id}`.
+    /// The path template, such as `/tasks/{id}`.
     let path: String
-    /// In upper case.
+    /// The supported methods, in uppercase.
     let methods: [String]
 
     package init(path: String, methods: [String]) { (self.path, self.methods) = (path, methods) }
@@ -24,9 +24,9 @@ package struct OpenAPIDocument {
   private let version: String
   private var info: [String: JSONValue] = [:]
   private var paths: [String: JSONValue] = [:]
-  /// By status: the errors that the server may return before it routes a request.
+  /// The error responses that the server may return before it routes a request, keyed by status code.
   private var defaultResponses: [String: JSONValue] = [:]
-  /// By kind, in the order in which they were added.
+  /// The components, keyed by kind, in insertion order.
   private var components: [String: [(name: String, value: JSONValue)]] = [:]
 
   /// Merges the files in `common` with those in the directory named `role`.
@@ -73,7 +73,7 @@ package struct OpenAPIDocument {
 
   // MARK: Writing
 
-  /// The document on one line. Traps unless exactly these routes with these methods are described.
+  /// Returns the document as compact JSON. Traps unless it describes exactly the given routes and methods.
   package func json(routes: [Route]) -> [UInt8] {
     let unknown = Set(paths.keys).subtracting(routes.map(\.path))
     precondition(unknown.isEmpty, "\(unknown) are described and no routes")
@@ -130,7 +130,7 @@ package struct OpenAPIDocument {
     }
   }
 
-  /// The same response without its content.
+  /// Returns `response` without its `content`, for a `HEAD` operation. A `$ref` is resolved first.
   private func bodiless(_ response: JSONValue) -> JSONValue {
     let name = response["$ref"]?.string?.split(separator: "/").last.map(String.init)
     let whole = name.flatMap { component("responses", $0) } ?? response

@@ -1,14 +1,14 @@
 import Clockwork
 import Loop
 
-/// What of an answer is written and does not fit into its connection's queue: copied there at once, a value of 60 MiB
-/// would keep all others waiting.
+/// Response body bytes that have been written but do not yet fit in the connection's write queue. Copying a 60 MiB
+/// value into the queue in one step would block every other connection on the event loop.
 struct AnswerBacklog {
-  /// What is not longer is queued as it comes.
+  /// The maximum size of a chunk. A write of at most this size bypasses an empty backlog.
   static let pieceBytes = 128 << 10
 
   private var parts = FIFO<ArraySlice<UInt8>>()
-  /// Of the first of them, so much has left.
+  /// The number of bytes of the first part that have already been dequeued.
   private var start = 0
   private(set) var bytes = 0
 
@@ -19,7 +19,7 @@ struct AnswerBacklog {
     bytes += part.count
   }
 
-  /// Takes the next piece out.
+  /// Removes and returns the next chunk, or nil if the backlog is empty.
   mutating func next() -> ArraySlice<UInt8>? {
     guard let first = parts.first else { return nil }
     let piece = first.dropFirst(start).prefix(Self.pieceBytes)

@@ -1,7 +1,7 @@
 import Clockwork
 import HTTP
 
-/// The `Date` of an answer, remembered for the second that it names.
+/// A cache of the formatted `Date` response header, refreshed at most once per second.
 struct DateHeader {
   private var second: Int64 = -1
   private var remembered: [UInt8] = []

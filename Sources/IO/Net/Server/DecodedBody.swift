@@ -1,29 +1,31 @@
 package import HTTP
 import Loop
 
-/// A request's body without its content coding, in pieces of bounded size.
+/// A reader that decodes a request body's `Content-Encoding` and delivers it in chunks of bounded size.
 ///
-/// A little gzip may hold a thousand times as much: each turn of the loop decodes a part of what came, and the peer is
-/// read again once all of it was handed out.
+/// Gzip input can expand a thousandfold. Each iteration of the event loop therefore decodes only part of the received
+/// data, and reading from the client resumes only after all of it has been delivered.
 ///
-/// Guarded by: the loop's thread; the exchange asserts it. The exchange's handler keeps it alive.
+/// Guarded by: the event loop's thread, which the exchange asserts. The exchange's body callback keeps this object
+/// alive.
 package final class DecodedBody: @unchecked Sendable {
   private enum State {
-    /// The peer has the next word.
+    /// Waiting for more data from the client.
     case waiting
-    /// What came, from the place on.
+    /// Decoding the received bytes, starting at the given offset.
     case decoding([UInt8], place: Int)
     case over
   }
 
-  /// What one turn of the loop decodes: a block that yields nothing costs time too.
+  /// The maximum input decoded per iteration of the event loop. Input is limited too, because a block that produces no
+  /// output still costs CPU time.
   private static let bytesPerTurn = 8 << 10
 
   private let exchange: HTTPExchange
   private let coding: ContentCoding
   private lazy var reader = GzipReader()
   private var state = State.waiting {
-    // Its handler may hold this object, and with it all that was collected.
+    // The handler may retain this object, and with it the whole collected body, so break the cycle.
     didSet { if case .over = state { handler = { _ in } } }
   }
   private var isPaused = false
@@ -32,14 +34,14 @@ package final class DecodedBody: @unchecked Sendable {
 
   package init(_ exchange: HTTPExchange, _ coding: ContentCoding) { (self.exchange, self.coding) = (exchange, coding) }
 
-  /// Streams the body as it arrives. Once only; the last event is `end` or `failed`.
+  /// Streams the decoded body to `handler` as it arrives. Call it at most once. The last event is `end` or `failed`.
   package func read(_ handler: @escaping (HTTPExchange.BodyEvent) -> Void) {
     guard coding == .gzip else { return exchange.readBody(handler) }
     self.handler = handler
     exchange.readBody { [self] in take($0) }
   }
 
-  /// Slows the peer down until `resume()`.
+  /// Stops delivering the body, which applies backpressure to the client, until `resume()`.
   package func pause() {
     isPaused = true
     exchange.pauseBody()
@@ -48,11 +50,11 @@ package final class DecodedBody: @unchecked Sendable {
   package func resume() {
     guard isPaused else { return }
     isPaused = false
-    // Not from within the call: who resumes may be in the middle of a piece.
+    // Decoding is deferred, because the caller may still be processing a chunk.
     if case .decoding = state { later() } else { exchange.resumeBody() }
   }
 
-  /// The whole body, or 413 as soon as it is known to be longer than `limit` bytes once decoded.
+  /// Buffers the whole body. Fails with 413 as soon as the decoded size is known to exceed `limit` bytes.
   package func collect(upTo limit: Int, _ completion: @escaping (Result<[UInt8], HTTPError>) -> Void) {
     let tooLarge = HTTPError(status: 413, reason: "The body is larger than \(limit) bytes.")
     if coding == .identity, case .length(let length) = exchange.request.framing, length > limit {
@@ -71,7 +73,8 @@ package final class DecodedBody: @unchecked Sendable {
       switch event {
       case .chunk(let bytes):
         do throws(HTTPError) { try exchange.hold(collected.count + bytes.count) } catch { return end(.failure(error)) }
-        // Growing by and by would copy it again and again; what is only announced is not to take room.
+        // Incremental growth would copy the buffer repeatedly. Capacity is reserved only after 1 MiB has arrived, so
+        // that a `Content-Length` alone allocates no memory.
         if collected.count <= 1 << 20, collected.count + bytes.count > 1 << 20,
           case .length(let length) = exchange.request.framing, self.coding == .identity
         {

@@ -1,10 +1,11 @@
 package import HTTP
 
-/// What every page for people has in common.
+/// The response headers and escaping shared by all HTML pages.
 package enum HTMLText {
-  /// A page runs no script but this server's own files, is shown in nobody's frame, and asks nobody else.
+  /// Returns the headers for an HTML page. The Content Security Policy allows only scripts served by this server, and
+  /// forbids framing and requests to other origins.
   ///
-  /// - Parameter allowsOwnStyle: the style stands in the page itself.
+  /// - Parameter allowsOwnStyle: whether the page uses inline styles instead of style sheets from this server.
   package static func headers(allowsOwnStyle: Bool = false) -> HTTPHeaders {
     let style = allowsOwnStyle ? "'unsafe-inline'" : "'self'"
     return [
@@ -12,12 +13,12 @@ package enum HTMLText {
       "Content-Security-Policy":
         "default-src 'none'; script-src 'self'; style-src \(style); connect-src 'self'; img-src 'self' data:; "
         + "base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
-      // Without any, browsers send a form as if it came from nowhere, which `PageOrigin` refuses.
+      // With `no-referrer`, browsers submit forms with `Origin: null`, which `PageOrigin` rejects.
       "Referrer-Policy": "same-origin",
     ]
   }
 
-  /// Names and tags are others' own words.
+  /// Escapes untrusted text, such as names and tags, for use in HTML content or a quoted attribute.
   package static func escaped(_ text: String) -> String {
     var result = ""
     for scalar in text.unicodeScalars {

@@ -1,11 +1,12 @@
 package import HTTP
 
 extension HTTPExchange {
-  /// Answers 101 and makes the connection a WebSocket, which begins right behind the request: what the client sent
-  /// without waiting for the answer belongs to it. Messages may be delivered before this returns.
+  /// Responds with 101 and upgrades the connection to a WebSocket. Any bytes that the client sent after the request,
+  /// without waiting for the response, are read as WebSocket frames. Messages may be delivered before this returns.
   ///
-  /// - Parameter delegate: makes the one that takes what the socket brings. Not called when the client is gone.
-  /// - Throws: why the request opens none. The exchange is still to be answered then, with `respond` say.
+  /// - Parameter delegate: creates the socket's delegate. It is not called if the client has disconnected.
+  /// - Throws: the reason why the handshake is rejected. The caller must then still respond, for example with
+  ///   `respond`.
   package func openWebSocket(
     _ delegate: (WebSocketConnection) -> any WebSocketDelegate
   ) throws(WebSocketHandshake.Refusal) {
@@ -17,7 +18,7 @@ extension HTTPExchange {
   package func respond(_ refusal: WebSocketHandshake.Refusal) {
     var headers = refusal.headers
     headers.add("Content-Type", "application/problem+json")
-    // The refusal's own Connection names Upgrade; a connection that ends must say that too.
+    // The rejection's `Connection` header lists `Upgrade`, so add `close` to it if the connection is not persistent.
     if let connection = headers["Connection"], !request.keepsAlive { headers["Connection"] = connection + ", close" }
     respond(status: refusal.error.status, headers: headers, body: Problem(refusal.error).json())
   }

@@ -1,17 +1,20 @@
 package import HTTP
 package import Loop
 
-/// One request and its answer. Guarded by: the thread of the server's loop; each entry asserts it.
+/// One HTTP request and its response, as seen by an `HTTPHandler`.
+///
+/// Guarded by: the thread of the server's event loop, which each entry point asserts.
 package final class HTTPExchange: @unchecked Sendable {
   package enum BodyEvent: Sendable {
     case chunk([UInt8])
     case end
-    /// The body can't be had whole: malformed, too slow, or the peer went away. Answering is still allowed.
+    /// The body is incomplete: it is malformed, it timed out, or the client disconnected. The handler may still
+    /// respond.
     case failed(HTTPError)
   }
 
   private enum Body {
-    /// Nobody has asked for it yet.
+    /// The handler has not started to read the body.
     case unread
     case reading((BodyEvent) -> Void)
     case paused((BodyEvent) -> Void)
@@ -22,7 +25,7 @@ package final class HTTPExchange: @unchecked Sendable {
   private enum Answer {
     case none
     case streaming(chunked: Bool)
-    /// Its last byte is written; the rest of it leaves as the peer takes it.
+    /// The handler has finished the response, but the backlog is still being sent as the client reads.
     case ending(chunked: Bool)
     case complete
   }
@@ -31,26 +34,26 @@ package final class HTTPExchange: @unchecked Sendable {
   package let loop: EventLoop
   package let peer: SocketAddress
   package let isOverTLS: Bool
-  /// Who asks, at a locked server; nil: anybody may do everything.
+  /// The authenticated client. Nil if the server or the route does not require authentication.
   package internal(set) var caller: Caller?
   /// A read-only caller must not learn the credentials that results contain.
   package var needsRedaction: Bool { caller?.role == .read }
-  /// What its answer is counted by: a place among the handler's `routes`.
+  /// The index into the handler's `routes` under which the response is counted in the metrics.
   package var route: Int?
   private var connection: HTTPServerConnection?
   private var body = Body.unread
   private var answer = Answer.none
   private var backlog = AnswerBacklog()
   private(set) var awaitsContinue: Bool
-  /// Whether nothing need come of the body for as long as the connection lives.
+  /// Whether the request body is exempt from the body timeout and may stay idle indefinitely.
   private(set) var bodyMayRest = false
-  /// What the connection has counted for it.
+  /// The number of bytes that this request has charged to the server's memory budget.
   private var heldBytes = 0
   private(set) var mustClose = false
   private var abortHandlers: [() -> Void] = []
   private var drainHandlers: [() -> Void] = []
 
-  /// - Parameter isWhole: the request has no body.
+  /// - Parameter isWhole: whether the request has no body, and so is already complete.
   init(_ request: HTTPRequestHead, isWhole: Bool, connection: HTTPServerConnection) {
     (self.request, self.connection) = (request, connection)
     (loop, peer, isOverTLS) = (connection.loop, connection.peer, connection.isOverTLS)
@@ -58,25 +61,25 @@ package final class HTTPExchange: @unchecked Sendable {
     if isWhole { body = .complete }
   }
 
-  /// So that no browser takes an answer for something else than it says that it is.
+  /// The header fields sent with every response. `nosniff` stops browsers from overriding the declared `Content-Type`.
   static let constantFields: StaticString = "X-Content-Type-Options: nosniff\r\n"
 
-  /// Whether the peer is still there to be answered.
+  /// Whether the exchange is still attached to its connection, so that a response can reach the client.
   package var isOpen: Bool { connection != nil }
 
-  /// Calls `handler` once if the peer goes away before its answer is complete.
+  /// Calls `handler` once if the connection closes before the response is finished.
   package func onAbort(_ handler: @escaping () -> Void) {
     loop.assertCurrent()
     guard !isHandedOver else { return }
     if connection == nil { handler() } else { abortHandlers.append(handler) }
   }
 
-  // MARK: The request's body
+  // MARK: Request body
 
-  /// Streams the body as it arrives. Once only.
+  /// Streams the request body to `handler` as it arrives. Call it at most once.
   ///
-  /// - Parameter mayRest: it is a stream whose sender may say nothing for as long as he likes; otherwise too slow a one
-  ///   is cut off.
+  /// - Parameter mayRest: whether the body is a long-lived stream that may stay idle indefinitely. Otherwise the body
+  ///   timeout applies.
   package func readBody(mayRest: Bool = false, _ handler: @escaping (BodyEvent) -> Void) {
     loop.assertCurrent()
     switch body {
@@ -95,7 +98,7 @@ package final class HTTPExchange: @unchecked Sendable {
     }
   }
 
-  /// Slows the peer down until `resumeBody()`.
+  /// Stops delivering the body, which applies backpressure to the client, until `resumeBody()`.
   package func pauseBody() {
     guard case .reading(let handler) = body else { return }
     body = .paused(handler)
@@ -108,27 +111,27 @@ package final class HTTPExchange: @unchecked Sendable {
     connection?.bodyIsWanted()
   }
 
-  /// Says how many bytes are held in memory for this request: they count for what all connections together may hold.
-  /// Its answer's end gives them back.
+  /// Sets the number of bytes buffered for this request. They count toward the memory budget that all connections
+  /// share, and are released when the response ends.
   ///
-  /// - Throws: 503 when it is too much; what was said before still counts then.
+  /// - Throws: 503 if the budget would be exceeded. The previous amount then stays charged.
   package func hold(_ bytes: Int) throws(HTTPError) {
     guard let connection, bytes != heldBytes else { return }
     try connection.collect(bytes - heldBytes)
     heldBytes = bytes
   }
 
-  /// The whole body, or 413 as soon as it is known to be longer than `limit` bytes.
+  /// Buffers the whole body. Fails with 413 as soon as its size is known to exceed `limit` bytes.
   package func collectBody(upTo limit: Int, _ completion: @escaping (Result<[UInt8], HTTPError>) -> Void) {
     DecodedBody(self, .identity).collect(upTo: limit, completion)
   }
 
-  // MARK: The answer
+  // MARK: Response
 
   /// Sends `Connection: close` with the response. Call it before responding.
   package func closeAfterResponse() { mustClose = true }
 
-  /// Answers in one piece. Content-Length and Date are added here.
+  /// Sends a complete response, adding `Content-Length` and `Date`.
   package func respond(status: Int, headers: HTTPHeaders = [:], body: [UInt8] = []) {
     guard begin() else { return }
     let isBodiless = status == 204 || status == 304
@@ -144,7 +147,7 @@ package final class HTTPExchange: @unchecked Sendable {
     respond(status: status, headers: headers, body: json)
   }
 
-  /// The same in parts, of which none is copied before the peer takes it.
+  /// Sends a complete JSON response whose body is `parts`, without first copying them into one buffer.
   package func respond(status: Int = 200, headers: HTTPHeaders = [:], json parts: [ArraySlice<UInt8>]) {
     guard begin() else { return }
     var headers = headers
@@ -167,7 +170,7 @@ package final class HTTPExchange: @unchecked Sendable {
 
   package func respond(_ error: HTTPError) { respond(Problem(error)) }
 
-  /// Begins an answer of unknown length: chunked, or ended by the close for HTTP/1.0.
+  /// Starts a response of unknown length. It is chunked, or delimited by closing the connection for HTTP/1.0.
   package func startStream(status: Int, headers: HTTPHeaders = [:]) {
     guard begin() else { return }
     let framing = HTTPFraming.stream(for: request.version)
@@ -183,16 +186,17 @@ package final class HTTPExchange: @unchecked Sendable {
     answer = .streaming(chunked: framing == .chunked)
   }
 
-  /// Lets a stream notice a peer whose machine or network is gone. It applies to later exchanges on the connection too.
+  /// Sets a timeout for unacknowledged TCP data, so that a stream detects a client whose host or network is down. It
+  /// also applies to later exchanges on the connection.
   package func limitUnacknowledgedData(to timeout: Duration) { connection?.limitUnacknowledgedData(to: timeout) }
 
-  /// Queues a piece of a stream; the short ones of one turn of the loop leave together. A long one is handed to the
-  /// connection no faster than the peer takes it.
+  /// Queues part of a streamed response body. Small writes in one iteration of the event loop are coalesced. A large
+  /// write is passed to the connection only as fast as the client reads.
   package func write(_ bytes: ArraySlice<UInt8>) { write(parts: [bytes]) }
 
   package func write(_ bytes: [UInt8]) { write(bytes[...]) }
 
-  /// The same for a few parts, which need not be copied into one buffer first.
+  /// Queues several parts of a streamed response body without first copying them into one buffer.
   package func write(parts: [ArraySlice<UInt8>]) {
     loop.assertCurrent()
     let count = parts.reduce(0) { $0 + $1.count }
@@ -237,24 +241,26 @@ package final class HTTPExchange: @unchecked Sendable {
     end()
   }
 
-  /// Whether a streaming writer should wait for `onDrain`: the peer reads more slowly than we write.
+  /// Whether a streaming writer should wait for `onDrain`, because the client is reading more slowly than it writes.
   package var isCongested: Bool { connection.map { $0.isCongested || !backlog.isEmpty } ?? false }
 
-  /// Calls `handler` once: at the next drain, or at once when there is room or nobody left to wait for.
+  /// Calls `handler` once, when the write queue drains. Calls it immediately if the connection is not congested or is
+  /// closed.
   package func onDrain(_ handler: @escaping () -> Void) {
     loop.assertCurrent()
     if isCongested { drainHandlers.append(handler) } else { handler() }
   }
 
-  /// Breaks an answer off that has begun: its reader sees that it is not whole.
+  /// Aborts a response in progress by closing the connection, so that the client can detect the truncation.
   package func abort() {
     loop.assertCurrent()
     guard !isHandedOver else { return }
     connection?.abort()
   }
 
-  /// Answers 101: the connection speaks another protocol from here on, and lives on without this exchange. Nil when the
-  /// client is gone.
+  /// Responds with 101 (Switching Protocols) and detaches the connection from this exchange.
+  ///
+  /// - Returns: the connection, or nil if the client has disconnected.
   func switchProtocols(_ headers: HTTPHeaders) -> HTTPServerConnection? {
     precondition(bodyIsComplete, "\(request.target) has a body, which would be taken for the next protocol")
     guard begin(), let connection else { return nil }
@@ -277,9 +283,10 @@ package final class HTTPExchange: @unchecked Sendable {
   private func writeHead(_ status: Int, _ headers: HTTPHeaders, _ framing: HTTPFraming) {
     guard let connection else { return }
     connection.note(route: route, status: status)
-    // A client that was not told to send its body may send it or not: what comes next can't be understood.
+    // A client that did not get its 100 (Continue) may or may not send the body, so the start of the next request would
+    // be ambiguous.
     if awaitsContinue || !connection.keepsAlive(request) { mustClose = true }
-    // Nor does the end of a body come that may rest for ever, or that is longer than what is passed over.
+    // Also close if the unread body may stay idle indefinitely or is too long to discard.
     if !bodyIsComplete, bodyMayRest || connection.closesWithin(request.framing) { mustClose = true }
     connection.write { output in
       HTTPWire.appendResponseHead(
@@ -292,28 +299,28 @@ package final class HTTPExchange: @unchecked Sendable {
     guard let connection else { return }
     try? hold(0)
     connection.answered()
-    // An answered exchange lets go of its connection once the request's body is through.
+    // The exchange releases its connection once both the response and the request body are complete.
     if bodyIsComplete { release() }
   }
 
-  // MARK: For the connection
+  // MARK: Interface for the connection
 
   func checkOrigin() throws(HTTPError) {
     guard let connection else { return }
     try PageOrigin.check(request, ownNames: connection.ownNames)
   }
 
-  /// Whether its answer has begun and not ended.
+  /// Whether the response has started but is not complete.
   var isStreaming: Bool {
     switch answer {
     case .streaming, .ending: true
     case .none, .complete: false
     }
   }
-  /// Whether its owner has nothing more to do with it, though its end may still wait for the peer.
+  /// Whether the handler has finished the response, although part of it may still be in the backlog.
   var isHandedOver: Bool { isAnswered || isEnding }
   var isEnding: Bool { if case .ending = answer { true } else { false } }
-  /// Written, and not in the connection's queue yet.
+  /// The number of bytes that have been written but are not yet in the connection's write queue.
   package var backlogBytes: Int { backlog.bytes }
   var isAnswered: Bool { if case .complete = answer { true } else { false } }
 
@@ -343,7 +350,7 @@ package final class HTTPExchange: @unchecked Sendable {
     if isAnswered { release() }
   }
 
-  /// What follows on the connection can't be understood: this answer is its last.
+  /// Fails the request body. The rest of the input cannot be parsed, so the connection closes after this response.
   func bodyFailed(_ error: HTTPError) {
     mustClose = true
     fail(error)

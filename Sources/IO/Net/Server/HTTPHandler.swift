@@ -1,17 +1,19 @@
 package import HTTP
 
-/// Answers requests. Called on the server's loop as soon as a request's head is there; must not block.
+/// The request handler of an `HTTPServer`. It is called on the server's event loop as soon as a request head has been
+/// parsed, and must not block.
 package protocol HTTPHandler: AnyObject, Sendable {
-  /// Every exchange must be answered at some time: `respond`, or `startStream` and `finish`.
+  /// Handles a request. Every exchange must eventually get a response: `respond`, or `startStream` and `finish`.
   func handle(_ exchange: HTTPExchange)
-  /// What answers are counted by, such as `/tasks/{id}`; an exchange's `route` is a place in it.
+  /// The route patterns, such as `/tasks/{id}`, that label the response metrics. An exchange's `route` is an index into
+  /// this array.
   var routes: [String] { get }
-  /// What a request takes at a locked server; nil: nothing, anybody may make it.
+  /// Returns the role that `request` requires if authentication is enabled, or nil if the route is public.
   func role(for request: HTTPRequestHead) -> AccessRole?
 }
 
 extension HTTPHandler {
   package var routes: [String] { [] }
-  /// What says nothing of it is for those alone who may do everything.
+  /// Requires the most privileged role by default.
   package func role(for request: HTTPRequestHead) -> AccessRole? { .operate }
 }

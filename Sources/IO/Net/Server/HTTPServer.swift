@@ -2,27 +2,31 @@ import HTTP
 package import Loop
 package import TLS
 
-/// An HTTP/1.1 server on one loop: keep-alive, pipelining, streamed bodies in both directions, WebSockets.
+/// An HTTP/1.1 server that runs on one event loop. It supports keep-alive, pipelining, streamed request and response
+/// bodies, and WebSockets.
 package final class HTTPServer: @unchecked Sendable {
-  // Guarded by: the loop's thread; each entry asserts it.
+  // Guarded by: the event loop's thread, which each entry point asserts.
 
-  /// Of the connections, where there is no place for one more.
+  /// The maximum number of connections scanned for idle ones when the server is full.
   private static let lookedAtForRoom = 1_024
+  /// The maximum number of idle connections evicted at once.
   private static let endedForRoom = 16
-  /// In which all who waited in vain are told so, before others wait.
+  /// How long the server accepts and rejects queued connections after their wait has timed out, before it pauses the
+  /// listener again.
   private static let refusing: Duration = .milliseconds(50)
 
   package let loop: EventLoop
   let limits: HTTPServerLimits
   let handler: any HTTPHandler
-  /// By which it is asked for, besides its addresses: who opened a page of it by one of them may act with it.
+  /// The allowed host names, in lowercase, in addition to IP addresses. Browser requests are checked against them (see
+  /// `PageOrigin`).
   private(set) var ownNames: Set<String>
   private let givenNames: Set<String>
-  /// What its connections speak, and whom it lets in; connections that are there speak on as they began.
+  /// The TLS and authentication settings. After a change, existing connections keep their original TLS settings.
   package var lock: ServerLock {
     didSet {
       ownNames = givenNames.union(lock.hosts.map { $0.lowercased() })
-      // What a withdrawn token has opened ends with it.
+      // Close the connections that are using a token that has been revoked.
       for connection in Array(connections.values) {
         if let caller = connection.caller, lock.door?.knows(caller) == false { connection.abort() }
       }
@@ -33,18 +37,19 @@ package final class HTTPServer: @unchecked Sendable {
   private var crowd = ServedAddresses()
   private var clock = DateHeader()
   private(set) var isDraining = false
-  /// Connections that are closed but for what is queued.
+  /// The number of closing connections that are still flushing their write queues.
   private var closing = 0
-  /// Whether those who have waited in vain are being told so.
+  /// Whether queued connections are being rejected because their wait for a free slot timed out.
   private var isRefusing = false
   private let lingerPlaces: LingerPlaces
   private var collectedBytes = 0
-  /// Connections ever accepted, and those that were one too many.
+  /// The total number of connections accepted.
   private(set) var opened = 0
+  /// The total number of connections rejected because of a connection limit.
   private(set) var refused = 0
   var requests: RequestCounts
 
-  /// - Parameter names: hosts by which others call it, besides this machine's own name.
+  /// - Parameter names: the allowed host names, in addition to this machine's own.
   /// - Throws: `LoopError` with `addressInUse`, `badAddress` or `exhausted`.
   package init(
     loop: EventLoop, address: SocketAddress, names: [String] = [], limits: HTTPServerLimits = HTTPServerLimits(),
@@ -63,18 +68,19 @@ package final class HTTPServer: @unchecked Sendable {
   }
 
   package var localAddress: SocketAddress { listener.localAddress }
-  /// Those included whose last answer is still being sent.
+  /// The number of open connections, including closing ones that are still sending their last response.
   package var connectionCount: Int { connections.count + closing }
-  /// Ended connections that wait for their peers to have read the end.
+  /// The number of connections in lingering close, which wait for the client to read the last response.
   package var lingeringCount: Int { lingerPlaces.taken }
-  /// Bytes of answers that were written and that their readers have not taken.
+  /// The number of response bytes that are queued but not yet sent, across all connections.
   package var queuedBytes: Int { connections.values.reduce(0) { $0 + $1.queuedBytes } }
 
-  /// Its requests do not wait while the loop works through a backlog of other events.
+  /// Prioritizes this server's sockets, so that requests do not wait while the event loop works through a backlog of
+  /// other events.
   package func makeUrgent() { listener.makeUrgent() }
 
-  /// Frees the port and lets the connections end: idle ones at once, the others behind the answer in progress. A
-  /// WebSocket's delegate is told, and closes it once nothing is owed to its peer.
+  /// Starts a graceful shutdown. Closes the listener and idle connections immediately, and other connections after the
+  /// response in progress. A WebSocket's delegate is notified, and closes the socket once it has nothing more to send.
   package func stopAccepting() {
     loop.assertCurrent()
     isDraining = true
@@ -82,14 +88,14 @@ package final class HTTPServer: @unchecked Sendable {
     for connection in connections.values { connection.endOnceIdle() }
   }
 
-  /// Ends every connection now; exchanges in progress are aborted.
+  /// Closes the listener and all connections immediately, aborting the exchanges in progress.
   package func close() {
     stopAccepting()
     for connection in connections.values { connection.abort() }
   }
 
-  /// Whether some answer has begun that its peer has not got in full: parts of it are still to be written, or to be
-  /// taken by the kernel, or it is a WebSocket's Close that the peer has not answered.
+  /// Whether any connection has unfinished output: a response that is still being written, bytes that the kernel has
+  /// not yet accepted, or a WebSocket Close frame that the client has not acknowledged.
   package var hasUnsentAnswers: Bool {
     loop.assertCurrent()
     return closing > 0 || connections.values.contains { $0.hasUnsentAnswer }
@@ -104,18 +110,20 @@ package final class HTTPServer: @unchecked Sendable {
     crowd.add(served.peer)
     opened += 1
     if connectionCount > limits.connections { makeRoom() }
-    // An open server is as open to a crowd behind one address.
+    // The per-address limit applies only if authentication is enabled. An unauthenticated server does not restrict
+    // clients by address either.
     let isCrowd = lock.door != nil && crowd.count(of: served.peer) > limits.connectionsOfOneAddress
     guard connectionCount > limits.connections || isCrowd else {
       served.start()
       return restIfFull()
     }
     refused += 1
-    // Nothing can be said before both sides agree on TLS, and to wait for that would hold the place.
+    // A 503 cannot be sent before the TLS handshake completes, and waiting for that would occupy a slot.
     if lock.tls == nil { served.refuse(isCrowd: isCrowd) } else { served.abort() }
   }
 
-  /// With few descriptors a few dozen requests at once are all places: the next ones wait for the end of those.
+  /// Pauses the listener if the server is full, so that new connections wait in the listen backlog for a free slot.
+  /// With a low file descriptor limit, a few dozen concurrent requests fill every slot.
   private func restIfFull() {
     guard limits.patience > .zero, !isRefusing, !isDraining, !hasRoom else { return }
     listener.rest(for: limits.patience) { [weak self] in self?.refuseForAWhile() }
@@ -134,16 +142,16 @@ package final class HTTPServer: @unchecked Sendable {
       || connections.values.prefix(Self.lookedAtForRoom).contains(where: \.mayGo)
   }
 
-  /// Others wait for a connection to end: then none is kept for a later request.
+  /// Whether the listener is paused because the server is full. Keep-alive is disabled meanwhile, to free slots.
   var isCrowded: Bool { listener.isResting }
 
-  /// A connection has ended, or only rests.
+  /// Resumes a paused listener if a slot is available. Called when a connection closes or becomes idle.
   func roomCame() {
     if listener.isResting, hasRoom { listener.resume() }
   }
 
-  /// Who only keeps a connection gives it up to somebody new, who could not be answered otherwise. The one that has
-  /// rested longest is the first to go: who has just come is about to ask.
+  /// Evicts idle keep-alive connections to free slots for new clients. Those idle longest go first, because a client
+  /// that has just connected is about to send a request.
   private func makeRoom() {
     let idle = connections.values.prefix(Self.lookedAtForRoom).compactMap { served in
       (served as? HTTPServerConnection).flatMap { one in one.idleUntil.map { (one, until: $0) } }
@@ -151,7 +159,7 @@ package final class HTTPServer: @unchecked Sendable {
     for (connection, _) in idle.sorted(by: { $0.until < $1.until }).prefix(Self.endedForRoom) { connection.abort() }
   }
 
-  /// Sends what is queued, then closes.
+  /// Flushes the connection's write queue, then closes it.
   func close(afterFlush connection: TCPConnection) {
     closing += 1
     connection.closeAfterFlush(lingeringIn: lingerPlaces) { [self] in
@@ -160,7 +168,8 @@ package final class HTTPServer: @unchecked Sendable {
     }
   }
 
-  /// Takes `count` bytes more for bodies and messages that are held in memory, or gives them back if negative.
+  /// Charges `count` bytes to the memory budget for buffered request bodies and WebSocket messages. A negative `count`
+  /// releases bytes. Throws 503 if the budget would be exceeded.
   func collect(_ count: Int) throws(HTTPError) {
     guard collectedBytes + count <= limits.collectedBytes else {
       throw HTTPError(status: 503, reason: "\(collectedBytes) bytes of other requests are being read; try again soon.")
@@ -173,12 +182,12 @@ package final class HTTPServer: @unchecked Sendable {
     roomCame()
   }
 
-  /// The same connection, with another protocol on it.
+  /// Replaces the object that serves a connection after a protocol upgrade.
   func replace(_ connection: any ServedConnection, by successor: any ServedConnection) {
     connections[ObjectIdentifier(connection)] = nil
     connections[ObjectIdentifier(successor)] = successor
   }
 
-  /// The `Date` of an answer, RFC 9110 section 6.6.1, made once a second.
+  /// The value of the `Date` response header (RFC 9110, section 6.6.1), formatted at most once per second.
   var date: [UInt8] { clock.bytes(at: WallClock.now) }
 }

@@ -3,37 +3,39 @@ import HTTP
 import Loop
 import TLS
 
-/// One client's connection: bytes in, exchanges out, one at a time in the order of the requests.
+/// The server side of one HTTP/1.1 connection. It parses requests and passes them to the handler as exchanges, one at a
+/// time and in order.
 ///
-/// The parser runs only as far as somebody wants what it yields: a body that the handler does not read stays in the
-/// kernel's buffer, and so does a pipelined request while the one before it is answered. That is all the back-pressure
-/// there is, and all that is needed.
+/// The parser runs only while its events have a consumer. A body that the handler does not read stays in the kernel's
+/// receive buffer, as does a pipelined request while the previous one is being handled. No other backpressure mechanism
+/// is needed.
 final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unchecked Sendable {
-  // Guarded by: the loop's thread.
+  // Guarded by: the event loop's thread.
   private let connection: TCPConnection
   private let server: HTTPServer
   private var parser: HTTPRequestParser
   private var exchange: HTTPExchange?
   private let startedAt: Instant
   private var hasAsked = false
-  /// Whom the client's certificate is for; read with the first request.
+  /// The names in the client's TLS certificate, read at the first request.
   private lazy var clientNames = connection.tls?.peerNames
-  /// What the connection has become; no request follows then.
+  /// The WebSocket that this connection was upgraded to. No further requests are parsed once it is set.
   private var successor: WebSocketConnection?
-  /// Received and not yet parsed.
+  /// The bytes received but not yet parsed.
   private var pending: [UInt8] = []
   private var isAdvancing = false
-  /// It reads on, and asks for nothing more than what is here.
+  /// Whether the client has half-closed the connection: it sends nothing more, but is still reading.
   private var peerHasEnded = false
   private var discarded = 0
-  /// Of the body that is read, since its deadline was set.
+  /// The number of body bytes received since the body deadline was last set.
   private var bodyBytes = 0
-  /// Whether the deadline is that of a head whose first byte has come: further bytes do not move it.
+  /// Whether the deadline is the request head timeout. It starts at the head's first byte, and further bytes do not
+  /// extend it.
   private var headIsTimed = false
   private var deadline: Instant?
   private var deadlineTimer: LoopTimer?
   private var timerDue = Instant.distantFuture
-  /// How much the peer had taken when the deadline was set.
+  /// The value of the connection's `sentBytes` when the deadline was set, used to detect a stalled write.
   private var sentAtDeadline = 0
 
   init(_ connection: TCPConnection, server: HTTPServer) {
@@ -48,8 +50,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   var queuedBytes: Int { connection.queuedBytes + (exchange?.backlogBytes ?? 0) }
   var hasUnsentAnswer: Bool { queuedBytes > 0 || exchange?.isStreaming == true }
 
-  /// When it ends unless its peer asks for something; nil: it owes its peer an answer, or has a part of a request, or
-  /// has just come and is about to ask.
+  /// The time at which this idle connection times out. Nil if it is not idle: a response is pending, a request is
+  /// partly received, or the client has just connected and is about to send its first request.
   var idleUntil: Instant? {
     guard exchange == nil, parser.isIdle, pending.isEmpty, queuedBytes == 0 else { return nil }
     return hasAsked || loop.now - startedAt >= server.limits.patience ? deadline : nil
@@ -62,15 +64,15 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     setDeadline(isOverTLS ? server.limits.headTimeout : server.limits.idleTimeout)
   }
 
-  /// Both sides speak TLS now.
+  /// Starts the idle timeout once the TLS handshake has completed.
   func agreed() { setDeadline(server.limits.idleTimeout) }
 
   var caller: Caller? { exchange?.caller }
   var isOverTLS: Bool { connection.tls != nil }
 
-  /// Too many connections: said in HTTP, then closed, before a byte was read.
+  /// Sends a 503 for too many connections and closes the connection, without reading a request.
   ///
-  /// - Parameter isCrowd: there are only too many of this address.
+  /// - Parameter isCrowd: whether the per-address limit was exceeded, rather than the server-wide limit.
   func refuse(isCrowd: Bool) {
     let held =
       isCrowd
@@ -82,12 +84,12 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     answerOutOfTurn(problem)
   }
 
-  /// Ends a connection whose every request has been answered; what is queued of the last answer is still sent.
+  /// Closes the connection if no request is in progress, after flushing the rest of the last response.
   func endOnceIdle() {
     if exchange == nil, parser.isIdle { closeAfterFlush() }
   }
 
-  /// Closes at once; an exchange in progress is told.
+  /// Closes the connection immediately and notifies the exchange in progress.
   func abort() {
     connection.close()
     forget()
@@ -109,8 +111,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     bytes.withUnsafeBufferPointer { pending.append(contentsOf: $0) }  // Guarded by: copied within the call.
   }
 
-  /// Parses what waits, as far as it is wanted; then decides whether the peer may send more. With nothing waiting too:
-  /// a body whose last byte was the last thing taken has yet to end.
+  /// Parses buffered input while it has a consumer, then pauses or resumes reading from the socket. The parser runs
+  /// even if the buffer is empty, because it may still have to emit the end of a body.
   func advancePending() {
     if !isAdvancing, wantsInput {
       let input = pending
@@ -130,7 +132,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     }
   }
 
-  /// Whether the parser's next event would find a taker.
+  /// Whether the parser's next event has a consumer.
   private var wantsInput: Bool { connection.isOpen && successor == nil && (exchange?.wantsBody ?? true) }
 
   private func advance(_ bytes: Span<UInt8>) -> Int {
@@ -140,7 +142,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     do throws(HTTPError) {
       while wantsInput, let event = try parser.next(in: bytes, at: &offset) {
         if case .head(let head) = event {
-          // A request without a body is whole with its head: its end is taken before anybody waits for it.
+          // A request without a body is complete after its head, so consume its `end` event before calling the handler.
           let isWhole = head.framing == .none
           if isWhole { _ = try parser.next(in: bytes, at: &offset) }
           begin(head, isWhole: isWhole)
@@ -182,7 +184,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     discarded = 0
     let exchange = HTTPExchange(head, isWhole: isWhole, connection: self)
     self.exchange = exchange
-    // Here, so that no handler can forget it: a page of another site shall read nothing and change nothing.
+    // Host and origin are checked here so that no handler can omit the check. A cross-origin page must not be able to
+    // read or change anything.
     do throws(HTTPError) {
       try PageOrigin.checkHost(head, ownNames: server.ownNames)
       if !head.isSafe { try PageOrigin.check(head, ownNames: server.ownNames) }
@@ -195,8 +198,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     }
   }
 
-  /// Whether a body that nobody reads is too long to be passed over: then its sender must not be told that the
-  /// connection lives on, for his next request would be lost.
+  /// Returns whether an unread body is too long to discard. The response must then not advertise keep-alive, because
+  /// the client's next request would be lost.
   func closesWithin(_ framing: HTTPFraming) -> Bool {
     if case .length(let count) = framing { count > server.limits.discardedBytes } else { false }
   }
@@ -206,7 +209,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     if discarded > server.limits.discardedBytes { closeAfterFlush() }
   }
 
-  // MARK: Writing, for the exchange
+  // MARK: Interface for the exchange
 
   func write(_ body: (inout [UInt8]) -> Void) {
     connection.write(body)
@@ -225,10 +228,10 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   var date: [UInt8] { server.date }
   func note(route: Int?, status: Int) { server.requests.note(route: route, status: status) }
 
-  /// Whether the answer may promise another one on this connection.
+  /// Returns whether the connection may stay open after the response to `request`.
   func keepsAlive(_ request: HTTPRequestHead) -> Bool { request.keepsAlive && !server.isDraining && !server.isCrowded }
 
-  /// The handler begins to read: a client that waits for leave gets it, and too slow a one is cut off.
+  /// Starts the body timeout and resumes parsing. Called when the handler starts or resumes reading the body.
   func bodyIsWanted() {
     timeBody()
     advancePending()
@@ -243,10 +246,11 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   var ownNames: Set<String> { server.ownNames }
 
-  /// Bytes that are held in memory, over all connections.
+  /// Charges `count` bytes to the memory budget that all connections share, or releases them if `count` is negative.
   func collect(_ count: Int) throws(HTTPError) { try server.collect(count) }
 
-  /// The answer is complete. Called from within the parser's loop too, which then goes on by itself.
+  /// Handles the completion of the response. If it is called from within the parser loop, that loop continues by
+  /// itself.
   func answered() {
     settle()
     if !isAdvancing { advancePending() }
@@ -256,21 +260,21 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     guard let exchange, exchange.isAnswered else { return }
     if exchange.mustClose { return closeAfterFlush() }
     guard exchange.bodyIsComplete else {
-      // What is left of the body is parsed and dropped, up to a bound, to reach the next request.
+      // The rest of the body is parsed and discarded, up to a limit, to reach the next request.
       if exchange.awaitsContinue { closeAfterFlush() } else { setDeadline(server.limits.bodyTimeout) }
       return
     }
     self.exchange = nil
     if server.isDraining { return closeAfterFlush() }
     setDeadline(server.limits.idleTimeout)
-    // In the next turn, when the answer's last bytes have left.
+    // This is deferred to the next iteration of the event loop, when the last bytes of the response have been sent.
     if server.isCrowded { connection.loop.execute { [server] in server.roomCame() } }
   }
 
   // MARK: Switching protocols
 
-  /// The 101 is written: what follows on the connection is no HTTP. What came behind the request is handed over now, or
-  /// as soon as the parser's loop, which called the handler, has come back.
+  /// Upgrades the connection to a WebSocket after the 101 response is written. Input that followed the request is
+  /// handed over now or, if the handler was called from the parser loop, as soon as that loop returns.
   func becomeWebSocket(_ makeDelegate: (WebSocketConnection) -> any WebSocketDelegate) {
     let socket = WebSocketConnection(connection, server: server, of: exchange?.caller, makeDelegate)
     successor = socket
@@ -285,7 +289,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     pending = []
   }
 
-  // MARK: Ending
+  // MARK: Closing
 
   func limitUnacknowledgedData(to timeout: Duration) { connection.limitUnacknowledgedData(to: timeout) }
 
@@ -294,19 +298,20 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   func connectionDrained(_ connection: TCPConnection) { exchange?.drained() }
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
-    // A client that has sent all it will and reads on (`nc -N`) gets what is answered by now; where it waits for an
-    // answer that takes long we take its end, like most servers, as its leave.
+    // A client that half-closes the connection (`nc -N`) still gets the responses that are already finished. If a
+    // response is still pending, the half-close is treated as a disconnect, as most servers do.
     guard error != nil || !(exchange?.isAnswered ?? true) else { return closeAfterFlush() }
     if error == nil, let exchange, exchange.isEnding {
       peerHasEnded = true
       return
     }
-    // One that spoke no TLS is still told so.
+    // A connection that is already closing is not aborted: it may be flushing an error to a client that did not use
+    // TLS.
     if connection.isOpen { abort() } else { forget() }
   }
 
-  /// A request that cannot be understood: the rest of the stream cannot either. An exchange that waits for its body is
-  /// told, and its answer is the last one here.
+  /// Handles a malformed or timed-out request, after which the rest of the input cannot be parsed. An exchange that is
+  /// waiting for its body is notified, and its response is the last on this connection.
   private func fail(_ error: HTTPError) {
     guard let exchange else {
       note(route: nil, status: error.status)
@@ -349,13 +354,14 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     deadlineTimer = nil
   }
 
-  /// Nothing is waited for but that the peer takes what is queued for it.
+  /// Clears the read deadline. Only the write timeout applies, and only if output is queued.
   private func rest() {
     deadline = nil
     if connection.queuedBytes > 0 { setDeadline(server.limits.writeTimeout) }
   }
 
-  /// One timer a connection: it is not moved at each request, but looks when it fires whether the deadline has moved.
+  /// Sets the deadline to `duration` from now. The connection's single timer is not rescheduled for every request: when
+  /// it fires, it checks whether the deadline has been extended.
   private func setDeadline(_ duration: Duration) {
     let due = loop.now + duration
     deadline = due
@@ -379,7 +385,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   private func expire() {
     if connection.queuedBytes > 0 {
-      // Slow is fine, standing still is not.
+      // A slow reader is allowed. Only one that has made no progress is disconnected.
       if connection.sentBytes == sentAtDeadline { abort() } else { setDeadline(server.limits.writeTimeout) }
     } else if let exchange {
       if exchange.isAnswered {

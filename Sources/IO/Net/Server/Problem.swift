@@ -1,13 +1,13 @@
 package import HTTP
 package import JSON
 
-/// An error as RFC 9457 tells it: `application/problem+json`.
+/// An RFC 9457 problem details object, sent as `application/problem+json`.
 package struct Problem: Error, Sendable {
-  /// One of several faults in one submission.
+  /// One of several validation errors in a request. It is an element of the `errors` array.
   package struct Fault: Sendable {
-    /// Counted from 1, in an NDJSON body.
+    /// The 1-based line number in an NDJSON body.
     package var line: Int?
-    /// RFC 6901, into the line or the document.
+    /// A JSON Pointer (RFC 6901) into the line or the document.
     package var pointer: String?
     package var detail: String
 
@@ -17,22 +17,22 @@ package struct Problem: Error, Sendable {
   }
 
   package var status: Int
-  /// What kind of problem it is, in snake case: the end of its `type`.
+  /// The problem's error code in snake case. It is the last component of the `type` URI.
   package var code: String
   package var title: String
-  /// The cause and the way out, for the one who has to act.
+  /// A human-readable explanation of the cause and the remedy.
   package var detail: String
   package var instance: String?
   package var faults: [Fault]
-  /// Seconds after which a new try makes sense; sent as `Retry-After`.
+  /// The number of seconds to wait before retrying, sent as `Retry-After`.
   package var retryAfter: Int?
-  /// Methods that the path knows; sent as `Allow`.
+  /// The methods that the resource supports, sent as `Allow`.
   package var allow: String?
-  /// Content codings that are taken; sent as `Accept-Encoding` (RFC 9110, section 12.5.3).
+  /// The supported content codings, sent as `Accept-Encoding` (RFC 9110, section 12.5.3).
   package var acceptEncoding: String?
-  /// Further fields of the answer.
+  /// Additional response header fields.
   package var headers = HTTPHeaders()
-  /// Further members of the document (RFC 9457, section 3.2).
+  /// The extension members (RFC 9457, section 3.2).
   package var extensions: [(name: String, value: String)] = []
 
   package init(
@@ -44,7 +44,7 @@ package struct Problem: Error, Sendable {
     self.acceptEncoding = acceptEncoding
   }
 
-  /// What is wrong with the request as HTTP.
+  /// Creates a problem from an HTTP-level error.
   package init(_ error: HTTPError) {
     let code =
       switch error.status {
@@ -72,7 +72,7 @@ package struct Problem: Error, Sendable {
   }
 
   package static func unsupportedMediaType(_ given: String?, expected: String) -> Problem {
-    // What `curl -d` sends without being asked.
+    // `curl -d` sends this content type by default.
     let isForm = given?.lowercased().hasPrefix("application/x-www-form-urlencoded") == true
     let wayOut = isForm ? " With curl: -H 'Content-Type: application/json'." : ""
     return Problem(
@@ -84,14 +84,14 @@ package struct Problem: Error, Sendable {
     Problem(status: 400, code: "invalid_json", title: "The body is not valid JSON", detail: detail)
   }
 
-  /// The whole document; the first fault's place stands on the top level too.
+  /// Returns the JSON document. The first validation error's `line` and `pointer` are repeated at the top level.
   package func json() -> [UInt8] {
     var writer = JSONWriter()
     writer.object { writeMembers(into: &$0) }
     return writer.bytes
   }
 
-  /// Continues an object.
+  /// Writes the problem's members into an open JSON object.
   package func writeMembers(into object: inout JSONWriter) {
     object.member("type", "urn:ignareo:problem:\(code)")
     object.member("title", title)

@@ -1,4 +1,4 @@
-/// Answers by what was asked for and by how it went: numbers to count up, and nothing else on a request's way.
+/// Response counters by route and status class. They are preallocated, so that counting a request is only an increment.
 struct RequestCounts {
   private static let classes = 1...5
 
@@ -10,13 +10,16 @@ struct RequestCounts {
     counts = Array(repeating: 0, count: (routes.count + 1) * Self.classes.count)
   }
 
-  /// - Parameter route: its place among the routes; nil for what none of them is.
+  /// Counts one response.
+  ///
+  /// - Parameter route: an index into `routes`, or nil if no route matched.
   mutating func note(route: Int?, status: Int) {
     let place = (route ?? routes.count) * Self.classes.count + status / 100 - 1
     if counts.indices.contains(place) { counts[place] += 1 }
   }
 
-  /// The usual classes are there from the beginning: a rate does not see what a series begins with.
+  /// Writes the counters. The 2xx, 4xx and 5xx series are written even when zero, because Prometheus's `rate` misses
+  /// the initial value of a new series.
   func write(into samples: inout MetricsWriter.Samples) {
     for (place, count) in counts.enumerated() {
       let (route, status) = (place / Self.classes.count, place % Self.classes.count + 1)

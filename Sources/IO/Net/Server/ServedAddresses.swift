@@ -1,7 +1,7 @@
 import Loop
 
-/// How many connections each address has at a server. This machine's own are not counted: whoever is here has other
-/// ways to be a burden, and proxies are here.
+/// The number of open connections per client address (per /64 for IPv6). Loopback addresses are not counted, because
+/// reverse proxies connect from there and a local user has other ways to overload the server.
 struct ServedAddresses {
   private var counts: [[UInt8]: Int] = [:]
 

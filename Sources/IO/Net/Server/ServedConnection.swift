@@ -1,19 +1,20 @@
 import Loop
 
-/// What a server asks of each of its connections, whatever protocol is spoken on it.
+/// The interface between `HTTPServer` and each of its connections, whether HTTP or WebSocket.
 protocol ServedConnection: AnyObject {
   var peer: SocketAddress { get }
-  /// Who asks for something now; nil: nobody does, or anybody may.
+  /// The authenticated client of the current request or WebSocket. Nil if there is none or no authentication was
+  /// required.
   var caller: Caller? { get }
-  /// Bytes that were written and that the peer has not taken.
+  /// The number of bytes that are queued but not yet sent.
   var queuedBytes: Int { get }
-  /// Whether something was begun that the peer has not got in full.
+  /// Whether a response or message has been started but not completely sent.
   var hasUnsentAnswer: Bool { get }
-  /// Whether it may end for somebody new: nobody asks for anything there.
+  /// Whether the connection is idle and may be evicted to free a slot for a new one.
   var mayGo: Bool { get }
-  /// The server stops: ends the connection as soon as nothing is owed to its peer, which may be at once.
+  /// Closes the connection for a graceful shutdown as soon as nothing remains to be sent, which may be immediately.
   func endOnceIdle()
-  /// Closes at once; whoever uses the connection is told.
+  /// Closes the connection immediately and notifies its exchange or delegate.
   func abort()
 }
 

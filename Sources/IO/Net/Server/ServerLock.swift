@@ -1,12 +1,12 @@
 package import TLS
 
-/// How a server is locked: what is spoken on its connections, and who gets in.
+/// The TLS and authentication settings of an `HTTPServer`.
 package struct ServerLock {
-  /// Nil: connections are in the clear.
+  /// The TLS context for new connections, or nil for plaintext.
   package var tls: TLSContext?
-  /// Those that its certificate is for: browsers open its pages by them.
+  /// The host names in the server's certificate. Browsers are allowed to use them to reach the server.
   package var hosts: [String]
-  /// Nil: everybody gets in, and may do everything.
+  /// The request authenticator. If nil, every request is allowed without credentials.
   package var door: Doorkeeper?
 
   package init(tls: TLSContext? = nil, hosts: [String] = [], door: Doorkeeper? = nil) {

@@ -1,12 +1,12 @@
-/// Bytes that arrived and that nobody wants yet. Dropping some from the front moves the others only once most are gone:
-/// a peer that sends many small messages at once costs no more than one that sends them singly.
+/// A buffer of received bytes that have not been parsed yet. It is compacted only when more than half has been
+/// consumed, so many small messages received together cost no more than the same messages received one by one.
 struct HeldInput {
   private(set) var bytes: [UInt8] = []
   private var start = 0
 
   var isEmpty: Bool { start == bytes.count }
 
-  /// Where in `bytes` they lie.
+  /// The range of the unconsumed bytes in `bytes`.
   var range: Range<Int> { start..<bytes.count }
 
   mutating func append(_ more: Span<UInt8>) {

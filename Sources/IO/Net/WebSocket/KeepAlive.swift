@@ -1,17 +1,18 @@
 import Clockwork
 
-/// When a silent peer is asked whether it lives, and when it is given up: RFC 6455, section 5.5.2.
+/// The WebSocket keepalive state machine (RFC 6455, section 5.5.2). It decides when to ping an idle peer and when to
+/// disconnect an unresponsive one.
 ///
-/// Whatever arrives is a sign of life, not its pong alone. A peer that is not read from can give none: its progress in
-/// taking what is queued for it must do.
+/// Any received data proves that the peer is alive, not only a pong. While reading is paused nothing can be received,
+/// so only the peer's progress in reading queued output is checked.
 struct KeepAlive {
   enum Verdict: Equatable {
-    /// Nothing to do until then, whatever happens meanwhile.
+    /// No action is needed before this time, whatever happens meanwhile.
     case wait(until: Instant)
     case ping
-    /// It answered nothing.
+    /// The peer sent nothing within the pong timeout.
     case silent
-    /// It takes nothing of what is queued for it.
+    /// The peer read none of the queued output within the write timeout.
     case stalled
   }
 
@@ -22,7 +23,7 @@ struct KeepAlive {
 
   private let limits: WebSocketConnectionLimits
   private var sign: Sign
-  /// How much the peer had taken, and since when it is known not to have taken more.
+  /// The number of bytes sent at the last observed write progress, and the time of that observation.
   private var taken: (bytes: Int, since: Instant)
 
   init(_ limits: WebSocketConnectionLimits, at now: Instant) {
@@ -34,7 +35,7 @@ struct KeepAlive {
   mutating func heard(at now: Instant) { sign = .heard(at: now) }
 
   mutating func judge(at now: Instant, sentBytes: Int, queuedBytes: Int, isReading: Bool) -> Verdict {
-    // Slow is fine, standing still is not.
+    // A slow reader is allowed. Only one that has made no progress is disconnected.
     if queuedBytes == 0 || sentBytes != taken.bytes { taken = (sentBytes, now) }
     let stallEnds = taken.since + limits.writeTimeout
     if stallEnds <= now { return .stalled }
@@ -47,7 +48,7 @@ struct KeepAlive {
       return .ping
     case .asked(let time):
       let due = time + limits.pongTimeout
-      // Its answer moves no timer: looked for in time for the next ping.
+      // A pong does not reschedule the timer, so check again no later than the next ping could be due.
       return due > now ? .wait(until: min(due, now + limits.pingInterval, stallEnds)) : .silent
     }
   }

@@ -2,35 +2,36 @@ import Clockwork
 import HTTP
 import Loop
 
-/// Messages that do not fit into their connection's queue. Each is sent in fragments, as fast as the peer takes them:
-/// a value of 60 MiB is copied nowhere at once, and the answers to pings may stand between its parts.
+/// Outgoing WebSocket messages that do not yet fit in the connection's write queue. Each is sent in fragments as fast
+/// as the peer reads, so a 60 MiB value is not copied into the queue in one step and pongs can be sent between
+/// fragments.
 struct MessageBacklog {
-  /// A message that is not longer is queued as it comes, and so long is a fragment.
+  /// The maximum size of a fragment. A message of at most this size bypasses an empty backlog.
   static let pieceBytes = 128 << 10
 
   private struct Message {
     let isText: Bool
-    /// None is empty; what has left of them is taken away.
+    /// The payload, in non-empty parts. Bytes are removed as they are sent.
     var parts: [ArraySlice<UInt8>]
     var next = 0
     var hasBegun = false
   }
 
   private var messages = FIFO<Message>()
-  /// The one that is being sent.
+  /// The message that is partly sent.
   private var current: Message?
   private(set) var bytes = 0
 
   var isEmpty: Bool { current == nil && messages.isEmpty }
 
-  /// - Parameter parts: not all of them empty.
+  /// - Parameter parts: the payload. At least one part must be non-empty.
   mutating func append(_ parts: [ArraySlice<UInt8>], isText: Bool) {
     let parts = parts.filter { !$0.isEmpty }
     bytes += parts.reduce(0) { $0 + $1.count }
     messages.append(Message(isText: isText, parts: parts))
   }
 
-  /// Appends the frame of the next fragment.
+  /// Appends the frame for the next fragment to `output`.
   mutating func writeNext(to output: inout [UInt8]) {
     guard var message = current.take() ?? messages.popFirst() else { return }
     let piece = message.parts[message.next].prefix(Self.pieceBytes)

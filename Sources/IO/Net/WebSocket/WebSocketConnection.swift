@@ -2,23 +2,25 @@ import Clockwork
 package import HTTP
 package import Loop
 
-/// A server's open WebSocket (RFC 6455): whole messages in, messages out, on the connection that was an exchange's.
+/// The server side of a WebSocket (RFC 6455) on an upgraded HTTP connection. It sends and delivers complete messages.
 ///
-/// While the peer does not take what is queued for it, no message is taken from it, so that what a message is answered
-/// with can pile up no further than by one message's answer. The owner may send on, and should look at `isCongested`
-/// first. Pings are answered and sent here, also meanwhile: who gets much over a slow line would give up otherwise.
+/// While the write queue is congested, no messages are delivered, so replies can overfill the queue by at most the
+/// reply to one message. The owner can still send, and should check `isCongested` first. This class sends and responds
+/// to pings itself, even during congestion, because a peer that is receiving a lot of data over a slow link would
+/// otherwise time out.
 package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection, @unchecked Sendable {
-  // Guarded by: the loop's thread; each entry asserts it, or is called by the connection.
+  // Guarded by: the event loop's thread. Each entry point asserts it or is called by the TCP connection.
   private enum State {
-    /// Its delegate is being made.
+    /// The delegate is being created.
     case opening
     case open(any WebSocketDelegate)
-    /// Our Close is out and the peer's is due. What it still sends before that is not heard.
+    /// The server has started the closing handshake and is waiting for the peer's Close frame. Messages received
+    /// meanwhile are discarded.
     case closing(any WebSocketDelegate)
     case over
   }
 
-  /// In bytes, with its head.
+  /// The maximum size of a ping frame in bytes, including its header.
   private static let longestPing = 131
 
   private let connection: TCPConnection
@@ -29,19 +31,19 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   private var machine: WebSocketMachine
   private var input = HeldInput()
   private var backlog = MessageBacklog()
-  /// Our Close, where it waits behind the backlog.
+  /// The Close frame to send once the backlog is empty.
   private var closeToCome: WebSocketClose?
   private var isPaused = false
   private var isAdvancing = false
   private var keepAlive: KeepAlive
   private var timer: LoopTimer?
-  /// Of messages that are not whole or not dealt with, as the server has counted it.
+  /// The number of bytes of incomplete or unprocessed messages that are charged to the server's memory budget.
   private var heldBytes = 0
-  /// Of the message during which the delegate paused.
+  /// The size of the message that the delegate was handling when it paused.
   private var pausedBytes = 0
-  /// When the message must be whole whose beginning came.
+  /// The deadline for the rest of a partly received message.
   private var messageDue: Instant?
-  /// What the peer had taken when it was last looked whether it answers our Close.
+  /// The connection's `sentBytes` at the last check of the close timeout, which is extended while writes make progress.
   private var sentAtLook = 0
 
   init(
@@ -56,9 +58,9 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     look()
   }
 
-  /// Begins to read.
+  /// Starts reading frames.
   ///
-  /// - Parameter bytes: what came behind the handshake.
+  /// - Parameter bytes: the input that was received after the handshake request.
   func read(behind bytes: [UInt8]) {
     if case .over = state { return }
     input.append(bytes.span)
@@ -71,7 +73,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   package var isCongested: Bool { connection.isCongested || !backlog.isEmpty }
   package var queuedBytes: Int { connection.queuedBytes + backlog.bytes }
 
-  /// Whether what is sent can still reach the peer: no Close is out or came.
+  /// Whether messages can still be sent, that is, neither side has started to close the socket.
   package var isOpen: Bool {
     switch state {
     case .opening, .open: true
@@ -81,13 +83,13 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
 
   // MARK: Sending
 
-  /// Queues a message, which must be UTF-8; what one turn of the loop brings leaves together. Dropped once a Close is
-  /// out or came.
+  /// Queues a text message, which must be valid UTF-8. Messages queued in one iteration of the event loop are written
+  /// together. The message is dropped if the socket is closing or closed.
   package func send(text: some Collection<UInt8>) { send(text, isText: true) }
 
   package func send(binary: some Collection<UInt8>) { send(binary, isText: false) }
 
-  /// A message in parts, of which no long one is copied before the peer takes it.
+  /// Queues one text message that consists of `parts`. If there are several, they are copied only as the peer reads.
   package func send(textIn parts: [ArraySlice<UInt8>]) {
     guard parts.count > 1 else { return send(text: parts.first ?? []) }
     loop.assertCurrent()
@@ -113,8 +115,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     connection.write { machine.close(close, output: &$0) }
   }
 
-  /// Begins the closing handshake behind what is queued. The delegate is told its end, which comes in bounded time. Not
-  /// to be called while the delegate is being made.
+  /// Starts the closing handshake after the queued messages. The delegate is notified when the socket has closed, which
+  /// happens in bounded time. Must not be called while the delegate is being created.
   package func close(_ code: WebSocketCloseCode = .normal, reason: String = "") {
     loop.assertCurrent()
     switch state {
@@ -132,7 +134,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
 
   // MARK: Receiving
 
-  /// Delivers no message until `resume()`.
+  /// Stops delivering messages until `resume()`.
   package func pause() {
     loop.assertCurrent()
     if case .open = state { isPaused = true }
@@ -164,7 +166,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     end(.abnormal, reason: error.map { "\($0)" } ?? "the connection ended without a Close frame", sendingTheRest: false)
   }
 
-  /// Whether the machine's next event would find a taker.
+  /// Whether the state machine's next event can be consumed now.
   private var wantsInput: Bool {
     switch state {
     case .opening, .over: false
@@ -172,8 +174,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     }
   }
 
-  /// Whether to read on all the same, for pings: not when what waits begins with something else, nor for a peer that
-  /// does not take the answers.
+  /// Whether to keep reading while delivery is paused, in order to respond to pings. Reading stops once more input is
+  /// buffered than an incomplete ping could account for, or if the peer is not reading the pongs.
   private var looksForPings: Bool {
     input.range.count < Self.longestPing && connection.queuedBytes < 2 * LoopLimits.congestedBytes
   }
@@ -189,7 +191,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     countHeld()
   }
 
-  /// A message has its time while it is read; one that comes at once needs no timer.
+  /// Starts or clears the message timeout. It runs only while a partly received message is being read, so a message
+  /// that arrives all at once needs no timer.
   private func timeMessage() {
     guard wantsInput, case .open = state, machine.openMessageBytes != nil else { return messageDue = nil }
     guard messageDue == nil else { return }
@@ -197,7 +200,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     judge()
   }
 
-  /// What is held for peers counts together with the bodies of requests, however many sockets it comes over.
+  /// Charges buffered input to the memory budget that all sockets and request bodies share. Closes with 1013 if the
+  /// budget is exceeded.
   private func countHeld() {
     if case .over = state { return }
     let held = input.range.count + pausedBytes + (machine.openMessageBytes ?? 0)
@@ -246,7 +250,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     pausedBytes = isPaused ? message.bytes.count : 0
   }
 
-  // MARK: For the server
+  // MARK: Interface for the server
 
   var hasUnsentAnswer: Bool {
     if case .closing = state { true } else { queuedBytes > 0 }
@@ -258,9 +262,12 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
 
   func abort() { end(.abnormal, reason: "the server closed", sendingTheRest: false) }
 
-  // MARK: Ending
+  // MARK: Closing
 
-  /// - Parameter sendingTheRest: false for a connection that is broken or given up.
+  /// Closes the TCP connection and notifies the delegate.
+  ///
+  /// - Parameter sendingTheRest: whether to flush the write queue first. False if the connection has failed or is being
+  ///   aborted.
   private func end(_ code: WebSocketCloseCode, reason: String, sendingTheRest: Bool) {
     let delegate: any WebSocketDelegate
     switch state {
@@ -282,7 +289,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     delegate.socket(self, endedWith: code, reason: reason)
   }
 
-  /// Says why and ends, without waiting for the peer's Close.
+  /// Sends a Close frame and closes the connection without waiting for the peer's Close frame.
   private func fail(_ code: WebSocketCloseCode, reason: String) {
     sendBacklog(atOnce: true)
     connection.write { machine.close(WebSocketClose(code: code, reason: reason), output: &$0) }
@@ -291,8 +298,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
 
   // MARK: Deadlines
 
-  /// Looks whether the peer lives, and when to look again. One timer a connection: it is not moved by what happens, but
-  /// looks when it fires.
+  /// Checks the timeouts and schedules the next check. The connection's single timer is not rescheduled on activity.
+  /// The deadlines are evaluated when it fires.
   private func look() {
     switch state {
     case .opening, .over: break

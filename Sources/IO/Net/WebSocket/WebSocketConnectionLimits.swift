@@ -1,20 +1,21 @@
 package import HTTP
 
-/// The bounds of a server's WebSockets. What a peer may send at once is bounded by the codec's own limits, and what is
-/// queued for it by `isCongested`, above which nothing more is read from it.
+/// The limits and timeouts of a server's WebSocket connections. `message` bounds the input. Queued output is bounded by
+/// backpressure: no messages are read from a peer while its connection's `isCongested` is true.
 package struct WebSocketConnectionLimits: Sendable {
-  /// Frames and messages: 1009.
+  /// The size limits for frames and messages (close code 1009).
   package var message = WebSocketLimits.standard
-  /// After so long a silence of the peer it is pinged.
+  /// How long the peer may be idle before it is pinged.
   package var pingInterval: Duration = .seconds(30)
-  /// A peer that says nothing at all for so long after a ping is given up: 1008.
+  /// How long the peer may send nothing after a ping before it is disconnected (close code 1008).
   package var pongTimeout: Duration = .seconds(30)
-  /// From the first bytes of a message that does not come at once to its last, while it is read: 1008. A message in
-  /// the making is held in memory, which others cannot have.
+  /// The maximum time to receive the rest of a partly received message while reading is not paused (close code 1008).
+  /// An incomplete message uses memory from the budget that all connections share.
   package var messageTimeout: Duration = .seconds(60)
-  /// A peer that takes nothing of what is queued for it is cut off after so long, and after half as long again at most.
+  /// How long the peer may read none of the queued output before it is disconnected. Progress is checked periodically,
+  /// so with the defaults this can take up to 1.5 times as long.
   package var writeTimeout: Duration = .seconds(60)
-  /// How long the peer may take to answer a Close once it has got it.
+  /// How long the peer has to respond to a Close frame after that frame has been sent.
   package var closeTimeout: Duration = .seconds(5)
 
   package init() {}

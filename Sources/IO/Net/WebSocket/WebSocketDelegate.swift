@@ -1,8 +1,8 @@
 package import HTTP
 
-/// A whole message, its fragments put together.
+/// A complete WebSocket message, reassembled from its fragments.
 package enum WebSocketMessage: Equatable, Sendable {
-  /// Checked UTF-8.
+  /// A text message, validated as UTF-8.
   case text([UInt8])
   case binary([UInt8])
 
@@ -13,16 +13,18 @@ package enum WebSocketMessage: Equatable, Sendable {
   }
 }
 
-/// Takes what a WebSocket brings, on the loop's thread. The socket keeps it alive until it has ended.
+/// Receives the events of a `WebSocketConnection` on the event loop's thread. The socket retains its delegate until it
+/// has closed.
 package protocol WebSocketDelegate: AnyObject {
   func socket(_ socket: WebSocketConnection, received message: WebSocketMessage)
-  /// The peer has caught up after `isCongested`.
+  /// Called when the write queue has drained after `isCongested` was true.
   func socketDrained(_ socket: WebSocketConnection)
-  /// The server stops: close the socket (1001) as soon as nothing is owed to its peer, which may be at once.
+  /// Called when the server is shutting down. The delegate should close the socket with 1001 as soon as it has nothing
+  /// more to send, which may be immediately.
   func socketMustEnd(_ socket: WebSocketConnection)
-  /// Called once; nothing can be sent any more.
+  /// Called once, when the socket has closed. Nothing can be sent afterward.
   ///
-  /// - Parameter code: the peer's; our own for what it did wrong; 1005 for a Close without a code, 1006 for an end
-  ///   without a Close.
+  /// - Parameter code: the peer's close code, or the server's if it failed the connection. It is 1005 for a Close frame
+  ///   without a code, and 1006 if the connection ended without a Close frame.
   func socket(_ socket: WebSocketConnection, endedWith code: WebSocketCloseCode, reason: String)
 }
