@@ -1,16 +1,18 @@
-/// Checks a text's UTF-8 in pieces that may be cut anywhere, and refuses it at the first byte after which it can be
-/// none: table 3-7 of the Unicode standard. No overlong form, no surrogate, nothing above U+10FFFF.
+/// An incremental UTF-8 validator whose input may be split at any byte. It fails at the first invalid byte, following
+/// table 3-7 of the Unicode Standard: overlong encodings, surrogates and values above U+10FFFF are rejected.
 struct UTF8Check: Sendable {
-  /// Continuation bytes still due, and what the next of them may be.
+  /// The number of continuation bytes still expected.
   private var due = 0
+  /// The valid range of the next continuation byte.
   private var allowed: ClosedRange<UInt8> = 0x80...0xbf
 
   init() {}
 
-  /// No character is cut here: the text may end.
+  /// Whether the input so far ends on a code point boundary, so that the text may end here.
   var isAtBoundary: Bool { due == 0 }
 
-  /// False when what came so far can be no text's beginning; nothing may be taken after that.
+  /// Validates the next chunk. Returns false if the input so far is not a prefix of valid UTF-8, after which the
+  /// validator must not be used again.
   mutating func take(_ span: Span<UInt8>) -> Bool {
     var place = 0
     while place < span.count {
@@ -42,7 +44,8 @@ struct UTF8Check: Sendable {
     return true
   }
 
-  /// Eight bytes at a time while all are ASCII.
+  /// Returns the index of the first non-ASCII byte at or after `start`, or the span's count. Scans eight bytes at a
+  /// time.
   private static func afterASCII(_ span: Span<UInt8>, from start: Int) -> Int {
     var place = start
     while place &+ 8 <= span.count {

@@ -1,14 +1,14 @@
-/// A Close frame's content: RFC 6455, section 5.5.1.
+/// The payload of a Close frame (RFC 6455, section 5.5.1).
 package struct WebSocketClose: Equatable, Sendable {
-  /// Nil when the frame was empty; otherwise one that may be sent.
+  /// The status code, or nil if the payload was empty. It is always a code that is valid on the wire.
   package let code: WebSocketCloseCode?
-  /// For people; at most 123 bytes, empty when the code is nil.
+  /// A human-readable reason of at most 123 bytes. Empty if `code` is nil.
   package let reason: String
 
-  /// What the reason may take of a control frame.
+  /// The maximum length of the reason: a control frame's payload minus the two-byte status code.
   static let reasonBytes = WebSocketFrame.controlBytes - 2
 
-  /// Traps on a code that may not be sent. A reason that is too long is cut between two characters' code points.
+  /// Traps if `code` must not be sent on the wire. A reason that is too long is truncated at a code point boundary.
   package init(code: WebSocketCloseCode, reason: String = "") {
     precondition(code.mayBeSent, "\(code) may not stand in a Close frame")
     var kept = reason.unicodeScalars
@@ -17,7 +17,7 @@ package struct WebSocketClose: Equatable, Sendable {
     self.reason = String(kept)
   }
 
-  /// What a peer's frame holds.
+  /// Parses the payload of a received Close frame.
   init(payload: [UInt8]) throws(WebSocketError) {
     guard !payload.isEmpty else {
       (code, reason) = (nil, "")
@@ -30,7 +30,7 @@ package struct WebSocketClose: Equatable, Sendable {
     (self.code, self.reason) = (code, reason)
   }
 
-  /// The frame's payload.
+  /// The encoded payload.
   var payload: [UInt8] {
     guard let code else { return [] }
     return [UInt8(code.rawValue >> 8), UInt8(code.rawValue & 0xff)] + reason.utf8

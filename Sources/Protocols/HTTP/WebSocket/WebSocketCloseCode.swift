@@ -1,28 +1,28 @@
-/// Why a connection ends: RFC 6455, section 7.4, and its registry.
+/// A WebSocket close status code (RFC 6455, section 7.4, and the IANA registry).
 package struct WebSocketCloseCode: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
   package let rawValue: UInt16
 
   package init(rawValue: UInt16) { self.rawValue = rawValue }
 
   package static let normal = Self(rawValue: 1000)
-  /// A server that shuts down, a page that is left.
+  /// The server is shutting down, or the browser has navigated away from the page.
   package static let goingAway = Self(rawValue: 1001)
   package static let protocolError = Self(rawValue: 1002)
-  /// Binary where only text is understood.
+  /// The endpoint cannot accept this type of data, such as binary when it supports only text.
   package static let unsupportedData = Self(rawValue: 1003)
-  /// The peer's Close named no code.
+  /// The peer's Close frame had no status code.
   package static let none = Self(rawValue: 1005)
-  /// The connection ended without a Close.
+  /// The connection ended without a Close frame.
   package static let abnormal = Self(rawValue: 1006)
-  /// Text that is not UTF-8.
+  /// A text message was not valid UTF-8.
   package static let invalidText = Self(rawValue: 1007)
   package static let policyViolation = Self(rawValue: 1008)
   package static let messageTooBig = Self(rawValue: 1009)
   package static let internalError = Self(rawValue: 1011)
   package static let tryAgainLater = Self(rawValue: 1013)
 
-  /// May it stand in a Close frame? 1004 means nothing, 1005, 1006 and 1015 are for reporting alone, 1016 to 2999 are
-  /// kept for what comes; 3000 to 4999 belong to libraries and applications.
+  /// Whether the code is allowed in a Close frame. 1004 and 1016 to 2999 are reserved, and 1005, 1006 and 1015 are only
+  /// for local reporting. 3000 to 4999 are for libraries and applications.
   package var mayBeSent: Bool {
     switch rawValue {
     case 1000...1003, 1007...1014, 3000...4999: true

@@ -1,5 +1,5 @@
-/// Why a connection is failed (RFC 6455, section 7.1.7): the code for the Close frame that says so, and a sentence that
-/// names the cause.
+/// An error that fails a WebSocket connection (RFC 6455, section 7.1.7), with the status code and reason to send in the
+/// Close frame.
 package struct WebSocketError: Error, Equatable, Sendable, CustomStringConvertible {
   package let code: WebSocketCloseCode
   package let reason: String

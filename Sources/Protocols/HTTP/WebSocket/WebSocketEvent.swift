@@ -1,11 +1,11 @@
-/// What a peer said.
+/// A message or control frame received from a WebSocket peer.
 package enum WebSocketEvent: Equatable, Sendable {
-  /// A whole message; checked UTF-8.
+  /// A complete text message, validated as UTF-8.
   case text([UInt8])
   case binary([UInt8])
-  /// To be answered with a pong of the same bytes, at most 125.
+  /// A ping with a payload of at most 125 bytes, which the pong must echo.
   case ping([UInt8])
   case pong([UInt8])
-  /// The last thing that is read.
+  /// A Close frame. No events follow it.
   case close(WebSocketClose)
 }

@@ -1,4 +1,4 @@
-/// What a frame's header says: RFC 6455, section 5.2.
+/// A parsed WebSocket frame header (RFC 6455, section 5.2).
 struct WebSocketFrame: Sendable, Equatable {
   enum Opcode: UInt8, Sendable {
     case continuation = 0x0
@@ -11,14 +11,14 @@ struct WebSocketFrame: Sendable, Equatable {
     var isControl: Bool { rawValue & 0x8 != 0 }
   }
 
-  /// A control frame's payload is never longer.
+  /// The maximum payload length of a control frame.
   static let controlBytes = 125
 
   let opcode: Opcode
-  /// The message's last fragment; always so for a control frame.
+  /// The FIN bit: whether this is the last fragment of a message. Always true for a control frame.
   let isFinal: Bool
-  /// Of the payload, in bytes.
+  /// The payload length in bytes.
   var length = 0
-  /// Its first byte on the wire is the highest one. Nil when the payload is plain.
+  /// The masking key, read as big-endian. Nil if the payload is not masked.
   var maskingKey: UInt32?
 }

@@ -1,9 +1,9 @@
-/// Reads one frame's header byte by byte and refuses it with the first byte that is wrong.
+/// An incremental parser for one WebSocket frame header. It reads byte by byte and throws at the first invalid byte.
 struct WebSocketFrameReader: Sendable {
-  /// What the connection's state asks of the next frame.
+  /// The constraints that the connection's state puts on the next frame.
   struct Rules {
     let isMasked: Bool
-    /// A message was begun and is not at its end: of data frames only its continuation may come.
+    /// Whether a fragmented message is in progress, so that the only valid data frame is a continuation.
     let isInMessage: Bool
     let messageBytes: Int
     let limits: WebSocketLimits
@@ -12,7 +12,7 @@ struct WebSocketFrameReader: Sendable {
   private enum Stage: Sendable {
     case opcode
     case length(WebSocketFrame)
-    /// Bytes of an extended length still due out of 2 or 8, and its value so far.
+    /// Reading a 2- or 8-byte extended length: the bytes remaining, the total bytes, and the value so far.
     case extendedLength(WebSocketFrame, due: Int, of: Int, UInt64)
     case maskingKey(WebSocketFrame, due: Int, UInt32)
   }
@@ -21,10 +21,10 @@ struct WebSocketFrameReader: Sendable {
 
   init() {}
 
-  /// Whether no byte of the frame has come.
+  /// Whether no byte of the header has been read yet.
   var isNew: Bool { if case .opcode = stage { true } else { false } }
 
-  /// Nil: all input is used up and the header is not at its end.
+  /// Returns the header once it is complete, or nil if all input is consumed and more is needed.
   mutating func next(
     _ span: Span<UInt8>, _ place: inout Int, _ rules: Rules
   ) throws(WebSocketError) -> WebSocketFrame? {
@@ -95,7 +95,8 @@ struct WebSocketFrameReader: Sendable {
     return nil
   }
 
-  /// A frame is refused before its payload comes.
+  /// Checks the payload length against the limits, so that an oversized frame is rejected before its payload arrives.
+  /// Returns the header unless a masking key follows.
   private mutating func lengthIsKnown(
     _ frame: WebSocketFrame, _ length: Int, _ rules: Rules
   ) throws(WebSocketError) -> WebSocketFrame? {

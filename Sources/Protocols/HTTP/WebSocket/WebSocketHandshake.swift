@@ -1,11 +1,11 @@
 import Digests
 
-/// The server's side of the opening handshake: RFC 6455, section 4.2.
+/// The server side of the WebSocket opening handshake (RFC 6455, section 4.2).
 package enum WebSocketHandshake {
-  /// Why a request opens no WebSocket.
+  /// The error for a request that is not an acceptable opening handshake.
   package struct Refusal: Error, Equatable, Sendable {
     package let error: HTTPError
-    /// What the answer must say besides.
+    /// Additional header fields for the error response.
     package let headers: HTTPHeaders
 
     package init(_ error: HTTPError, _ headers: HTTPHeaders = [:]) { (self.error, self.headers) = (error, headers) }
@@ -15,8 +15,8 @@ package enum WebSocketHandshake {
     }
   }
 
-  /// The fields of the 101 answer, behind which frames follow at once. Whose page asks is not judged here but by
-  /// `PageOrigin`.
+  /// Validates the handshake request and returns the header fields for the 101 response, after which frames follow
+  /// immediately. `Origin` is not checked here but by `PageOrigin`.
   package static func accept(_ head: HTTPRequestHead) throws(Refusal) -> HTTPHeaders {
     guard head.methodIs("GET") else {
       throw Refusal(405, "a WebSocket is opened with GET, not \(head.method)", ["Allow": "GET"])
@@ -42,15 +42,15 @@ package enum WebSocketHandshake {
     return headers
   }
 
-  /// `Sec-WebSocket-Accept` for a `Sec-WebSocket-Key`.
+  /// Returns the `Sec-WebSocket-Accept` value for a `Sec-WebSocket-Key`.
   package static func acceptKey(for key: String) -> String {
     Base64.encode(Digest.sha1(Array((key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11").utf8)))
   }
 
   private static let upgrade: HTTPHeaders = ["Upgrade": "websocket", "Connection": "Upgrade"]
 
-  /// 16 bytes are 22 digits of base64 and two of padding. The last digit may have stray bits, as in the example of
-  /// RFC 6455, section 4.1.
+  /// Returns whether `text` is 16 bytes in base64: 22 characters and two of padding. The last character may have
+  /// nonzero trailing bits, as in the example in RFC 6455, section 4.1.
   private static func isKey(_ text: String) -> Bool {
     text.hasSuffix("==") && Base64.decode(text.dropLast(2) + "AA")?.count == 18
   }

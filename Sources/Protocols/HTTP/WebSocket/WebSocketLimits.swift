@@ -1,10 +1,11 @@
-/// How much a peer may send before it is refused with the close code 1009.
+/// The size limits for incoming WebSocket data. Exceeding one fails the connection with close code 1009.
 package struct WebSocketLimits: Sendable, Equatable {
-  /// Bytes of one data frame's payload.
+  /// The maximum payload length of one data frame, in bytes.
   package var frameBytes = 2 << 20
-  /// Bytes of one message, all its fragments together: a task of the largest size and what is around it.
+  /// The maximum size of a reassembled message, in bytes. It fits a task of the maximum size plus its envelope.
   package var messageBytes = 2 << 20
-  /// Frames of one message: empty ones would cost time for ever and never reach the limit on bytes.
+  /// The maximum number of frames per message. Without it, endless empty fragments would use CPU time and never reach
+  /// the byte limit.
   package var messageFragments = 4096
 
   package init() {}

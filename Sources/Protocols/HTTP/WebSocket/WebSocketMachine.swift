@@ -1,26 +1,27 @@
-/// One side of an open WebSocket: reads what comes, answers pings, and takes part in the closing handshake (RFC 6455,
-/// sections 5.5 and 7.1).
+/// The sans-I/O state machine for one endpoint of an open WebSocket. It parses input, responds to pings and performs
+/// the closing handshake (RFC 6455, sections 5.5 and 7.1).
 ///
-///     var place = 0
-///     while let event = machine.next(in: received.span, at: &place, output: &output) { … }
-///     // Send `output`, then read on.
+///     var offset = 0
+///     while let event = machine.next(in: received.span, at: &offset, output: &output) { … }
+///     // Send `output`, then continue reading.
 ///
-/// What it wants sent it appends to `output`. After `closed` nothing more is read or sent: flush `output`, then close
-/// the connection. It has no clock: who calls `close` gives the peer a time to answer, and ends the connection without
-/// one.
+/// Outgoing frames are appended to `output`. After the `closed` event nothing more is read or sent: flush `output`,
+/// then close the connection. The machine has no timers, so after `close` the caller must close the connection itself
+/// if the peer does not respond in time.
 package struct WebSocketMachine: Sendable {
   package enum Event: Equatable, Sendable {
-    /// A whole message; checked UTF-8.
+    /// A complete text message, validated as UTF-8.
     case text([UInt8])
     case binary([UInt8])
     case pong([UInt8])
-    /// How it ended: the peer's code and reason, our own for what the peer did wrong, 1005 for a Close without a code.
+    /// The socket has closed. The code and reason are the peer's, or this endpoint's if the peer caused an error. The
+    /// code is 1005 for a Close frame without one.
     case closed(WebSocketCloseCode, reason: String)
   }
 
   private enum State: Sendable {
     case open
-    /// Our Close is out and the peer's is due. Messages still come in, as they were on their way.
+    /// This endpoint has sent its Close frame and is waiting for the peer's. Messages in flight are still delivered.
     case closing
     case closed
   }
@@ -34,16 +35,16 @@ package struct WebSocketMachine: Sendable {
     reader = WebSocketReader(role: role, limits: limits)
   }
 
-  /// What is held of a message whose last fragment has not come; nil when none was begun.
+  /// The number of bytes buffered for an incomplete message, or nil if no message is in progress.
   package var openMessageBytes: Int? { reader.openMessageBytes }
 
-  /// May a message be sent?
+  /// Whether messages may still be sent.
   package var isOpen: Bool {
     if case .open = state { return true }
     return false
   }
 
-  /// Nil: all input is used up and more is needed.
+  /// Returns the next event, or nil if all input is consumed and more is needed.
   package mutating func next(in span: Span<UInt8>, at place: inout Int, output: inout [UInt8]) -> Event? {
     if case .closed = state {
       place = span.count
@@ -57,7 +58,7 @@ package struct WebSocketMachine: Sendable {
         case .pong(let bytes): return .pong(bytes)
         case .ping(let bytes): WebSocketWire.appendPong(bytes, maskingKey: role.nextMaskingKey(), to: &output)
         case .close(let close):
-          // Section 5.5.1: the answer has the code that came; ours may be out already.
+          // Echo the peer's status code (section 5.5.1), unless this endpoint has already sent its Close frame.
           finish(with: close, output: &output)
           return .closed(close.code ?? .none, reason: close.reason)
         }
@@ -70,7 +71,7 @@ package struct WebSocketMachine: Sendable {
     }
   }
 
-  /// Where a ping or a pong ends that stands next, whole; nil for anything else.
+  /// Returns the end offset of the next frame if it is a complete ping or pong, and nil otherwise.
   package func endOfPing(in span: Span<UInt8>, at place: Int) -> Int? {
     guard reader.isBetweenFrames, span.count - place >= 2 else { return nil }
     let (opcode, length) = (span[place] & 0x0f, span[place + 1])
@@ -81,7 +82,8 @@ package struct WebSocketMachine: Sendable {
     return end <= span.count ? end : nil
   }
 
-  /// Appends a message; false when a Close is out or came, after which none may follow. Text must be UTF-8.
+  /// Appends a text message, which must be valid UTF-8. Returns false and appends nothing if a Close frame has been
+  /// sent or received.
   @discardableResult
   package mutating func send(text: some Collection<UInt8>, output: inout [UInt8]) -> Bool {
     guard isOpen else { return false }
@@ -96,7 +98,7 @@ package struct WebSocketMachine: Sendable {
     return true
   }
 
-  /// Asks for a pong: proof that the peer lives. At most 125 bytes.
+  /// Appends a ping, to check that the peer is alive. The payload must not exceed 125 bytes.
   @discardableResult
   package mutating func ping(_ payload: some Collection<UInt8> = [], output: inout [UInt8]) -> Bool {
     guard isOpen else { return false }
@@ -104,7 +106,7 @@ package struct WebSocketMachine: Sendable {
     return true
   }
 
-  /// Begins the closing handshake; `closed` comes with the peer's answer. Does nothing a second time.
+  /// Starts the closing handshake. The `closed` event follows when the peer responds. Further calls do nothing.
   package mutating func close(_ close: WebSocketClose, output: inout [UInt8]) {
     guard isOpen else { return }
     state = .closing

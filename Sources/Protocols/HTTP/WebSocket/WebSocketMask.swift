@@ -1,8 +1,8 @@
-/// The masking of RFC 6455, section 5.3: each byte XOR the key's byte at its place in the payload, modulo 4. Masking
-/// twice gives the plain bytes again.
+/// WebSocket payload masking (RFC 6455, section 5.3): payload byte `i` is XORed with key byte `i % 4`. The same
+/// operation unmasks.
 enum WebSocketMask {
-  /// Masks what `bytes` holds from `start` on, eight bytes at a time; the frame's payload begins at `payloadStart` and
-  /// is masked up to `start` already. Nil leaves it plain.
+  /// Masks `bytes` in place from `start` to the end, eight bytes at a time. The frame's payload begins at
+  /// `payloadStart` and has already been processed up to `start`. Does nothing if `key` is nil.
   static func apply(_ key: UInt32?, to bytes: inout [UInt8], from start: Int, payloadStart: Int) {
     guard let key, key != 0 else { return }
     let turn = UInt32((start - payloadStart) & 3) * 8

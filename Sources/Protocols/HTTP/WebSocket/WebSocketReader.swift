@@ -1,13 +1,13 @@
-/// Reads WebSocket frames (RFC 6455, section 5) out of a connection's bytes, in whatever pieces they come.
+/// An incremental parser for WebSocket frames (RFC 6455, section 5) that reassembles fragmented messages.
 ///
-///     var place = 0
-///     while let event = try reader.next(in: received.span, at: &place) { … }
-///     // All of `received` is used up: the next piece begins at 0 again.
+///     var offset = 0
+///     while let event = try reader.next(in: received.span, at: &offset) { … }
+///     // All of `received` is consumed. The next chunk starts at offset 0 again.
 ///
-/// Used as `HTTPRequestParser` is. Messages come whole, their fragments put together. The events and the error depend
-/// on the bytes alone, not on the pieces, and each comes with the first byte that decides it. After an error it throws
-/// that error for ever; after `close` it uses up all further input and answers nil (section 5.5.1). No extension is
-/// spoken, so the reserved bits are refused.
+/// It is used like `HTTPRequestParser`. Events and errors do not depend on how the input is split into chunks, and each
+/// is reported at the first byte that determines it. After an error, every call throws that error again. After `close`,
+/// it discards all further input and returns nil (section 5.5.1). No extensions are supported, so frames with reserved
+/// bits set are rejected.
 package struct WebSocketReader: Sendable {
   private enum State: Sendable {
     case header(WebSocketFrameReader)
@@ -16,7 +16,7 @@ package struct WebSocketReader: Sendable {
     case failed(WebSocketError)
   }
 
-  /// A message whose last fragment has not come.
+  /// A message whose final fragment has not been completely received.
   private struct OpenMessage: Sendable {
     let isText: Bool
     var fragments = 0
@@ -27,24 +27,26 @@ package struct WebSocketReader: Sendable {
   private let limits: WebSocketLimits
   private let expectsMask: Bool
   private var open: OpenMessage?
-  /// The open message's bytes, unmasked. Grows with what came, never by what was announced.
+  /// The unmasked payload of the current message. It grows as data arrives and is never preallocated from a declared
+  /// length.
   private var message: [UInt8] = []
-  /// A control frame's bytes: it may stand between a message's fragments.
+  /// The payload of the current control frame. It has its own buffer because control frames may arrive between the
+  /// fragments of a message.
   private var control: [UInt8] = []
 
-  /// - Parameter role: the reading side's own; a server reads masked frames, a client plain ones.
+  /// - Parameter role: the role of this endpoint. A server expects masked frames and a client unmasked ones.
   package init(role: WebSocketRole, limits: WebSocketLimits = .standard) {
     self.limits = limits
     expectsMask = role.readsMasked
   }
 
-  /// What is held of a message whose last fragment has not come; nil when none was begun.
+  /// The number of bytes buffered for an incomplete message, or nil if no message is in progress.
   package var openMessageBytes: Int? { open == nil ? nil : message.count }
 
-  /// Whether a frame begins with the next byte.
+  /// Whether the next byte starts a new frame.
   var isBetweenFrames: Bool { if case .header(let reader) = state { reader.isNew } else { false } }
 
-  /// Nil: all input is used up and more is needed.
+  /// Returns the next event, or nil if all input is consumed and more is needed.
   package mutating func next(in span: Span<UInt8>, at place: inout Int) throws(WebSocketError) -> WebSocketEvent? {
     do {
       return try step(span, &place)

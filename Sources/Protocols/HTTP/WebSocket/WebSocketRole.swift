@@ -1,10 +1,11 @@
 package import Clockwork
 
-/// A side of a WebSocket: what a client sends is masked, what a server sends is not (RFC 6455, section 5.1).
+/// The role of a WebSocket endpoint. A client masks the frames that it sends, and a server does not (RFC 6455, section
+/// 5.1).
 package enum WebSocketRole: Sendable {
   case server
-  /// With the masking keys to come. Section 10.3 wants them unforeseeable where foreign content goes through proxies:
-  /// seed the generator from the system's randomness then.
+  /// A client, with the generator of its masking keys. Section 10.3 requires unpredictable keys when untrusted content
+  /// passes through proxies. In that case, seed the generator from the system's random source.
   case client(maskingKeys: SplitMix64)
 
   var readsMasked: Bool {
@@ -14,7 +15,7 @@ package enum WebSocketRole: Sendable {
     }
   }
 
-  /// For the next frame that this side sends.
+  /// Returns the masking key for the next outgoing frame, or nil for a server.
   mutating func nextMaskingKey() -> UInt32? {
     guard case .client(var keys) = self else { return nil }
     let key = UInt32(truncatingIfNeeded: keys.next())

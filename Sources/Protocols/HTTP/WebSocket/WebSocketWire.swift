@@ -1,9 +1,9 @@
-/// WebSocket frames as the bytes that are sent: RFC 6455, section 5.2.
+/// The encoder for WebSocket frames (RFC 6455, section 5.2).
 ///
-/// A client gives a masking key for each frame, a new one each time; a server gives none. Lengths are written in their
-/// shortest form.
+/// A client passes a fresh masking key for each frame, and a server passes none. Payload lengths use the minimal
+/// encoding.
 package enum WebSocketWire {
-  /// A whole message. The bytes must be UTF-8.
+  /// Appends an unfragmented text message, which must be valid UTF-8.
   package static func appendText(
     _ text: some Collection<UInt8>, maskingKey: UInt32? = nil, to bytes: inout [UInt8]
   ) {
@@ -16,7 +16,7 @@ package enum WebSocketWire {
     append(.binary, payload, maskingKey: maskingKey, to: &bytes)
   }
 
-  /// A fragment of a server's message, or all of it.
+  /// Appends an unmasked (server) data frame, which is either a fragment or a whole message.
   package static func appendPart(
     _ payload: some Collection<UInt8>, isText: Bool, isFirst: Bool = true, isLast: Bool = true, to bytes: inout [UInt8]
   ) {
@@ -24,21 +24,21 @@ package enum WebSocketWire {
     append(opcode, isFinal: isLast, payload, maskingKey: nil, to: &bytes)
   }
 
-  /// At most 125 bytes.
+  /// Appends a ping. The payload must not exceed 125 bytes.
   package static func appendPing(
     _ payload: some Collection<UInt8> = [], maskingKey: UInt32? = nil, to bytes: inout [UInt8]
   ) {
     append(.ping, payload, maskingKey: maskingKey, to: &bytes)
   }
 
-  /// The ping's own bytes.
+  /// Appends a pong. The payload must echo that of the ping.
   package static func appendPong(
     _ payload: some Collection<UInt8>, maskingKey: UInt32? = nil, to bytes: inout [UInt8]
   ) {
     append(.pong, payload, maskingKey: maskingKey, to: &bytes)
   }
 
-  /// No frame may follow it.
+  /// Appends a Close frame. No frame may follow it.
   package static func appendClose(_ close: WebSocketClose, maskingKey: UInt32? = nil, to bytes: inout [UInt8]) {
     append(.close, close.payload, maskingKey: maskingKey, to: &bytes)
   }
@@ -50,7 +50,8 @@ package enum WebSocketWire {
     let count = payload.count
     precondition(
       !opcode.isControl || count <= WebSocketFrame.controlBytes, "a control frame of \(count) bytes; 125 fit")
-    // No capacity is asked for: `bytes` may be a queue of many frames, all moved whenever just enough is asked for.
+    // Capacity is deliberately not reserved. `bytes` may be a queue of many frames, and reserving the exact size each
+    // time would copy them all on every append.
     bytes.append(opcode.rawValue | (isFinal ? 0x80 : 0))
     let mask: UInt8 = maskingKey == nil ? 0 : 0x80
     if count <= 125 {
