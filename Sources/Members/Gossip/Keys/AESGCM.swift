@@ -1,11 +1,12 @@
 import COpenSSL
 import Swim
 
-/// AES in Galois/Counter Mode (NIST SP 800-38D) over OpenSSL, with `EncryptionFrame`'s sizes of nonce and tag.
+/// AES in Galois/Counter Mode (NIST SP 800-38D), implemented with OpenSSL. `EncryptionFrame` defines the nonce and tag
+/// sizes.
 package enum AESGCM {
   private static let tagBytes = EncryptionFrame.tagBytes
 
-  /// The ciphertext with its tag behind it.
+  /// Encrypts `plain` and returns the ciphertext followed by the authentication tag.
   package static func seal(_ plain: [UInt8], key: [UInt8], nonce: ArraySlice<UInt8>, associated: [UInt8]) -> [UInt8] {
     precondition(nonce.count == EncryptionFrame.nonceBytes)
     return withContext { context in
@@ -25,7 +26,7 @@ package enum AESGCM {
     }
   }
 
-  /// nil when key, nonce, associated data, ciphertext and tag do not belong together.
+  /// Decrypts `sealed`, the ciphertext followed by its tag. Returns nil if authentication fails.
   package static func open(
     _ sealed: ArraySlice<UInt8>, key: [UInt8], nonce: ArraySlice<UInt8>, associated: [UInt8]
   ) -> [UInt8]? {
@@ -34,7 +35,7 @@ package enum AESGCM {
     var tag = Array(sealed.suffix(tagBytes))
     let ciphertext = Array(sealed.dropLast(tagBytes))
     return withContext { context in
-      // One byte at least, so that an empty message has an address too.
+      // Allocate at least one byte, so that the output pointer is valid even for an empty message.
       var plain = [UInt8](repeating: 0, count: max(1, ciphertext.count))
       var (count, rest): (Int32, Int32) = (0, 0)
       require(EVP_DecryptInit_ex(context, cipher(for: key), nil, key, Array(nonce)))
@@ -67,6 +68,7 @@ package enum AESGCM {
     return body(context)
   }
 
-  /// These calls fail only for want of memory or a broken library: nothing that a caller could mend.
+  /// Traps if an OpenSSL call failed. These calls fail only if memory is exhausted or the library is broken, and a
+  /// caller cannot recover from either.
   private static func require(_ result: Int32) { precondition(result == 1, "OpenSSL refused AES-GCM") }
 }

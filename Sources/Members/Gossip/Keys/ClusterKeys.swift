@@ -1,19 +1,19 @@
 import Loop
 import Swim
 
-/// Changes the gossip keys of the whole cluster, from any member: asks every member which keys it holds, and where all
-/// of them can follow, has each make the change.
+/// Lists and changes the gossip keys of the whole cluster, from any member. A change has two phases: list every
+/// member's keys, then, if the change is safe for all members, send it to each of them.
 ///
-/// Guarded by: the loop's thread; each entry asserts it, or is async and goes there.
+/// Guarded by: the loop's thread; each entry point asserts this, or is async and runs on the loop.
 package final class ClusterKeys: @unchecked Sendable {
   let membership: Membership
 
   package init(membership: Membership) { self.membership = membership }
 
-  /// Which keys each member holds.
+  /// Queries the members for the keys in their keyrings.
   func report() async -> KeyReport {
     let members = targets
-    // One that is listed dead may only have been cut off, or not have understood the others for want of a key.
+    // Dead members are queried too: one may only be partitioned, or may have lacked the key to decrypt gossip.
     let dead = Set(
       members.filter { $0.state == .dead }.sorted { $0.since > $1.since }.prefix(GossipLimits.keyCallsToTheDead)
         .map(\.name))
@@ -21,13 +21,13 @@ package final class ClusterKeys: @unchecked Sendable {
     return KeyReport(members: await ask(asked.map { ($0, .tell) }, of: members))
   }
 
-  /// Makes a change everywhere.
+  /// Applies a keyring change on every member.
   ///
-  /// The first of the members by name is asked first, and the others only once it has made the change: where two
-  /// changes are under way at once, one of them comes second there, and touches nobody.
+  /// The first member in name order gets the request first, and the others only after it has responded. This serializes
+  /// concurrent changes: the later one is rejected by that member and is sent to no other.
   ///
-  /// - Parameter isForced: go on although somebody cannot be asked, who may be lost by it.
-  /// - Throws: when the change would lose a member, before anything is changed.
+  /// - Parameter isForced: whether to proceed although some members' keys are unknown, which may cut them off.
+  /// - Throws: `UnsafeKeyChange`, before anything is changed, if the change would cut off a member.
   func make(_ change: KeyChange, isForced: Bool) async throws(UnsafeKeyChange) -> KeyReport {
     let before = await report()
     try check(change, before, isForced)
@@ -38,12 +38,12 @@ package final class ClusterKeys: @unchecked Sendable {
       orders.append((member, .change(change, challenge: challenge, expected: keys)))
     }
     let after = KeyReport(members: await give(orders, to: members))
-    // Those that could not be asked before are told with their reason.
+    // Members that failed in the list phase are reported with the reason from that phase.
     return after.filling(from: before)
   }
 
-  /// A member that does not hold the key that others begin to use cannot read them any more; one that uses the key that
-  /// others remove can no longer be read.
+  /// Throws if `change` could cut off a member. A member that lacks the new primary key can no longer decrypt the
+  /// others' messages, and one whose primary key the others remove can no longer be decrypted by them.
   private func check(_ change: KeyChange, _ report: KeyReport, _ isForced: Bool) throws(UnsafeKeyChange) {
     let fingerprint = change.fingerprint
     switch change {
@@ -61,6 +61,7 @@ package final class ClusterKeys: @unchecked Sendable {
     guard gone.isEmpty || isForced else { throw .missed(gone) }
   }
 
+  /// Sends the first request alone, then the rest, unless the first member reports a conflicting change.
   private func give(_ orders: [(ClusterMember, KeyOrder)], to members: [ClusterMember]) async -> [KeyReport.Row] {
     guard let (first, order) = orders.first else { return await ask([], of: members) }
     let answer = await ask(first, order)
@@ -76,7 +77,9 @@ package final class ClusterKeys: @unchecked Sendable {
 
   private var targets: [ClusterMember] { membership.members.filter { $0.state != .left } }
 
-  /// - Returns: a row for each of `members`, in their order.
+  /// Sends the requests, at most `GossipLimits.keyCalls` at a time.
+  ///
+  /// - Returns: a row for each of `members`, in the same order.
   private func ask(
     _ orders: [(ClusterMember, KeyOrder)], of members: [ClusterMember], answered: [String: KeyAnswer] = [:]
   ) async -> [KeyReport.Row] {
@@ -100,7 +103,7 @@ package final class ClusterKeys: @unchecked Sendable {
     }
   }
 
-  /// Questions that are to be asked, and the answers. Guarded by: the loop's thread.
+  /// The unsent requests of one round, and the responses received so far. Guarded by: the loop's thread.
   private final class Round: @unchecked Sendable {
     private var orders: ArraySlice<(ClusterMember, KeyOrder)>
     var answers: [String: KeyAnswer]
@@ -114,7 +117,7 @@ package final class ClusterKeys: @unchecked Sendable {
 }
 
 extension ClusterMember {
-  /// Another program's member knows nothing of these orders.
+  /// Whether key requests are sent to this member. Other memberlist implementations do not support them.
   fileprivate var isAsked: Bool { isSelf || state != .left && meta.role != nil }
 }
 
@@ -126,7 +129,7 @@ extension Membership {
   }
 }
 
-/// A change that would lose members of the cluster, by name; nothing was changed.
+/// The error for a key change that was rejected because it could cut off the named members. Nothing was changed.
 enum UnsafeKeyChange: Error, Equatable {
   case notEverywhere([String])
   case inUse([String])

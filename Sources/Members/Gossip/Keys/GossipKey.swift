@@ -2,11 +2,11 @@ import COpenSSL
 import Digests
 import HTTP
 
-/// A key that members share: 16, 24 or 32 bytes for AES-128, -192 or -256, written in base64.
+/// A symmetric key for gossip encryption: 16, 24 or 32 bytes for AES-128, -192 or -256. Its text form is base64.
 package struct GossipKey: Hashable, Sendable {
   let bytes: [UInt8]
 
-  /// nil for any other length.
+  /// Returns nil unless the key is 16, 24 or 32 bytes long.
   package init?(bytes: [UInt8]) {
     guard [16, 24, 32].contains(bytes.count) else { return nil }
     self.bytes = bytes
@@ -19,7 +19,7 @@ package struct GossipKey: Hashable, Sendable {
 
   package var base64: String { Base64.encode(bytes) }
 
-  /// A new key of 32 bytes from OpenSSL's generator.
+  /// Returns a new 32-byte key from OpenSSL's random number generator.
   package static func generate() -> GossipKey { GossipKey(bytes: random(32))! }
 
   static func random(_ count: Int) -> [UInt8] {

@@ -1,7 +1,8 @@
 import Loop
 import Swim
 
-/// One question to another member about its keys: an encrypted stream, a user message each way, within a deadline.
+/// The client side of one key request to another member. The request and the response are memberlist user messages on
+/// an encrypted stream, and the exchange has a deadline.
 ///
 /// Guarded by: the loop's thread.
 final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
@@ -15,7 +16,8 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
   private let address: SocketAddress
   private let order: KeyOrder
   private let done: (KeyAnswer) -> Void
-  /// The first one encrypts the order; those that may be tried next, where the member does not understand it.
+  /// The keys to try, in order. The first encrypts the current attempt; the rest are fallbacks in case the peer cannot
+  /// decrypt it.
   private var keys: [GossipKey]
   private var decoder = StreamDecoder(readsLabel: false)
   private var state = State.connecting
@@ -28,7 +30,8 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
     keys = transport.keys(for: Swim.Address(address))
   }
 
-  /// A member that cannot be asked answers with the reason as a refusal.
+  /// Sends a key request and returns the response. A transport failure or a timeout is returned as `.refused` with the
+  /// reason.
   static func ask(
     _ order: KeyOrder, of address: SocketAddress, within timeout: Duration, through transport: GossipTransport,
     on loop: EventLoop
@@ -73,7 +76,7 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   private func take(_ event: StreamDecoder.Event) {
-    // Only what is encrypted is believed.
+    // Only an encrypted response is authenticated, so any other is rejected.
     guard case .encrypted(let header, let frame) = event else {
       return end(.refused("responded unencrypted: it has none of the required keys"))
     }
@@ -86,7 +89,8 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
     }
   }
 
-  /// Once more with another key: the member was away when the cluster began to use the first one.
+  /// Retries on a new connection with `key`, or else with the next key: the peer may have been down when the cluster
+  /// changed its primary key. Returns false if there is no key left to try.
   private func tryNextKey(preferring key: GossipKey? = nil) -> Bool {
     let rest = keys.dropFirst().filter { key == nil || $0 == key }
     guard case .awaitingAnswer(let connection) = state, !rest.isEmpty else { return false }

@@ -1,14 +1,14 @@
 import Clockwork
 import Swim
 
-/// Makes an order good for one use within a minute: whoever has recorded one cannot give it again, though it stays
-/// encrypted with a key that may still be in use.
+/// Issues and verifies the challenges that protect key requests from replay. A challenge is valid once, for one minute.
+/// Encryption alone is not enough, because the key of a captured request may still be in the keyring.
 ///
-/// A challenge is the time of its making, sealed with a secret of this process: nothing is kept for those that are
-/// never used, so that asking for many costs nobody anything. Used ones are kept until they have expired; only orders
-/// that prove a gossip key get so far.
+/// A challenge is its creation time, encrypted with a per-process secret. Issuing one stores no state, so requesting
+/// many cannot exhaust memory. Used challenges are stored until they expire, but only requests encrypted with a valid
+/// gossip key get that far.
 struct KeyChallenge {
-  /// Made when it is first needed: OpenSSL takes a start's time and memory to begin with.
+  /// The per-process secret. It is lazy because initializing OpenSSL adds to startup time and memory.
   private lazy var secret = GossipKey.generate()
   private var used: [[UInt8]: Instant] = [:]
 
@@ -19,7 +19,8 @@ struct KeyChallenge {
     return nonce + AESGCM.seal(bytes, key: secret.bytes, nonce: nonce[...], associated: [])
   }
 
-  /// False where it is not ours, too old, or used before.
+  /// Marks `challenge` as used. Returns false if this process did not issue it, or if it has expired or was already
+  /// used.
   mutating func use(_ challenge: [UInt8], at now: Instant) -> Bool {
     used = used.filter { now - $0.value <= GossipLimits.challengeLife }
     guard challenge.count > EncryptionFrame.nonceBytes, used[challenge] == nil,

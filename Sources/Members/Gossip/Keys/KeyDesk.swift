@@ -1,10 +1,11 @@
 import Loop
 import Swim
 
-/// One member's gossip keys, as an operator changes them while it runs.
+/// Handles key requests for the local member: lists its keyring, and installs, uses or removes gossip keys at run time.
 ///
-/// A change is in the key file before it holds, so that memory and a restart never differ. Guarded by: the loop's
-/// thread; each entry asserts it.
+/// A change is written to the key file before it takes effect, so a restart loads the same keyring that was in memory.
+///
+/// Guarded by: the loop's thread; each entry point asserts this.
 final class KeyDesk: @unchecked Sendable {
   private let loop: EventLoop
   private let transport: GossipTransport
@@ -24,8 +25,8 @@ final class KeyDesk: @unchecked Sendable {
     return transport.envelope.keyring
   }
 
-  /// Encrypts with another of its keys from now on, since that is what the cluster understands. In memory alone: which
-  /// key the file is to begin with is the operator's to say.
+  /// Makes `key`, which must be in the keyring, the primary key, because it is the one that the cluster accepts. The
+  /// key file is left unchanged: the order of its keys is the operator's decision.
   func adopt(_ key: GossipKey) {
     loop.assertCurrent()
     guard let keyring = transport.envelope.keyring, keyring.keys.contains(key) else { return }
@@ -44,7 +45,8 @@ final class KeyDesk: @unchecked Sendable {
     do throws(KeyRefusal) {
       guard let keyring = transport.envelope.keyring, let file else { throw .noKeys }
       guard challenges.use(challenge, at: loop.now) else { throw .staleChallenge }
-      // Whoever gave the order judged by the keys that this member told; two orders at once would each be right alone.
+      // The sender validated the change against the keyring that this member reported earlier. Reject it if the keyring
+      // has changed or is changing: two concurrent changes may each be safe alone but not together.
       guard !isWriting, keyring.fingerprints == expected else { throw .overtaken }
       let changed = try keyring.applying(change)
       guard changed.keys != keyring.keys else { return answer(tell()) }
@@ -55,8 +57,8 @@ final class KeyDesk: @unchecked Sendable {
     }
   }
 
-  /// Once the new file is in the old one's place the new keys hold, whatever becomes of the disk: memory and a restart
-  /// must not differ.
+  /// Writes `keyring` to the key file, then activates it. Once the new file has replaced the old one, the keyring is
+  /// activated even if syncing to disk fails, because memory must match what a restart would load.
   private func write(
     _ keyring: Keyring, to file: String, _ change: KeyChange, _ answer: (KeyAnswer) -> Void
   ) async {
@@ -81,18 +83,19 @@ final class KeyDesk: @unchecked Sendable {
     answer(tell())
   }
 
-  /// An order that came on a stream; anything else that did is dropped.
+  /// Handles a user message from an incoming stream. Closes the stream if the message is not a key request.
   func take(_ message: [UInt8], of exchange: Swim.IncomingExchange) {
     guard let order = KeyOrder(message) else { return transport.close(exchange) }
     take(order) { [transport] in transport.reply(.user($0.bytes), to: exchange) }
   }
 
-  /// Whether a challenge is good, for an order that is carried out elsewhere too.
+  /// Verifies and consumes the challenge of a cluster-wide request (`POST /keys`). Returns whether it was valid.
   func use(_ challenge: [UInt8]) -> Bool {
     loop.assertCurrent()
     return challenges.use(challenge, at: loop.now)
   }
 
+  /// Returns the response to a list request: the keyring's fingerprints and a new challenge.
   private func tell() -> KeyAnswer {
     guard let keyring = transport.envelope.keyring else { return .refused(KeyRefusal.noKeys.text) }
     return .holds(keys: keyring.fingerprints, challenge: challenges.make(at: loop.now))

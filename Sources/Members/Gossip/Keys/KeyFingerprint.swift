@@ -1,10 +1,10 @@
 import Digests
 
-/// Names a gossip key without telling it: the first 8 bytes of a SHA-256 over it, in hex. What lists, logs and answers
-/// show in the key's place.
+/// An identifier for a gossip key that does not reveal it: the first 8 bytes of a SHA-256 digest, in hex. Listings,
+/// logs and responses show the fingerprint instead of the key.
 package struct KeyFingerprint: Hashable, Sendable, CustomStringConvertible {
   private static let shownBytes = 8
-  /// So that the digest is of no use anywhere else.
+  /// A domain separation prefix, so that the digest is useless in any other context.
   private static let domain = Array("ignareo gossip key ".utf8)
 
   package let text: String
@@ -13,7 +13,7 @@ package struct KeyFingerprint: Hashable, Sendable, CustomStringConvertible {
     text = Digest.hex(Array(Digest.rawSHA256(Self.domain + key.bytes).prefix(Self.shownBytes)))
   }
 
-  /// nil unless it is 16 hex digits in lower case.
+  /// Returns nil unless `text` is 16 lowercase hex digits.
   package init?(_ text: String) {
     guard text.utf8.count == 2 * Self.shownBytes, text.utf8.allSatisfy({ Self.digits.contains($0) }) else { return nil }
     self.text = text

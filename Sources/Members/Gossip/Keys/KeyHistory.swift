@@ -1,10 +1,10 @@
 import Flags
 import Loop
 
-/// The keys that a member last used and the fingerprints of those that it removed, in a file next to its key file.
+/// A member's most recent keyring and the fingerprints of the keys that it has removed, stored next to its key file.
 ///
 /// A certificate renewal copies the whole credentials directory, whose key file may predate a key rotation. The copy
-/// does not contain this file, so the member can restore its keys.
+/// does not contain the history file, so the member can use the history to restore its keyring.
 struct KeyHistory: Sendable {
   private static let removedPrefix = "# removed "
   private static let mostRemoved = 100
@@ -14,7 +14,8 @@ struct KeyHistory: Sendable {
 
   private static func path(for keyFile: String) -> String { keyFile + ".history" }
 
-  /// Nil until the member has removed a key. Blocks.
+  /// Reads the history file, which does not exist until the member has removed a key; returns nil until then. Blocks on
+  /// file I/O.
   private static func reading(for keyFile: String) throws(UsageError) -> KeyHistory? {
     let path = path(for: keyFile)
     guard Directory.exists(path) else { return nil }
@@ -25,7 +26,8 @@ struct KeyHistory: Sendable {
       keyring: keyring, removed: lines.compactMap { KeyFingerprint(String($0.dropFirst(removedPrefix.count))) })
   }
 
-  /// Records a change that the key file already has. Installing a removed key makes it valid again. Blocks.
+  /// Records a change that has already been written to the key file. Installing a removed key makes it valid again.
+  /// Blocks on file I/O.
   static func record(_ change: KeyChange, _ keyring: Keyring, for keyFile: String, log: Log) {
     let earlier = try? reading(for: keyFile)
     var removed = (earlier?.removed ?? []).filter { !keyring.fingerprints.contains($0) }
@@ -34,7 +36,8 @@ struct KeyHistory: Sendable {
     KeyHistory(keyring: keyring, removed: removed.suffix(mostRemoved)).write(for: keyFile, log: log)
   }
 
-  /// The keys to start with: those of the key file, unless it contains a removed key. Blocks.
+  /// Returns the keyring to start with. That is `found`, the key file's, unless it contains a removed key; then it is
+  /// the history's keyring plus the file's other keys, and the key file is rewritten. Blocks on file I/O.
   static func reconcile(_ found: Keyring, in keyFile: String, log: Log) throws(UsageError) -> Keyring {
     guard let history = try reading(for: keyFile), history.keyring.keys != found.keys else { return found }
     let valid = found.keys.filter { !history.removed.contains($0.fingerprint) }

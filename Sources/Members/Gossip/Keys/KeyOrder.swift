@@ -2,14 +2,16 @@ import Digests
 import HTTP
 import JSON
 
-/// What a member is asked about its gossip keys, as another member sends it: a user message on an encrypted stream,
-/// which proves that the sender holds a key. Other memberlist programs know none of it and are not asked.
+/// A key request from one member to another: list the keyring, or change it. It is sent as a memberlist user message on
+/// an encrypted stream, which proves that the sender has a gossip key. Other memberlist implementations do not support
+/// key requests and are not sent any.
 enum KeyOrder: Equatable {
   case tell
-  /// - expected: the keys by which the order was judged; a member that holds others by now refuses it.
+  /// Changes the keyring. `expected` lists the keys that the change was validated against; the receiver rejects the
+  /// request if its keyring no longer matches.
   case change(KeyChange, challenge: [UInt8], expected: [KeyFingerprint])
 
-  /// nil for whatever else a stream's user message holds.
+  /// Decodes a user message. Returns nil if it is not a valid key request.
   init?(_ bytes: [UInt8]) {
     guard bytes.first == UInt8(ascii: "{"), bytes.count <= GossipLimits.keyOrderBytes,
       let value = try? JSONValue.parse(bytes), value["ignareo"]?.string == KeyAnswer.subject,
@@ -43,7 +45,7 @@ enum KeyOrder: Equatable {
 }
 
 extension KeyChange {
-  /// nil where the verb or its key is none.
+  /// Decodes a change. Returns nil if the verb is unknown, or its key or fingerprint is missing or invalid.
   init?(_ verb: String, _ value: JSONValue) {
     let fingerprint = value["fingerprint"]?.string.flatMap { KeyFingerprint($0) }
     switch verb {
@@ -68,13 +70,12 @@ extension KeyChange {
   }
 }
 
-/// What a member says of its gossip keys: which it holds, or why it did not do what it was asked to.
+/// The response to a key request: the member's keys, or the reason why the request failed.
 enum KeyAnswer: Equatable {
-  /// - keys: the one that it encrypts with first.
-  /// - challenge: for the next order.
+  /// The request succeeded. `keys` starts with the primary key; `challenge` must be sent with the next change request.
   case holds(keys: [KeyFingerprint], challenge: [UInt8])
   case refused(String)
-  /// Another change came first.
+  /// The request conflicts with another change that reached the member first.
   case overtaken
 
   static let subject = "keys"

@@ -3,14 +3,14 @@ import HTTP
 import JSON
 import Swim
 
-/// The gossip keys of every member, or how a change went with each.
+/// The result of a cluster-wide key request: for each member, its gossip keys or the reason why they are unknown.
 struct KeyReport {
   struct Row {
     enum Outcome: Equatable {
-      /// It answered, and did what it was asked to.
+      /// The member responded, and the request succeeded.
       case done(keys: [KeyFingerprint], challenge: [UInt8])
       case failed(String)
-      /// There was nobody to ask; why, for people.
+      /// The member is dead or is not an Ignareo member. The value is a human-readable explanation.
       case notAsked(String)
     }
 
@@ -19,7 +19,7 @@ struct KeyReport {
     let isSelf: Bool
     var outcome: Outcome
 
-    /// - Parameter answer: nil where it was not asked.
+    /// - Parameter answer: nil if no request was sent to the member.
     init(_ member: ClusterMember, _ answer: KeyAnswer?) {
       (name, state, isSelf) = (member.name, member.state, member.isSelf)
       switch answer {
@@ -40,9 +40,9 @@ struct KeyReport {
 
     var keys: [KeyFingerprint]? { if case .done(let keys, _) = outcome { keys } else { nil } }
 
-    /// It lives, and its keys are not known.
+    /// Whether the member is alive or suspect but its keys are unknown, so that a change might cut it off.
     var mayBeLost: Bool { keys == nil && (state == .alive || state == .suspect) }
-    /// It died, or is cut off and lives: it will come back with the keys that it had.
+    /// Whether the member would miss a change: it is dead or partitioned, and will return with its old keyring.
     var misses: Bool { state == .dead && keys == nil }
   }
 
@@ -53,7 +53,7 @@ struct KeyReport {
     return .holds(keys: keys, challenge: challenge)
   }
 
-  /// With the reasons of an earlier report for those that were asked only then.
+  /// Returns a copy in which members without keys show their failure reason from `earlier`, if they failed there.
   func filling(from earlier: KeyReport) -> KeyReport {
     var filled = self
     let reasons = Dictionary(earlier.members.map { ($0.name, $0.outcome) }) { first, _ in first }
@@ -65,7 +65,7 @@ struct KeyReport {
     return filled
   }
 
-  /// Nobody failed.
+  /// Whether no member failed.
   var isWhole: Bool { !members.contains { if case .failed = $0.outcome { true } else { false } } }
 
   var json: [UInt8] {
@@ -91,7 +91,8 @@ struct KeyReport {
     return writer.bytes
   }
 
-  /// How many members hold each key, and how many encrypt with it: those in use first.
+  /// For each key, the number of members that have it and the number that use it as their primary key. The most used
+  /// primary keys come first.
   private var counts: [(KeyFingerprint, (holding: Int, using: Int))] {
     var counts: [KeyFingerprint: (holding: Int, using: Int)] = [:]
     for keys in members.compactMap(\.keys) {

@@ -1,6 +1,6 @@
 extension Keyring {
-  /// The ring after a change, this one where there is nothing to change: a change that failed halfway through the
-  /// cluster is simply made again.
+  /// Returns the keyring with `change` applied. Changes are idempotent, so one that reached only part of the cluster
+  /// can be retried.
   func applying(_ change: KeyChange) throws(KeyRefusal) -> Keyring {
     switch change {
     case .install(let key):
@@ -11,7 +11,7 @@ extension Keyring {
       guard let key = keys.first(where: { $0.fingerprint == fingerprint }) else { throw .unknownKey }
       return led(by: key)
     case .remove(let fingerprint):
-      // Whoever still has it as its first could not be read by this member any more.
+      // Other members may still encrypt with this member's primary key, so removing it could cut them off.
       guard keys[0].fingerprint != fingerprint else { throw .primaryKey }
       return Keyring(keys: keys.filter { $0.fingerprint != fingerprint })!
     }
@@ -20,10 +20,10 @@ extension Keyring {
   var fingerprints: [KeyFingerprint] { keys.map(\.fingerprint) }
 }
 
-/// What can be done to the keys of a running cluster. Only an install tells a key; the others name one.
+/// An operation on the keyring of a running member. Only `install` carries a key; the others carry a fingerprint.
 package enum KeyChange: Equatable, Sendable {
   case install(GossipKey)
-  /// Encrypts with it from now on.
+  /// Makes the key the primary key, which encrypts outgoing messages.
   case use(KeyFingerprint)
   case remove(KeyFingerprint)
 
@@ -43,13 +43,13 @@ package enum KeyChange: Equatable, Sendable {
   }
 }
 
-/// Why one member does not make a change: the cause and the way out.
+/// The reason why a member rejects a keyring change. `text` gives the cause and the remedy.
 enum KeyRefusal: Error, Equatable {
   case noKeys
   case tooManyKeys
   case unknownKey
   case primaryKey
-  /// Its keys are not, or soon will not be, those by which the order was judged.
+  /// The keyring no longer matches the one that the change was validated against, or another change is in progress.
   case overtaken
   case staleChallenge
   case notWritten(String)

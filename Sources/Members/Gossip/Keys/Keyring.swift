@@ -2,24 +2,26 @@ package import Flags
 import Loop
 package import Swim
 
-/// The gossip keys of a member: the first one encrypts, all are tried in order on what comes in.
+/// A member's gossip keyring. The first key is the primary key and encrypts outgoing messages; all keys are tried in
+/// order to decrypt incoming ones.
 ///
-/// Seals into `EncryptionFrame`s. Version 0 pads the message, version 1 takes it as it is: both are read, 1 is written.
+/// Messages are encrypted into `EncryptionFrame`s. Encryption version 0 pads the message and version 1 does not. Both
+/// are accepted; version 1 is sent.
 package struct Keyring: Sendable {
   private static let fileLimit = GossipLimits.keyFileBytes
   private static let paddingBlock = 16
 
   package let keys: [GossipKey]
 
-  /// nil without a key.
+  /// Returns nil if `keys` is empty.
   package init?(keys: [GossipKey]) {
     guard !keys.isEmpty else { return nil }
     self.keys = keys
   }
 
-  /// Reads a key file: base64, one key a line, blank lines and lines that begin with `#` skipped.
+  /// Reads a key file, which has one base64 key per line. Blank lines and lines that begin with `#` are skipped.
   ///
-  /// - Parameter origin: what named the file, for the message of an error; that never holds a key.
+  /// - Parameter origin: the flag or argument that named the file, for error messages. They never contain a key.
   package static func reading(
     file path: String, origin: String = "flag --gossip-key-file"
   ) throws(UsageError) -> Keyring {
@@ -30,7 +32,7 @@ package struct Keyring: Sendable {
     "# The first key encrypts, all decrypt. Written by `ignareo keys`.\n" + keys.map { $0.base64 + "\n" }.joined()
   }
 
-  /// Replaces a key file, or the target of a symbolic link to one. Blocks.
+  /// Atomically replaces the key file at `path`, following symbolic links. Blocks on file I/O.
   func write(to path: String) throws(FileError) -> AtomicFile.Outcome {
     try AtomicFile.write(Array(fileText.utf8), to: Directory.resolve(path))
   }
@@ -69,13 +71,14 @@ package struct Keyring: Sendable {
     return keyring
   }
 
-  /// Encrypts with the first key and a fresh nonce.
+  /// Encrypts `plain` with the primary key and a random nonce.
   package func seal(_ plain: [UInt8], associated: [UInt8] = []) -> [UInt8] {
     let nonce = GossipKey.random(EncryptionFrame.nonceBytes)
     return seal(plain, version: EncryptionFrame.unpadded, nonce: nonce, associated: associated)
   }
 
-  /// A nonce used twice with one key gives both messages away: only tests bring their own.
+  /// Encrypts `plain` with the given nonce. Only tests choose their own: reusing a nonce with the same key exposes both
+  /// messages.
   func seal(_ plain: [UInt8], version: UInt8, nonce: [UInt8], associated: [UInt8]) -> [UInt8] {
     var padded = plain
     if version == EncryptionFrame.padded {
@@ -85,21 +88,22 @@ package struct Keyring: Sendable {
     return [version] + nonce + AESGCM.seal(padded, key: keys[0].bytes, nonce: nonce[...], associated: associated)
   }
 
-  /// A message as a stream carries it: its header, which is authenticated with it and with the label, and the frame.
+  /// Encrypts a stream message and returns the stream header followed by the frame. The header and the label are
+  /// authenticated as associated data.
   package func sealStream(_ plain: [UInt8], label: [UInt8] = []) -> [UInt8] {
     let header = EncryptionFrame.streamHeader(messageBytes: plain.count)
     return header + seal(plain, associated: header + label)
   }
 
-  /// The same keys with this one first, to encrypt with.
+  /// Returns this keyring with `key` as the primary key.
   func led(by key: GossipKey) -> Keyring { Keyring(keys: [key] + keys.filter { $0 != key })! }
 
-  /// The message within a frame, or why there is none.
+  /// Decrypts `frame`, trying each key in order.
   package func open(_ frame: [UInt8], associated: [UInt8] = []) throws(CipherError) -> [UInt8] {
     try openTellingKey(frame, associated: associated).plain
   }
 
-  /// The same, and the key that fitted: what its sender encrypts with.
+  /// Decrypts `frame` and also returns the key that decrypted it, which is the one that the sender encrypted with.
   func openTellingKey(
     _ frame: [UInt8], associated: [UInt8]
   ) throws(CipherError) -> (plain: [UInt8], key: GossipKey) {
@@ -117,10 +121,10 @@ package struct Keyring: Sendable {
   }
 }
 
-/// Why a message stays sealed.
+/// The reason why a message cannot be decrypted.
 package enum CipherError: Error, Equatable {
-  /// Too short, of a later version, or wrongly padded.
+  /// The frame is too short, has an unknown encryption version, or has invalid padding.
   case badFrame(WireError.Code)
-  /// Another key, or not encrypted at all: ciphertext cannot be told from plain bytes.
+  /// No key in the keyring decrypts the frame. It may also be unencrypted: the two cases are indistinguishable.
   case noKeyFits
 }

@@ -2,8 +2,8 @@ import HTTP
 import Loop
 package import Net
 
-/// Answers `/keys`, the same for both roles: `GET` tells which keys each member holds, by their fingerprints, and
-/// `POST` changes them for whoever holds one already.
+/// The HTTP handler for `/keys`, on both nodes and coordinators. `GET` lists the fingerprints of each member's gossip
+/// keys. `POST` changes the keys cluster-wide, and requires the client to have one of the current keys.
 ///
 /// Guarded by: the loop's thread, on which the server calls it.
 package final class KeysView: @unchecked Sendable {
@@ -15,7 +15,7 @@ package final class KeysView: @unchecked Sendable {
 
   package func respond(to exchange: HTTPExchange) {
     guard desk.keyring != nil else { return exchange.respond(.inTheClear) }
-    // Each look asks every member: whoever looks again and again is not to be a load on all of them.
+    // Each request fans out to every member, so limit concurrency to keep one client from loading the whole cluster.
     guard underWay < GossipLimits.keyReports else { return exchange.respond(.busy) }
     guard exchange.request.methodIs("POST") else {
       underWay += 1

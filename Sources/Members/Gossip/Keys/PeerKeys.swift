@@ -1,10 +1,10 @@
 import Clockwork
 import Swim
 
-/// Which of this member's keys others understand, where that is not the one that it encrypts with: who was away while
-/// the cluster's key changed holds an older one first, or alone.
+/// A cache of the gossip key that each peer accepts, for peers that do not accept this member's primary key. A peer
+/// that was down during a key rotation still has an older key as its primary or only key.
 ///
-/// Known for a minute: then the first key is tried again, since theirs may have been mended.
+/// Entries expire after a minute. The primary key is then tried again, since the peer's keyring may have been fixed.
 struct PeerKeys {
   private struct Entry {
     let key: GossipKey
@@ -13,14 +13,14 @@ struct PeerKeys {
 
   private var entries: [Swim.Address: Entry] = [:]
 
-  /// The keys to encrypt a stream to that address with, in turn; none in the clear.
+  /// Returns the keys to try, in order, for a stream to `address`. Empty if gossip is unencrypted.
   func order(for address: Swim.Address, _ keyring: Keyring?, at now: Instant) -> [GossipKey] {
     guard let keyring else { return [] }
     guard let key = key(of: address, keyring, at: now) else { return keyring.keys }
     return keyring.led(by: key).keys
   }
 
-  /// What a member understood last, if it is another key of ours than the first.
+  /// Returns the secondary key that the peer last accepted, or nil if there is no valid entry for it.
   func key(of address: Swim.Address, _ keyring: Keyring?, at now: Instant) -> GossipKey? {
     guard let entry = entries[address], now - entry.noted < GossipLimits.peerKeyLife, let keyring,
       keyring.keys.dropFirst().contains(entry.key)
@@ -28,7 +28,9 @@ struct PeerKeys {
     return entry.key
   }
 
-  /// - Parameter first: what this member encrypts with.
+  /// Records that the peer at `address` accepted `key`.
+  ///
+  /// - Parameter first: this member's primary key.
   mutating func note(_ key: GossipKey, of address: Swim.Address, first: GossipKey, at now: Instant) {
     guard key != first else {
       entries[address] = nil
@@ -38,7 +40,7 @@ struct PeerKeys {
       entries = entries.filter { now - $0.value.noted < GossipLimits.peerKeyLife }
       if entries.count >= GossipLimits.peerKeys { return }
     }
-    // Used in between, it is not made younger: the first key has to be tried again some time.
+    // Using an entry does not extend its lifetime, so that the primary key is eventually tried again.
     if let known = entries[address], known.key == key, now - known.noted < GossipLimits.peerKeyLife { return }
     entries[address] = Entry(key: key, noted: now)
   }

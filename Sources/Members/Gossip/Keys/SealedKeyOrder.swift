@@ -2,25 +2,25 @@ import Digests
 import HTTP
 import JSON
 
-/// An order about the cluster's keys as it comes over HTTP: encrypted with one of these keys, which proves that its
-/// sender may give it and hides a new key on its way. The challenge within makes it good for one use.
+/// A cluster-wide key request, as sent to `POST /keys`. It is encrypted with a current gossip key, which authorizes the
+/// sender and protects a new key in transit. Its challenge prevents replay.
 package struct SealedKeyOrder {
-  /// Keeps gossip from being taken for an order, and an order for gossip.
+  /// Associated data for domain separation: a gossip message cannot pass as a key request, or vice versa.
   private static let domain = Array("ignareo POST /keys".utf8)
 
   package let change: KeyChange
   package let isForced: Bool
   let challenge: [UInt8]
 
-  /// - Parameter challenge: as `GET /keys` of the same member gave it, in base64.
+  /// - Parameter challenge: the base64 challenge from `GET /keys` on the member that will receive this request.
   package init?(_ change: KeyChange, isForced: Bool, challenge: String) {
     guard let challenge = Base64.decode(challenge) else { return nil }
     (self.change, self.isForced, self.challenge) = (change, isForced, challenge)
   }
 
-  /// The body of `POST /keys`.
+  /// Returns the encrypted body for `POST /keys`.
   ///
-  /// - Parameter key: one that the member holds.
+  /// - Parameter key: a key in the receiving member's keyring.
   package func sealed(with key: GossipKey) -> [UInt8] {
     var order = JSONWriter()
     order.object {

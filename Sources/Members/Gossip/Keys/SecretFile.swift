@@ -1,8 +1,8 @@
 package import Loop
 
-/// A file that a member reads a key or a secret from.
+/// A permission check for files that contain keys or other secrets.
 package enum SecretFile {
-  /// Warns of one that those may read or change who are neither its owner nor of its group.
+  /// Logs a warning if the file is world-readable or world-writable.
   package static func check(_ path: String, log: Log) {
     guard let status = try? FileStatus(at: path), status.permissions & 0o006 != 0 else { return }
     log.warning(

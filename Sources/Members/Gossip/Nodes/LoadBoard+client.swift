@@ -6,7 +6,7 @@ package import Net
 extension LoadBoard {
   private static let bodyLimit = 1 << 20
 
-  /// Asks over HTTP: `GET /status`, on kept-alive connections.
+  /// Creates a poller that sends `GET /status` with `client`, over keep-alive connections.
   package convenience init(membership: Membership, client: HTTPClient, calls: MemberCalls, mode: Mode) {
     self.init(membership: membership, mode: mode) { name, authority, timeout, then in
       var request = calls.request("/status", of: name, at: authority)

@@ -4,46 +4,48 @@ import Loop
 package import Messages
 import Swim
 
-/// What the cluster's nodes say of their load, asked for over HTTP (`GET /status`).
+/// Polls the cluster's nodes for their load over HTTP (`GET /status`) and caches the results.
 ///
-/// Guarded by: the loop's thread; each entry asserts it.
+/// Guarded by: the loop's thread; each entry point asserts this.
 package final class LoadBoard: @unchecked Sendable {
   package enum Mode: Sendable {
-    /// Every living node each second, and at once when it appears: a coordinator's. In a large fleet, the idle nodes
-    /// take turns.
+    /// Polls every live node once a second, and immediately when it joins. In a large fleet, idle nodes are polled in
+    /// rotation. Coordinators use this mode.
     case follow
-    /// Only when somebody wants to see it: a node's.
+    /// Polls only when `refresh` is called for a client's request. Nodes use this mode.
     case onDemand
   }
 
-  /// What came of asking one node.
+  /// The result of polling one node.
   package enum Answer: Sendable {
     case load(MemberLoad)
-    /// It did not answer in time, or not as a node does; the reason is for people.
+    /// The poll failed, timed out or got an invalid response. `reason` is human-readable.
     case none(reason: String)
   }
 
-  /// Asks a member by its name for the status at an address, within a time. It calls back on the loop, after it has
-  /// returned. A task for each poll would cost a quarter of an idle coordinator's CPU time.
+  /// A function that fetches a node's status, given its name, its address and a timeout. It must return before it calls
+  /// the callback, on the loop. It is not async because a task per poll would cost a quarter of an idle coordinator's
+  /// CPU time.
   package typealias Ask = (String, Authority, Duration, _ then: @escaping (Answer) -> Void) -> Void
 
-  /// A class, so that a poll updates it without further lookups and copies.
+  /// The polling state of one node. It is a class so that a poll can update it without further lookups or copies.
   private final class Entry {
     let http: Authority
-    /// Identifies the process that `history` is about.
+    /// The start time of the node's process, which identifies the process that `history` describes.
     var started: Int64?
     var history: PollHistory
     var load: MemberLoad?
     var clock = ClockFilter()
-    /// The number of the poll that is queued or in progress.
+    /// The sequence number of the poll that is queued or in flight; nil if there is none.
     var poll: Int?
     var lastPoll = 0
     var accusedAt: Instant?
 
     init(http: Authority, history: PollHistory) { (self.http, self.history) = (http, history) }
 
-    /// Whether its next poll is unlikely to bring news. A node that gossip has accused is likely to be accused again,
-    /// and only a recent response defends it.
+    /// Returns whether the node is idle and healthy, so that it can be polled less often. A node that gossip recently
+    /// marked suspect or dead does not count: that is likely to recur, and only a recent response shows that the node
+    /// is running.
     func isIdle(at now: Instant) -> Bool {
       guard let load, poll == nil, history.failures == 0 else { return false }
       return load.running + load.queued == 0 && !load.isSlow && !load.isDraining
@@ -52,11 +54,13 @@ package final class LoadBoard: @unchecked Sendable {
   }
 
   private static let period: Duration = .seconds(1)
-  /// A follower waits longer for a node under load than someone who looks at a page.
+  /// The poll timeout in `follow` mode. It allows for a node under load; an on-demand poll has a client waiting and
+  /// times out sooner.
   private static let followTimeout: Duration = .seconds(5)
   private static let demandTimeout: Duration = .milliseconds(500)
   private static let concurrency = 256
-  /// A poll costs about 100 µs of CPU time, so an idle fleet of any size costs a few percent of a core.
+  /// The maximum number of idle nodes polled per round. A poll costs about 100 µs of CPU time, so an idle fleet of any
+  /// size costs a few percent of a core.
   static let idlePollsPerRound = 256
   private static let accusationMemory: Duration = .seconds(120)
   package static let notableSilences = PollHistory.notableFailures
@@ -67,24 +71,24 @@ package final class LoadBoard: @unchecked Sendable {
   private let loop: EventLoop
   private var entries: [String: Entry] = [:]
   private var timer: LoopTimer?
-  /// When everybody who answers in time had answered.
+  /// The time when the last round of polls completed or the wait for it timed out.
   private var freshSince: Instant?
   private var waiting: [() -> Void] = []
   private var queue = FIFO<(name: String, poll: Int)>()
   private var lastPoll = 0
-  /// The number of nodes that the last round asked.
+  /// The number of nodes in the last round, including idle ones that it skipped.
   private var roundSize = 0
   private var asking = 0
   private var isClosed = false
-  /// When any node last responded.
+  /// The time of the most recent response from any node.
   package private(set) var lastResponse: Instant?
-  /// A node answered; its own words, not yet old.
+  /// Called with the load that a node has just reported.
   package var onLoad: ((ClusterMember, MemberLoad) -> Void)?
-  /// A node did not respond, so many times in a row.
+  /// Called when a poll fails, with the number of consecutive failures.
   package var onSilence: ((ClusterMember, _ times: Int, _ reason: String) -> Void)?
-  /// Whether to keep polling a node that gossip has declared dead.
+  /// Returns whether to keep polling a node that gossip has declared dead.
   package var doubtsDeath: (_ name: String) -> Bool = { _ in false }
-  /// Whether this process has sent the node tasks that its last load may not show.
+  /// Returns whether this process has sent the node tasks that its last reported load may not include.
   package var hasTasks: (_ name: String) -> Bool = { _ in false }
 
   package init(membership: Membership, mode: Mode, ask: @escaping Ask) {
@@ -101,7 +105,7 @@ package final class LoadBoard: @unchecked Sendable {
     finishWaiting()
   }
 
-  /// The last known loads, by name.
+  /// The last reported load of each node, by name.
   package var loads: [String: MemberLoad] {
     loop.assertCurrent()
     var loads: [String: MemberLoad] = Dictionary(minimumCapacity: entries.count)
@@ -115,7 +119,7 @@ package final class LoadBoard: @unchecked Sendable {
       in: member.state, pushPullInterval: membership.pushPullInterval, at: loop.now)
   }
 
-  /// The nodes that run but do not respond, by name.
+  /// The nodes that are running but do not respond to polls, sorted by name.
   package var unreachableNodes: [(name: String, cause: String)] {
     loop.assertCurrent()
     return entries.filter { $0.value.history.failures > 0 }.keys.sorted().compactMap { name in
@@ -124,23 +128,28 @@ package final class LoadBoard: @unchecked Sendable {
     }
   }
 
-  /// Only a coordinator measures it.
+  /// Returns the offset of the node's clock from this process's. It is measured only in `follow` mode.
   package func clockOffset(of name: String) -> ClockOffset? {
     loop.assertCurrent()
     return entries[name]?.clock.best
   }
 
-  /// How long ago they answered, by name; without those that never did.
+  /// Returns the time since each named node last responded. Nodes that have never responded are omitted.
   func answers(of names: [String]) -> [String: Duration] {
     loop.assertCurrent()
     let times = names.compactMap { name in entries[name]?.history.respondedAt.map { (name, loop.now - $0) } }
     return Dictionary(uniqueKeysWithValues: times)
   }
 
-  /// Calls `done` once the loads are fresh, or half a second has passed. A table that shows what was running a second
-  /// ago tells a user who has just seen the batch end that it has not; one that asks a large cluster anew for every
-  /// viewer would be its own load, so that freshness is a tenth of a second or a millisecond a node, whichever is more.
-  /// A follower of more nodes than it polls at once does not wait: it polls busy nodes each second anyway.
+  /// Polls the nodes unless the cached loads are fresh, and calls `done` when the polls complete or after half a
+  /// second.
+  ///
+  /// Loads that are a second old would show a batch as running after the user has seen it end, but polling a large
+  /// cluster for every request would be a significant load in itself. Loads therefore stay fresh for 100 ms or 1 ms per
+  /// node, whichever is longer.
+  ///
+  /// In `follow` mode with more than `concurrency` nodes, `done` is called immediately: busy nodes are polled every
+  /// second anyway.
   package func refresh(then done: @escaping () -> Void) {
     loop.assertCurrent()
     guard !isClosed, mode == .onDemand || roundSize <= Self.concurrency else { return done() }
@@ -153,7 +162,7 @@ package final class LoadBoard: @unchecked Sendable {
     waiting.append(done)
   }
 
-  // MARK: Asking
+  // MARK: Polling
 
   private func tick() {
     guard !isClosed else { return }
@@ -165,7 +174,7 @@ package final class LoadBoard: @unchecked Sendable {
     switch change {
     case .joined, .updated, .refuted:
       entries[member.name]?.history.recordGossip()
-      // A poll from before the node's death may hang until its timeout.
+      // Ignore a poll that started before the node died, since it may hang until its timeout.
       if change == .joined { entries[member.name]?.poll = nil }
       guard mode == .follow, !isClosed else { return }
       enqueue(member, hasJustJoined: true)
@@ -230,7 +239,7 @@ package final class LoadBoard: @unchecked Sendable {
       let start = MonotonicClock.now
       ask(name, entry.http, mode == .follow ? Self.followTimeout : Self.demandTimeout) { [self] answer in
         asking -= 1
-        // The node may have left or returned meanwhile.
+        // Discard the result if the node has left or rejoined since the poll started.
         if entries[name] === entry, entry.poll == poll {
           record(answer, from: name, in: entry, roundTrip: MonotonicClock.now - start)
         }

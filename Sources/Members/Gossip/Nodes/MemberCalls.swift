@@ -2,12 +2,12 @@ package import HTTP
 import Loop
 package import Net
 
-/// How this process asks other members over HTTP: in the clear, or with certificates on both sides. Whoever answers
-/// must prove to be the member that was meant, for gossip alone says where it is.
+/// Builds HTTP requests to other members, in plaintext or with mTLS. With mTLS, the server's certificate must name the
+/// intended member, because its address comes only from gossip.
 ///
 /// Guarded by: the loop's thread.
 package final class MemberCalls: @unchecked Sendable {
-  /// PEM texts: whom to believe, and this member's own certificate and key.
+  /// The mTLS credentials, as PEM text: the trusted CAs, and this member's certificate with its private key.
   package struct Proof: Sendable {
     let authorities: String
     let certificate: String
@@ -17,20 +17,22 @@ package final class MemberCalls: @unchecked Sendable {
     }
   }
 
-  /// Changes when its files are read again; nil: members speak in the clear.
+  /// The current credentials, replaced when their files are reloaded; nil if members use plaintext HTTP.
   package var proof: Proof?
 
   package init(proof: Proof? = nil) { self.proof = proof }
 
+  /// Returns a request to another member's API.
+  ///
   /// - Parameters:
-  ///   - path: with its query.
-  ///   - member: its name.
-  ///   - http: where its API is dialled.
+  ///   - path: the path, including any query string.
+  ///   - member: the member's name.
+  ///   - http: the address of the member's HTTP API.
   package func request(
     _ path: String, of member: String, at http: Authority, method: String = "GET"
   ) -> HTTPClientRequest {
     var request = HTTPClientRequest("\(proof == nil ? "http" : "https")://\(http)\(path)", method: method)
-    // Where a member points would be reached past every rule.
+    // Cluster requests bypass the target rules, so following a redirect could reach any address (SSRF).
     (request.isOfCluster, request.followsRedirects) = (true, false)
     guard let proof else { return request }
     (request.authorities, request.clientCertificate) = (proof.authorities, proof.certificate)

@@ -1,4 +1,4 @@
-/// `n2` before `n10`.
+/// Natural sort order, which compares runs of digits numerically: `n2` sorts before `n10`.
 enum NaturalOrder {
   static func isBefore(_ left: String, _ right: String) -> Bool {
     var (a, b) = (Substring(left).utf8, Substring(right).utf8)
@@ -12,13 +12,13 @@ enum NaturalOrder {
         (a, b) = (a.dropFirst(), b.dropFirst())
       }
     }
-    // `n01` and `n1` are two.
+    // Break ties lexicographically, so that distinct names such as `n01` and `n1` are still ordered.
     return a.isEmpty && b.isEmpty ? left < right : a.isEmpty
   }
 
   private static func isDigit(_ byte: UInt8) -> Bool { 0x30...0x39 ~= byte }
 
-  /// Takes its digits off, without the zeros in front.
+  /// Removes the leading digits from `text` and returns them without leading zeros.
   private static func number(_ text: inout Substring.UTF8View) -> Substring.UTF8View {
     let digits = text.prefix(while: isDigit)
     text = text.dropFirst(digits.count)

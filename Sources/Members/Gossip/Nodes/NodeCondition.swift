@@ -1,7 +1,8 @@
 import Messages
 import Swim
 
-/// How a node is, in one word: what of it matters most to who looks at a thousand of them.
+/// A one-word summary of a node's health, for overviews of large clusters. It combines the gossip state with the node's
+/// slow and draining flags.
 package enum NodeCondition: Int, Sendable {
   case alive, slow, draining, suspect, dead, left
 }

@@ -1,32 +1,33 @@
 import Messages
 
-/// The `problem` of a member in `/nodes`.
+/// The `problem` field of a member in `/nodes`, with its severity.
 package struct NodeProblem: Equatable, Sendable {
   package enum Severity: String, Sendable {
-    /// The member is in the cluster, and gets no tasks or fails them.
+    /// The member is in the cluster, but receives no tasks or fails them.
     case error
-    /// It works, or may have been stopped or expelled on purpose.
+    /// The member still works, or may have been stopped or removed deliberately.
     case warning
   }
 
-  /// With the fix.
+  /// A description of the problem and its remedy.
   package let text: String
   package let severity: Severity
 }
 
-/// The evidence against a node, from this process's polls and from the failures of the node's tasks.
+/// The problems that this process has detected with one node, from its polls and from the node's task failures.
 package struct NodeFault: Sendable {
-  /// The cause of its ejection.
+  /// The reason why the node was ejected from scheduling; nil if it was not.
   package var ejection: String?
-  /// Any other cause of failed tasks, with the fix.
+  /// Any other cause of task failures on the node, with the remedy.
   package var impairment: String?
-  /// Why it cannot load a program that other nodes may run, with the fix.
+  /// The reason why the node cannot load a program that other nodes may run, with the remedy.
   package var decline: String?
-  /// Why gossip fails although the node responds, with the fix.
+  /// The reason why gossip with the node fails although it responds over HTTP, with the remedy.
   package var gossip: String?
-  /// The tasks of batches that were lost with it, and whether no further one is in doubt. Nil on a node.
+  /// The number of batch tasks that were lost with the node, and whether that number is final. Only coordinators set
+  /// it.
   package var losses: (tasks: Int, isSettled: Bool)?
-  /// Why it does not respond over HTTP, with the fix.
+  /// The reason why the node does not respond over HTTP, with the remedy.
   var silence: String?
   var clock: ClockOffset?
 
@@ -34,7 +35,9 @@ package struct NodeFault: Sendable {
 
   var isEjected: Bool { ejection != nil }
 
-  /// - Parameter observer: this process. Only a coordinator must reach the nodes.
+  /// Combines the detected problems into one description. Returns nil if there are none.
+  ///
+  /// - Parameter observer: the local member. An unreachable node is an error only if the observer is a coordinator.
   func problem(of member: ClusterMember, using resources: MemberResources? = nil, seenBy observer: ClusterMember?)
     -> NodeProblem?
   {
@@ -67,7 +70,8 @@ package struct NodeFault: Sendable {
     }
   }
 
-  /// The texts have no measured figures, so that `ignareo nodes` can group the members with the same shortage.
+  /// Returns warnings about low memory or disk space. They contain no measured values, so that `ignareo nodes` can
+  /// group members with the same warning.
   private static func shortages(of resources: MemberResources) -> [String] {
     let memory =
       "it uses over 90% of its machine's or container's memory, so the kernel may kill it or a worker. Give it more "

@@ -1,14 +1,15 @@
 package import HTTP
 import Swim
 
-/// Which members a request for `/nodes` wants: `?state=alive&role=node&tag=zone=a&find=rack-7`.
+/// The member filter in the query of a `/nodes` request: `?state=alive&role=node&tag=zone=a&find=rack-7`.
 ///
-/// Several states or roles mean any of them (repeated, or as a comma list), several tags all of them.
+/// A member must match any of the states, any of the roles, and all of the tags. States and roles may be repeated or
+/// comma-separated.
 package struct NodesFilter: Equatable, Sendable {
   package var states: Set<String>
   package var roles: Set<String>
   package var tags: [String]
-  /// What stands in their names, in small letters; empty for any.
+  /// The lowercase substring that a member's name must contain; empty matches every name.
   private var part = ""
 
   package static let everything = NodesFilter(states: [], roles: [], tags: [])
@@ -17,8 +18,8 @@ package struct NodesFilter: Equatable, Sendable {
     (self.states, self.roles, self.tags) = (states, roles, tags)
   }
 
-  /// - Throws: for a filter, a state or a role that does not exist, and for a tag without `=`: an empty list would hide
-  ///   a slip, and a full one as well.
+  /// - Throws: if a parameter, state or role is unknown, or a tag has no `=`. Returning an empty or unfiltered list
+  ///   instead would hide the typo.
   package init(_ query: Query) throws(NodesFilterError) {
     let known = ["state", "role", "tag", "find"] + NodesPaging.parameters
     if let odd = query.items.first(where: { !known.contains($0.name) }) {
@@ -53,6 +54,7 @@ package struct NodesFilter: Equatable, Sendable {
   }
 }
 
+/// An invalid filter or paging parameter in a `/nodes` request.
 package struct NodesFilterError: Error, Equatable {
   package let text: String
 }

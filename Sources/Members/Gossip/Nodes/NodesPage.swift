@@ -5,7 +5,7 @@ import Messages
 import Net
 import Swim
 
-/// The nodes as a page for people: one file, no script, its own style, fresh every two seconds.
+/// Renders `/nodes` as a self-contained HTML page with inline CSS and no JavaScript, which reloads every two seconds.
 struct NodesPage {
   let report: NodesReport
 

@@ -2,18 +2,18 @@ package import HTTP
 import JSON
 import Messages
 
-/// Which part of the members a request for `/nodes` wants, and in what order: `?order=trouble&limit=100&after=…`.
-/// Without `limit` all of them come.
+/// The sort order and pagination of a `/nodes` request: `?order=trouble&limit=100&after=…`. Without `limit`, all
+/// members are returned.
 package struct NodesPaging: Equatable, Sendable {
   package enum Order: String, CaseIterable, Sendable {
     case name
-    /// Nodes that are ill first; coordinators and foreign peers behind the nodes that are as well as they.
+    /// Unhealthy members first. Within each condition, nodes precede coordinators and other memberlist peers.
     case trouble
-    /// The highest use first, and members that do not report it last.
+    /// Highest usage first; members that do not report usage come last.
     case cpu, memory
   }
 
-  /// Where the page before ended. Members come and go: a place in the list would be another one's by then.
+  /// The sort key of the last member on the previous page. An offset would shift as members join and leave.
   struct Cursor: Equatable, Sendable, Comparable {
     let rank: Int
     let name: String
@@ -57,7 +57,7 @@ package struct NodesPaging: Equatable, Sendable {
     }
   }
 
-  /// - Parameter members: in the order of their names.
+  /// Returns the requested page of `members`, which must be sorted by name.
   func page(of members: [ClusterMember], in report: NodesReport) -> Page {
     guard self != .everything else { return Page(members: members[...], count: nil, next: nil) }
     let places = members.map { (cursor: Cursor(rank: rank(of: $0, in: report), name: $0.name), member: $0) }
@@ -69,7 +69,7 @@ package struct NodesPaging: Equatable, Sendable {
   }
 
   private func rank(of member: ClusterMember, in report: NodesReport) -> Int {
-    // A rank cannot be negative, because a hyphen ends it in a cursor.
+    // A rank must not be negative, because a hyphen separates it from the name in a cursor.
     func descending(_ amount: Int?) -> Int { amount.map { 1 << 53 - $0 } ?? .max }
     return switch order {
     case .name: 0
@@ -94,7 +94,8 @@ package struct NodesPaging: Equatable, Sendable {
 
   struct Page {
     let members: ArraySlice<ClusterMember>
-    /// Of all that the filter lets through; nil where all of them are here.
+    /// The number of members that match the filter, across all pages; nil if the request uses the default order and no
+    /// pagination.
     let count: Int?
     let next: String?
 

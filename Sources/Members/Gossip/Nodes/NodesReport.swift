@@ -4,18 +4,18 @@ import JSON
 package import Messages
 import Swim
 
-/// The cluster at one moment, as `/nodes` shows it.
+/// A snapshot of the cluster's members with their loads and problems, as served by `/nodes`.
 package struct NodesReport: Sendable {
   package let members: [ClusterMember]
-  /// By name; who was not asked or has not answered yet is missing.
+  /// The last reported load of each node, by name. Nodes that have not responded to a poll yet are missing.
   package let loads: [String: MemberLoad]
-  /// By the name of a suspect: how long ago it answered this process over HTTP all the same.
+  /// The time since each suspect member last responded to this process over HTTP, by name.
   private let answers: [String: Duration]
-  /// By name.
+  /// The problems detected with each node, by name.
   private let faults: [String: NodeFault]
-  /// This process.
+  /// The local member.
   private let observer: ClusterMember?
-  /// A coordinator's own resources. It reports no load, which carries those of a node.
+  /// The local resource usage, on a coordinator. A node's usage is part of its load, which coordinators do not report.
   private let ownResources: MemberResources?
 
   package init(
@@ -35,7 +35,7 @@ package struct NodesReport: Sendable {
     load(of: member)?.resources ?? (member.isSelf ? ownResources : nil)
   }
 
-  /// How many nodes are in which state, and what the living ones can do and do now.
+  /// The number of nodes in each state, and the total capacity and running tasks of the live ones.
   package struct Totals: Equatable, Sendable {
     package var alive = 0
     package var suspect = 0
@@ -46,7 +46,7 @@ package struct NodesReport: Sendable {
     package init() {}
   }
 
-  /// Over the members with role node; a suspect one still runs what it has.
+  /// The totals over all members with the node role. Suspect nodes count as live, since they may still run tasks.
   package var totals: Totals {
     var totals = Totals()
     for member in members where member.meta.role == .node {
@@ -74,17 +74,17 @@ package struct NodesReport: Sendable {
 
   func isOutdated(_ member: ClusterMember) -> Bool { MessageVersion.isOutdated(load(of: member)?.version ?? .max) }
 
-  /// Nobody's load outlives it.
+  /// Returns the member's last reported load, or nil if the member is dead or has left.
   package func load(of member: ClusterMember) -> MemberLoad? {
     member.state == .alive || member.state == .suspect ? loads[member.name] : nil
   }
 
-  /// By its own word: the last load if there is one, else what it gossips.
+  /// Returns whether the member reports itself as slow: in its last load if there is one, else in its gossip metadata.
   func isSlow(_ member: ClusterMember) -> Bool {
     member.isListening && (load(of: member)?.isSlow ?? member.meta.isSlow)
   }
 
-  /// `GET /nodes`: the filter chooses among the members, `cluster` counts them all.
+  /// Returns the body of `GET /nodes`. The filter applies to the member list, but not to the totals in `cluster`.
   package func json(_ filter: NodesFilter = .everything, _ paging: NodesPaging = .everything) -> [UInt8] {
     let totals = totals
     let page = paging.page(of: members.filter { filter.matches($0) }, in: self)
@@ -107,7 +107,7 @@ package struct NodesReport: Sendable {
     return writer.bytes
   }
 
-  /// `GET /nodes/{name}`; nil when there is no such member.
+  /// Returns the body of `GET /nodes/{name}`, or nil if there is no such member.
   package func json(of name: String) -> [UInt8]? {
     guard let member = members.first(where: { $0.name == name }) else { return nil }
     var writer = JSONWriter()
@@ -178,6 +178,6 @@ package struct NodesReport: Sendable {
 
   private static func seconds(_ duration: Duration) -> Double { max(0, (duration.inSeconds * 10).rounded() / 10) }
 
-  /// Microseconds are the finest that a probe can tell.
+  /// Rounds to whole microseconds, the resolution of a probe's round-trip time.
   static func rounded(_ milliseconds: Double) -> Double { (milliseconds * 1000).rounded() / 1000 }
 }

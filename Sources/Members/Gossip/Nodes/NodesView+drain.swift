@@ -7,9 +7,9 @@ extension NodesView {
   private static let drainTimeout: Duration = .seconds(10)
   private static let drainBodyBytes = 64 << 10
 
-  /// `POST /nodes/{name}/drain`: what the member's own `POST /drain` does.
+  /// Handles `POST /nodes/{name}/drain` by forwarding it to the member's own `POST /drain`.
   ///
-  /// - Parameter drainSelf: does so for this process; nil for a role that has no such call.
+  /// - Parameter drainSelf: drains this process if it is the named member; nil if its role has no drain endpoint.
   package func drain(
     _ exchange: HTTPExchange, name: String, _ client: HTTPClient, _ calls: MemberCalls, drainSelf: (() -> Void)? = nil
   ) {
@@ -31,7 +31,7 @@ extension NodesView {
           "'\(name)' is not a node (\(member.meta.roleName)): stop it with SIGTERM on its host.",
           exchange.request.path))
     }
-    // Logged before the call: the node may drain even if its response is lost.
+    // Write the audit entry before sending the request: the node may drain even if its response is lost.
     membership.log.audit(.drain, name, by: exchange)
     exchange.loop.spawn {
       var request = calls.request("/drain", of: name, at: http, method: "POST")
@@ -63,7 +63,7 @@ extension NodesView {
 }
 
 extension Problem {
-  /// A member that runs and may get no work all the same, for the cluster knows another one by its name.
+  /// The error response of a member that is running but gets no work, because another member has its name.
   package static func nameTaken(_ detail: String) -> Problem {
     Problem(
       status: 503, code: "name_taken", title: "Another member has this one's name", detail: detail + ".", retryAfter: 10

@@ -4,7 +4,7 @@ import Messages
 package import Net
 import Swim
 
-/// Answers `GET /nodes` and `GET /nodes/{name}`, the same for both roles.
+/// The HTTP handler for `GET /nodes` and `GET /nodes/{name}`, on both nodes and coordinators.
 ///
 /// Guarded by: the loop's thread, on which the server calls it.
 package final class NodesView: @unchecked Sendable {
@@ -15,9 +15,9 @@ package final class NodesView: @unchecked Sendable {
   private let faults: ([ClusterMember]) -> [String: NodeFault]
 
   /// - Parameters:
-  ///   - ownStatus: the body of this process's own `GET /status`, if it is a node; it is not asked over HTTP.
-  ///   - ownResources: a coordinator's monitor; a node has its resources in its status.
-  ///   - faults: by name, what this process has found wrong with nodes, if it is a coordinator.
+  ///   - ownStatus: on a node, returns the body of its own `GET /status`, so that it need not poll itself.
+  ///   - ownResources: on a coordinator, its resource monitor. A node includes its resources in its status.
+  ///   - faults: on a coordinator, returns the problems that it has detected with the nodes, by name.
   package init(
     membership: Membership, board: LoadBoard, ownStatus: (() -> [UInt8])? = nil, ownResources: ResourceMonitor? = nil,
     faults: @escaping ([ClusterMember]) -> [String: NodeFault] = { _ in [:] }
@@ -26,7 +26,7 @@ package final class NodesView: @unchecked Sendable {
     self.ownResources = ownResources
   }
 
-  /// The cluster as this process sees it now.
+  /// A snapshot of the cluster as this process currently sees it.
   package var report: NodesReport {
     var loads = board.loads
     if let ownStatus { loads[membership.name] = MemberLoad(status: ownStatus()) }
@@ -42,7 +42,7 @@ package final class NodesView: @unchecked Sendable {
       ownResources: ownResources?.latest)
   }
 
-  /// `GET /nodes`: JSON, or a page where HTML is more welcome.
+  /// Handles `GET /nodes`. Responds with JSON, or with HTML if the `Accept` header prefers it.
   package func respond(to exchange: HTTPExchange) {
     let (filter, paging): (NodesFilter, NodesPaging)
     do throws(NodesFilterError) {
@@ -61,7 +61,7 @@ package final class NodesView: @unchecked Sendable {
     }
   }
 
-  /// `GET /nodes/{name}`.
+  /// Handles `GET /nodes/{name}`.
   package func respond(to exchange: HTTPExchange, name: String) {
     board.refresh { [self] in
       guard let json = report.json(of: name) else {

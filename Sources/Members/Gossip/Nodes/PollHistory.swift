@@ -1,29 +1,31 @@
 import Clockwork
 import Swim
 
-/// Why a node does not respond over HTTP.
+/// The diagnosis of a node that does not respond over HTTP.
 package struct NodeSilence: Equatable, Sendable {
-  /// With the fix.
+  /// The error of the last failed poll, with the remedy if one is known.
   package let reason: String
-  /// False if the node may simply have crashed.
+  /// Whether gossip shows that the node is running; false if it may have crashed.
   package let isRunning: Bool
 }
 
-/// The polls of one process of a node. A node behind NAT keeps dying and returning, so the history outlasts a death.
+/// The recent poll results for one node process, used to distinguish an unreachable node from a crashed one. The
+/// history survives the node's death, because a node behind NAT is repeatedly declared dead and rejoins.
 struct PollHistory: Sendable {
-  /// A busy node may miss a poll or two.
+  /// The number of consecutive failed polls after which a node is reported. A busy node may miss one or two.
   static let notableFailures = 3
-  /// A poll that hangs this long suffices for a node that is known to run: it would be dead before the third.
+  /// A single poll that hangs this long is enough to report a node that is known to be running, because gossip would
+  /// declare it dead before the third failure.
   private static let notableHang = Duration.seconds(4)
 
-  /// Consecutive ones.
+  /// The number of consecutive failed polls.
   private(set) var failures = 0
   private(set) var respondedAt: Instant?
   private var lastFailure: (reason: String, took: Duration, at: Instant)?
-  /// Whether gossip has shown that the process runs, and no poll has succeeded since.
+  /// Whether gossip has shown that the process is running, and no poll has succeeded since.
   private var gossipsOnly: Bool
 
-  /// - Parameter hasJustJoined: false for a member that was listed already, and so may have crashed meanwhile.
+  /// - Parameter hasJustJoined: false for a member that was already in the member list, and so may have crashed since.
   init(hasJustJoined: Bool) { gossipsOnly = hasJustJoined }
 
   mutating func recordResponse(at now: Instant) { (failures, respondedAt, gossipsOnly) = (0, now, false) }
@@ -32,10 +34,14 @@ struct PollHistory: Sendable {
     (failures, lastFailure) = (failures + 1, (reason, took, now))
   }
 
-  /// The node has announced that it is alive. Before its first failed poll, that says nothing about a later crash.
+  /// Records an alive message from the node. It counts only after a failed poll, since the node may have crashed after
+  /// an earlier message.
   mutating func recordGossip() { if failures > 0 { gossipsOnly = true } }
 
-  /// - Parameter pushPullInterval: a node that can only connect outward returns with one of its next push-pulls.
+  /// Returns the diagnosis if the node counts as unresponsive, or else nil.
+  ///
+  /// - Parameter pushPullInterval: the gossip push/pull interval. A node that can only make outbound connections
+  ///   rejoins with one of its next push/pulls, so it counts as running for three intervals after its last failed poll.
   func silence(in state: MemberState, pushPullInterval: Duration, at now: Instant) -> NodeSilence? {
     guard failures > 0, let lastFailure,
       failures >= Self.notableFailures || gossipsOnly && lastFailure.took >= Self.notableHang

@@ -2,15 +2,15 @@ import Loop
 package import Messages
 package import Net
 
-/// Samples this member's CPU, memory and disks every five seconds. Reading it never blocks.
+/// Samples this member's CPU, memory and disk usage every five seconds. Reading the latest sample never blocks.
 package struct ResourceMonitor: Sendable {
   private static let period = Duration.seconds(5)
 
   private let process: Sampler<ResourceMeter.Reading>
-  /// Each has a thread, so that a hanging mount holds up no other measurement.
+  /// One sampler per store, each on its own thread, so that a hung mount does not delay other measurements.
   private let stores: [Sampler<MemberResources.Store>]
 
-  /// - Parameter stores: the directory stores.
+  /// - Parameter stores: the directory stores whose free space is sampled.
   package init(stores: [(name: String, path: String)] = []) {
     process = Sampler("resources", every: Self.period, state: ResourceMeter()) { $0.measure() }
     self.stores = stores.map { name, path in

@@ -1,17 +1,17 @@
 import Swim
 
-/// What this member wraps around its messages and takes off those of others, outermost first: the cluster's label, the
-/// encryption, the compression.
+/// Encodes and decodes the outer layers of gossip messages. From the outside in, they are the cluster label, encryption
+/// and compression.
 ///
-/// A label is no secret: it keeps clusters apart that reach each other by mistake. With a key it is authenticated too,
-/// so that nobody can put another one on.
+/// The label is not a secret; it separates clusters that reach each other by mistake. With encryption it is
+/// authenticated as associated data, so it cannot be replaced.
 struct Envelope: Sendable {
-  /// nil: gossip in the clear.
+  /// The keyring; nil if gossip is unencrypted.
   var keyring: Keyring?
-  /// Empty: none, and then nothing that carries one is taken.
+  /// The cluster label. If it is empty, no label is sent and labeled messages are rejected.
   let label: [UInt8]
   let compresses: Bool
-  /// A datagram with more than that in it is compressed at any rate: only so it fits.
+  /// The maximum payload size of a packet. A larger payload is compressed to fit, even if `compresses` is false.
   let payloadBytes: Int
 
   init(keyring: Keyring? = nil, label: [UInt8] = [], compresses: Bool = false, payloadBytes: Int = .max) {
@@ -19,12 +19,12 @@ struct Envelope: Sendable {
     self.payloadBytes = payloadBytes
   }
 
-  /// What a datagram grows by at most.
+  /// Returns the maximum number of bytes that the label and encryption add to a packet.
   static func overheadBytes(isEncrypted: Bool, label: [UInt8]) -> Int {
     (isEncrypted ? EncryptionFrame.overheadBytes : 0) + LabelHeader.byteCount(of: label)
   }
 
-  /// Why what carries such a label is not for this cluster, in words for people; nil where it is.
+  /// Returns a human-readable error if `found` differs from this cluster's label, or nil if it matches.
   func mismatch(_ found: some Collection<UInt8>) -> String? {
     guard !found.elementsEqual(label) else { return nil }
     func name(_ label: some Collection<UInt8>) -> String {
@@ -33,7 +33,7 @@ struct Envelope: Sendable {
     return "it carries \(name(found)), and this cluster has \(name(label))"
   }
 
-  // MARK: Datagrams
+  // MARK: Packets
 
   func datagram(_ messages: [Message]) -> [UInt8] {
     let message = Packet.encode(messages, within: compresses ? 0 : payloadBytes)
@@ -41,7 +41,7 @@ struct Envelope: Sendable {
     return label.isEmpty ? sealed : LabelHeader.encode(label) + sealed
   }
 
-  /// The packet within, which may still be compressed.
+  /// Checks and strips the label, decrypts the packet and returns its payload, which may still be compressed.
   func open(datagram bytes: [UInt8]) throws(EnvelopeError) -> [UInt8] {
     let (found, rest): (ArraySlice<UInt8>, ArraySlice<UInt8>)
     do throws(WireError) { (found, rest) = try LabelHeader.split(bytes[...]) } catch { throw .malformed(error) }
@@ -53,23 +53,24 @@ struct Envelope: Sendable {
 
   // MARK: Streams
 
-  /// The first bytes of a stream that this member opens.
+  /// Encodes the request on an outgoing stream, preceded by the label header.
   ///
-  /// - Parameter key: one of the ring's to encrypt with; nil for the first.
+  /// - Parameter key: the key to encrypt with; nil for the primary key.
   func request(_ message: StreamMessage, key: GossipKey? = nil) -> [UInt8] {
     LabelHeader.encode(label) + reply(message, key: key)
   }
 
-  /// An answer carries no label's header, since the opener has said which one it is.
+  /// Encodes the response on an incoming stream. It has no label header, because the request established the label.
   ///
-  /// - Parameter key: what the opener encrypted with, which it surely holds; nil for the ring's first.
+  /// - Parameter key: the key that encrypted the request, which the peer is known to have; nil for the primary key.
   func reply(_ message: StreamMessage, key: GossipKey? = nil) -> [UInt8] {
     let message = compresses ? Compression.shorten(message.encoded) : message.encoded
     let keyring = key.flatMap { self.keyring?.led(by: $0) } ?? self.keyring
     return keyring?.sealStream(message, label: label) ?? message
   }
 
-  /// The message in an encrypted frame of a stream, the key that it was encrypted with, and what was left out of it.
+  /// Decrypts and decodes a stream frame. Returns the message, the key that decrypted it, and any invalid member
+  /// records that the decoder skipped.
   func open(
     frame: [UInt8], header: [UInt8]
   ) throws(EnvelopeError) -> (message: StreamMessage, key: GossipKey, skipped: SkippedMembers?) {
@@ -87,9 +88,9 @@ struct Envelope: Sendable {
   }
 }
 
-/// Why nothing is taken out of an envelope.
+/// The reason why an incoming packet or stream frame cannot be decoded.
 enum EnvelopeError: Error, Equatable {
-  /// Another cluster's; in words for people.
+  /// The label is not this cluster's. The value is a human-readable description.
   case label(String)
   case malformed(WireError)
   case sealed(CipherError)

@@ -2,18 +2,19 @@ import Clockwork
 import Loop
 import Swim
 
-/// Counts what came in and was no use, by reason, and logs it at most once a second, and of one source that goes on and
-/// on less and less often: neither a flood of garbage nor a stranger that stays for days must bury what else is logged.
+/// Counts dropped incoming packets and streams by reason, and logs them with a rate limit: at most one line per second
+/// overall, with exponential backoff per source. Neither a flood nor a sender that persists for days can drown out the
+/// rest of the log.
 package struct GarbageCounter {
-  /// By reason, such as `truncated` or `wrong_key`.
+  /// The total drops by reason, such as `truncated` or `wrong_key`.
   package private(set) var counts: [String: Int] = [:]
   private var lastLogged: Instant?
-  /// Since the last line, by reason.
+  /// The drops since the last log line, by reason.
   private var unlogged: [String: Int] = [:]
   private var sources: [Source: Patience] = [:]
   private let log: Log
 
-  /// One host's garbage of one kind: its ports are another one for each stream.
+  /// The key for log backoff: a host and a drop reason. It omits the port, which differs for each stream.
   private struct Source: Hashable {
     let host: [UInt8]
     let reason: String
@@ -28,9 +29,12 @@ package struct GarbageCounter {
 
   package var total: Int { counts.values.reduce(0, +) }
 
+  /// Counts one drop, and logs it unless it is rate-limited.
+  ///
   /// - Parameters:
-  ///   - detail: for people: what was wrong, and where. Made for the one that is logged, not for thousands a second.
-  ///   - wayOut: what to do if the sender is no stranger.
+  ///   - detail: a human-readable description. It is evaluated only if the drop is logged, since there may be thousands
+  ///     per second.
+  ///   - wayOut: the remedy, in case the sender is a legitimate member.
   mutating func note(
     _ reason: String, from source: SocketAddress, _ detail: @autoclosure () -> String, wayOut: String, at now: Instant
   ) {
@@ -50,8 +54,8 @@ package struct GarbageCounter {
     unlogged = [:]
   }
 
-  /// After each line of a source the next one waits twice as long, up to a bound; who was quiet for as long as that
-  /// begins anew.
+  /// Returns whether to log a drop from `source`, and updates its backoff. The delay doubles after each line, up to a
+  /// maximum, and resets once nothing has been logged for the source for twice that maximum.
   private mutating func isWorthALine(_ source: Source, at now: Instant) -> Bool {
     let first = GossipLimits.garbageLogInterval
     guard var patience = sources[source], now - patience.lastLogged < GossipLimits.garbageLongestWait * 2 else {
@@ -69,14 +73,14 @@ package struct GarbageCounter {
     note(error.code.label, from: source, error.description, wayOut: Self.notMemberlist, at: now)
   }
 
-  /// Counted once, however many a push-pull holds.
+  /// Counts the invalid member records of one push/pull as a single drop.
   mutating func note(_ skipped: SkippedMembers, from source: SocketAddress, at now: Instant) {
     note(
       skipped.first.code.label, from: source, "\(skipped.count) members of a push-pull skipped: \(skipped.first)",
       wayOut: Self.oddMembers, at: now)
   }
 
-  /// Nothing here could read it, with the keys there are.
+  /// Counts a message that could not be decrypted.
   mutating func note(_ error: CipherError, from source: SocketAddress, at now: Instant) {
     switch error {
     case .noKeyFits: note("wrong_key", from: source, "no gossip key matches", wayOut: Self.sameKeys, at: now)
@@ -84,7 +88,7 @@ package struct GarbageCounter {
     }
   }
 
-  /// What could not be taken out of its envelope.
+  /// Counts a message whose label, encryption or encoding is invalid.
   mutating func note(_ error: EnvelopeError, from source: SocketAddress, at now: Instant) {
     switch error {
     case .label(let detail): note("label", from: source, detail, wayOut: Self.sameLabel, at: now)
@@ -100,7 +104,7 @@ package struct GarbageCounter {
 }
 
 extension WireError.Code {
-  /// Short, for counters.
+  /// The short name under which drops with this error are counted.
   fileprivate var label: String {
     switch self {
     case .truncated: "truncated"

@@ -1,8 +1,9 @@
 import Loop
 
-/// One port number bound for TCP and UDP alike: memberlist's address has room for one.
+/// Binds the gossip port. TCP and UDP must use the same port number, because a memberlist address has only one.
 enum GossipPort {
-  /// Binds TCP first and UDP on the same number; where the kernel picks the number and UDP's is taken, it picks again.
+  /// Binds TCP first, then UDP on the same port. If the kernel chose the port (port 0) and it is in use for UDP,
+  /// retries with another.
   static func bind(
     _ address: SocketAddress, on loop: EventLoop,
     accepted: @escaping (TCPConnection) -> Void, received: @escaping (Span<UInt8>, SocketAddress) -> Void

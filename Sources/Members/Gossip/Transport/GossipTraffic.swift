@@ -1,9 +1,9 @@
-/// What a member has sent and received since its start.
+/// Counters of the gossip traffic that this member has sent and received since it started.
 struct GossipTraffic: Sendable {
   struct Direction: Sendable {
     private(set) var datagrams = 0
     private(set) var bytes = 0
-    /// In datagrams; several travel in one.
+    /// The number of messages carried in packets. One packet can carry several.
     private(set) var messages = 0
     var streams = 0
 

@@ -3,10 +3,13 @@ import HTTP
 import Loop
 import Swim
 
-/// memberlist's bytes on sockets: one port for datagrams and streams, sealed where there is a key.
+/// The network transport for the memberlist protocol: UDP packets and TCP streams on one port, encrypted if there is a
+/// keyring.
 ///
-/// What comes in is decoded and handed on as an `Arrival`; what is no use is counted, logged at most once a second, and
-/// harms nobody. Guarded by: the loop's thread; each entry is called there.
+/// Incoming data is decoded and delivered as an `Arrival`. Invalid data is dropped, counted, and logged at most once a
+/// second.
+///
+/// Guarded by: the loop's thread, on which every entry point is called.
 final class GossipTransport: @unchecked Sendable {
   enum Arrival {
     case datagram([Message], from: Swim.Address)
@@ -16,7 +19,7 @@ final class GossipTransport: @unchecked Sendable {
   }
 
   private let loop: EventLoop
-  /// The keys may change while others use them.
+  /// The label, encryption and compression settings. The keyring may be replaced while streams are open.
   var envelope: Envelope
   private let timeout: Duration
   private let heldLimit: Int
@@ -27,18 +30,18 @@ final class GossipTransport: @unchecked Sendable {
   private var incoming: [Swim.IncomingExchange: IncomingStream] = [:]
   private var awaitingReply: Set<Swim.IncomingExchange> = []
   private var outgoing: [Swim.OutgoingExchange: OutgoingStream] = [:]
-  /// Which of the keys others understand.
+  /// The keys accepted by peers that do not accept the primary key.
   private(set) var peerKeys = PeerKeys()
-  /// A stream of ours was answered that was not encrypted with this member's first key, since the other did not
-  /// understand that one; called before the answer arrives.
+  /// Called when an outgoing stream succeeds with a secondary key because the peer did not accept the primary key. It
+  /// is called before the response is delivered.
   var understood: ((Swim.OutgoingExchange, Swim.Address, GossipKey) -> Void)?
   private var nextIncoming: UInt64 = 0
-  /// Answered streams whose peers have not closed: each still has its descriptor.
+  /// Limits the streams that linger after their response until the peer closes, since each holds a file descriptor.
   private let lingerPlaces = LingerPlaces(limit: GossipLimits.lingeringStreams)
 
   /// - Parameters:
-  ///   - timeout: how long a stream may take in all.
-  ///   - heldLimit: bytes that the streams of others may take up, all together, their unread answers included.
+  ///   - timeout: the maximum total duration of a stream.
+  ///   - heldLimit: the maximum number of bytes buffered across all incoming streams, including unsent responses.
   init(
     loop: EventLoop, envelope: Envelope = Envelope(), timeout: Duration, heldLimit: Int = GossipLimits.incomingBytes,
     log: Log, arrived: @escaping (Arrival) -> Void
@@ -67,16 +70,16 @@ final class GossipTransport: @unchecked Sendable {
     awaitingReply = []
   }
 
-  /// Datagrams that came faster than they could be read.
+  /// The number of packets that the kernel dropped because the socket's receive buffer was full.
   var overflow: Int { port?.socket.overflow ?? 0 }
 
   func note(_ reason: String, from source: SocketAddress, _ detail: @autoclosure () -> String) {
     garbage.note(reason, from: source, detail(), wayOut: GarbageCounter.notMemberlist, at: loop.now)
   }
 
-  // MARK: Datagrams
+  // MARK: Packets
 
-  /// - Returns: false when this machine could not send it.
+  /// Sends `messages` in one packet. Returns false if the send failed locally.
   func send(_ messages: [Message], to address: Swim.Address) -> Bool {
     guard let socket = port?.socket, let target = address.socketAddress else { return false }
     let unsent = socket.unsent
@@ -103,10 +106,11 @@ final class GossipTransport: @unchecked Sendable {
     if !contents.messages.isEmpty { arrived(.datagram(contents.messages, from: Swim.Address(source))) }
   }
 
-  // MARK: Streams that others open
+  // MARK: Incoming streams
 
   private func accept(_ connection: TCPConnection) {
-    // The newcomer may be a member that makes its last attempt to reach this one.
+    // Evict an existing stream instead of rejecting the new one, which may be a member's last attempt to probe this
+    // one.
     if incoming.count >= Swim.Limits.incomingExchanges, let stalled = StreamEviction.choose(among: incoming.values) {
       note("streams_full", from: stalled.connection.peer, "\(incoming.count) concurrent streams: one is closed")
       end(stalled)
@@ -120,12 +124,12 @@ final class GossipTransport: @unchecked Sendable {
 
   func isAwaitingReply(_ exchange: Swim.IncomingExchange) -> Bool { awaitingReply.contains(exchange) }
 
-  /// What the unfinished streams of others take up, and the answers that they have not read.
+  /// The number of bytes buffered across all incoming streams: incomplete requests and unsent responses.
   var heldBytes: Int { incoming.values.reduce(0) { $0 + $1.heldBytes } }
-  /// Answered streams that wait for their peers to close.
+  /// The number of streams that have sent their response and are waiting for the peer to close.
   var lingeringCount: Int { lingerPlaces.taken }
 
-  /// Ends streams while all together hold too much: whoever sends or is sent little is not to pay for it.
+  /// Evicts incoming streams until the buffered total is within `heldLimit`. Streams that buffer little are spared.
   func boundHeldBytes() {
     var held = heldBytes
     while held > heldLimit, let heavy = StreamEviction.chooseHeavy(among: incoming.values) {
@@ -138,7 +142,7 @@ final class GossipTransport: @unchecked Sendable {
   func take(_ event: StreamDecoder.Event, of stream: IncomingStream) {
     let source = stream.connection.peer
     if case .label(let label) = event { return stream.label = label }
-    // Another cluster's stream is closed without a word, as memberlist does.
+    // Close a stream with the wrong label without responding, as memberlist does.
     if let detail = envelope.mismatch(stream.label) {
       garbage.note(.label(detail), from: source, at: loop.now)
       return end(stream)
@@ -176,7 +180,7 @@ final class GossipTransport: @unchecked Sendable {
     }
   }
 
-  /// Answers what cannot be read with an error, as memberlist does, and closes.
+  /// Responds to a malformed request with an error message, as memberlist does, and closes the stream.
   func refuse(_ stream: IncomingStream, because error: WireError) {
     garbage.note(error, from: stream.connection.peer, at: loop.now)
     guard envelope.mismatch(stream.label) == nil else { return end(stream) }
@@ -224,19 +228,19 @@ final class GossipTransport: @unchecked Sendable {
     }
   }
 
-  // MARK: Streams of our own
+  // MARK: Outgoing streams
 
   func open(_ exchange: Swim.OutgoingExchange, to address: Swim.Address, _ request: StreamMessage) {
     traffic.sent.streams += 1
     dial(exchange, address, request, keys(for: address))
   }
 
-  /// What to encrypt a stream to that address with, in turn; empty in the clear.
+  /// Returns the keys to try, in order, for a stream to `address`. Empty if gossip is unencrypted.
   func keys(for address: Swim.Address) -> [GossipKey] {
     peerKeys.order(for: address, envelope.keyring, at: loop.now)
   }
 
-  /// - Parameter keys: to encrypt with, in turn, until the other understands; empty in the clear.
+  /// - Parameter keys: the keys to try, in order, until the peer accepts one; empty if gossip is unencrypted.
   private func dial(
     _ exchange: Swim.OutgoingExchange, _ address: Swim.Address, _ request: StreamMessage, _ keys: [GossipKey]
   ) {
@@ -275,11 +279,14 @@ final class GossipTransport: @unchecked Sendable {
     }
   }
 
-  /// - Parameter key: what the answer is encrypted with.
+  /// Handles the response on an outgoing stream.
+  ///
+  /// - Parameter key: the key that decrypted the response; nil if gossip is unencrypted.
   private func finish(_ stream: OutgoingStream, _ message: StreamMessage, in key: GossipKey?) {
     if case .error(let text) = message {
       let failure = StreamFailure(.refused, "refused: \(text)")
-      // Whoever understood the request answers in its key; this one speaks another of ours.
+      // A peer that decrypted the request responds with the same key. An error encrypted with a different key means
+      // that it could not, so retry with that key.
       guard let key, key != stream.keys.first else { return fail(stream, failure) }
       return tryNextKey(stream, StreamFailure(.wrongKey, failure.text), preferring: key)
     }
@@ -295,8 +302,8 @@ final class GossipTransport: @unchecked Sendable {
     if key != first { understood?(stream.exchange, stream.address, key) }
   }
 
-  /// The same once more, encrypted with the next of the keys that were not tried: a member that was away while the
-  /// cluster's key changed holds another one first than the others do.
+  /// Resends the request on a new stream with `key`, or else with the next untried key. A peer that was down during a
+  /// key rotation has a different primary key from the rest of the cluster.
   private func tryNextKey(_ stream: OutgoingStream, _ failure: StreamFailure, preferring key: GossipKey? = nil) {
     guard outgoing[stream.exchange] === stream else { return }
     let rest = stream.keys.dropFirst().filter { key == nil || $0 == key }
@@ -315,6 +322,6 @@ final class GossipTransport: @unchecked Sendable {
 extension Swim.Address {
   init(_ address: SocketAddress) { self.init(ipBytes: address.ipBytes, port: address.port)! }
 
-  /// nil where the machine was told of an address that no socket can have (port 0).
+  /// The equivalent socket address; nil if the port is 0, which cannot be a destination.
   var socketAddress: SocketAddress? { port == 0 ? nil : SocketAddress(ipBytes: ipBytes, port: port) }
 }

@@ -1,20 +1,21 @@
 import Loop
 import Swim
 
-/// A stream that somebody else opened: one request, at most one answer, within a deadline.
+/// A gossip stream (TCP connection) that a peer opened. It carries one request and at most one response, within a
+/// deadline.
 final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
-  // Guarded by: the loop's thread, as the transport that owns it.
+  // Guarded by: the loop's thread, like the transport that owns the stream.
   let exchange: Swim.IncomingExchange
   let connection: TCPConnection
   private unowned let transport: GossipTransport
   private var decoder = StreamDecoder(readsLabel: true)
-  /// What its opener says that it belongs to; empty before that, and without a label.
+  /// The cluster label that the peer sent; empty until it arrives, or if the peer sends none.
   var label: [UInt8] = []
-  /// What it was encrypted with: its answer goes out in the same key, which its opener surely holds.
+  /// The key that decrypted the request. The response is encrypted with it too, since the peer is known to have it.
   var key: GossipKey?
   private(set) var receivedBytes = 0
   private(set) var isAnswered = false
-  /// What the unfinished message takes up here, or the part of the answer that its reader has not taken.
+  /// The number of bytes buffered for this stream: the incomplete request or the unsent part of the response.
   var heldBytes: Int { decoder.heldBytes + connection.queuedBytes }
   private var deadline: LoopTimer?
 
@@ -33,9 +34,9 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
     connection.startReading()
   }
 
-  /// Sends the last bytes of this stream, and closes it when they are gone or the deadline has passed. Until then it
-  /// counts among the streams, and its bytes among those held: peers that never read could else make this process hold
-  /// any number of answers.
+  /// Sends the response, and closes the stream once it is flushed or the deadline passes. Until then the stream counts
+  /// toward the transport's stream and buffer limits; otherwise peers that never read could make this process buffer
+  /// any number of responses.
   func finish(with bytes: [UInt8], lingeringIn places: LingerPlaces) {
     decoder = StreamDecoder(readsLabel: true)
     isAnswered = true
@@ -47,7 +48,7 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
     transport.boundHeldBytes()
   }
 
-  /// The answer is with the kernel; what is left of the connection looks after itself.
+  /// Cancels the deadline once the response has been written to the socket. The connection finishes closing on its own.
   func letGo() { deadline?.cancel() }
 
   func close() {
@@ -70,7 +71,7 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
-    // A peer may close its side once it has sent its request; the answer is still due.
+    // A peer may half-close the connection after sending its request, and still expects the response.
     if error == nil, transport.isAwaitingReply(exchange) { return }
     if receivedBytes > 0, !transport.isAwaitingReply(exchange) {
       transport.note("truncated", from: connection.peer, "a stream ended mid-message")

@@ -1,8 +1,10 @@
 import Loop
 import Swim
 
-/// A stream that the machine asked for: one request, one answer. The machine keeps the time.
-/// Guarded by: the loop's thread, as the transport that owns it.
+/// A gossip stream (TCP connection) that this member opens to a peer. It carries one request and one response. The SWIM
+/// state machine requests the stream and enforces its deadline.
+///
+/// Guarded by: the loop's thread, like the transport that owns the stream.
 final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
   private enum State {
     case connecting
@@ -13,7 +15,8 @@ final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
   let exchange: Swim.OutgoingExchange
   let address: Swim.Address
   let request: StreamMessage
-  /// The first one encrypts it; those that may be tried next. Empty in the clear.
+  /// The keys to try, in order. The first encrypts this attempt; the rest are fallbacks. Empty if gossip is
+  /// unencrypted.
   let keys: [GossipKey]
   private unowned let transport: GossipTransport
   private var decoder = StreamDecoder(readsLabel: false)

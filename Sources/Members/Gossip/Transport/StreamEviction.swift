@@ -1,12 +1,14 @@
 import Loop
 import Swim
 
-/// Which of the streams that others opened has to go when there are too many, or they hold too much.
+/// The eviction policy for incoming gossip streams, applied when there are too many or they buffer too many bytes.
 ///
-/// An exchange takes milliseconds, so of those that are alike the oldest has stalled: its turn comes first.
+/// An exchange normally takes milliseconds, so among equal candidates the oldest is presumed stalled and is evicted
+/// first.
 enum StreamEviction {
-  /// One too many. Those from which not a byte has come go first: connecting alone costs a stranger nothing. Then those
-  /// of the host that has most: a member has one or two.
+  /// Returns the stream to evict when there are too many. Streams that have received no data go first, since merely
+  /// connecting costs an attacker nothing. Next are those of the host with the most streams, since a legitimate member
+  /// has only one or two.
   static func choose<Stream: EvictableStream>(among streams: some Collection<Stream>) -> Stream? {
     let silent = streams.filter { $0.receivedBytes == 0 }
     guard silent.isEmpty else { return oldest(silent) }
@@ -15,8 +17,10 @@ enum StreamEviction {
     return oldest(byHost.values.filter { $0.count == most }.joined())
   }
 
-  /// They hold too much. Where most of it waits to be sent, the answer that has waited longest goes: the newest is
-  /// still whole, and the largest by that, and its reader may be reading. Else the largest that still comes in.
+  /// Returns the stream to evict when too many bytes are buffered.
+  ///
+  /// If unsent responses make up most of the bytes, this is the oldest response. The largest would tend to be the
+  /// newest, whose peer may be reading normally. Otherwise it is the largest incomplete request.
   static func chooseHeavy<Stream: EvictableStream>(among streams: some Collection<Stream>) -> Stream? {
     let answered = streams.filter { $0.isAnswered && $0.heldBytes > 0 }
     let asking = streams.filter { !$0.isAnswered }
@@ -30,9 +34,9 @@ enum StreamEviction {
   }
 }
 
-/// What counts of a stream.
+/// The properties of a stream that `StreamEviction` considers.
 protocol EvictableStream {
-  /// Counts up, in the order in which they came.
+  /// A sequence number that increases in the order in which streams were accepted.
   var number: UInt64 { get }
   var host: [UInt8] { get }
   var receivedBytes: Int { get }

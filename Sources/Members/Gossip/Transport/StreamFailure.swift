@@ -1,19 +1,20 @@
-/// Why a stream of ours brought no answer: in words for people, and what kind of trouble it is.
+/// The failure of an outgoing gossip stream: its category and a human-readable description.
 struct StreamFailure: Error, Equatable {
   enum Cause: Equatable {
     case unreachable
-    /// It took the connection and said nothing in time.
+    /// The peer did not respond before the deadline.
     case silent
     case wrongKey
-    /// It has a gossip key, and this member has none; the other way round.
+    /// Only one side has a gossip key: the peer (`noKeyHere`) or this member (`noKeyThere`).
     case noKeyHere, noKeyThere
-    /// It closed the connection without a word, as members do with what carries another label.
+    /// The peer closed the connection without responding, as members do when the label does not match.
     case closed
-    /// It said why not.
+    /// The peer responded with an error message.
     case refused
-    /// What it said is no memberlist message.
+    /// The response is not a valid memberlist message.
     case noGossip
-    /// It answered well, and that did not help: its versions are not ours, or it counts as dead here.
+    /// The peer responded, but the join still failed: its protocol versions are incompatible, or this member considers
+    /// it dead.
     case answered
   }
 
@@ -22,7 +23,7 @@ struct StreamFailure: Error, Equatable {
 
   init(_ cause: Cause, _ text: String) { (self.cause, self.text) = (cause, text) }
 
-  /// What to do about it where this was an address to join through.
+  /// The remedy to suggest if the stream was an attempt to join the cluster.
   var wayOut: String {
     switch cause {
     case .unreachable: "check that a member runs there and that TCP and UDP reach its port; this member keeps retrying"
