@@ -3,14 +3,14 @@ package import Gossip
 import HTTP
 import Net
 
-/// The cluster flags, the same for both roles: declared here once, read here once.
+/// Declares and parses the command-line flags that nodes and coordinators share.
 ///
 ///     let flags = try FlagScanner(ClusterFlags.declarations(for: .node) + ownFlags).scan(arguments)
 ///     let options = try ClusterFlags.options(from: flags, role: .node)
 package enum ClusterFlags {
-  /// A name goes into URLs, logs and metric labels.
+  /// The maximum length of a member name in bytes. Names appear in URLs, logs and metric labels.
   private static let nameLimit = 128
-  /// Its length goes into one byte of every datagram.
+  /// The maximum length of a gossip label in bytes. Each packet encodes the length in one byte.
   private static let labelLimit = 255
 
   package static func declarations(for role: MemberRole) -> [Flag] {
@@ -118,7 +118,7 @@ package enum ClusterFlags {
     if locks.authorities != nil, locks.certificate == nil {
       throw flags.error("tls-client-ca", "needs --tls-cert and --tls-key, too")
     }
-    // A coordinator proves itself by its certificate: without one it could not come in here.
+    // A coordinator authenticates to nodes with its client certificate, so a secured node without a CA would reject it.
     guard role == .node, !locks.isEmpty, locks.authorities == nil else { return }
     throw flags.error(
       locks.tokens == nil ? "tls-cert" : "token-file",
@@ -153,7 +153,7 @@ package enum ClusterFlags {
     return flags.texts("allow-host")
   }
 
-  /// The port is 0 if the flag names none.
+  /// Parses an advertised `HOST[:PORT]`. The port is 0 if the flag omits it.
   private static func advertised(_ flag: String, _ flags: ScannedFlags) throws(UsageError) -> Authority? {
     guard let text = flags.text(flag) else { return nil }
     // Without a port, brackets are optional around any host.

@@ -3,7 +3,8 @@ package import HTTP
 import Loop
 package import Net
 
-/// What every member is told at its start, whatever its role: where it listens, whom it joins, how it ends.
+/// The startup configuration that nodes and coordinators share: listen addresses, membership, credentials, logging and
+/// shutdown.
 package struct ClusterOptions: Sendable {
   package enum LogLevel: String, CaseIterable, Sendable {
     case debug, info, warning, error
@@ -25,31 +26,31 @@ package struct ClusterOptions: Sendable {
   }
 
   package var membership: MembershipOptions
-  /// Where the HTTP API listens; port 0 picks a free one.
+  /// The listen address of the HTTP API; port 0 picks a free port.
   package var http: Authority
-  /// Names by which browsers may ask it, besides its own.
+  /// Additional host names that browsers may use in the `Host` header.
   package var allowedHosts: [String] = []
-  /// What locks it; none: it is open to whoever reaches it.
+  /// The credential files for TLS and tokens. If there are none, the API is unauthenticated.
   package var locks = LockFiles()
-  /// Where the requests of tasks may go.
+  /// The allow and deny rules for the destinations of tasks' requests.
   package var targets = TargetRules()
   package var logLevel = LogLevel.info
   package var logFormat = LogFormat.text
-  /// Bytes that the member is to get along with.
+  /// The member's memory budget in bytes.
   package var memory = MachineMemory.bytes / 2
-  /// How long running work may take to finish after SIGTERM.
+  /// The time that running tasks have to finish after SIGTERM.
   package var drainTimeout: Duration = .seconds(30)
-  /// How long a coordinator waits for an unreachable node's non-repeatable tasks, and a node runs tasks without their
-  /// coordinator.
+  /// The grace period for which a coordinator waits for an unreachable node's non-repeatable tasks, and for which a
+  /// node keeps running tasks without their coordinator.
   package var grace: Duration = .seconds(60)
 
-  /// The contract's defaults for a role.
+  /// Creates the default options for `role`.
   package init(role: MemberRole) {
     membership = MembershipOptions(role: role)
     http = Authority(host: "127.0.0.1", port: role == .node ? 55568 : 55555)
   }
 
-  /// The hosts of its flags by which it is called.
+  /// The host names by which clients may address this member: its listen, advertised and allowed hosts.
   package var ownNames: [String] {
     [http.host, membership.advertise, membership.advertisedHTTP?.host].compactMap { $0 } + allowedHosts
   }

@@ -4,13 +4,13 @@ package import Gossip
 import JSON
 package import Loop
 
-/// The one line that a process prints to standard output, once it can be used.
+/// The single JSON line that a member prints to standard output once it is ready to serve.
 ///
 ///     {"event":"ready","role":"node","name":"n1","http":"127.0.0.1:55568","gossip":"127.0.0.1:7946","pid":123}
 package struct ReadyLine: Sendable {
   package let role: MemberRole
   package let name: String
-  /// The bound addresses, with the ports that were picked where 0 was asked for.
+  /// The bound HTTP and gossip addresses, with the actual ports if port 0 was requested.
   package let http: String
   package let gossip: String
 
@@ -18,7 +18,7 @@ package struct ReadyLine: Sendable {
     (self.role, self.name, self.http, self.gossip) = (role, name, http, gossip)
   }
 
-  /// The line with its line break.
+  /// The encoded line, including the trailing newline.
   package var bytes: [UInt8] {
     var writer = JSONWriter()
     writer.object { line in
@@ -33,7 +33,8 @@ package struct ReadyLine: Sendable {
     return writer.bytes
   }
 
-  /// Writes the whole line at once, or as soon as there is room for it, and tells systemd where that has asked for it.
+  /// Notifies systemd if `NOTIFY_SOCKET` is set, and writes the whole line to standard output, immediately or as soon
+  /// as that is writable.
   package func write(log: Log) {
     ReadyNotice.send(socket: FlagScanner.environment("NOTIFY_SOCKET"), log: log)
     StandardOutput.write(bytes) {

@@ -1,10 +1,10 @@
 import Glibc
 import Loop
 
-/// Tells systemd that the process can be used. A unit with `Type=notify` counts as started only from then on, so that
-/// whatever is started after it finds the member listening.
+/// The systemd readiness notification (sd_notify(3)). A `Type=notify` unit counts as started only after it, so units
+/// ordered after this one find the member listening.
 enum ReadyNotice {
-  /// Does nothing where no service manager asks for it: sd_notify(3) describes the socket.
+  /// Sends `READY=1` to the socket at `path`, the value of `NOTIFY_SOCKET`. Does nothing if that is unset or empty.
   static func send(socket path: String?, log: Log) {
     guard let path, !path.isEmpty else { return }
     if !write("READY=1", to: path) {
@@ -20,7 +20,7 @@ enum ReadyNotice {
   private static func write(_ text: String, to path: String) -> Bool {
     var address = sockaddr_un()
     var name = Array(path.utf8)
-    // An abstract name begins with a zero byte, which the environment cannot hold.
+    // In an abstract socket address, "@" represents the leading NUL byte, which an environment variable cannot contain.
     if name[0] == UInt8(ascii: "@") { name[0] = 0 }
     guard name.count < MemoryLayout.size(ofValue: address.sun_path) else {
       errno = ENAMETOOLONG

@@ -5,23 +5,24 @@ package import Gossip
 package import Loop
 package import Net
 
-/// The life of a role's process, the same for both roles: set up, start, say ready, serve until told to stop, drain,
-/// leave the cluster, end.
+/// The process lifecycle of a node or coordinator: set up, start, report readiness, serve until a stop is requested,
+/// drain, leave the cluster and exit.
 ///
 ///     RoleLifecycle.run(options, role: .node) { lifecycle in … return RoleLifecycle.Running(…) }
 ///
-/// Guarded by: the loop's thread; other threads only leave work for it.
+/// Guarded by: the loop's thread; other threads only schedule work on the loop.
 package final class RoleLifecycle: @unchecked Sendable {
-  /// A role that serves.
+  /// A started role: its membership, its API address and its shutdown callbacks.
   package struct Running: Sendable {
     package let membership: Membership
-    /// Where its HTTP API is bound.
+    /// The bound address of the role's HTTP API.
     package let http: SocketAddress
-    /// Takes nothing new and returns when what runs is done. Its task is cancelled once the drain timeout has passed.
+    /// Stops accepting work and returns when running work has finished. Its task is cancelled after the drain timeout.
     package let drain: @Sendable () async -> Void
-    /// Closes what is still open, after the cluster was left.
+    /// Closes the role's remaining resources. Called after the member has left the cluster.
     package let close: @Sendable () async -> Void
-    /// Counts the unfinished tasks that only this member knows. Called on the loop.
+    /// Returns the number of unfinished tasks that were submitted directly to this member, which no other member knows
+    /// about. Called on the loop.
     package let directTasks: @Sendable () -> Int
 
     package init(
@@ -42,21 +43,21 @@ package final class RoleLifecycle: @unchecked Sendable {
 
   package let options: ClusterOptions
   package let role: MemberRole
-  /// The role's first loop, on the thread that called `run`: gossip and the API live here.
+  /// The main event loop, on the thread that called `run`. It runs gossip and the HTTP API.
   package let loop: EventLoop
   package let log: Log
   package let locks: MemberLocks
-  /// Holds the requests of tasks to the rules; nil: there are none.
+  /// Enforces the target rules on tasks' requests; nil if there are no rules.
   package let targets: TargetGuard?
   private var state = State.starting(mustStop: false)
-  /// The role's start, which may wait for minutes.
+  /// The task that starts the role, which may wait for minutes.
   private var start: Task<Void, Never>?
   private var signals: Signals?
   private var stopSignals = StopSignals()
   private var orphans: OrphanWatch?
   private var targetsTimer: LoopTimer?
   private var ownListeners: [SocketAddress] = []
-  /// Ends the process with an exit status and nothing else.
+  /// Terminates the process immediately with the given exit status, without cleanup.
   private let abort: (Int32) -> Void
   private let ready: (ReadyLine) -> Void
 
@@ -70,10 +71,10 @@ package final class RoleLifecycle: @unchecked Sendable {
     targets = options.targets.isEmpty ? nil : TargetGuard(options.targets)
   }
 
-  /// Runs a role on the calling thread until it has stopped.
+  /// Runs a role on the calling thread until it stops.
   ///
-  /// - Parameter start: called on the loop; what it throws ends the process with one line on standard error.
-  /// - Returns: the exit status: 0 after a drain, 2 for a usage error, 1 when the role could not start.
+  /// - Parameter start: starts the role, on the loop. If it throws, the process exits with one line on standard error.
+  /// - Returns: the exit status: 0 after a drain, 2 for a usage error, 1 if the role could not start.
   package static func run(
     _ options: ClusterOptions, role: MemberRole,
     start: @escaping @Sendable (RoleLifecycle) async throws -> Running
@@ -87,13 +88,14 @@ package final class RoleLifecycle: @unchecked Sendable {
       complain(error.text, as: role)
       return UsageError.exitStatus
     }
-    // A terminal's end is no wish to read files again where there are none.
+    // SIGHUP reloads the credentials. Without credential files it keeps its default action, so a terminal hangup ends
+    // the process.
     let signals = [SIGTERM, SIGINT] + (options.locks.isEmpty ? [] : [SIGHUP])
     let closed = ProcessSetup.closedStandardStreams
     ProcessSetup.raiseOpenFileLimit()
     ProcessSetup.ignoreBrokenPipes()
     ProcessSetup.retainFreedPages()
-    // Before the first thread is started, so that all of them inherit the mask.
+    // Block the signals before any thread starts, so that all threads inherit the mask.
     Signals.block(signals)
     let log = Log(level: options.logLevel.level, format: options.logFormat.format, process: options.membership.name)
     if !closed.isEmpty {
@@ -127,7 +129,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     preconditionFailure("the loop of a \(role) stopped in state \(state)")
   }
 
-  /// Opens the role's HTTP port.
+  /// Resolves the `--http` address and calls `bind` with it. Returns the bound address.
   package func listen(
     _ bind: (SocketAddress) throws(LoopError) -> SocketAddress
   ) async throws(StartError) -> SocketAddress {
@@ -138,12 +140,12 @@ package final class RoleLifecycle: @unchecked Sendable {
     }
   }
 
-  /// As SIGTERM does; `POST /drain` calls it. Any thread; more calls change nothing.
+  /// Starts a drain, as SIGTERM does; used by `POST /drain`. Idempotent and safe to call from any thread.
   package func requestDrain() {
     loop.execute { [self] in stop(because: "request") }
   }
 
-  // MARK: The loop's thread
+  // MARK: Running on the loop
 
   private func started(_ running: Running) {
     guard case .starting(let mustStop) = state else { return }
@@ -170,7 +172,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     if mustStop { stop(because: "signal") }
   }
 
-  /// Whether others reach it, and it asks nobody who he is.
+  /// Returns whether the API is unauthenticated and bound to a non-loopback address.
   package func isOpen(at http: SocketAddress) -> Bool { !locks.isLocked && !http.isLoopback }
 
   private func tellOpenDoor(_ running: Running) {
@@ -193,14 +195,14 @@ package final class RoleLifecycle: @unchecked Sendable {
       ])
   }
 
-  /// Tasks are not to reach them, and coordinators are let in.
+  /// Tracks the member list, so that tasks cannot reach members' ports and coordinators' certificates are authorized.
   private func watchMembers(_ membership: Membership) {
     locks.attach(to: membership)
     for member in membership.members { locks.note(member) }
     noteTargets(membership)
     membership.observe { [self, weak membership] _, member in
       locks.note(member)
-      // Thousands may come at once.
+      // Coalesce the updates, since thousands of members may change at once.
       guard let membership, targets != nil, targetsTimer?.isPending != true else { return }
       targetsTimer = loop.schedule(after: .milliseconds(100)) { [weak self, weak membership] in
         if let self, let membership { noteTargets(membership) }
@@ -208,7 +210,8 @@ package final class RoleLifecycle: @unchecked Sendable {
     }
   }
 
-  /// With a wildcard or a mapped port, this member also listens on addresses that it does not advertise.
+  /// Records this member's listen addresses for the target guard. With a wildcard address or a mapped port, they
+  /// include addresses that it does not advertise.
   private func recordOwnListeners(_ bound: [SocketAddress]) {
     ownListeners = bound.flatMap { address in
       address.isUnspecified ? LocalAddresses.all.map { $0.address.with(port: address.port) } : [address]
@@ -219,7 +222,8 @@ package final class RoleLifecycle: @unchecked Sendable {
     targets?.note(members: Set(membership.members.flatMap(\.listeners) + ownListeners))
   }
 
-  /// Fewer descriptors than this are used up before anything else of a member is.
+  /// The open file limit below which a warning is logged, because file descriptors would run out before any other
+  /// resource.
   private static let fewOpenFiles = 4_096
 
   private func tellLimits() {
@@ -239,7 +243,8 @@ package final class RoleLifecycle: @unchecked Sendable {
       ["open_files": "\(files)", "effect": "tasks wait for a free connection", "way_out": "ulimit -n 65536"])
   }
 
-  /// Without a good-bye: it would be said in the name of the one that stays.
+  /// Shuts down after losing a name conflict. No leave message is sent, because it would apply to the member that keeps
+  /// the name.
   private func loseName(_ running: Running) {
     guard case .running = state else { return }
     state = .stopping
@@ -274,7 +279,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     case .same: break
     case .stopAtOnce:
       log.warning("stopped_at_once", ["cause": "a second signal"])
-      // The shell's convention for a process that a signal ended: what ran was cut off.
+      // Exit with 128 plus the signal number, the shell's convention, to show that running work was interrupted.
       abort(128 + signal)
     }
   }
@@ -300,7 +305,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     }
   }
 
-  /// Returns when the work is done or the drain timeout has passed, whichever comes first.
+  /// Drains the role. Returns when its work has finished or the drain timeout has passed, whichever comes first.
   private func drain(_ running: Running) async {
     running.membership.updateMeta { $0.isDraining = true }
     let work = loop.spawn { await running.drain() }
@@ -319,7 +324,8 @@ package final class RoleLifecycle: @unchecked Sendable {
     }
   }
 
-  /// The leave message replaces this announcement in gossip's queue, so it has to spread first.
+  /// Gossips the number of direct tasks that the drain left unfinished, then waits for the update to spread, because
+  /// the leave message replaces it in the broadcast queue.
   private func announceLostTasks(_ running: Running) async {
     guard case let count = running.directTasks(), count > 0 else { return }
     running.membership.updateMeta { $0.lostDirectTasks = count }
@@ -333,7 +339,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     loop.stop()
   }
 
-  /// As the commands do: `ignareo node: why`.
+  /// Prints an error to standard error in the CLI's format: `ignareo node: reason`.
   package static func complain(_ text: String, as role: MemberRole) {
     let line = Array("ignareo \(role.rawValue): \(text)\n".utf8)
     _ = line.withUnsafeBytes { write(STDERR_FILENO, $0.baseAddress, $0.count) }

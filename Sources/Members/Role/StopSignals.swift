@@ -1,12 +1,12 @@
 package import Clockwork
 
-/// Counts the signals that tell a process to stop: the first one means a drain, or nothing new to a process that drains
-/// already because it was asked; a later one means at once.
+/// Interprets repeated stop signals (SIGTERM, SIGINT). The first requests a drain, which has no effect if the process
+/// is already draining on request. A later one requests an immediate exit.
 package struct StopSignals {
   package enum Meaning: Equatable { case stop, same, stopAtOnce }
 
-  /// A service manager and a supervisor below it often send theirs together, and both mean the same.
-  /// Shorter than a person who presses Ctrl-C twice.
+  /// The window in which further signals count as duplicates of the first. A service manager and a supervisor under it
+  /// often both send one. The window is shorter than the time a person takes to press Ctrl-C twice.
   static let sameWithin = Duration.milliseconds(150)
 
   private var first: Instant?

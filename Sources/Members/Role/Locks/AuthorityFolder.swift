@@ -4,19 +4,21 @@ import Loop
 package import Net
 import TLS
 
-/// The folder of a cluster's own authority: what all members believe, the gossip key, the tokens, and in a folder of
-/// its own what each member needs. `ignareo certs` and `ignareo token` write it.
+/// The directory of a cluster's private CA. It contains the CA bundle and key, the gossip key, the API tokens, and a
+/// subdirectory of credentials for each member. `ignareo certs` and `ignareo token` write it.
 package struct AuthorityFolder: Sendable {
   private typealias Name = LockFiles.Name
-  /// What the authority before this one says of it, for members who know only that one.
+  /// The file with the current CA's certificate cross-signed by the previous CA, for members that trust only the
+  /// previous one.
   private static let vouched = "vouched.pem"
   private static let note = "# ROLE NAME DIGEST. Written by `ignareo token`; members read it again on SIGHUP.\n"
 
   package let path: String
 
-  // MARK: Finding and making
+  // MARK: Creating and locating
 
-  /// Makes the authority, the gossip key, and a token for each role, which stands beside in a file of its own.
+  /// Creates the directory with a new CA, a gossip key and one token per access role. Each token is also saved in its
+  /// own `ROLE.token` file.
   package init(making path: String) throws(UsageError) {
     self.path = path
     guard !Directory.exists("\(path)/\(Name.authorityKey)") else {
@@ -33,11 +35,14 @@ package struct AuthorityFolder: Sendable {
       try write(token.text + "\n", "\(role.rawValue).token")
     }
     try write(tokens, Name.tokens)
-    // Last: what was broken off before can be made again.
+    // The CA key marks the directory as initialized. Write it last, so that an interrupted run can be repeated.
     try write(authority.key, Name.authorityKey)
   }
 
-  /// - Parameter given: what was named; else the working folder is meant, or the one in it that is an authority's.
+  /// Locates an existing CA directory.
+  ///
+  /// - Parameter given: the path from `--secure`. If nil, the working directory is used if it contains a CA, or else
+  ///   its only subdirectory that does.
   package init(finding given: String?) throws(UsageError) {
     func isAuthority(_ path: String) -> Bool { Directory.exists("\(path)/\(Name.authorityKey)") }
     if let given {
@@ -60,10 +65,12 @@ package struct AuthorityFolder: Sendable {
 
   // MARK: Members
 
+  /// Issues a member certificate and writes the member's credentials directory.
+  ///
   /// - Parameters:
-  ///   - member: its name, or a pattern with one `*`.
-  ///   - hosts: further names and addresses that clients dial.
-  /// - Returns: the folder that the member is given.
+  ///   - member: the member's name, or a pattern with one `*`.
+  ///   - hosts: additional host names and IP addresses that clients connect to.
+  /// - Returns: the path of the credentials directory, to be copied to the member.
   package func issue(to member: String, hosts: [String]) throws(UsageError) -> String {
     guard !member.isEmpty, member.utf8.count <= 128, member.filter({ $0 == "*" }).count <= 1,
       member.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7f && $0 != UInt8(ascii: "/") }), !member.hasPrefix(".")
@@ -89,7 +96,7 @@ package struct AuthorityFolder: Sendable {
     if let known = earlier?.members.patterns.first, known != member {
       throw UsageError(origin: "NAME", why: "the directory \(folder) belongs to '\(known)'; move it first")
     }
-    // Who renews it need not remember by which names it is dialled.
+    // Keep the previous certificate's hosts, so that a renewal does not have to repeat them.
     let all = hosts + (earlier?.hosts ?? []).filter { !hosts.contains($0) }
     try Self.makeFolder(folder)
     let issued = try Self.usage { () throws(TLSFailure) in try authority.issue(to: member, hosts: all) }
@@ -101,10 +108,10 @@ package struct AuthorityFolder: Sendable {
     return folder
   }
 
-  /// Takes another authority, and gives every member a new certificate. Members of the old and of the new one go on
-  /// talking to each other, in whatever order they get theirs.
+  /// Replaces the CA and reissues every member's certificate. Members with old and new certificates still trust each
+  /// other, so they can be updated in any order.
   ///
-  /// - Returns: the members' folders.
+  /// - Returns: the paths of the members' credentials directories.
   package func rotate() throws(UsageError) -> [String] {
     let old = try authorityOfFiles()
     let next = try Self.authority()
@@ -130,7 +137,7 @@ package struct AuthorityFolder: Sendable {
 
   package var gossipKeyFile: String { "\(path)/\(Name.gossipKey)" }
 
-  /// Replaces the keys that members get with their certificates.
+  /// Replaces the gossip key file in the CA directory and in every member's subdirectory.
   package func write(_ keyring: Keyring) throws(UsageError) {
     try write(keyring.fileText, Name.gossipKey)
     for folder in members { try write(keyring.fileText, "\(folder)/\(Name.gossipKey)") }
@@ -138,7 +145,9 @@ package struct AuthorityFolder: Sendable {
 
   // MARK: Tokens
 
-  /// - Returns: the token, which stands nowhere, and the name that it has.
+  /// Generates an API token and adds its digest to the token files.
+  ///
+  /// - Returns: the token, which is not stored anywhere, and its name.
   package func addToken(_ role: AccessRole, named given: String?) throws(UsageError) -> (
     token: AccessToken, name: String
   ) {
@@ -172,7 +181,7 @@ package struct AuthorityFolder: Sendable {
     try writeTokens(left.joined(separator: "\n"))
   }
 
-  /// Role and name of each.
+  /// Returns the role and name of each token.
   package func tokens() throws(UsageError) -> [Caller] { try Self.list(try needed(Name.tokens)).callers }
 
   private static func list(_ text: String) throws(UsageError) -> TokenList {
@@ -180,7 +189,7 @@ package struct AuthorityFolder: Sendable {
   }
 
   private func writeTokens(_ text: String) throws(UsageError) {
-    // What a member would refuse must not be written.
+    // Validate the list first, so that a file that members would reject is never written.
     _ = try Self.list(text)
     try write(text, Name.tokens)
     for folder in members { try write(text, "\(folder)/\(Name.tokens)") }
@@ -188,7 +197,7 @@ package struct AuthorityFolder: Sendable {
 
   // MARK: Files
 
-  /// The members' folders, by name.
+  /// The names of the members' subdirectories, sorted.
   private var members: [String] {
     Self.folders(in: path).filter { Directory.exists("\(path)/\($0)/\(Name.certificate)") }
   }
@@ -222,7 +231,7 @@ package struct AuthorityFolder: Sendable {
     return try Self.usage { () throws(TLSFailure) in try CertificateAuthority(certificate: certificate, key: key) }
   }
 
-  /// Each has a name of its own: those who verify tell them apart by it.
+  /// Generates a CA. Its subject name has a random suffix, because verifiers distinguish CAs by name.
   private static func authority() throws(UsageError) -> CertificateAuthority {
     let number = String(UInt32.random(in: .min ... .max), radix: 36)
     return try usage { () throws(TLSFailure) in try CertificateAuthority(named: "Ignareo cluster \(number)") }

@@ -5,24 +5,26 @@ import Loop
 import Net
 import TLS
 
-/// What the files of a lock hold, read together: a change that does not fit together takes no effect.
+/// A member's credentials as loaded from their files: TLS certificate, private key, CA bundle and tokens. They are
+/// loaded together, so an inconsistent update has no effect.
 struct LockContents: Sendable {
   private static let fileBytes = 1 << 20
 
   let tls: TLSContext?
-  /// Whom the certificate is for.
+  /// The member names that the certificate is valid for.
   let names: CertifiedNames?
   let hosts: [String]
   let expiries: [CertificateExpiry]
   let proof: MemberCalls.Proof?
   let tokens: TokenList?
 
-  /// Of a member that is open.
+  /// Creates the empty credentials of an unauthenticated member.
   init() { (tls, names, hosts, expiries, proof, tokens) = (nil, nil, [], [], nil, nil) }
 
   func hasExpired(at now: Timestamp) -> Bool { expiries.contains { $0.kind == .member && $0.time <= now } }
 
-  /// Others let a member in by the name that its certificate says.
+  /// With mTLS, takes the member's name from its certificate, or checks that `--name` matches it. Other members
+  /// authenticate a member by the name in its certificate.
   func name(_ membership: inout MembershipOptions) throws(UsageError) {
     guard let names, proof != nil, let first = names.patterns.first else { return }
     guard let name = membership.name else {
@@ -36,9 +38,9 @@ struct LockContents: Sendable {
         + "`ignareo certs issue '\(name)'` creates one")
   }
 
-  /// Blocks for as long as the files are read.
+  /// Loads the credentials. Blocks on file I/O.
   ///
-  /// - Throws: a usage error that names file and cause.
+  /// - Throws: a usage error that names the file and the cause.
   init(reading files: LockFiles) throws(UsageError) {
     tokens = try files.tokens.map { path throws(UsageError) in try Self.tokens(path) }
     guard let certificate = files.certificate, let key = files.key else {

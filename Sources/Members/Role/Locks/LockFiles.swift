@@ -1,28 +1,29 @@
 import Flags
 import Loop
 
-/// Which files lock a member: by their own flags, or all in the folder that `ignareo certs issue` made.
+/// The paths of a member's credential files. They come from individual flags, or from the `--secure` directory that
+/// `ignareo certs issue` created.
 package struct LockFiles: Sendable, Equatable {
-  /// What such a folder holds.
+  /// The file names in a credentials directory.
   package enum Name {
     package static let certificate = "certificate.pem"
     package static let key = "key.pem"
     package static let authorities = "authorities.pem"
     package static let gossipKey = "gossip.key"
     package static let tokens = "tokens"
-    /// In the authority's own folder alone.
+    /// The CA's private key, which exists only in the CA directory.
     package static let authorityKey = "authority.key"
   }
 
   package var certificate: String?
   package var key: String?
-  /// Who vouches for the other members.
+  /// The CA bundle for verifying other members' certificates (mTLS).
   package var authorities: String?
   package var tokens: String?
 
   package init() {}
 
-  /// - Throws: a usage error where the folder is not a member's.
+  /// - Throws: a usage error if `folder` is not a member's credentials directory.
   init(secure folder: String) throws(UsageError) {
     func complaint(_ why: String) -> UsageError { UsageError(origin: "flag --secure", why: "\(folder) \(why)") }
     func has(_ name: String) -> Bool { Directory.exists("\(folder)/\(name)") }
@@ -39,6 +40,6 @@ package struct LockFiles: Sendable, Equatable {
   }
 
   package var isEmpty: Bool { certificate == nil && tokens == nil }
-  /// Others on the machine must not read these.
+  /// The files that other users on the machine must not be able to read.
   var secrets: [String] { [key, tokens].compactMap(\.self) }
 }

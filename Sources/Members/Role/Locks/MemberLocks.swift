@@ -6,8 +6,8 @@ import Loop
 package import Net
 import TLS
 
-/// How a member is locked, while it runs: its server's lock, its calls to other members, and both anew when the files
-/// have changed.
+/// The credentials of a running member. Applies them to its HTTP server (TLS and authentication) and to its requests to
+/// other members, and reloads them from their files on SIGHUP and, with TLS, once a day.
 ///
 /// Guarded by: the loop's thread.
 package final class MemberLocks: @unchecked Sendable {
@@ -22,9 +22,9 @@ package final class MemberLocks: @unchecked Sendable {
   private weak var server: HTTPServer?
   private var isReading = false
   private var mustReadAgain = false
-  /// Nil until the member has started.
+  /// The cluster membership; nil until the member has started.
   private weak var membership: Membership?
-  /// Those whose orders a node takes.
+  /// The known coordinators, whose certificates grant the operate role on a node.
   private let coordinators: Coordinators
   private var timer: LoopTimer?
 
@@ -33,8 +33,8 @@ package final class MemberLocks: @unchecked Sendable {
     calls = MemberCalls(proof: contents.proof)
     let coordinators = Coordinators()
     self.coordinators = coordinators
-    // Nodes take all that a coordinator orders; others are owed nothing but what they may see. Where certificates are
-    // a coordinator's only lock, they open everything.
+    // Map client certificates to access roles. A node grants operate to coordinators and read to other members. A
+    // coordinator grants read, or operate if it has no tokens and certificates are its only authentication.
     let (hasProof, hasTokens) = (contents.proof != nil, contents.tokens != nil)
     door =
       !hasProof && !hasTokens
@@ -46,25 +46,25 @@ package final class MemberLocks: @unchecked Sendable {
     for path in files.secrets { SecretFile.check(path, log: log) }
   }
 
-  /// Whether somebody without a token or a certificate gets nothing.
+  /// Whether the API requires a token or a client certificate.
   package var isLocked: Bool { door != nil }
   var speaksTLS: Bool { contents.tls != nil }
 
-  /// The URL under which clients reach this member. With TLS its host must be one that the certificate names.
+  /// Returns the URL at which clients reach this member. With TLS, its host must be one that the certificate names.
   package func url(of name: String, at authority: Authority) -> String {
     guard speaksTLS else { return "http://\(authority)" }
     let host = contents.hosts.contains(authority.host) ? authority.host : name
     return "https://\(Authority(host: host, port: authority.port))"
   }
 
-  /// From before its first connection on.
+  /// Enables TLS and authentication on `server`. Must be called before it accepts its first connection.
   package func close(_ server: HTTPServer) {
     self.server = server
     server.lock = ServerLock(tls: contents.tls, hosts: contents.hosts, door: door)
     watchEnd()
   }
 
-  /// From now on, gossip carries the expiry times of this member's certificates.
+  /// Starts publishing the expiry times of this member's certificates in its gossip metadata.
   func attach(to membership: Membership) {
     self.membership = membership
     membership.updateMeta { $0.expiries = contents.expiries }
@@ -74,7 +74,7 @@ package final class MemberLocks: @unchecked Sendable {
     if member.meta.role == .coordinator { coordinators.names.insert(member.name) }
   }
 
-  /// Connections that are there go on as they are, but for those of tokens that are gone.
+  /// Reloads the credential files. Existing connections are unaffected, unless their token has been removed.
   func readAgain() {
     mustReadAgain = isReading
     guard !isReading, !files.isEmpty else { return }
@@ -113,6 +113,7 @@ package final class MemberLocks: @unchecked Sendable {
     }
   }
 
+  /// Logs a warning for each certificate that expires soon, and schedules the next daily reload.
   private func watchEnd() {
     timer?.cancel()
     guard contents.tls != nil else { return }
@@ -126,7 +127,7 @@ package final class MemberLocks: @unchecked Sendable {
   }
 }
 
-/// The coordinators' names, as gossip tells them. Guarded by: the loop's thread.
+/// The names of the coordinators learned through gossip. Guarded by: the loop's thread.
 private final class Coordinators: @unchecked Sendable {
   var names: Set<String> = []
 }
