@@ -1,9 +1,9 @@
-/// A file that is written under a temporary name, and then replaces another in one step. Without that step, the
-/// temporary file is removed. Every call blocks.
+/// A file that is written under a temporary name and then atomically renamed over its destination. If it is never
+/// renamed, `deinit` removes the temporary file. Every call blocks.
 package final class AtomicFile {
   package enum Outcome: Sendable, Equatable {
     case onDisk
-    /// The new file has the name, but the directory could not be synced, so a power failure may restore the old one.
+    /// The rename succeeded, but fsync(2) of the directory failed, so a power failure may restore the old file.
     case unsynced(FileError)
 
     package func requireDurable() throws(FileError) { if case .unsynced(let error) = self { throw error } }
@@ -11,10 +11,10 @@ package final class AtomicFile {
 
   package let file: File
   private let path: String
-  /// Nil once the file has been renamed.
+  /// The path of the temporary file; nil once it has been renamed.
   private var temporaryPath: String?
 
-  /// Creates a temporary file that only its owner may read. Its name is `path`, `infix` and six random characters.
+  /// Creates a temporary file with mode 0600, whose name is `path` followed by `infix` and six random characters.
   package init(replacing path: String, infix: String = ".") throws(FileError) {
     let temporary = try File.createTemporary(prefix: path + infix, name: path)
     file = temporary.file
@@ -22,7 +22,7 @@ package final class AtomicFile {
     self.path = path
   }
 
-  /// Adopts a temporary file, which must be on the file system of `path`.
+  /// Takes ownership of an existing temporary file, which must be on the same file system as `path`.
   package init(replacing path: String, with file: File, at temporaryPath: String) {
     self.file = file
     self.temporaryPath = temporaryPath
@@ -31,7 +31,7 @@ package final class AtomicFile {
 
   deinit { if let temporaryPath { try? Directory.removeFile(temporaryPath) } }
 
-  /// Replaces a file with these bytes.
+  /// Atomically replaces the file at `path` with `bytes`, and syncs the file and its directory.
   ///
   /// - Throws: only if the old file is unchanged.
   @discardableResult
@@ -42,7 +42,7 @@ package final class AtomicFile {
     return try replacement.publish()
   }
 
-  /// Renames the file, and syncs its directory. The caller syncs the file first.
+  /// Renames the file over its destination and syncs the directory. The caller must sync the file first.
   ///
   /// - Throws: only if the old file is unchanged.
   package func publish() throws(FileError) -> Outcome {
@@ -51,7 +51,7 @@ package final class AtomicFile {
     return .onDisk
   }
 
-  /// `publish` without the sync, for a file that may be lost.
+  /// Renames the file like `publish`, but does not sync the directory. Use it for files that need not survive a crash.
   package func replace() throws(FileError) {
     guard let temporaryPath else { preconditionFailure("a file is published once") }
     do { try Directory.move(temporaryPath, to: path) } catch { throw FileError("replace \(path)", code: error.code) }

@@ -1,39 +1,42 @@
 import CLinux
 import Glibc
 
-/// An open directory, and the operations on the names of files. Every call blocks.
+/// An open directory, plus static functions that list, create, rename and remove directory entries. Every call blocks.
 package struct Directory: Sendable {
   package let file: File
 
-  /// - Parameter followsLink: whether the last component may be a symbolic link.
+  /// Opens the directory at `path`.
+  ///
+  /// - Parameter followsLink: whether the last path component may be a symbolic link.
   package init(_ path: String, in parent: Directory? = nil, followsLink: Bool = true) throws(FileError) {
     file = try File(path, followsLink ? .directory : [.directory, .noFollow], in: parent?.file)
   }
 
-  /// Makes created, renamed and removed entries durable. A file system that cannot sync a directory is no error.
+  /// Makes created, renamed and removed entries durable. Succeeds if the file system cannot sync directories.
   package func sync() throws(FileError) { try file.syncIfSupported(.all) }
 
-  /// Makes the name of a file or a directory durable.
+  /// Syncs the parent directory of `path`, which makes its directory entry durable.
   package static func syncParent(of path: String) throws(FileError) {
     let parent = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
     try File(parent, .directory, name: "the directory").syncIfSupported(.all)
   }
 
-  // MARK: Looking up
+  // MARK: Lookup
 
-  /// Follows symbolic links.
+  /// Returns whether `path` exists. Follows symbolic links.
   package static func exists(_ path: String, in parent: Directory? = nil) -> Bool {
     faccessat(base(parent), path, F_OK, 0) == 0
   }
 
-  /// The absolute path, without symbolic links.
+  /// Returns the canonical absolute path, with symbolic links resolved (realpath(3)).
   package static func resolve(_ path: String) throws(FileError) -> String {
     var resolved = [CChar](repeating: 0, count: Int(PATH_MAX))
     try FileError.check(realpath(path, &resolved) == nil ? -1 : 0, "find \(path)")
     return String(decoding: resolved.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
   }
 
-  /// The entries in any order, without `.` and `..`. A directory that does not exist has none.
+  /// Returns the names of the entries in unspecified order, without `.` and `..`. The result is empty if the directory
+  /// does not exist.
   package static func names(in path: String) throws(FileError) -> [String] {
     guard let listing = opendir(path) else {
       let code = errno
@@ -43,11 +46,11 @@ package struct Directory: Sendable {
     defer { closedir(listing) }
     var names: [String] = []
     while true {
-      // Only `errno` distinguishes an error from the end.
+      // `readdir` returns nil both on error and at the end of the directory; only `errno` distinguishes the two.
       errno = 0
       guard let entry = readdir(listing) else { break }
-      // An entry is only as long as its name, so the whole `d_name` must not be copied.
-      // The listing owns the memory, which is valid until the next `readdir`.
+      // A `dirent` record is only as long as its name, so copying the whole `d_name` array would read past its end. The
+      // directory stream owns the memory, which is valid until the next `readdir`.
       let start = UnsafeRawPointer(entry) + MemoryLayout<dirent>.offset(of: \.d_name)!
       let name = String(cString: start.assumingMemoryBound(to: CChar.self))
       if name != ".", name != ".." { names.append(name) }
@@ -58,7 +61,9 @@ package struct Directory: Sendable {
 
   // MARK: Creating
 
-  /// - Returns: false if the name exists.
+  /// Creates a directory.
+  ///
+  /// - Returns: false if `path` already exists.
   @discardableResult
   package static func create(_ path: String, permissions: UInt32 = 0o700, in parent: Directory? = nil)
     throws(FileError) -> Bool
@@ -67,9 +72,9 @@ package struct Directory: Sendable {
     return try succeeded(result, unless: EEXIST, "create the directory \(path)")
   }
 
-  /// Like `mkdir -p`, with the same permissions at every level.
+  /// Creates a directory and its missing parents like `mkdir -p`, with the same permissions at every level.
   ///
-  /// - Returns: the directories that were missing, from the outermost, without a final slash.
+  /// - Returns: the directories that were created, outermost first, without trailing slashes.
   @discardableResult
   package static func createWithParents(_ path: String, permissions: UInt32 = 0o700) throws(FileError) -> [String] {
     guard !path.isEmpty else { throw FileError("create the directory \(path)", code: ENOENT) }
@@ -79,7 +84,7 @@ package struct Directory: Sendable {
     for end in bytes.indices.dropFirst() where bytes[end] == slash && bytes[end - 1] != slash {
       let directory = String(decoding: bytes[..<end], as: UTF8.self)
       do { if try create(directory, permissions: permissions) { created.append(directory) } } catch {
-        // A sandbox or a network file system may refuse the call even though the directory exists.
+        // A sandbox or a network file system may fail mkdir(2) with another error even though the directory exists.
         guard exists(directory) else { throw FileError("create the directory \(path)", code: error.code) }
       }
     }
@@ -88,40 +93,43 @@ package struct Directory: Sendable {
 
   // MARK: Moving and removing
 
-  /// Atomically replaces the destination, if it exists.
+  /// Renames `path`, atomically replacing the destination if it exists.
   package static func move(_ path: String, to destination: String, in parent: Directory? = nil) throws(FileError) {
     try FileError.check(renameat(AT_FDCWD, path, base(parent), destination), "move \(path)")
   }
 
+  /// Renames `path` without replacing an existing destination (`RENAME_NOREPLACE`).
+  ///
   /// - Returns: false if the destination exists.
   package static func move(_ path: String, toNew destination: String, in parent: Directory) throws(FileError) -> Bool {
     let result = shim_rename_exclusive(AT_FDCWD, path, base(parent), destination)
     guard result < 0, errno == EINVAL || errno == ENOSYS || errno == EOPNOTSUPP else {
       return try succeeded(result, unless: EEXIST, "move \(path)")
     }
-    // NFS has no exclusive rename, but a link never replaces a file either.
+    // NFS does not support `RENAME_NOREPLACE`, but link(2) also fails instead of replacing a file.
     if linkat(AT_FDCWD, path, base(parent), destination, 0) == 0 {
       unlink(path)
       return true
     }
-    // FUSE mounts such as rclone's have neither. There, another process may take the name after this check.
+    // FUSE mounts such as rclone's support neither. This fallback is racy: another process may create the destination
+    // after the check.
     let check = faccessat(base(parent), destination, F_OK, AT_SYMLINK_NOFOLLOW)
     guard try !succeeded(check, unless: ENOENT, "move \(path)") else { return false }
     try move(path, to: destination, in: parent)
     return true
   }
 
-  /// A missing file is no error.
+  /// Unlinks a file. Succeeds if it does not exist.
   package static func removeFile(_ path: String, in parent: Directory? = nil) throws(FileError) {
     try succeeded(unlinkat(base(parent), path, 0), unless: ENOENT, "remove \(path)")
   }
 
-  /// A missing directory is no error.
+  /// Removes an empty directory. Succeeds if it does not exist.
   package static func removeEmpty(_ path: String) throws(FileError) {
     try succeeded(rmdir(path), unless: ENOENT, "remove \(path)")
   }
 
-  /// Like `rm -rf`: removes what it can, and does not follow symbolic links.
+  /// Removes `path` recursively like `rm -rf`. Ignores errors and does not follow symbolic links.
   package static func removeTree(_ path: String) {
     guard unlink(path) != 0, errno == EISDIR else { return }
     for name in (try? names(in: path)) ?? [] { removeTree("\(path)/\(name)") }
@@ -130,7 +138,9 @@ package struct Directory: Sendable {
 
   private static func base(_ parent: Directory?) -> Int32 { parent?.file.descriptor ?? AT_FDCWD }
 
-  /// - Returns: false if a system call has failed with the expected error.
+  /// Checks the result of a system call.
+  ///
+  /// - Returns: false if the call failed with the `expected` errno. Any other failure is thrown.
   @discardableResult
   private static func succeeded(_ result: Int32, unless expected: Int32, _ operation: @autoclosure () -> String)
     throws(FileError) -> Bool

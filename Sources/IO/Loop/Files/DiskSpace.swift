@@ -1,16 +1,16 @@
 import Glibc
 
-/// The space of a file system, as `df` shows it.
+/// The free and total space of a file system, as `df` reports them.
 package struct DiskSpace: Sendable {
-  /// Without the blocks that are reserved for root. Nil if the file system reports no size, as ramfs does.
+  /// The available bytes, excluding blocks reserved for root. Nil if the file system reports no size, as ramfs does.
   package let freeBytes: Int?
   package let totalBytes: Int
 
-  /// Blocks for as long as the mount hangs. After a failure, `errno` has the cause.
+  /// Calls statvfs(3), which blocks for as long as the mount is unresponsive. On failure, returns nil with `errno` set.
   package init?(at path: String) {
     var facts = statvfs()
     guard statvfs(path, &facts) == 0 else { return nil }
-    // Some FUSE file systems report the largest count that there is.
+    // Some FUSE file systems report the maximum possible block count, so the product saturates.
     func bytes(_ blocks: fsblkcnt_t) -> Int {
       let (product, overflows) = blocks.multipliedReportingOverflow(by: facts.f_frsize)
       return overflows ? .max : Int(clamping: product)

@@ -1,13 +1,13 @@
 import CLinux
 
-/// An extended attribute of a file. Both calls block, and neither follows a symbolic link.
+/// An extended attribute of a file (xattr(7)). Both methods block, and neither follows a symbolic link.
 package struct ExtendedAttribute {
   private let name: String
   private let path: String
 
   package init(_ name: String, of path: String) { (self.name, self.path) = (name, path) }
 
-  /// Does nothing on a file system that has none.
+  /// Sets the attribute and ignores errors, so it has no effect on a file system without extended attributes.
   package func set(to value: [UInt8]) { lsetxattr(path, name, value, value.count, 0) }
 
   package func equals(_ value: [UInt8]) -> Bool {

@@ -2,7 +2,8 @@ import CLinux
 import Clockwork
 import Glibc
 
-/// An open file, which is closed with its last reference and is not inherited by child processes. Every call blocks.
+/// An open file descriptor. It is opened with `O_CLOEXEC` and closed when the last reference is released. Every call
+/// blocks.
 package final class File: Sendable {
   /// The flags of open(2).
   package struct Options: OptionSet, Sendable {
@@ -18,7 +19,7 @@ package final class File: Sendable {
     package static let createNew = Options(rawValue: O_CREAT | O_EXCL)
     package static let truncate = Options(rawValue: O_TRUNC)
     package static let append = Options(rawValue: O_APPEND)
-    /// Does not wait for the other end of a named pipe, and does not adopt a terminal.
+    /// Does not wait for the other end of a FIFO, and does not make a terminal the controlling terminal.
     package static let nonBlocking = Options(rawValue: O_NONBLOCK | O_NOCTTY)
     /// Fails with `ELOOP` if the last component is a symbolic link.
     package static let noFollow = Options(rawValue: O_NOFOLLOW)
@@ -39,14 +40,16 @@ package final class File: Sendable {
   private static let chunkBytes = 16 << 10
 
   package let descriptor: Int32
-  /// Names the file in errors.
+  /// The name that error messages use for this file.
   package let name: String
   private let ownsDescriptor: Bool
 
+  /// Opens the file at `path`.
+  ///
   /// - Parameters:
-  ///   - permissions: of a new file, before the umask.
-  ///   - directory: the base of a relative path, instead of the working directory.
-  ///   - name: replaces the path in errors.
+  ///   - permissions: the mode of a newly created file, before the umask is applied.
+  ///   - directory: the base of a relative path; nil for the working directory.
+  ///   - name: the name to use in error messages instead of `path`.
   package init(
     _ path: String, _ options: Options = .readOnly, permissions: UInt32 = 0o600, in directory: File? = nil,
     name: String? = nil
@@ -58,7 +61,8 @@ package final class File: Sendable {
   }
 
   private init(standardStream descriptor: Int32, name: String) {
-    // An output that was closed at the start is `/dev/null` by now, and writing to it has to fail.
+    // If stdout or stderr was closed at startup, `ProcessSetup` has reopened it as `/dev/null`. Writes to it must still
+    // fail, so use an invalid descriptor.
     let isClosed = descriptor != STDIN_FILENO && ProcessSetup.closedStandardStreams.contains(descriptor)
     self.descriptor = isClosed ? -1 : descriptor
     self.name = name
@@ -67,7 +71,7 @@ package final class File: Sendable {
 
   deinit { if ownsDescriptor { close(descriptor) } }
 
-  /// Nil if there is no such file.
+  /// Opens a file, or returns nil if it does not exist.
   package static func openIfExists(_ path: String, _ options: Options = .readOnly) throws(FileError) -> File? {
     do { return try File(path, options) } catch {
       guard error.code == ENOENT else { throw error }
@@ -75,7 +79,7 @@ package final class File: Sendable {
     }
   }
 
-  /// Creates a file that only its owner may read, and whose path is `prefix` and six random characters.
+  /// Creates a file with mode 0600, whose path is `prefix` followed by six random characters.
   package static func createTemporary(prefix: String, name: String) throws(FileError) -> (file: File, path: String) {
     let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789")
     var attempts = 100
@@ -94,23 +98,24 @@ package final class File: Sendable {
 
   package func status() throws(FileError) -> FileStatus { try FileStatus(of: self) }
 
-  /// Copies the owner and the permissions, as far as this process may.
+  /// Copies the owner, group and permissions from `status`. Best effort: errors such as `EPERM` are ignored.
   package func copyAccess(from status: FileStatus) {
     fchown(descriptor, status.owner, status.group)
     fchmod(descriptor, status.permissions)
   }
 
-  /// Removes the permissions of other users, as far as this process may.
+  /// Clears the permission bits for group and others. Best effort: a failure of fchmod(2) is ignored.
   package func restrictToOwner() throws(FileError) { fchmod(descriptor, try status().permissions & 0o700) }
 
   // MARK: Reading
 
-  /// The first `limit` bytes of a file or a pipe.
+  /// Returns up to `limit` bytes from the start of a file or a pipe.
   package static func contents(at path: String, limit: Int = 1 << 20) throws(FileError) -> [UInt8] {
     try File(path).readToEnd(limit: limit)
   }
 
-  /// Like `contents`, but nil if there is no such file. Every error is one of reading.
+  /// Like `contents`, but returns nil if the file does not exist. Errors name the operation `read`, even if it was the
+  /// open that failed.
   package static func contentsIfExists(at path: String, limit: Int) throws(FileError) -> [UInt8]? {
     do { return try contents(at: path, limit: limit) } catch {
       guard error.code == ENOENT else { throw FileError("read \(path)", code: error.code) }
@@ -118,12 +123,12 @@ package final class File: Sendable {
     }
   }
 
-  /// The first MiB of a file; empty if it cannot be read.
+  /// Returns the first MiB of a file as UTF-8 text, or an empty string if it cannot be read.
   package static func text(at path: String) -> String {
     String(decoding: (try? contents(at: path)) ?? [], as: UTF8.self)
   }
 
-  /// Reads from the current position.
+  /// Reads from the current file offset until EOF or `limit` bytes.
   package func readToEnd(limit: Int) throws(FileError) -> [UInt8] {
     var bytes: [UInt8] = []
     while bytes.count < limit {
@@ -134,7 +139,7 @@ package final class File: Sendable {
     return bytes
   }
 
-  /// Reads the bytes that are available at the current position; empty at the end.
+  /// Performs one read(2) at the current file offset. Returns an empty array at EOF.
   package func read(upTo limit: Int) throws(FileError) -> [UInt8] {
     try makeArray(capacity: limit) { buffer in
       var count: Int
@@ -143,7 +148,7 @@ package final class File: Sendable {
     }
   }
 
-  /// Returns fewer bytes only at the end of the file.
+  /// Reads `limit` bytes at `offset`. Returns fewer only at EOF.
   package func read(_ limit: Int, at offset: Int) throws(FileError) -> [UInt8] {
     try makeArray(capacity: limit) { buffer in
       var done = 0
@@ -156,7 +161,9 @@ package final class File: Sendable {
     }
   }
 
-  /// - Parameter read: returns the number of bytes that it has read, or -1 with `errno`.
+  /// Allocates an array and lets `read` fill it.
+  ///
+  /// - Parameter read: returns the number of bytes read, or -1 with `errno` set.
   private func makeArray(capacity: Int, _ read: (UnsafeMutableBufferPointer<UInt8>) -> Int) throws(FileError)
     -> [UInt8]
   {
@@ -169,12 +176,12 @@ package final class File: Sendable {
     return bytes
   }
 
-  /// Makes the kernel read further ahead.
+  /// Increases the kernel's readahead for this file.
   package func adviseSequentialReads() { posix_fadvise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL) }
 
   // MARK: Writing
 
-  /// Writes all bytes, at `offset` or else at the current position.
+  /// Writes all of `bytes` at `offset`, or at the current file offset if `offset` is nil.
   package func write(_ bytes: ArraySlice<UInt8>, at offset: Int? = nil) throws(FileError) {
     var done = 0
     while done < bytes.count {
@@ -182,7 +189,7 @@ package final class File: Sendable {
         guard let offset else { return Glibc.write(descriptor, rest.baseAddress, rest.count) }
         return pwrite(descriptor, rest.baseAddress, rest.count, offset + done)
       }
-      // Some file systems report a full disk by writing nothing, and a retry would never end.
+      // Some file systems report a full disk by writing zero bytes. Retrying would loop forever.
       let code = count < 0 ? errno : ENOSPC
       if count > 0 {
         done += count
@@ -196,13 +203,13 @@ package final class File: Sendable {
     }
   }
 
-  /// Like `write`, but a terminal gets escapes instead of the control characters that it would obey.
+  /// Like `write`, but escapes control characters if the file is a terminal, so that it does not interpret them.
   package func writeForDisplay(_ bytes: ArraySlice<UInt8>) throws(FileError) {
     try write(isatty(descriptor) == 1 ? HiddenControls.shown(bytes) : bytes)
   }
 
-  /// Like `write`, but from Linux 6.14 the bytes leave the page cache once they are on the disk. For a long file that
-  /// saves two thirds of the CPU time, because the same few pages are reused.
+  /// Like `write`, but on Linux 6.14 and later the data is dropped from the page cache after writeback
+  /// (`RWF_DONTCACHE`). For a large file this saves two thirds of the CPU time, because the same few pages are reused.
   package func writeUncached(_ bytes: ArraySlice<UInt8>, at offset: Int) throws(FileError) {
     let done = max(0, bytes.withUnsafeBytes { shim_write_uncached(descriptor, $0.baseAddress, $0.count, offset) })
     try write(bytes.dropFirst(done), at: offset + done)
@@ -212,7 +219,7 @@ package final class File: Sendable {
     try FileError.check(ftruncate(descriptor, size), "truncate \(name)")
   }
 
-  /// Moves the current position to the start. A pipe or a terminal has none.
+  /// Seeks to the start of the file. Has no effect on a pipe or a terminal.
   package func rewind() { lseek(descriptor, 0, SEEK_SET) }
 
   // MARK: Durability
@@ -221,18 +228,18 @@ package final class File: Sendable {
     try FileError.check(scope == .data ? fdatasync(descriptor) : fsync(descriptor), "sync \(name)")
   }
 
-  /// Succeeds for a pipe, a device, or a directory on a file system that cannot sync one.
+  /// Like `sync`, but ignores `EINVAL`, which pipes, devices and, on some file systems, directories return.
   package func syncIfSupported(_ scope: SyncScope) throws(FileError) {
     do { try sync(scope) } catch { if error.code != EINVAL { throw error } }
   }
 
-  /// Waits until everything that any process has written to this file's file system is on the disk.
+  /// Flushes the whole file system that contains this file, including writes by other processes (syncfs(2)).
   package func syncFileSystem() throws(FileError) { try FileError.check(syncfs(descriptor), "sync \(name)") }
 
-  /// Starts writing a range to the disk, and does not wait.
+  /// Starts writeback of a byte range without waiting for it to complete.
   package func startWriteback(of range: Range<Int>) { shim_start_writeback(descriptor, range.lowerBound, range.count) }
 
-  /// Throws the write errors that NFS reports only when a descriptor is closed.
+  /// Closes a duplicate of the descriptor, in order to throw the write errors that NFS reports only on close(2).
   package func checkDeferredWrites() throws(FileError) {
     try FileError.check(close(duplicateDescriptor()), "write \(name)")
   }
@@ -243,30 +250,31 @@ package final class File: Sendable {
 
   // MARK: Locking
 
-  /// A lock that outlives its `File`: only `release` or the end of the process ends it.
+  /// A file lock that outlives its `File`. It is held until `release` is called or the process exits.
   package struct LastingLock: Sendable {
     fileprivate let descriptor: Int32
 
-    /// Call it at most once.
+    /// Releases the lock. Must be called at most once.
     package func release() { close(descriptor) }
   }
 
-  /// Acquires an exclusive flock(2) until the file is closed.
+  /// Acquires an exclusive flock(2) without waiting. The lock is held until the file is closed.
   ///
-  /// - Throws: `EWOULDBLOCK` if the lock is held, and other errors if the file system has no locks.
+  /// - Throws: `EWOULDBLOCK` if the lock is already held, or another error if the file system does not support locks.
   package func lock() throws(FileError) { try FileError.check(flock(descriptor, LOCK_EX | LOCK_NB), "lock \(name)") }
 
-  /// Like `lock`.
+  /// Like `lock`, but the lock is held through a duplicate descriptor, so it survives closing this file.
   package func lockUntilReleased() throws(FileError) -> LastingLock {
     try lock()
     return LastingLock(descriptor: try duplicateDescriptor())
   }
 
-  /// Acquires an open file description lock until the file is closed. It does not conflict with flock(2).
+  /// Acquires an open file description (OFD) write lock, which is held until the file is closed. It does not conflict
+  /// with flock(2).
   ///
-  /// - Returns: false if the lock is held. On a file system without locks, it returns true.
+  /// - Returns: false if the lock is already held. Returns true on a file system that does not support locks.
   package func tryWriteLock() -> Bool {
-    // `F_OFD_SETLK` is hidden behind a feature macro.
+    // The value of `F_OFD_SETLK`, which glibc defines only with `_GNU_SOURCE`.
     let setLock: Int32 = 37
     var lock = Glibc.flock()
     lock.l_type = Int16(F_WRLCK)

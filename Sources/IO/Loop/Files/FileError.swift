@@ -2,7 +2,7 @@ import Glibc
 
 /// A failed system call on a file or a directory.
 package struct FileError: Error, Equatable, Sendable, CustomStringConvertible {
-  /// The verb and its object: `open /data/lock`.
+  /// The operation that failed and its target, such as `open /data/lock`.
   package let operation: String
   /// The value of `errno`.
   package let code: Int32
@@ -18,18 +18,18 @@ package struct FileError: Error, Equatable, Sendable, CustomStringConvertible {
     throws(FileError) -> Value
   {
     guard result < 0 else { return result }
-    // Building the text may change `errno`.
+    // Save `errno` first, because evaluating `operation` may overwrite it.
     let code = errno
     throw FileError(operation(), code: code)
   }
 
-  /// For the middle of a sentence: `permission denied`.
+  /// The error message in lowercase, for use inside a sentence: `permission denied`.
   package var reason: String { LoopError.text(of: code) }
-  /// As `strerror` has it: `Permission denied`.
+  /// The message from strerror(3): `Permission denied`.
   package var systemMessage: String { String(cString: strerror(code)) }
-  /// `open /data/lock: permission denied`
+  /// The operation and the reason: `open /data/lock: permission denied`.
   package var description: String { "\(operation): \(reason)" }
-  /// `cannot open /data/lock: permission denied`
+  /// A complete error message: `cannot open /data/lock: permission denied`.
   package var text: String { "cannot \(description)" }
 
   package var isOutOfSpace: Bool { code == ENOSPC || code == EDQUOT }

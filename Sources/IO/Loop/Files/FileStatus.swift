@@ -1,12 +1,12 @@
 import Glibc
 
-/// The result of stat(2). It changes when the file is written or replaced.
+/// The result of stat(2). Comparing two values detects that a file was written or replaced in between.
 package struct FileStatus: Equatable, Sendable {
   package let isRegular: Bool
   package let isDirectory: Bool
   package let size: Int
   package let inode: UInt
-  /// Since 1970.
+  /// The modification time (mtime), since the Unix epoch.
   package let modified: Duration
   let owner: uid_t
   let group: gid_t
@@ -14,14 +14,14 @@ package struct FileStatus: Equatable, Sendable {
   private let changed: Duration
   private let device: dev_t
 
-  /// Blocks.
+  /// Calls stat(2), or lstat(2) if `followsLink` is false. The call blocks.
   package init(at path: String, followsLink: Bool = true) throws(FileError) {
     var status = stat()
     try FileError.check(followsLink ? stat(path, &status) : lstat(path, &status), "stat \(path)")
     self.init(status)
   }
 
-  /// Blocks.
+  /// Calls fstat(2). The call blocks.
   init(of file: File) throws(FileError) {
     var status = stat()
     try FileError.check(fstat(file.descriptor, &status), "stat \(file.name)")
@@ -41,6 +41,6 @@ package struct FileStatus: Equatable, Sendable {
     device = status.st_dev
   }
 
-  /// Whether both describe one file, under whichever names.
+  /// Returns whether both values describe the same inode on the same device, regardless of path.
   package func isSameFile(as other: FileStatus) -> Bool { device == other.device && inode == other.inode }
 }

@@ -1,6 +1,6 @@
 import Glibc
 
-/// Directories that a process deletes when it no longer needs them.
+/// Creates temporary directories under `TMPDIR`. The caller deletes its directory when it no longer needs it.
 package enum ScratchDirectory {
   package static var parent: String {
     getenv("TMPDIR").map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
@@ -8,7 +8,8 @@ package enum ScratchDirectory {
 
   private static let prefix = "ignareo-run-"
 
-  /// A private directory that stays locked until the process ends. Deletes those that killed processes have left.
+  /// Creates a directory with mode 0700, locks it until the process exits, and returns its path. First deletes unlocked
+  /// scratch directories that killed processes left behind.
   package static func create() throws(FileError) -> String {
     for name in (try? Directory.names(in: parent)) ?? [] where name.hasPrefix(prefix) {
       try? removeIfAbandoned("\(parent)/\(name)")
@@ -22,7 +23,7 @@ package enum ScratchDirectory {
 
   private static func removeIfAbandoned(_ path: String) throws(FileError) {
     let directory = try Directory(path, followsLink: false)
-    // An empty one may be about to be locked.
+    // Skip an empty directory: another process may have just created it and not locked it yet.
     guard try directory.file.status().owner == geteuid(), try !Directory.names(in: path).isEmpty else { return }
     try directory.file.lock()
     withExtendedLifetime(directory) { Directory.removeTree(path) }

@@ -1,11 +1,13 @@
 import CLinux
 import Glibc
 
-/// A pipe to or from a process that is about to be started: one end is ours and never blocks, the other one goes there.
+/// A pipe to or from a child process that is about to be spawned. The parent's end is non-blocking; the child inherits
+/// the other end.
 struct ChildPipe {
   enum Direction { case toChild, fromChild }
 
-  /// The child's end has a number that its first descriptors cannot take from it while they are put in their places.
+  /// The lowest descriptor number allowed for the child's end. Descriptors 0 to 3 are dup2(2) targets during the spawn,
+  /// so a source descriptor in that range could be overwritten before it is duplicated.
   static let lowest: Int32 = 4
 
   let ours: Int32
@@ -24,7 +26,8 @@ struct ChildPipe {
     _ = fcntl(ours, F_SETFL, O_NONBLOCK)
   }
 
-  /// The same descriptor under a high enough number; nil, and closed, where `errno` says why not.
+  /// Moves `descriptor` to a number of at least `lowest`, if it is not there already. On failure, closes it and returns
+  /// nil with `errno` set. A negative `descriptor` also yields nil.
   static func raised(_ descriptor: Int32) -> Int32? {
     guard (0..<lowest).contains(descriptor) else { return descriptor < 0 ? nil : descriptor }
     let high = fcntl(descriptor, F_DUPFD_CLOEXEC, lowest)

@@ -1,60 +1,65 @@
 import CLinux
 import Glibc
 
-/// What a child process tells its owner, on the loop's thread.
+/// Receives the events of a `ChildProcess`, on the event loop's thread.
 package protocol ChildProcessDelegate: AnyObject {
-  /// Bytes arrived. They live in the loop's receive buffer until the call returns: keep a copy of what is left over.
+  /// Called with the child's output. `bytes` points into the loop's receive buffer and is valid only during the call,
+  /// so copy any bytes that are needed later.
   func child(_ child: ChildProcess, wrote bytes: Span<UInt8>, to stream: ChildProcess.Stream)
-  /// Nobody writes there any more, or nobody reads the process' input. The process itself may live on.
+  /// Called when stdout or stderr reaches EOF, or when stdin has no reader left. The child may still be running.
   func child(_ child: ChildProcess, closed stream: ChildProcess.Stream)
-  /// What was queued for its input has gone below the low mark after `isCongested`.
+  /// Called when the stdin queue falls to the low watermark after `isCongested` was true.
   func childDrained(_ child: ChildProcess)
-  /// The last call. All that it had written was handed over before, and nothing of its group is left.
+  /// The last callback. All of the child's output has been delivered, and the rest of its process group has been
+  /// killed.
   func child(_ child: ChildProcess, ended end: ProcessEnd)
 }
 
-/// A process on a loop, in a group of its own: its input is queued, its outputs are pushed, its end is told once.
+/// A child process that runs in its own process group and is driven by an event loop. Writes to its stdin are queued;
+/// its output and its exit are reported to the delegate.
 ///
-/// It keeps itself alive until it has been reaped, so that there is never a zombie, and its number is never signalled
-/// after that: it may be another's by then.
+/// The object keeps itself alive until the child is reaped, so it never leaves a zombie. It sends no signal after that,
+/// because the PID may have been reused.
 ///
-/// Guarded by: the loop's thread; each entry asserts it.
+/// Guarded by: the loop's thread; each entry point asserts it.
 package final class ChildProcess: @unchecked Sendable {
   package enum Stream: Sendable { case input, output, errors }
 
   private enum State {
     case running
-    /// Told to end; the timer kills what has not.
+    /// SIGTERM was sent to the process group. The timer sends SIGKILL when the grace period ends.
     case ending(LoopTimer)
-    /// It had not, and was killed with its group.
+    /// The grace period ended, and SIGKILL was sent to the process group.
     case killed
-    /// It has ended and is not reaped. Others of its group, which was told to end, have its outputs open still, and
-    /// until the timer to end by themselves.
+    /// The child exited after SIGTERM and is not reaped yet. Other processes in its group still have its stdout or
+    /// stderr open, and may exit on their own until the timer fires.
     case leaving(LoopTimer)
     case reaping
     case over
   }
 
   private static let starts = Lock(0)
-  /// How many children this process has started. Any thread may read it.
+  /// The number of children that this process has spawned. Safe to read from any thread.
   static var startCount: Int { starts.withLock { $0 } }
 
   package let loop: EventLoop
   package let pid: Int32
-  /// Its owner; the process does not keep it alive.
   package weak var delegate: (any ChildProcessDelegate)?
   private var state = State.running
   private var input: PipeWriter?
   private var output: PipeReader?
   private var errors: PipeReader?
-  /// Ours of the two ends; closed when the process is reaped.
+  /// The write end of the lifeline pipe, whose closing signals the child's process group (see
+  /// `ProcessCommand.signalAtOurEnd`). It is closed when the child is reaped.
   private let lifeline: Int32?
   private var exit: ExitWatch?
-  /// How many bytes of its input nobody has read. Known when it has ended.
+  /// The number of bytes written to stdin that the child never read. Set when the child is reaped.
   package private(set) var unreadBytes = 0
 
-  /// - Parameter watchesExit: false looks now and then whether it has ended, as where the kernel has no pidfds.
-  /// - Throws: when the system starts no further process, or not this one. Nothing is left behind then.
+  /// Spawns the child.
+  ///
+  /// - Parameter watchesExit: false polls for the exit instead of using a pidfd, as on kernels without pidfds.
+  /// - Throws: if a resource limit is reached or the program cannot be executed. No process or descriptor is leaked.
   package init(_ command: ProcessCommand, on loop: EventLoop, watchesExit: Bool = true) throws(LoopError) {
     loop.assertCurrent()
     self.loop = loop
@@ -68,7 +73,8 @@ package final class ChildProcess: @unchecked Sendable {
     Self.starts.withLock { $0 += 1 }
     lifeline = streams.lifeline?.ours
     if let lifeline = streams.lifeline, let signal = command.signalAtOurEnd {
-      // It stays set for the end that the process has. Where the kernel refuses, the end of its input still tells.
+      // The `O_ASYNC` setting belongs to the open file description, so it persists in the child after the parent closes
+      // its copy. If the kernel refuses it, the child can still detect the parent's death by EOF on stdin.
       _ = shim_signal_group_at_close(lifeline.theirs, pid, signal)
     }
     streams.closeTheirs()
@@ -76,7 +82,8 @@ package final class ChildProcess: @unchecked Sendable {
     take(streams)
   }
 
-  /// From here on nothing may fail: there is a process. A pipe that cannot be watched counts as closed by it.
+  /// Registers the parent's pipe ends with the loop. This must not fail, because the child is already running, so a
+  /// pipe that cannot be registered is treated as closed by the child.
   private func take(_ streams: ChildStreams) {
     if let pipe = streams.input {
       input = try? PipeWriter(
@@ -100,7 +107,7 @@ package final class ChildProcess: @unchecked Sendable {
       ended: { [unowned self] in closed(stream) })
   }
 
-  /// Told later, not from within the call that makes the process.
+  /// Closes a pipe that could not be registered. The delegate is notified asynchronously, not from inside `init`.
   private func notWatched(_ pipe: ChildPipe, _ stream: Stream) {
     close(pipe.ours)
     loop.execute { [self] in closed(stream) }
@@ -110,38 +117,39 @@ package final class ChildProcess: @unchecked Sendable {
 
   package var isCongested: Bool { input?.isCongested ?? false }
   package var hasUnreadInput: Bool { input?.hasUnreadBytes ?? false }
-  /// All that was ever written for it.
+  /// The total number of bytes passed to `write`, including those still queued.
   package var writtenBytes: Int { input?.writtenBytes ?? 0 }
 
-  /// Writes straight into the queue of its input, which is sent in the loop's next turn.
+  /// Lets `body` append directly to the stdin queue, which is flushed in the next iteration of the event loop.
   package func write(_ body: (inout [UInt8]) -> Void) { input?.write(body) }
 
-  /// It finds the end of its input behind what is queued.
+  /// Closes the child's stdin once the queue has been flushed.
   package func closeInput() { input?.closeAfterFlush() }
 
   // MARK: Output
 
-  /// Takes nothing more of what it writes to its standard output, until `resumeOutput()`: then it has to wait.
+  /// Stops reading the child's stdout until `resumeOutput()`. This applies backpressure: the child blocks once the pipe
+  /// is full.
   package func pauseOutput() { output?.pause() }
 
   package func resumeOutput() { output?.resume() }
 
-  // MARK: Ending
+  // MARK: Termination
 
   package var hasEnded: Bool { if case .over = state { true } else { false } }
 
-  /// Sends a signal to all of its group.
+  /// Sends a signal to the child's process group.
   package func send(_ signal: Int32) {
     loop.assertCurrent()
     switch state {
     case .running, .ending, .killed, .leaving, .reaping:
-      // The process may have gone into another group, and then nobody is left in its own.
+      // If the child has moved to another process group, its original group may be empty, so signal it directly.
       if kill(-pid, signal) != 0 { kill(pid, signal) }
     case .over: break
     }
   }
 
-  /// Tells all of its group to end, and kills what of it has not after `patience`.
+  /// Sends SIGTERM to the process group, and SIGKILL after the grace period `patience`.
   package func terminate(patience: Duration) {
     loop.assertCurrent()
     guard case .running = state else { return }
@@ -154,10 +162,13 @@ package final class ChildProcess: @unchecked Sendable {
     if case .leaving = state { reap() } else { state = .killed }
   }
 
-  /// - Parameter isOurs: false when somebody else in this program has reaped it.
+  /// Handles the child's exit.
+  ///
+  /// - Parameter isOurs: false if other code in this program has already reaped the child.
   private func exited(_ isOurs: Bool) {
     switch state {
-    // Who holds an output still after that is of no group that could be told.
+    // Do not wait for EOF here. Reaping kills the whole group, and a process outside the group that still has an output
+    // pipe open cannot be signaled.
     case .running, .killed: reap(isOurs)
     case .ending(let timer) where hasOpenOutput && isOurs: state = .leaving(timer)
     case .ending(let timer):
@@ -177,7 +188,10 @@ package final class ChildProcess: @unchecked Sendable {
     }
   }
 
-  /// Its number is still its own here, and so is its group's: what is left of that has nobody who would end it.
+  /// Kills the rest of the process group, drains the output pipes, reaps the child and notifies the delegate.
+  ///
+  /// The group is killed before `waitpid`, while the PID, which is also the group ID, cannot be reused. Nothing else
+  /// would terminate its remaining processes.
   private func reap(_ isOurs: Bool = true) {
     state = .reaping
     if isOurs { send(SIGKILL) }

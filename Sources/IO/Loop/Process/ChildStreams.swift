@@ -1,15 +1,19 @@
 import Glibc
 
-/// A new process' standard streams before it is there: its ends of pipes, and ours.
+/// The descriptors that are opened for a child's standard streams before it is spawned: both ends of each pipe, and
+/// `/dev/null` if needed.
 struct ChildStreams {
   private(set) var input: ChildPipe?
   private(set) var output: ChildPipe?
   private(set) var errors: ChildPipe?
-  /// Its writing end is ours and never written to: when it closes, the process gets a signal.
+  /// A pipe that detects the parent's death. The parent holds the write end and never writes to it; when that end
+  /// closes, the kernel signals the child's process group.
   private(set) var lifeline: ChildPipe?
   private var null: Int32?
 
-  /// - Throws: `exhausted`; nothing is left open then.
+  /// Opens the descriptors that `command` needs.
+  ///
+  /// - Throws: `exhausted`. No descriptor is left open in that case.
   init(for command: ProcessCommand) throws(LoopError) {
     do throws(LoopError) {
       input = try Self.pipe(.toChild, command.input)
@@ -23,7 +27,7 @@ struct ChildStreams {
     }
   }
 
-  /// What the process gets as its descriptors from 0 on.
+  /// Returns the descriptors to pass to the child, indexed by their number in the child. A nil entry is inherited.
   func descriptors(for command: ProcessCommand) -> [Int32?] {
     let standard = [(command.input, input), (command.output, output), (command.errors, errors)].map {
       stream, pipe -> Int32? in
@@ -36,7 +40,8 @@ struct ChildStreams {
     return standard + (lifeline.map { [$0.theirs] } ?? [])
   }
 
-  /// Closes what the process has by now: its ends must be its own alone, or their closing would tell nobody anything.
+  /// Closes the parent's copies of the child's ends after the spawn. Otherwise the parent would never see EOF or
+  /// `EPIPE` when the child closes them.
   func closeTheirs() {
     for pipe in pipes { Glibc.close(pipe.theirs) }
     if let null { Glibc.close(null) }

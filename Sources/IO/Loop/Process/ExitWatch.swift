@@ -1,22 +1,24 @@
 import CLinux
 import Glibc
 
-/// Tells once when a child process has ended, and leaves it to be reaped: until then its number is no one else's.
+/// Reports the exit of a child process once, without reaping it, so that its PID cannot be reused until the owner does.
 ///
-/// Through a pidfd, which is for this one process, so that no handler of SIGCHLD gets between this program and other
-/// code that starts processes. Where the kernel refuses one (before Linux 5.3, in some sandboxes, with no descriptor
-/// left) it looks now and then.
+/// It uses a pidfd, which refers to this one process, because a SIGCHLD handler would interfere with other code in the
+/// program that spawns processes. If `pidfd_open` fails (before Linux 5.3, in some sandboxes, or at the descriptor
+/// limit), it polls with waitid(2).
 ///
-/// Guarded by: the loop's thread; each entry asserts it.
+/// Guarded by: the loop's thread; each entry point asserts it.
 final class ExitWatch: @unchecked Sendable {
   private let pid: pid_t
   private let loop: EventLoop
   private var watch: Watch?
   private let ended: (_ isOurs: Bool) -> Void
 
+  /// Starts watching `pid`.
+  ///
   /// - Parameters:
-  ///   - usesDescriptor: false looks now and then in any case.
-  ///   - ended: called once; `isOurs` is false when somebody else in this program has reaped it already.
+  ///   - usesDescriptor: false polls even if pidfds are available.
+  ///   - ended: called once. `isOurs` is false if other code in this program has already reaped the child.
   init(
     _ pid: pid_t, on loop: EventLoop, usesDescriptor: Bool = true, ended: @escaping (_ isOurs: Bool) -> Void
   ) {

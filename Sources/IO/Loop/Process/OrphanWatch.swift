@@ -1,17 +1,18 @@
 import Glibc
 
-/// Reaps what a container's first process inherits: the children of whoever ended there, which nobody else would ever
-/// ask about.
+/// Reaps orphaned zombies when this process is PID 1 of a container. Orphans are reparented to PID 1, and nothing else
+/// would wait for them.
 ///
-/// Children of this program's own are left to those who wait for them: only what is found ended twice, some seconds
-/// apart, has nobody.
+/// Children that this program spawned are left to the code that waits for them: a zombie is reaped only if two
+/// consecutive scans, several seconds apart, both find it.
+///
 /// Guarded by: the loop's thread.
 package final class OrphanWatch: @unchecked Sendable {
   private let loop: EventLoop
   private var timer: LoopTimer?
   private var ended: Set<pid_t> = []
 
-  /// Nil unless this is process 1.
+  /// Starts scanning for zombies. Returns nil unless this process is PID 1.
   package init?(on loop: EventLoop) {
     guard getpid() == 1 else { return nil }
     self.loop = loop

@@ -1,12 +1,13 @@
 import Glibc
 
-/// The reading end of a pipe on a loop: bytes are pushed as they come.
+/// The read end of a pipe, registered with an event loop. Data is passed to a callback as it arrives.
 ///
-/// Guarded by: the loop's thread; each entry asserts it.
+/// Guarded by: the loop's thread; each entry point asserts it.
 package final class PipeReader: @unchecked Sendable {
   private enum State {
     case reading(Watch)
-    /// Not watched at all: the kernel would report the end of the last writer again and again.
+    /// The descriptor is removed from epoll, which would otherwise keep reporting `EPOLLHUP` after the last writer
+    /// closes.
     case paused
     case closed
   }
@@ -14,13 +15,13 @@ package final class PipeReader: @unchecked Sendable {
   private let loop: EventLoop
   private let descriptor: Int32
   private var state = State.paused
-  /// The bytes live in the loop's receive buffer until the call returns.
+  /// The data callback. Its bytes point into the loop's receive buffer and are valid only during the call.
   private let received: (Span<UInt8>) -> Void
   private let ended: () -> Void
 
-  /// Takes the descriptor over, which does not block; where this throws it stays the caller's.
+  /// Takes ownership of `descriptor`, which must be non-blocking. If this throws, the caller still owns it.
   ///
-  /// - Parameter ended: called once, when nobody has the writing end any more.
+  /// - Parameter ended: called once, at EOF or after an error.
   package init(
     _ descriptor: Int32, on loop: EventLoop, received: @escaping (Span<UInt8>) -> Void, ended: @escaping () -> Void
   ) throws(LoopError) {
@@ -35,7 +36,7 @@ package final class PipeReader: @unchecked Sendable {
 
   var isOpen: Bool { if case .closed = state { false } else { true } }
 
-  /// Reads nothing until `resume()`: who writes there waits once the kernel's buffer is full.
+  /// Stops reading until `resume()`. The writer blocks once the pipe's buffer is full.
   func pause() {
     loop.assertCurrent()
     guard case .reading(let watch) = state else { return }
@@ -52,7 +53,8 @@ package final class PipeReader: @unchecked Sendable {
     }
   }
 
-  /// Reads what is there and closes: for a pipe whose writer has ended, while somebody else may have it open still.
+  /// Reads the buffered data and closes the pipe without waiting for EOF. Use it after the writer has exited, since
+  /// another process may still have the write end open.
   func finish() {
     read(times: LoopLimits.readsAtEnd)
     close()

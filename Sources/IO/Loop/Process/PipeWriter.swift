@@ -1,13 +1,13 @@
 import CLinux
 import Glibc
 
-/// The writing end of a pipe on a loop: what is written is queued and sent once a turn.
+/// The write end of a pipe, registered with an event loop. Writes are queued and flushed once per loop iteration.
 ///
-/// Guarded by: the loop's thread; each entry asserts it.
+/// Guarded by: the loop's thread; each entry point asserts it.
 package final class PipeWriter: @unchecked Sendable {
   private enum State {
     case open
-    /// To be closed when the queue is empty.
+    /// The pipe will be closed once the queue is empty.
     case closing
     case closed
   }
@@ -20,36 +20,37 @@ package final class PipeWriter: @unchecked Sendable {
   private var queueStart = 0
   private var flushIsDue = false
   private var wasCongested = false
-  /// All that was ever written here, in bytes.
+  /// The total number of bytes passed to `write`, including those still queued.
   private(set) var writtenBytes = 0
   private let drained: () -> Void
   private let broken: () -> Void
 
-  /// Takes the descriptor over, which does not block; where this throws it stays the caller's.
+  /// Takes ownership of `descriptor`, which must be non-blocking. If this throws, the caller still owns it.
   ///
   /// - Parameters:
-  ///   - drained: called when what is queued has gone below the low mark after `isCongested`.
-  ///   - broken: called once, when nobody has the reading end any more.
+  ///   - drained: called when the queue falls to the low watermark after `isCongested` was true.
+  ///   - broken: called once, when the last reader has closed the pipe.
   package init(
     _ descriptor: Int32, on loop: EventLoop, drained: @escaping () -> Void, broken: @escaping () -> Void
   ) throws(LoopError) {
     (self.loop, self.descriptor, self.drained, self.broken) = (loop, descriptor, drained, broken)
     Self.blockBrokenPipeSignal()
-    // Without a wish to write, the kernel still tells of the end of the last reader.
+    // Even with an empty interest set, epoll reports `EPOLLERR` when the last reader closes the pipe.
     watch = try loop.watch(descriptor, []) { [weak self] in self?.handle($0) }
   }
 
-  /// Bytes written but not yet taken by the kernel.
+  /// The number of queued bytes that have not been written to the pipe yet.
   var queuedBytes: Int { queue.count - queueStart }
   package var isCongested: Bool { queuedBytes > LoopLimits.congestedPipeBytes }
 
-  /// Whether the reader has yet to read something that was written.
+  /// Whether any data is still unread, either in the queue or in the pipe's buffer.
   var hasUnreadBytes: Bool {
     var count: Int32 = 0
     return queuedBytes > 0 || state != .closed && ioctl(descriptor, UInt(FIONREAD), &count) == 0 && count > 0
   }
 
-  /// Ignored once the pipe closes. What is written to a broken one stays in the queue.
+  /// Lets `body` append to the queue. Does nothing if the pipe is closing or closed. If the pipe is broken, the data
+  /// stays in the queue.
   package func write(_ body: (inout [UInt8]) -> Void) {
     loop.assertCurrent()
     guard state == .open else { return }
@@ -60,7 +61,7 @@ package final class PipeWriter: @unchecked Sendable {
     flushSoon()
   }
 
-  /// The reader finds the end behind what is queued.
+  /// Closes the pipe once the queue is flushed, so the reader sees EOF after the queued data.
   func closeAfterFlush() {
     loop.assertCurrent()
     guard state == .open else { return }
@@ -68,9 +69,10 @@ package final class PipeWriter: @unchecked Sendable {
     flushSoon()
   }
 
-  /// Closes at once. The reader has ended or will: takes back what it has not read.
+  /// Discards all unread data, including the pipe's buffer, and closes the pipe immediately. Use it when the reader has
+  /// exited or is about to.
   ///
-  /// - Returns: how many of the bytes that were written here nobody has read or will, the last ones.
+  /// - Returns: the number of bytes at the end of the written data that were not read and never will be.
   func takeBack() -> Int {
     let unread = state == .closed ? 0 : queuedBytes + unreadBytes()
     close()
@@ -98,7 +100,7 @@ package final class PipeWriter: @unchecked Sendable {
 
   private func flush() {
     flushIsDue = false
-    // A broken pipe keeps its queue, for `takeBack()`.
+    // A broken pipe keeps its queue so that `takeBack()` can count it.
     guard watch != nil else { return }
     while queuedBytes > 0 {
       let count = queue.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress! + queueStart, queuedBytes) }
@@ -133,8 +135,8 @@ package final class PipeWriter: @unchecked Sendable {
     if !readiness.isDisjoint(with: .failed) { fail() } else if readiness.contains(.write) { flush() }
   }
 
-  /// Nobody reads any more, or ever will. The pipe stays open for `takeBack()`, but is no more watched: the kernel
-  /// would tell of this again and again.
+  /// Handles a broken pipe. The descriptor stays open for `takeBack()`, but is removed from epoll, which would
+  /// otherwise keep reporting the error.
   private func fail() {
     guard watch != nil else { return }
     watch?.cancel()
@@ -143,10 +145,11 @@ package final class PipeWriter: @unchecked Sendable {
     broken()
   }
 
-  /// Reads back through a reading end of our own: what is read here nobody else has read.
+  /// Drains the pipe's buffer through a new read end and returns the byte count. No other reader can have seen bytes
+  /// that are read here.
   private func unreadBytes() -> Int {
     let reader = open("/proc/self/fd/\(descriptor)", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
-    // Without that folder nobody knows: all of it may have been read.
+    // Without `/proc` the count is unknown, so assume that everything was read.
     guard reader >= 0 else { return 0 }
     defer { Glibc.close(reader) }
     var unread = 0
@@ -156,7 +159,8 @@ package final class PipeWriter: @unchecked Sendable {
     }
   }
 
-  /// A write to a pipe without a reader must be an error of that write, not the end of the program; `send` has a flag
-  /// for that, pipes do not. Blocked for the loop's thread alone, whose writes send it to this thread alone.
+  /// Blocks SIGPIPE, so that writing to a broken pipe fails with `EPIPE` instead of killing the process. Pipes have no
+  /// equivalent of `MSG_NOSIGNAL`. Blocking it on the loop's thread is enough, because the signal is sent to the thread
+  /// that writes.
   private static func blockBrokenPipeSignal() { Signals.block([SIGPIPE]) }
 }

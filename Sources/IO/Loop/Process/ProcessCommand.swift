@@ -1,44 +1,45 @@
 import CLinux
 import Glibc
 
-/// What to run as a process of its own: a program's file, its words, its environment, its three streams.
+/// Describes a child process to spawn: its executable, arguments, environment and standard streams.
 package struct ProcessCommand: Sendable {
   package enum Stream: Sendable {
-    /// This process's own.
+    /// The child inherits the stream from this process.
     case inherited
-    /// Empty for reading; what is written there is lost.
+    /// The stream is `/dev/null`.
     case null
     case pipe
   }
 
-  /// The program's file; it is not searched for.
+  /// The path of the executable. `PATH` is not searched.
   package var file: String
-  /// The first one is the name that the program goes by.
+  /// The argument vector, including `argv[0]`.
   package var words: [String]
-  /// `NAME=VALUE` each.
+  /// The environment, as `NAME=VALUE` strings.
   package var environment: [String]
   package var input = Stream.null
   package var output = Stream.inherited
   package var errors = Stream.inherited
-  /// What the process and all of its group get when this process has ended, in whatever way.
+  /// The signal that the child's process group receives when this process exits, even if it crashes or is killed.
   package var signalAtOurEnd: Int32?
-  /// How many files it and what it starts may have open; nil: as many as this process.
+  /// The `RLIMIT_NOFILE` of the child and its descendants; nil inherits this process's limit.
   package var openFiles: Int?
-  /// It and all that it starts carry that. The variable is the environment's affair.
+  /// The mark that the child and its descendants inherit. `spawn` sets only its resource limit; the caller must add its
+  /// variable to `environment`.
   package var mark: ProcessMark?
 
   package init(file: String, words: [String], environment: [String]) {
     (self.file, self.words, self.environment) = (file, words, environment)
   }
 
-  /// A line for the shell; the process is that of a plain command itself.
+  /// Returns a command that runs `line` with `/bin/sh`. A simple command is run with `exec`, so it replaces the shell.
   package static func shell(_ line: String, environment: [String]) -> ProcessCommand {
     ProcessCommand(file: "/bin/sh", words: ["sh", "-c", ShellLine.replacingShell(line)], environment: environment)
   }
 
-  /// This process's environment with some variables set and others left out.
+  /// Returns this process's environment, with `variables` set and `names` removed.
   ///
-  /// - Parameter only: those that are passed on at all; nil: every one.
+  /// - Parameter only: an allowlist of the variables to inherit; nil inherits all of them.
   package static func environment(
     setting variables: [(name: String, value: String)] = [], without names: [String] = [], only: [String]? = nil
   ) -> [String] {
@@ -56,13 +57,14 @@ package struct ProcessCommand: Sendable {
 }
 
 extension ProcessCommand {
-  /// Starts the process: in a group of its own, with no signal blocked or ignored, and with no descriptor of ours but
-  /// those that it is given here, the first one as its descriptor 0.
+  /// Spawns the child in its own process group, with no signals blocked or ignored. It inherits only `descriptors`,
+  /// each under the number of its index.
   ///
-  /// Takes until the new process has its program, about a millisecond, in which this thread waits: the price of
-  /// knowing at once whether there is such a process.
+  /// The calling thread blocks until the child has called exec, about a millisecond. In return, a failure to start is
+  /// reported synchronously.
   ///
-  /// - Parameter descriptors: each above `ChildPipe.lowest`; nil leaves the process what this one has under the number.
+  /// - Parameter descriptors: each must be at least `ChildPipe.lowest`. For a nil entry, the child inherits this
+  ///   process's descriptor with that number.
   func spawn(_ descriptors: [Int32?]) throws(LoopError) -> pid_t {
     var actions = posix_spawn_file_actions_t()
     posix_spawn_file_actions_init(&actions)
@@ -78,7 +80,7 @@ extension ProcessCommand {
     for (number, descriptor) in descriptors.enumerated() {
       if let descriptor { posix_spawn_file_actions_adddup2(&actions, descriptor, Int32(number)) }
     }
-    // Not every library marks its descriptors as closed on exec, and one that a process inherits stays open with it.
+    // Close all other descriptors: not every library sets `FD_CLOEXEC`, and the child would keep a leaked one open.
     _ = shim_spawn_closes_from(&actions, Int32(descriptors.count))
     Self.resetSignals(&attributes)
     posix_spawnattr_setpgroup(&attributes, 0)
@@ -92,8 +94,8 @@ extension ProcessCommand {
     return pid
   }
 
-  /// What is blocked or ignored here would be so there, and a program that never hears of SIGTERM or SIGPIPE behaves as
-  /// its author has never seen it.
+  /// Clears the child's signal mask and restores the default dispositions. Blocked and ignored signals are inherited
+  /// across exec, and programs do not expect to run without SIGTERM or SIGPIPE.
   private static func resetSignals(_ attributes: inout posix_spawnattr_t) {
     var none = sigset_t()
     sigemptyset(&none)

@@ -1,16 +1,16 @@
 import Glibc
 
-/// How a process ended.
+/// The termination status of a child process.
 package enum ProcessEnd: Equatable, Sendable {
   case exited(status: Int32)
   case killed(signal: Int32)
-  /// Somebody else in this program fetched its status first, or the program ignores SIGCHLD.
+  /// The status is lost: other code in this program reaped the child first, or the program ignores SIGCHLD.
   case unknown
 
-  /// Whether it had no say in it.
+  /// Whether the process was killed by a signal.
   package var isKill: Bool { if case .killed = self { true } else { false } }
 
-  /// - Parameter status: as `waitpid` gives it.
+  /// Decodes a status from waitpid(2).
   init(waitStatus status: Int32) {
     let signal = status & 0x7f
     self = signal == 0 ? .exited(status: status >> 8 & 0xff) : .killed(signal: signal)
@@ -18,7 +18,7 @@ package enum ProcessEnd: Equatable, Sendable {
 }
 
 extension ProcessEnd: CustomStringConvertible {
-  /// Continues a sentence whose subject is the process.
+  /// The status as a phrase that follows the name of the process, such as `ended with status 1`.
   package var description: String {
     switch self {
     case .exited(let status): "ended with status \(status)"

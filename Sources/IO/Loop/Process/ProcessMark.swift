@@ -1,20 +1,23 @@
 import CLinux
 
-/// What a process hands on to all that it starts, by which they are found wherever they have gone: a variable and, for
-/// those who begin with an environment of their own, a limit that Linux has not heeded since 2.4 and still hands on
-/// (RLIMIT_LOCKS, getrlimit(2)).
+/// A marker that all descendants of a process inherit, so that they can be found in `/proc` even after they leave its
+/// process group or session.
+///
+/// The marker is stored twice: in an environment variable and, for processes that replace their environment, in
+/// `RLIMIT_LOCKS`. Linux has not enforced that limit since 2.4, but children still inherit it (getrlimit(2)).
 package struct ProcessMark: Sendable {
-  /// Of the variable.
+  /// The name of the environment variable.
   private let name: String
-  /// Twelve digits; no other mark has them.
+  /// A random twelve-digit number that identifies the mark.
   let number: UInt
-  /// Tells those apart that carry one mark, up to six digits; 0: all of them are meant.
+  /// A sub-ID of up to six digits that distinguishes process trees with the same mark; 0 matches all of them.
   private var part: UInt = 0
 
   private static let parts: UInt = 1_000_000
 
   package init(_ name: String) { (self.name, number) = (name, .random(in: 100_000_000_000..<1_000_000_000_000)) }
 
+  /// Returns a copy of the mark with a nonzero sub-ID derived from `part`.
   package func part(_ part: UInt) -> ProcessMark {
     var mark = self
     mark.part = 1 + part % (Self.parts - 1)
@@ -23,13 +26,14 @@ package struct ProcessMark: Sendable {
 
   package var variable: (name: String, value: String) { (name, "\(number)") }
 
-  /// `NAME=VALUE`.
+  /// The environment entry, as `NAME=VALUE`.
   var entry: String { "\(name)=\(number)" }
 
-  /// Begins with the number.
+  /// The `RLIMIT_LOCKS` value: the digits of `number`, followed by `part` as six digits.
   var limit: UInt { number * Self.parts + part }
 
-  /// Whether a process carries it, by its files in `/proc`. A part is known by the limit alone.
+  /// Returns whether a process has this mark, given its `environ` and `limits` files from `/proc`. Only the limit
+  /// contains the sub-ID, so a mark with a sub-ID ignores the environment.
   func isCarried(environment: @autoclosure () -> [UInt8], limits: [UInt8]) -> Bool {
     let label = Array("\nMax file locks".utf8)
     let rest = Self.find(label, in: limits).map { limits[($0 + label.count)...] } ?? []
@@ -39,7 +43,8 @@ package struct ProcessMark: Sendable {
     return limit / Self.parts == number || Self.find(Array("\0\(entry)\0".utf8), in: [0] + environment() + [0]) != nil
   }
 
-  /// Each look for strays searches the files of every process.
+  /// Returns the offset of `needle` in `bytes`. It uses C for speed, because each scan searches the files of every
+  /// process.
   private static func find(_ needle: [UInt8], in bytes: [UInt8]) -> Int? {
     bytes.withUnsafeBytes { buffer in
       guard let start = buffer.baseAddress else { return nil }

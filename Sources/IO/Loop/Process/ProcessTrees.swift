@@ -1,18 +1,19 @@
 import Glibc
 
-/// What processes use together with all that they have started, as `/proc` tells. Every call blocks.
+/// Measures the memory and CPU time of processes together with their descendants, using `/proc`. Every call blocks.
 package enum ProcessTrees {
   package struct Usage: Sendable, Equatable {
-    /// Resident and no file's; what several share is divided among them, as forks and browsers share much.
+    /// The resident memory that is not file-backed (`Pss_Anon` and `Pss_Shmem`). Shared pages are divided among their
+    /// processes, because forked workers and browsers share many.
     package var memoryBytes = 0
-    /// Of processors, those included that have ended and were waited for.
+    /// The CPU time, including that of descendants that have exited and been reaped.
     package var processorTime: Duration = .zero
   }
 
   struct Member {
     let id: pid_t
     let root: pid_t
-    /// Includes that of the children which it has reaped.
+    /// The CPU time of the process, including that of the children it has reaped.
     let cpuTime: Duration
   }
 
@@ -22,10 +23,12 @@ package enum ProcessTrees {
     let ticks: Int
   }
 
-  /// The kernel's unit of CPU time.
+  /// The clock tick, which is the unit of CPU time in `/proc`.
   static let tick = Duration.seconds(1) / max(1, sysconf(Int32(_SC_CLK_TCK)))
 
-  /// - Parameter roots: each the leader of its group, as `ChildProcess` makes them.
+  /// Returns the usage of each process tree, keyed by the PID of its root.
+  ///
+  /// - Parameter roots: the PIDs of process group leaders, such as those that `ChildProcess` spawns.
   package static func usage(of roots: [Int32]) -> [Int32: Usage] {
     var usage = Dictionary(uniqueKeysWithValues: roots.map { ($0, Usage()) })
     for member in members(of: Set(roots), in: allEntries) {
@@ -35,13 +38,13 @@ package enum ProcessTrees {
     return usage
   }
 
-  /// The trees of all children of this process.
+  /// All descendants of this process.
   static var descendants: [Member] {
     let (entries, own) = (allEntries, getpid())
     return members(of: Set(entries.filter { $0.value.parent == own }.keys), in: entries)
   }
 
-  /// The proportional set size: resident pages, with the shared ones divided among their processes.
+  /// Returns the proportional set size (PSS): resident memory, with shared pages divided among their processes.
   static func residentBytes(of id: pid_t) -> Int { memory(of: id, counting: ["Pss:"]) }
 
   private static var allEntries: [pid_t: Entry] {
@@ -56,11 +59,11 @@ package enum ProcessTrees {
     }
   }
 
-  /// Whose tree it belongs to: by its group, or by those who started it.
+  /// Returns the root of the tree that a process belongs to, by its process group or else by its ancestors.
   private static func root(of id: pid_t, _ entry: Entry, _ entries: [pid_t: Entry], _ roots: Set<pid_t>) -> pid_t? {
     if roots.contains(entry.group) { return entry.group }
     var (place, steps) = (id, 0)
-    // Read one after the other, entries may make a circle.
+    // The entries are not an atomic snapshot, so the parent links may form a cycle. The step limit breaks it.
     while !roots.contains(place), steps < 64, let next = entries[place]?.parent, next > 1 {
       (place, steps) = (next, steps + 1)
     }
@@ -68,14 +71,14 @@ package enum ProcessTrees {
   }
 
   private static func entry(_ id: pid_t) -> Entry? {
-    // The name before it, in parentheses, may hold anything.
+    // The `comm` field is in parentheses and may contain any character, so parse from the last `)`.
     let text = (try? File.contents(at: "/proc/\(id)/stat", limit: 1_024)) ?? []
     guard let close = text.lastIndex(of: UInt8(ascii: ")")) else { return nil }
     let fields = text[(close + 1)...].split(separator: UInt8(ascii: " ")).map {
       Int(String(decoding: $0, as: UTF8.self))
     }
     guard fields.count > 14, let parent = fields[1], let group = fields[2] else { return nil }
-    // Its own time, and that of its children that have ended (proc(5), fields 14 to 17).
+    // The ticks are the sum of utime, stime, cutime and cstime (proc(5), fields 14 to 17).
     return Entry(parent: pid_t(parent), group: pid_t(group), ticks: fields[11...14].compactMap(\.self).reduce(0, +))
   }
 

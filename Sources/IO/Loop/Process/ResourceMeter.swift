@@ -4,7 +4,7 @@ import Glibc
 /// Measures the CPU and memory that this process uses together with its descendants. `measure` blocks.
 package struct ResourceMeter: Sendable {
   package struct Reading: Sendable {
-    /// The cores in use since the previous reading; zero in the first.
+    /// The average number of CPU cores used since the previous reading; zero in the first reading.
     package let cores: Double
     package let residentBytes: Int
   }
@@ -16,8 +16,9 @@ package struct ResourceMeter: Sendable {
     var cpuTime = Duration.zero
     var residentBytes = 0
 
-    /// A scan reads a file for each process of the machine. Processes that have not run have neither forked nor
-    /// allocated, so an idle member needs none.
+    /// Whether the last scan is still accurate. A scan is expensive, since it reads a file for every process on the
+    /// machine. Descendants that have used no CPU time cannot have forked or allocated, so an idle member never
+    /// rescans.
     var areCurrent: Bool {
       startCount == ChildProcess.startCount && cpuClocks.allSatisfy { ResourceMeter.cpuClock(of: $0) == $1 }
     }
@@ -41,20 +42,21 @@ package struct ResourceMeter: Sendable {
   package mutating func measure() -> Reading {
     if !descendants.areCurrent { descendants = .scan() }
     let (cpuTime, now) = (Self.ownCPUTime + descendants.cpuTime, MonotonicClock.now)
-    // The sum falls when a descendant is orphaned.
+    // Clamp at zero: the total CPU time decreases when a descendant is orphaned.
     let cores = previous.map { max(0, (cpuTime - $0.cpuTime) / max(now - $0.at, .milliseconds(1))) } ?? 0
     previous = (cpuTime, now)
     return Reading(cores: cores, residentBytes: ResidentMemory.bytes + descendants.residentBytes)
   }
 
-  /// Includes that of reaped children, so that the sum does not fall when a worker is replaced.
+  /// The CPU time of this process and its reaped children, so that the total does not drop when a worker is replaced.
   private static var ownCPUTime: Duration {
     var usage = tms()
     times(&usage)
     return ProcessTrees.tick * (usage.tms_cutime + usage.tms_cstime) + (time(of: CLOCK_PROCESS_CPUTIME_ID) ?? .zero)
   }
 
-  /// In nanoseconds, while `/proc` counts ticks of 10 ms. Nil for a process that is gone.
+  /// Returns a process's CPU clock, or nil if the process is gone. The clock has nanosecond resolution, whereas `/proc`
+  /// counts ticks of 10 ms.
   private static func cpuClock(of id: pid_t) -> Duration? {
     var clock = clockid_t()
     return clock_getcpuclockid(id, &clock) == 0 ? time(of: clock) : nil

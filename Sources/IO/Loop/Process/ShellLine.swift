@@ -1,13 +1,14 @@
 import Glibc
 
-/// A line for the shell.
+/// Prepares a command line for `sh -c`.
 enum ShellLine {
-  /// The line so that a plain command takes the shell's place: its end, its signals and its memory are then the
-  /// command's own. Most shells would stay beside it as its parent. Anything more, such as a pipeline, a list or an
-  /// assignment, stays the shell's to run, which waits for it.
+  /// Prefixes a simple command with `exec`, so that the child's exit status, signals and memory usage are the command's
+  /// own. Most shells would otherwise remain as its parent. Anything more complex, such as a pipeline, a list or an
+  /// assignment, is returned unchanged, and the shell waits for it.
   static func replacingShell(_ line: String) -> String { isPlainCommand(line) ? "exec \(line)" : line }
 
-  /// Whether the line is one program and its words. In doubt it is not: a word of the shell's own cannot replace it.
+  /// Returns whether the line is a single external program with arguments. Returns false when in doubt, because `exec`
+  /// cannot run a shell builtin or keyword.
   static func isPlainCommand(_ line: String) -> Bool {
     guard !line.utf8.contains(where: { "|&;()`\n".utf8.contains($0) }) else { return false }
     let word = line.drop { $0 == " " }.prefix { $0 != " " }
@@ -22,8 +23,8 @@ enum ShellLine {
     return isName && isProgram(String(word))
   }
 
-  /// Whether the shell has a file to run under that name. Its own words that matter here (`exec`, `exit`, `eval`, `.`)
-  /// have none.
+  /// Returns whether `name` is an executable file, searching `PATH` if it has no slash. The builtins that matter here
+  /// (`exec`, `exit`, `eval`, `.`) have no executable of the same name.
   private static func isProgram(_ name: String) -> Bool {
     guard !name.isEmpty else { return false }
     if name.contains("/") { return access(name, X_OK) == 0 }

@@ -1,11 +1,12 @@
 import Glibc
 
-/// Ends what carries a mark once this process was killed and can end nothing itself: a shell that waits beside it for
-/// that moment.
+/// A watchdog that terminates all processes with a given `ProcessMark` if this process is killed and cannot clean up
+/// itself. It is a child shell that waits for this process to die.
 ///
 /// Guarded by: the loop's thread.
 package final class StrayKeeper: ChildProcessDelegate, @unchecked Sendable {
-  /// The end of its input is the end of this process. First all are told to end, then what is left is killed.
+  /// The watchdog's script. EOF on stdin means that this process has died. The script then sends SIGTERM to every
+  /// marked process, and SIGKILL two seconds later.
   private static let script = """
     trap '' INT TERM HUP
     while read -r line; do :; done
@@ -27,16 +28,16 @@ package final class StrayKeeper: ChildProcessDelegate, @unchecked Sendable {
     var command = ProcessCommand(
       file: "/bin/sh", words: ["ignareo-strays", "-c", Self.script, "ignareo-strays", mark.entry, "\(mark.number)"],
       environment: ProcessCommand.environment())
-    // Whoever reads what a killed process said is not to wait for this one.
+    // The watchdog must not inherit stdout or stderr, or it would delay EOF for readers of a killed process's output.
     (command.input, command.output, command.errors) = (.pipe, .null, .null)
     shell = try ChildProcess(command, on: loop)
     shell.delegate = self
   }
 
-  /// What it does when this process is killed; for tests.
+  /// Closes the watchdog's stdin, which simulates the death of this process. Used by tests.
   func beginEnd() { shell.closeInput() }
 
-  /// It is not needed any more. Returns when it is gone.
+  /// Kills the watchdog without triggering its cleanup, and waits until it has exited.
   package func close() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       shell.loop.execute { [self] in

@@ -1,9 +1,9 @@
 import Glibc
 
-/// Processes that are nobody's any more, found in `/proc`. Every call blocks.
+/// Finds leftover descendants and zombies by scanning `/proc`. Every call blocks.
 package enum StrayProcesses {
-  /// Ends all processes that carry a mark, in whatever group or session they are: they were started by one that got it
-  /// from us. What has not ended after `patience` is killed.
+  /// Sends SIGTERM to every other process that has inherited `mark`, in any process group or session. Sends SIGKILL to
+  /// those that remain after the grace period `patience`.
   package static func end(with mark: ProcessMark, patience: Duration) {
     func strays() -> [pid_t] {
       all.filter { id in
@@ -19,7 +19,7 @@ package enum StrayProcesses {
     for stray in strays() { kill(stray, SIGKILL) }
   }
 
-  /// Children of this process that have ended and that nobody has asked about.
+  /// The children of this process that have exited and have not been reaped.
   static var zombies: Set<pid_t> {
     let own = getpid()
     return Set(all.filter { id in state(of: id).map { $0.isZombie && $0.parent == own } ?? false })
@@ -27,13 +27,13 @@ package enum StrayProcesses {
 
   static var all: [pid_t] { ((try? Directory.names(in: "/proc")) ?? []).compactMap { pid_t($0) } }
 
-  /// Empty for one that has ended, and for other users' processes.
+  /// Returns the contents of `/proc/PID/environ`; empty if the process has exited or belongs to another user.
   private static func environment(of id: pid_t) -> [UInt8] { (try? File.contents(at: "/proc/\(id)/environ")) ?? [] }
 
   private static func limits(of id: pid_t) -> [UInt8] { (try? File.contents(at: "/proc/\(id)/limits")) ?? [] }
 
   private static func state(of id: pid_t) -> (isZombie: Bool, parent: pid_t)? {
-    // The name before it, in parentheses, may hold anything.
+    // The `comm` field is in parentheses and may contain any character, so parse from the last `)`.
     let text = (try? File.contents(at: "/proc/\(id)/stat")) ?? []
     guard let close = text.lastIndex(of: UInt8(ascii: ")")) else { return nil }
     let fields = text[(close + 1)...].split(separator: UInt8(ascii: " "), maxSplits: 2)

@@ -1,16 +1,18 @@
 import DNS
 import Glibc
 
-/// The UDP sockets of a resolver's queries.
+/// The UDP sockets that a resolver uses for its DNS queries.
 ///
-/// Each is connected, so the kernel picks a random source port, drops other senders' datagrams and reports ICMP errors.
-/// A socket closes with its last query, and a busy one is replaced as often as the descriptor limit allows (RFC 5452).
+/// Each socket is connected, so the kernel picks a random source port, drops datagrams from other senders and reports
+/// ICMP errors. A socket is closed when its last query finishes. To keep source ports unpredictable (RFC 5452), a busy
+/// socket is replaced after `queriesPerPort` queries if the descriptor limit allows.
+///
 /// Guarded by: the loop's thread.
 final class QuerySockets {
   private final class Port {
     let server: NameServer
     let descriptor: Int32
-    /// Nil once it is closed.
+    /// The socket's registration with the loop; nil once the socket is closed.
     var watch: Watch?
     var sent = 0
     var pending = 0
@@ -23,11 +25,13 @@ final class QuerySockets {
 
   private let loop: EventLoop
   private let report: (ResolverInput) -> Void
-  /// Oldest first.
+  /// The open sockets, oldest first.
   private var ports: [Port] = []
   private var byID: [UInt16: Port] = [:]
 
-  /// - Parameter report: also called from within `send`.
+  /// Creates an empty set of sockets.
+  ///
+  /// - Parameter report: receives responses and delivery failures. It may be called synchronously from `send`.
   init(loop: EventLoop, report: @escaping (ResolverInput) -> Void) { (self.loop, self.report) = (loop, report) }
 
   func send(_ query: [UInt8], id: UInt16, to server: NameServer) {
@@ -37,7 +41,7 @@ final class QuerySockets {
       port.pending += 1
       byID[id] = port
       guard Glibc.send(port.descriptor, query, query.count, 0) < 0 else { return }
-      // A full buffer is packet loss, which retransmission handles.
+      // A full send buffer is treated as packet loss, which retransmission handles.
       if errno != EAGAIN, errno != ENOBUFS, errno != EINTR { fail(port) }
     } catch {
       report(.undeliverable(id: id, LookupFailure(transport: error)))
@@ -52,7 +56,7 @@ final class QuerySockets {
 
   private func port(for server: NameServer) throws(LoopError) -> Port {
     guard let current = ports.last(where: { $0.server == server }) else { return try open(to: server) }
-    // Each of the other name servers must still be able to get a socket.
+    // Switch to a new socket only if enough descriptors remain for each of the other name servers to get one.
     guard current.sent >= Self.queriesPerPort, ports.count + DNSLimits.nameServers <= Self.descriptors else {
       return current
     }

@@ -1,16 +1,16 @@
 import Clockwork
 import DNS
 
-/// Resolves host names for one event loop: the shell of `ResolverMachine`.
+/// An asynchronous host name resolver for one event loop. It performs the I/O for the `ResolverMachine` state machine.
 ///
-/// Guarded by: the loop's thread; each entry asserts it.
+/// Guarded by: the loop's thread; each entry point asserts it.
 package final class Resolver: @unchecked Sendable {
   package struct Answer: Sendable {
     fileprivate let ips: [IPBytes]
-    /// How much longer the addresses may be used.
+    /// The remaining time for which the addresses may be cached.
     package let ttl: Duration
 
-    /// At least one, in order of preference.
+    /// Returns the addresses in order of preference. There is at least one.
     package func addresses(port: UInt16) -> [SocketAddress] {
       ips.compactMap { SocketAddress(ipBytes: $0, port: port) }
     }
@@ -20,7 +20,8 @@ package final class Resolver: @unchecked Sendable {
     fileprivate let resolver: Resolver
     fileprivate let id: WaiterID
 
-    /// The completion is not called any more. The queries stop unless another caller waits for the same name.
+    /// Cancels the lookup, so its completion handler is never called. The DNS queries stop unless another caller is
+    /// waiting for the same name.
     package func cancel() {
       resolver.loop.assertCurrent()
       if resolver.callers.removeValue(forKey: id) != nil { resolver.handle(.cancel(id)) }
@@ -33,16 +34,16 @@ package final class Resolver: @unchecked Sendable {
     let completion: (Result<Answer, LoopError>) -> Void
   }
 
-  /// The most sockets that a resolver holds. An idle one holds none.
+  /// The maximum number of sockets that a resolver has open. An idle resolver has none.
   package static let descriptors = QuerySockets.descriptors + DNSLimits.tcpConnections
 
   private let loop: EventLoop
   private let system: SystemResolver
   private let systemTTL: Duration
-  /// Nil if the configuration is fixed.
+  /// The source of the system's resolver configuration; nil if the configuration is fixed.
   private let files: ResolverFiles?
   private var reloadAt = Instant.zero
-  /// Set while new lookups wait for the configuration to be read.
+  /// Limits how long new lookups wait for the configuration to be reloaded; nil when they are not waiting.
   private var reloadTimer: LoopTimer?
 
   private var machine: ResolverMachine
@@ -55,7 +56,8 @@ package final class Resolver: @unchecked Sendable {
 
   private var callers: [WaiterID: Caller] = [:]
   private var lastNumber = 0
-  /// Callers enter and leave the machine in a job of their own, a bounded number per turn.
+  /// The lookups not yet passed to the state machine. A separate loop job drains this queue and `finished`, a bounded
+  /// number of entries per iteration of the event loop.
   private var arriving = FIFO<WaiterID>()
   private var finished = FIFO<(WaiterID, Resolution)>()
   private var isJobScheduled = false
@@ -68,7 +70,7 @@ package final class Resolver: @unchecked Sendable {
     machine = ResolverMachine(configuration, random: SystemRandomNumberGenerator())
   }
 
-  /// Asks these name servers, whatever the system's configuration says.
+  /// Creates a resolver that queries `nameServers` and ignores the system's configuration.
   package convenience init(loop: EventLoop, nameServers: [SocketAddress]) {
     var configuration = ResolverConfiguration()
     configuration.sources = NameSources("hosts: dns")
@@ -76,15 +78,15 @@ package final class Resolver: @unchecked Sendable {
     self.init(loop: loop, files: nil, configuration: configuration)
   }
 
-  /// Resolves every name by calling `blocking` on a thread pool.
+  /// Creates a resolver that resolves every name by calling `blocking` on a thread pool.
   package convenience init(
     loop: EventLoop, blocking: @escaping @Sendable (_ host: String) -> Result<[SocketAddress], LoopError>, ttl: Duration
   ) {
     self.init(loop: loop, files: nil, system: SystemResolver(blocking), systemTTL: ttl)
   }
 
-  /// An uncached call of `getaddrinfo`, from any thread: for the few names that a member listens on, advertises or
-  /// joins. These never queue behind the DNS queries of tasks.
+  /// Resolves a host with `getaddrinfo`, without caching. May be called from any thread. It is meant for the few names
+  /// that a member listens on, advertises or joins, which therefore never queue behind the DNS queries of tasks.
   ///
   /// - Throws: `unresolved` with the reason, `timeout`, or `exhausted`.
   package static func resolve(
@@ -99,10 +101,12 @@ package final class Resolver: @unchecked Sendable {
     return try result.get().map { $0.with(port: port) }
   }
 
+  /// Starts resolving `host`.
+  ///
   /// - Parameters:
-  ///   - group: groups take turns when lookups are queued.
-  ///   - completion: called once, after this returns, unless the lookup is cancelled. The error is `unresolved`, or
-  ///     `exhausted` if the process lacks a descriptor or the queue is full.
+  ///   - group: the fairness key. Queued lookups are served round-robin across groups.
+  ///   - completion: called once, after this method returns, unless the lookup is canceled. The error is `unresolved`,
+  ///     or `exhausted` if the process is out of file descriptors or the queue is full.
   @discardableResult
   package func lookUp(
     _ host: String, group: UInt64 = 0, completion: @escaping (Result<Answer, LoopError>) -> Void
@@ -152,7 +156,8 @@ package final class Resolver: @unchecked Sendable {
     }
   }
 
-  /// Inputs that an effect causes are handled after the remaining effects.
+  /// Feeds an input to the state machine and performs the resulting effects. If an effect causes another input, that
+  /// input is queued and handled after the remaining effects.
   private func handle(_ input: ResolverInput) {
     inputs.append(input)
     guard !isHandling else { return }

@@ -1,7 +1,8 @@
 import DNS
 import Glibc
 
-/// Reads the system's resolver configuration, off the event loops.
+/// Reads the system's resolver configuration (`resolv.conf`, `nsswitch.conf`, `gai.conf` and `hosts`) on a background
+/// thread.
 final class ResolverFiles: Sendable {
   static let system = ResolverFiles(root: "")
 
@@ -9,13 +10,14 @@ final class ResolverFiles: Sendable {
   private static let thread = try? SideThread("resolver-files")
 
   private let root: String
-  /// Block lists make the hosts file large, so it is parsed only when it changes, and once for all loops.
+  /// The cached hosts file. Blocklists can make it large, so it is parsed only when it changes, and once for all loops.
   private let hosts = Lock<(stamp: FileStatus?, table: HostsFile)>((nil, HostsFile()))
 
-  /// - Parameter root: the directory that contains `etc`.
+  /// Creates a reader for the files in `root/etc`.
   init(root: String) { self.root = root }
 
-  /// `completion` gets nil if the configuration cannot be read at the moment, as when descriptors are exhausted.
+  /// Reads the configuration and calls `completion` on `loop`. It passes nil if the configuration cannot be read right
+  /// now, for example because file descriptors are exhausted.
   func load(on loop: EventLoop, completion: @escaping (ResolverConfiguration?) -> Void) {
     guard let thread = Self.thread else {
       loop.schedule(after: .zero) { completion(nil) }
@@ -40,7 +42,8 @@ final class ResolverFiles: Sendable {
     return configuration
   }
 
-  /// Empty for a missing file, which the C library treats alike.
+  /// Returns the contents of a file in `/etc`, or nil if reading fails or the file is too large. A missing file yields
+  /// an empty string, because the C library treats it as empty.
   private func text(of name: String) -> String? {
     let path = "\(root)/etc/\(name)"
     guard access(path, R_OK) == 0 else { return "" }
@@ -64,7 +67,8 @@ final class ResolverFiles: Sendable {
 
   private static func address(_ text: String) -> IPBytes? { SocketAddress(ip: text, port: 0)?.ipBytes }
 
-  /// This machine's IPv6 addresses. `getifaddrs` would need netlink, which service sandboxes often deny.
+  /// Returns this machine's IPv6 addresses from `/proc`. `getifaddrs` needs netlink, which service sandboxes often
+  /// deny.
   private static func interfaces() -> [IPBytes]? {
     let path = "/proc/self/net/if_inet6"
     guard access(path, R_OK) == 0 else { return [] }

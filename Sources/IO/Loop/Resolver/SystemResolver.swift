@@ -3,13 +3,15 @@ import Clockwork
 import Glibc
 import Synchronization
 
-/// Calls `getaddrinfo` on a bounded pool of threads. It blocks, for half a minute when a name server is silent.
+/// A resolver that calls `getaddrinfo` on a bounded thread pool. That call blocks, for half a minute if a name server
+/// does not respond.
 final class SystemResolver: Sendable {
   typealias Outcome = Result<[SocketAddress], LoopError>
 
   static let shared = SystemResolver(getAddresses)
 
-  /// One queue for all threads, so that a silent name blocks one thread and nothing else.
+  /// The queue of pending lookups. All threads share it, so a slow lookup occupies one thread and delays no other
+  /// lookup.
   private struct Backlog {
     var calls = FIFO<Call>()
     var threads = 0
@@ -20,11 +22,11 @@ final class SystemResolver: Sendable {
 
   init(_ blockingLookup: @escaping @Sendable (_ host: String) -> Outcome) { self.blockingLookup = blockingLookup }
 
-  /// Loop thread only.
+  /// Queues a lookup. Must be called on the thread of `loop`.
   ///
   /// - Parameters:
-  ///   - timeout: counts from when a thread takes the call. The wait for a thread has its own limit.
-  ///   - completion: called once, in a later job of `loop`.
+  ///   - timeout: starts when a thread picks up the lookup. The wait for a thread has a separate timeout.
+  ///   - completion: called once, asynchronously, on `loop`.
   func lookUp(_ host: String, on loop: EventLoop, timeout: Duration, completion: @escaping (Outcome) -> Void) {
     let call = Call(host, loop, timeout, completion)
     let (isQueued, needsThread) = backlog.withLock { backlog in
@@ -40,12 +42,13 @@ final class SystemResolver: Sendable {
     }
     call.limit(LoopLimits.resolverWait, "wait for a thread to resolve \(host)")
     guard needsThread else { return }
-    // A dispatch queue would have about as many threads as there are cores, however many of them are blocked.
+    // A dispatch queue is unsuitable: it has only about one thread per core, even when those threads are blocked.
     let failure = BlockingThread("resolver") { [self] in work() }.start()
     if failure != 0 { threadDidNotStart(errno: failure) }
   }
 
-  /// The other threads take over the queue. If there are none, the queued calls fail.
+  /// Handles a failure to start a thread. The remaining threads serve the queue; if there are none, the queued calls
+  /// fail.
   private func threadDidNotStart(errno: Int32) {
     let stranded: [Call] = backlog.withLock { backlog in
       backlog.threads -= 1

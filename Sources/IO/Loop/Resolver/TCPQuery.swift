@@ -5,7 +5,7 @@ import DNS
 /// Guarded by: the loop's thread.
 final class TCPQuery: TCPConnectionDelegate {
   private let id: UInt16
-  /// Nil once it is closed.
+  /// The callback for the response or a failure; nil once the query is closed.
   private var report: ((ResolverInput) -> Void)?
   private var dial: TCPDial?
   private var connection: TCPConnection?
@@ -39,7 +39,7 @@ final class TCPQuery: TCPConnectionDelegate {
     let end = 2 + (Int(input[0]) << 8 | Int(input[1]))
     guard input.count >= end else { return }
     if UInt16(input[2]) << 8 | UInt16(input[3]) == id { report?(.received(Array(input[2..<end]), id: id)) }
-    // A response that was accepted has closed this query.
+    // If the resolver accepted the response, it has closed this query, so `report` is nil and this does nothing.
     report?(.undeliverable(id: id, .malformed))
   }
 
