@@ -1,13 +1,14 @@
 import COpenSSL
 
-/// Which members of a cluster a certificate stands for.
+/// The cluster member names that a certificate is valid for.
 ///
-/// `ignareo certs` writes it as a URI, `ignareo:member:node-1` or `ignareo:member:node-*`, since a member's name need
-/// be no host name. Of other authorities' certificates the host names count, and where there are none the subject's.
+/// `ignareo certs` stores the name in a URI SAN, such as `ignareo:member:node-1` or `ignareo:member:node-*`, because a
+/// member name need not be a valid host name. For a certificate without such a URI, as issued by other CAs, the DNS and
+/// IP SANs are used, or the subject's common name if there are none.
 package struct CertifiedNames: Sendable, Equatable {
   static let scheme = "ignareo:member:"
 
-  /// As they were issued; one `*` stands for any letters.
+  /// The names from the certificate. One `*` in a name matches any sequence of characters.
   package let patterns: [String]
 
   package init(patterns: [String]) { self.patterns = patterns }
@@ -24,7 +25,7 @@ package struct CertifiedNames: Sendable, Equatable {
 
   package func cover(_ name: String) -> Bool { patterns.contains { Self.matches(name, $0) } }
 
-  /// For messages and logs.
+  /// The first five names, for error messages and logs.
   package var text: String { patterns.isEmpty ? "nobody" : patterns.prefix(5).joined(separator: ", ") }
 
   private static func matches(_ name: String, _ pattern: String) -> Bool {
@@ -33,6 +34,7 @@ package struct CertifiedNames: Sendable, Equatable {
     return name.count >= start.count + end.count && name.hasPrefix(start) && name.hasSuffix(end)
   }
 
+  /// Returns an error unless the certificate is valid for `member`.
   static func flaw(of certificate: OpaquePointer?, for member: String) -> TLSFailure? {
     let names = CertifiedNames(of: certificate)
     guard !names.cover(member) else { return nil }
@@ -40,9 +42,10 @@ package struct CertifiedNames: Sendable, Equatable {
       .certificate(X509_V_ERR_HOSTNAME_MISMATCH), "its certificate is for \(names.text), not for the member \(member)")
   }
 
-  // MARK: As a URI
+  // MARK: URI encoding
 
-  /// What goes into a certificate: a comma there would begin another name.
+  /// Returns the URI SAN for a name pattern. The pattern is percent-encoded, because a comma would start another SAN in
+  /// OpenSSL's extension syntax.
   static func uri(of pattern: String) -> String {
     scheme
       + pattern.utf8.map { byte in

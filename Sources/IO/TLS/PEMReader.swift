@@ -1,11 +1,11 @@
 import COpenSSL
 
-/// Certificates and keys as text (RFC 7468).
+/// Parses and serializes PEM certificates and private keys (RFC 7468).
 enum PEMReader {
-  /// Of one text: a list that is longer is no list of people's.
+  /// The maximum number of certificates read from one PEM text. No realistic bundle has more.
   private static let most = 1000
 
-  /// A certificate. Guarded by: OpenSSL counts its references, and nobody changes it.
+  /// An X.509 certificate. Guarded by: OpenSSL's reference counting; the certificate is not modified once it is shared.
   final class Certificate: @unchecked Sendable {
     /// Owned by this object.
     let pointer: OpaquePointer
@@ -18,7 +18,7 @@ enum PEMReader {
     var names: CertifiedNames { withPointer { CertifiedNames(of: $0) } }
     var hosts: [String] { withPointer { TLSPeerName.alternativeNames(in: $0).hosts } }
 
-    /// In seconds since 1970.
+    /// The expiry time, in seconds since the Unix epoch.
     var notAfter: Int {
       var (days, seconds): (Int32, Int32) = (0, 0)
       let epoch = ASN1_TIME_set(nil, 0)
@@ -37,13 +37,14 @@ enum PEMReader {
       return withExtendedLifetime(key) { withPointer { X509_check_private_key($0, key.pointer) == 1 } }
     }
 
-    /// A copy of `pointer` does not keep a temporary or an array's element alive; this does.
+    /// Calls `body` with `pointer` while keeping `self` alive. Copying `pointer` alone would not keep a temporary or an
+    /// array element alive.
     private func withPointer<Value>(_ body: (OpaquePointer) -> Value) -> Value {
       withExtendedLifetime(self) { body(pointer) }
     }
   }
 
-  /// A private key. Guarded by: OpenSSL counts its references, and nobody changes it.
+  /// A private key. Guarded by: OpenSSL's reference counting; the key is never modified.
   final class Key: @unchecked Sendable {
     /// Owned by this object.
     let pointer: OpaquePointer
@@ -55,14 +56,16 @@ enum PEMReader {
     var text: String { PEMReader.text { PEM_write_bio_PrivateKey($0, pointer, nil, nil, 0, nil, nil) } }
   }
 
-  /// One at least. - Parameter what: what they are for, in messages.
+  /// Returns the certificates in `text`, and throws if there are none.
+  ///
+  /// - Parameter what: a description of the certificates, for error messages.
   static func certificates(in text: String, called what: String) throws(TLSFailure) -> [Certificate] {
     var found: [Certificate] = []
     let isRead = read(text) { source in
       while found.count < most, let certificate = shim_read_certificate(source) {
         found.append(Certificate(owning: certificate))
       }
-      // Behind the last one, there is no further beginning.
+      // OpenSSL reports the normal end of the input as `PEM_R_NO_START_LINE`.
       return ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE || found.count == most
     }
     guard isRead, !found.isEmpty else {
@@ -97,7 +100,7 @@ enum PEMReader {
     precondition(write(memory) == 1, "OpenSSL cannot write a PEM text")
     var count = 0
     let bytes = shim_text_of(memory, &count)
-    // Guarded by: copied before the memory is freed.
+    // Guarded by: the bytes are copied before the BIO is freed.
     return String(decoding: UnsafeRawBufferPointer(start: bytes, count: count), as: UTF8.self)
   }
 

@@ -1,17 +1,20 @@
 import COpenSSL
 import Glibc
 
-/// The certificate authorities that are believed. Reading the system's takes 30 to 60 ms, so that it is done once for
-/// all connections, and never on a loop.
+/// A trust store: the CA certificates used to verify peers. Loading the system's CA bundle takes 30 to 60 ms, so it is
+/// loaded once for all connections, and never on an event loop.
 ///
-/// Guarded by: OpenSSL's own lock; nothing is added once it is made.
+/// Guarded by: OpenSSL's own lock; no certificates are added after initialization.
 package final class TLSAuthorities: @unchecked Sendable {
-  /// Owned by this object; each context that believes them holds a reference of its own.
+  /// The `X509_STORE`, owned by this object. Each context that uses it holds its own reference.
   let store: OpaquePointer
-  /// Those that were given as text: a server names them to its clients, who then know what to show.
+  /// The CA certificates if they were given as PEM text; empty if they were loaded from a file. A server sends their
+  /// subject names in its certificate request, so that clients can select a matching certificate.
   let certificates: [PEMReader.Certificate]
 
-  /// - Throws: `other` for a file that cannot be read or that holds no certificate.
+  /// Loads a PEM CA bundle from a file.
+  ///
+  /// - Throws: `other` if the file cannot be read or contains no certificate.
   package init(file: String) throws(TLSFailure) {
     (store, certificates) = (Self.makeStore(), [])
     ERR_clear_error()
@@ -27,8 +30,10 @@ package final class TLSAuthorities: @unchecked Sendable {
     }
   }
 
-  /// - Parameter text: certificates in PEM form, with anything between them.
-  /// - Throws: `ownCertificate` for a text that holds none, or one that cannot be read.
+  /// Parses a CA bundle.
+  ///
+  /// - Parameter text: PEM certificates. Any text between them is ignored.
+  /// - Throws: `ownCertificate` if the text contains no certificate, or a malformed one.
   package init(pem text: String) throws(TLSFailure) {
     certificates = try PEMReader.certificates(in: text, called: "CA certificates")
     store = Self.makeStore()
@@ -40,7 +45,7 @@ package final class TLSAuthorities: @unchecked Sendable {
 
   private static func makeStore() -> OpaquePointer {
     guard let store = X509_STORE_new() else { fatalError("OpenSSL has no memory") }
-    // Who is named here is believed, whoever vouches for it: an authority below another, or a server's own certificate.
+    // Treat every certificate in the store as a trust anchor, even an intermediate CA or a server's leaf certificate.
     X509_STORE_set_flags(store, UInt(X509_V_FLAG_PARTIAL_CHAIN))
     return store
   }

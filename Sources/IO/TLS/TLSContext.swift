@@ -1,25 +1,27 @@
 import COpenSSL
 
-/// What many connections share: whom they believe, what they show, what they speak.
+/// The TLS configuration shared by many connections (an `SSL_CTX`): the trust store, the local certificate and the ALPN
+/// protocols.
 ///
-/// Guarded by: OpenSSL's own locks; it is set up before anybody else sees it.
+/// Guarded by: OpenSSL's own locks; the context is fully configured before it is shared.
 package final class TLSContext: @unchecked Sendable {
-  /// Owned by this object; each connection holds a reference of its own.
+  /// The `SSL_CTX`, owned by this object. Each connection holds its own reference.
   let pointer: OpaquePointer
   private let protocols: [UInt8]
-  /// Of servers that its connections have met.
+  /// The cache of server certificate chains that this context has recently verified.
   fileprivate let verified = VerifiedChains()
-  /// Of a client: false if a trusted certificate for any host will do.
+  /// Whether a client checks the host name. If false, it accepts a trusted certificate for any host.
   fileprivate var verifiesHostName = true
-  /// Of a server: what a client gets that speaks something else, as it is.
+  /// The plaintext bytes that a server sends to a client that does not speak TLS; empty to send no such response.
   private(set) var answerToOthers: [UInt8] = []
 
-  /// For clients.
+  /// Returns a client context.
   ///
   /// - Parameters:
-  ///   - authorities: who may vouch for a server; nil: anybody can pass for it.
-  ///   - identity: shown to servers that ask.
-  ///   - protocols: offered by ALPN, the preferred one first: `http/1.1`.
+  ///   - authorities: the trust store for server certificates. Nil disables verification, so any peer can impersonate
+  ///     the server.
+  ///   - identity: the client certificate, presented to servers that request one.
+  ///   - protocols: the ALPN protocols to offer, most preferred first, such as `http/1.1`.
   package static func client(
     believing authorities: TLSAuthorities?, as identity: TLSIdentity? = nil, verifiesHostName: Bool = true,
     protocols: [String] = ["http/1.1"]
@@ -38,7 +40,8 @@ package final class TLSContext: @unchecked Sendable {
         return 0
       }
     } else {
-      // A server that protects only some paths asks after it has read the request (RFC 8446, section 4.6.2).
+      // Enable post-handshake authentication (RFC 8446, section 4.6.2). A server that protects only some paths requests
+      // the certificate after it has read the HTTP request.
       SSL_CTX_set_post_handshake_auth(context.pointer, 1)
     }
     if let authorities {
@@ -47,18 +50,19 @@ package final class TLSContext: @unchecked Sendable {
       SSL_CTX_set_cert_verify_callback(context.pointer, checkServer, nil)
     } else {
       SSL_CTX_set_verify(context.pointer, SSL_VERIFY_NONE, nil)
-      // Who checks nothing wants to reach old machines, too.
+      // A caller that disables verification also wants to reach legacy servers that lack secure renegotiation.
       shim_allow_old_servers(context.pointer)
     }
     return context
   }
 
-  /// For servers.
+  /// Returns a server context.
   ///
   /// - Parameters:
-  ///   - clients: who may vouch for a client; nil: no certificate is asked for.
-  ///   - clientsMustShow: whether a client without a certificate is turned away; one that it shows must be good.
-  ///   - answerToOthers: what a client gets in the clear that speaks no TLS.
+  ///   - clients: the trust store for client certificates (mTLS). If nil, no client certificate is requested.
+  ///   - clientsMustShow: whether to reject clients without a certificate. A presented certificate must be valid either
+  ///     way.
+  ///   - answerToOthers: the plaintext response for a client that does not speak TLS.
   package static func server(
     as identity: TLSIdentity, believing clients: TLSAuthorities? = nil, clientsMustShow: Bool = true,
     protocols: [String] = ["http/1.1"], answerToOthers: [UInt8] = []
@@ -67,14 +71,15 @@ package final class TLSContext: @unchecked Sendable {
     defer { withExtendedLifetime(clients) {} }
     context.answerToOthers = answerToOthers
     shim_refuse_renegotiation(context.pointer)
-    // It shows what it was given; else OpenSSL would look for what vouches for it at each handshake.
+    // Send the chain exactly as configured. Otherwise OpenSSL would try to build it from the store at each handshake.
     shim_set_mode(context.pointer, Int(SSL_MODE_NO_AUTO_CHAIN))
-    // Of TLS 1.2, what TLS 1.3 has kept.
+    // Restrict TLS 1.2 to the kinds of cipher suites that TLS 1.3 kept: ephemeral key exchange with AEAD.
     SSL_CTX_set_cipher_list(context.pointer, "ECDHE+AESGCM:ECDHE+CHACHA20")
-    // Clients keep their tickets. A store of sessions beside them doubles what a resumed connection costs.
+    // Resumption uses stateless session tickets. An internal session cache would double the cost of a resumed
+    // connection.
     shim_set_session_cache(context.pointer, Int(SSL_SESS_CACHE_SERVER | SSL_SESS_CACHE_NO_INTERNAL))
     try context.show(identity)
-    // Unretained: a context outlives what OpenSSL asks of it, for each connection holds both.
+    // An unretained pointer is safe: each connection retains this context, so it outlives every callback.
     SSL_CTX_set_alpn_select_cb(context.pointer, chooseProtocol, Unmanaged.passUnretained(context).toOpaque())
     var name = Array("ignareo".utf8)
     SSL_CTX_set_session_id_context(context.pointer, &name, UInt32(name.count))
@@ -82,7 +87,7 @@ package final class TLSContext: @unchecked Sendable {
       SSL_CTX_set1_cert_store(context.pointer, clients.store)
       let force = clientsMustShow ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0
       SSL_CTX_set_verify(context.pointer, SSL_VERIFY_PEER | force, nil)
-      // Without their names, a browser would offer its user every certificate that he has.
+      // Advertise the acceptable CA names. Without them, a browser would offer all of the user's certificates.
       for authority in clients.certificates { SSL_CTX_add_client_CA(context.pointer, authority.pointer) }
     }
     return context
@@ -93,7 +98,7 @@ package final class TLSContext: @unchecked Sendable {
     self.pointer = pointer
     protocols = names.flatMap { [UInt8($0.utf8.count)] + $0.utf8 }
     shim_set_least_version(pointer, TLS1_2_VERSION)
-    // An idle connection gives its 34 KB of buffers back.
+    // This frees 34 KB of buffers while a connection is idle.
     shim_set_mode(pointer, Int(SSL_MODE_RELEASE_BUFFERS))
     shim_refuse_compression(pointer)
   }
@@ -111,10 +116,12 @@ package final class TLSContext: @unchecked Sendable {
     guard isTaken else { throw TLSFailure(.ownCertificate, TLSFailure.latest(isOpen: false).text) }
   }
 
-  /// Until the owner takes them: a server may send any number.
+  /// The maximum number of session tickets that a stream holds until its owner collects them. A server may send any
+  /// number.
   private static let mostTickets = 16
 
-  /// Tickets are handed to the streams: who dials a server knows which are that server's.
+  /// Stores new session tickets in their `TLSStream` instead of OpenSSL's cache, because the stream's owner knows which
+  /// server they belong to.
   private func keepTickets() {
     shim_set_session_cache(pointer, Int(SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL))
     SSL_CTX_sess_set_new_cb(pointer) { ssl, session in
@@ -124,7 +131,8 @@ package final class TLSContext: @unchecked Sendable {
     }
   }
 
-  /// The result points into `offered`, which OpenSSL keeps valid until it has copied the choice.
+  /// Selects the ALPN protocol. The result points into `offered`, which OpenSSL keeps valid until it has copied the
+  /// selection.
   fileprivate func choose(among offered: UnsafeBufferPointer<UInt8>) -> (UnsafePointer<UInt8>, UInt8)? {
     protocols.withUnsafeBufferPointer { own in
       var chosen: UnsafeMutablePointer<UInt8>?  // Points into `own`: valid within this closure.
@@ -139,7 +147,8 @@ package final class TLSContext: @unchecked Sendable {
   }
 }
 
-/// OpenSSL's own check of the chain, and then whether the certificate is for the host.
+/// The client's certificate verification callback. It verifies the chain with OpenSSL, and then checks the member name
+/// or host name.
 private let checkServer: @convention(c) (OpaquePointer?, UnsafeMutableRawPointer?) -> Int32 = { check, _ in
   guard let stream = TLSStream.of(shim_connection(check)), let host = stream.peerName else { return 0 }
   guard stream.context.verified.holds(check, check: { X509_verify_cert(check) == 1 }) else {
@@ -161,7 +170,7 @@ private let checkServer: @convention(c) (OpaquePointer?, UnsafeMutableRawPointer
 }
 
 private let chooseProtocol: SSL_CTX_alpn_select_cb_func = { _, chosen, chosenCount, offered, offeredCount, context in
-  // Guarded by: the connection holds its context.
+  // Guarded by: the connection retains its context.
   let context = Unmanaged<TLSContext>.fromOpaque(context!).takeUnretainedValue()
   let names = UnsafeBufferPointer(start: offered, count: Int(offeredCount))
   guard let (name, count) = context.choose(among: names) else { return SSL_TLSEXT_ERR_ALERT_FATAL }

@@ -1,32 +1,32 @@
 import COpenSSL
 
-/// Why two sides did not agree on TLS, or why what one of them sent later cannot be read.
+/// A TLS error: a failed handshake, an invalid record, or an unusable certificate or key.
 package struct TLSFailure: Error, Sendable, Equatable {
   package enum Cause: Sendable, Equatable {
-    /// The certificate does not prove who the peer is. The number is OpenSSL's, `X509_V_ERR_…`.
+    /// The peer's certificate failed verification. The value is OpenSSL's `X509_V_ERR_…` code.
     case certificate(Int32)
-    /// What came is no TLS.
+    /// The peer sent data that is not TLS.
     case notTLS
-    /// The peer said no: the number is its alert's (RFC 8446, section 6).
+    /// The peer sent a fatal alert. The value is the alert number (RFC 8446, section 6).
     case alert(Int)
-    /// A text that was given for a certificate, a key or an authority is none.
+    /// A locally configured certificate, private key or CA bundle is invalid.
     case ownCertificate
     case other
   }
 
   package let cause: Cause
-  /// For people; stands behind the host's name and a colon.
+  /// The human-readable message, worded to follow the host name and a colon.
   package let text: String
 
   package init(_ cause: Cause, _ text: String) { (self.cause, self.text) = (cause, text) }
 
-  /// The peer speaks none of the application protocols that it was offered: an HTTP/2 server, mostly.
+  /// Whether the peer supports none of the offered ALPN protocols. This is usually a server that speaks only HTTP/2.
   package var isWithoutCommonProtocol: Bool { cause == .alert(120) }
 
   static let lacksCertificate = TLSFailure(.alert(116), "the peer requires a client certificate, but none was given")
 
-  /// The peer wants another certificate of this side, or one at all. With TLS 1.3 it says so behind the handshake, and
-  /// reads nothing of what was sent meanwhile.
+  /// Whether the peer rejected the local certificate, or required one and got none. In TLS 1.3 this alert arrives after
+  /// the client's handshake has completed, and the peer has processed none of the data sent in the meantime.
   package var refusesOwnCertificate: Bool {
     switch cause {
     case .alert(42...46), .alert(48), .alert(116): true
@@ -34,14 +34,18 @@ package struct TLSFailure: Error, Sendable, Equatable {
     }
   }
 
-  /// What this thread's OpenSSL said last.
+  /// Returns the most recent error in this thread's OpenSSL error queue, and clears the queue.
   static func latest(isOpen: Bool) -> TLSFailure {
     let error = ERR_peek_last_error()
     ERR_clear_error()
     return of(error, isOpen: isOpen)
   }
 
-  /// - Parameter error: OpenSSL's number for a library and a reason; 0: none.
+  /// Converts an OpenSSL error code.
+  ///
+  /// - Parameters:
+  ///   - error: OpenSSL's packed library and reason code, or 0 if there is none.
+  ///   - isOpen: whether the handshake had completed.
   package static func of(_ error: UInt, isOpen: Bool) -> TLSFailure {
     guard error != 0 else { return TLSFailure(.other, "TLS failed for an unknown reason") }
     let (library, reason) = (Int(ERR_GET_LIB(error)), Int(ERR_GET_REASON(error)))
@@ -60,7 +64,8 @@ package struct TLSFailure: Error, Sendable, Equatable {
     }
   }
 
-  /// What a peer that speaks something else, or nothing sensible, looks like.
+  /// The OpenSSL reason codes which, during the handshake, indicate that the peer speaks another protocol or sent
+  /// garbage.
   private static let signsOfOthers: Set<Int32> = [
     SSL_R_WRONG_VERSION_NUMBER, SSL_R_HTTP_REQUEST, SSL_R_HTTPS_PROXY_REQUEST, SSL_R_PACKET_LENGTH_TOO_LONG,
     SSL_R_BAD_RECORD_TYPE, SSL_R_UNEXPECTED_MESSAGE, SSL_R_RECORD_LENGTH_MISMATCH, SSL_R_BAD_PACKET,

@@ -1,32 +1,35 @@
-/// A certificate that this side shows, with what vouches for it, and its key.
+/// A certificate chain and its private key, which a client or server presents to its peer.
 package struct TLSIdentity: Sendable {
   let certificates: [PEMReader.Certificate]
   let key: PEMReader.Key
 
-  /// Whom the first certificate of a text is for, as members and as hosts.
+  /// Returns the member names and hosts that the first certificate in a PEM text is valid for.
   package static func names(in text: String) throws(TLSFailure) -> (members: CertifiedNames, hosts: [String]) {
     let leaf = try PEMReader.certificates(in: text, called: "certificate")[0]
     return (leaf.names, leaf.hosts)
   }
 
-  /// Whom the certificate is for, as members of a cluster and as hosts.
+  /// The cluster member names that the leaf certificate is valid for.
   package var names: CertifiedNames { certificates[0].names }
   package var hosts: [String] { certificates[0].hosts }
 
-  /// When the first certificate of the chain expires, in seconds since 1970.
+  /// The earliest expiry time of any certificate in the chain, in seconds since the Unix epoch.
   package var notAfter: Int { certificates.map(\.notAfter).min() ?? 0 }
 
-  /// When the CA that signed this chain expires, in seconds since 1970. Other CAs of the bundle do not count, because a
-  /// rotation leaves the previous one there. If none of them signed the chain, it is the last one to expire.
+  /// Returns the expiry time of the CA in `bundle` that issued this chain, in seconds since the Unix epoch. Other CAs
+  /// are ignored, because a rotation leaves the previous CA in the bundle. If none of them issued the chain, returns
+  /// the latest expiry time in the bundle.
   package func notAfter(ofIssuerIn bundle: TLSAuthorities) -> Int? {
     let issuers = certificates.map { own in bundle.certificates.filter { $0.hasIssued(own) } }
     return (issuers.first { !$0.isEmpty } ?? bundle.certificates).map(\.notAfter).max()
   }
 
+  /// Parses a certificate chain and its private key.
+  ///
   /// - Parameters:
-  ///   - text: the certificate first, those that vouch for it behind it, and the key anywhere, in PEM form.
-  ///   - what: what it is, in messages.
-  /// - Throws: `ownCertificate` with what is missing or does not fit.
+  ///   - text: PEM text with the leaf certificate first, followed by any intermediates. The key may be anywhere.
+  ///   - what: a description of the certificate, for error messages.
+  /// - Throws: `ownCertificate` if the certificate or the key is missing or malformed, or if they do not match.
   package init(pem text: String, called what: String = "client certificate") throws(TLSFailure) {
     certificates = try PEMReader.certificates(in: text, called: what)
     key = try PEMReader.key(in: text, called: what)

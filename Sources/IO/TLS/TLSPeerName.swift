@@ -1,12 +1,12 @@
 import COpenSSL
 import Glibc
 
-/// Whether a certificate is for the host that was dialled (RFC 9110, section 4.3.4).
+/// Host name verification: checks that a certificate is valid for the host that was dialed (RFC 9110, section 4.3.4).
 enum TLSPeerName {
-  /// Names in a message; a certificate may hold thousands.
+  /// The maximum number of names listed in an error message. A certificate may contain thousands.
   private static let toldNames = 5
 
-  /// Nil when it is.
+  /// Returns an error unless the certificate is valid for `host`.
   static func flaw(of certificate: OpaquePointer?, for host: String) -> TLSFailure? {
     guard !isMeant(host, by: certificate) else { return nil }
     let names = names(in: certificate)
@@ -26,11 +26,12 @@ enum TLSPeerName {
   private static func isMeant(_ host: String, by certificate: OpaquePointer?) -> Bool {
     if isAddress(host) {
       if X509_check_ip_asc(certificate, host, 0) == 1 { return true }
-      // Certificates for addresses, made by hand, often have them in the subject alone, as names once were.
+      // Hand-made certificates often have the IP address only in the common name, so fall back to that if there is no
+      // SAN extension.
       return X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) < 0
         && X509_check_host(certificate, host, host.utf8.count, UInt32(X509_CHECK_FLAG_NO_WILDCARDS), nil) == 1
     }
-    // A last dot names the same host, and no certificate has it.
+    // A trailing dot names the same host, but never appears in certificates.
     let name = host.hasSuffix(".") ? String(host.dropLast()) : host
     let rules = UInt32(X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS)
     return X509_check_host(certificate, name, name.utf8.count, rules, nil) == 1
@@ -42,7 +43,8 @@ enum TLSPeerName {
     return names.hosts
   }
 
-  /// What it is for besides its subject.
+  /// Returns the subject alternative names (SANs): DNS names and IP addresses in `hosts`, and URIs in `uris`. `isThere`
+  /// is false if the certificate has no SAN extension.
   static func alternativeNames(in certificate: OpaquePointer?) -> (isThere: Bool, hosts: [String], uris: [String]) {
     guard let list = X509_get_ext_d2i(certificate, NID_subject_alt_name, nil, nil) else { return (false, [], []) }
     let names = OpaquePointer(list)
@@ -54,7 +56,7 @@ enum TLSPeerName {
         return nil
       }
       let string = shim_string_of(name).assumingMemoryBound(to: ASN1_STRING.self)
-      // OpenSSL's own, valid until the list is freed.
+      // OpenSSL owns these bytes, which are valid until the list is freed.
       let bytes = UnsafeBufferPointer(start: ASN1_STRING_get0_data(string), count: Int(ASN1_STRING_length(string)))
       switch name.pointee.type {
       case GEN_DNS: return printable(bytes)
@@ -75,7 +77,7 @@ enum TLSPeerName {
     return count > 0 ? printable(text.prefix(Int(count)).map { UInt8(bitPattern: $0) }) : nil
   }
 
-  /// A stranger's text, on its way into messages.
+  /// Sanitizes untrusted text for error messages: truncates it, and replaces all but visible ASCII characters with `?`.
   private static func printable(_ bytes: some Collection<UInt8>, upTo most: Int = 255) -> String {
     String(decoding: bytes.prefix(most).map { $0 > 0x20 && $0 < 0x7f ? $0 : UInt8(ascii: "?") }, as: UTF8.self)
   }

@@ -1,8 +1,9 @@
 import COpenSSL
 
 extension TLSStream {
-  /// The `tls-server-end-point` channel binding (RFC 5929, section 4.1): the peer's certificate, hashed as its
-  /// signature is. Nil if the signature names no single hash function, as with Ed25519.
+  /// The `tls-server-end-point` channel binding (RFC 5929, section 4.1): the peer's certificate, hashed with the hash
+  /// function of its signature algorithm (SHA-256 instead of MD5 or SHA-1). Nil if that algorithm has no single hash
+  /// function, as with Ed25519.
   package var peerCertificateHash: [UInt8]? {
     defer { ERR_clear_error() }
     var algorithm = NID_undef

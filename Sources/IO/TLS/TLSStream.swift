@@ -1,58 +1,59 @@
 import COpenSSL
 
-/// One connection's TLS as a machine: what the peer sent goes in, clear text and what is to be sent come out. It has no
-/// socket, and it waits for nobody.
+/// The TLS state machine of one connection, without I/O. The owner passes in ciphertext from the peer, and gets back
+/// plaintext and the ciphertext to send. It has no socket and never blocks.
 ///
-/// Guarded by: whoever owns the connection, one thread at a time.
+/// Guarded by: the connection's owner, which uses it from one thread at a time.
 package final class TLSStream {
-  /// Room that `receive` needs for what it unpacks, besides as many bytes as come in: a record that had come in part.
+  /// The capacity that the plaintext buffer of `receive` needs in addition to the size of its input. It covers one
+  /// record that was partially received earlier.
   package static let recordBytes = 16_384 + 512
-  /// With TLS 1.2, some servers ask for a certificate late, and begin anew for that.
+  /// The maximum number of renegotiations. Some TLS 1.2 servers renegotiate to request a client certificate.
   private static let mostRenegotiations = 3
 
-  /// Owned by this object, and valid as long as it lives.
+  /// The `SSL` object, owned by this object and valid for its lifetime.
   let ssl: OpaquePointer
   let context: TLSContext
-  /// Whom the peer must prove to be, for a client that asks for that.
+  /// The host that a client expects the server's certificate to match; nil on the server side.
   let peerName: String?
-  /// The member of the cluster that it must be instead, whatever its host is called.
+  /// The cluster member name that the server's certificate must match. If set, it is checked instead of `peerName`.
   let member: String?
-  /// What came in, while `receive` lasts; OpenSSL reads from here. Valid for that call alone.
+  /// The ciphertext that OpenSSL has yet to read. Valid only during a call to `receive`.
   fileprivate var input = UnsafeRawBufferPointer(start: nil, count: 0)
-  /// OpenSSL has asked for more than there was, and goes on with what comes next. (What it says itself of a call that
-  /// did not succeed depends on errors that others on this thread have left behind.)
+  /// Whether OpenSSL ran out of input and needs more to continue. This replaces `SSL_get_error`, whose result depends
+  /// on stale errors that other code may have left in this thread's error queue.
   fileprivate var isStarved = false
-  /// To be sent to the peer as it is; the owner takes it out.
+  /// The bytes to send to the peer. The owner drains this buffer.
   package var sealed: [UInt8] = []
-  /// The handshake is over: both sides may speak.
+  /// Whether the handshake has completed, so that application data can be exchanged.
   package private(set) var isOpen = false
-  /// The peer has said that it sends no more.
+  /// Whether the peer has sent `close_notify`.
   package private(set) var peerHasEnded = false
-  /// Why its certificate was refused.
+  /// The reason why the peer's certificate failed verification.
   var refusal: TLSFailure?
-  /// The server has asked for a certificate, and this side has none.
+  /// Whether the server requested a client certificate while none is configured.
   var lacksCertificate = false
-  /// Sessions that the server gave to go on with later; the owner takes them out.
+  /// The session tickets received from the server, for later resumption. The owner drains this array.
   package var tickets: [TLSTicket] = []
 
-  /// A client's side: begins with a greeting in `sealed`.
+  /// Creates the client side of a connection, and writes the ClientHello to `sealed`.
   ///
   /// - Parameters:
-  ///   - host: a name in its ASCII form or an IP address; whom the certificate must be for, if the context checks that.
-  ///   - member: the member of a cluster that the certificate must be for instead.
-  ///   - ticket: of an earlier connection to the same server, made with the same context.
+  ///   - host: an ASCII host name or an IP address. The certificate must match it if the context verifies host names.
+  ///   - member: a cluster member name that the certificate must match instead of `host`.
+  ///   - ticket: a session ticket from an earlier connection to the same server with the same context.
   package convenience init(
     to host: String, _ context: TLSContext, member: String? = nil, resuming ticket: TLSTicket? = nil
   ) {
     self.init(context, peerName: host, member: member)
     SSL_set_connect_state(ssl)
-    // RFC 6066, section 3: addresses are no server names, and a name has no dot behind it.
+    // SNI allows neither IP addresses nor a trailing dot (RFC 6066, section 3).
     if !TLSPeerName.isAddress(host) { shim_set_server_name(ssl, host.hasSuffix(".") ? String(host.dropLast()) : host) }
     if let ticket { SSL_set_session(ssl, ticket.session) }
     try? shakeHands()
   }
 
-  /// A server's side.
+  /// Creates the server side of a connection.
   package convenience init(accepting context: TLSContext) {
     self.init(context, peerName: nil)
     SSL_set_accept_state(ssl)
@@ -63,7 +64,7 @@ package final class TLSStream {
       fatalError("OpenSSL has no memory for a connection")
     }
     (self.ssl, self.context, self.peerName, self.member) = (ssl, context, peerName, member)
-    // Unretained: this object frees what keeps the pointers.
+    // An unretained pointer is safe: this object frees the `SSL` and the BIO that store it.
     let owner = Unmanaged.passUnretained(self).toOpaque()
     BIO_set_data(wire, owner)
     BIO_set_init(wire, 1)
@@ -72,17 +73,18 @@ package final class TLSStream {
   }
 
   deinit {
-    // Else OpenSSL takes the session for one that was broken off, and its tickets are worth nothing.
+    // Mark the shutdown as clean. Otherwise OpenSSL treats the session as aborted, and its tickets cannot be resumed.
     SSL_set_shutdown(ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN)
     SSL_free(ssl)
   }
 
-  // MARK: Bytes
+  // MARK: Reading and writing
 
-  /// Reads what came. What it holds for the owner is written to `clear`; what it makes necessary to send, to `sealed`.
+  /// Processes ciphertext from the peer. Writes the decrypted data to `clear`, and appends any handshake messages or
+  /// alerts that must be sent to `sealed`.
   ///
-  /// - Parameter clear: with room for as many bytes as `bytes` has, and `recordBytes`.
-  /// - Returns: how many bytes of `clear` are filled.
+  /// - Parameter clear: the plaintext buffer, with a capacity of at least `bytes.count + recordBytes`.
+  /// - Returns: the number of bytes written to `clear`.
   package func receive(
     _ bytes: UnsafeRawBufferPointer, into clear: UnsafeMutableRawBufferPointer
   ) throws(TLSFailure) -> Int {
@@ -96,7 +98,7 @@ package final class TLSStream {
     while filled < clear.count {
       var count = 0
       isStarved = false
-      // Each call reads one record, and `clear` has room for all that can come of one `bytes`.
+      // Each call reads one record. `clear` is large enough for all records that `bytes` can complete.
       if SSL_read_ex(ssl, clear.baseAddress! + filled, clear.count - filled, &count) == 1 {
         filled += count
         // Another read would allocate a record buffer only to find no input.
@@ -111,7 +113,8 @@ package final class TLSStream {
         }
         return filled
       } else if SSL_get_shutdown(ssl) & SSL_RECEIVED_SHUTDOWN != 0, SSL_in_init(ssl) == 0 {
-        // Behind a fatal alert, which is no end of an answer, nothing but a new handshake would be possible.
+        // The peer sent `close_notify`. A fatal alert also sets `SSL_RECEIVED_SHUTDOWN`, but must not count as a clean
+        // end of the response. It returns OpenSSL to the handshake state, which `SSL_in_init` detects.
         peerHasEnded = true
         return filled
       } else {
@@ -121,9 +124,9 @@ package final class TLSStream {
     preconditionFailure("a TLS record holds more than its ciphertext")
   }
 
-  /// Makes `sealed` of bytes that the owner wants to send. After the handshake only.
+  /// Encrypts `bytes` and appends the records to `sealed`. The handshake must have completed.
   ///
-  /// - Returns: false where the server is just beginning its TLS anew: the bytes wait for what comes of it.
+  /// - Returns: false if a renegotiation is in progress. The caller must retry after more input has been received.
   @discardableResult
   package func seal(_ bytes: RawSpan) throws(TLSFailure) -> Bool {
     precondition(isOpen, "TLS is asked to send before its handshake is over")
@@ -136,7 +139,7 @@ package final class TLSStream {
     return true
   }
 
-  /// Tells the peer that no more comes; without it, an answer could have been cut short by anybody.
+  /// Sends `close_notify`, which lets the peer distinguish the end of the data from a truncation attack.
   package func end() {
     guard isOpen, SSL_get_shutdown(ssl) & SSL_SENT_SHUTDOWN == 0 else { return }
     _ = SSL_shutdown(ssl)
@@ -161,23 +164,23 @@ package final class TLSStream {
       return refusal
     }
     let latest = TLSFailure.latest(isOpen: isOpen)
-    // TLS 1.2 has no alert of its own for it.
+    // TLS 1.2 has no `certificate_required` alert, so servers send `handshake_failure` (40) instead.
     let isMeant = latest.cause == .alert(40) || latest.refusesOwnCertificate
     return lacksCertificate && isMeant ? .lacksCertificate : latest
   }
 
-  // MARK: What was agreed on
+  // MARK: Negotiated parameters
 
-  /// `TLSv1.3`.
+  /// The protocol version, such as `TLSv1.3`.
   package var version: String { String(cString: SSL_get_version(ssl)) }
-  /// Whether a peer that speaks no TLS gets an answer.
+  /// Whether a peer that does not speak TLS gets a plaintext response.
   package var answersOthers: Bool { !context.answerToOthers.isEmpty }
-  /// Whom the certificate is for that the peer has shown; nil: it has shown none.
+  /// The member names in the peer's certificate; nil if the peer presented no certificate.
   package var peerNames: CertifiedNames? { SSL_get0_peer_certificate(ssl).map { CertifiedNames(of: $0) } }
-  /// Whether an earlier session went on, so that no certificate was shown.
+  /// Whether an earlier session was resumed, in which case no certificate was sent in this handshake.
   package var isResumed: Bool { SSL_session_reused(ssl) == 1 }
 
-  /// What both sides speak now, as ALPN says it; nil where the server does not say.
+  /// The protocol negotiated by ALPN; nil if the server selected none.
   package var applicationProtocol: String? {
     var name: UnsafePointer<UInt8>?  // OpenSSL's own; copied below.
     var count: UInt32 = 0
@@ -191,20 +194,20 @@ package final class TLSStream {
   }
 }
 
-/// A session of a server's, with which a later connection to it is spared most of the handshake.
+/// A resumable TLS session, which lets a later connection to the same server skip most of the handshake.
 package final class TLSTicket {
   /// Owned by this object.
   fileprivate let session: OpaquePointer
 
-  /// Takes the reference over.
+  /// Takes ownership of the caller's reference to `session`.
   init(owning session: OpaquePointer) { self.session = session }
 
   deinit { SSL_SESSION_free(session) }
 }
 
-/// Where OpenSSL reads and writes instead of a socket: the fields of a `TLSStream`.
+/// A custom OpenSSL BIO that reads from and writes to the buffers of a `TLSStream` instead of a socket.
 private enum Wire {
-  /// Guarded by: never changed once it is made, and never freed.
+  /// The BIO's method table. Guarded by: it is immutable after initialization, and never freed.
   nonisolated(unsafe) static let method: OpaquePointer = {
     guard let method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "wire") else {
       fatalError("OpenSSL has no memory")
@@ -230,7 +233,7 @@ private enum Wire {
         shim_retry_read(bio)
         return 0
       }
-      // Guarded by: both are valid for the call in which OpenSSL asks.
+      // Guarded by: both buffers are valid for the duration of this callback.
       UnsafeMutableRawPointer(target!).copyMemory(from: stream.input.baseAddress!, byteCount: count)
       stream.input = UnsafeRawBufferPointer(rebasing: stream.input[count...])
       taken!.pointee = count

@@ -2,19 +2,19 @@ import COpenSSL
 import Glibc
 import Synchronization
 
-/// Certificates whose chain was checked a moment ago and is not checked again: that is a quarter of what a client does
-/// for a new connection. Their names and their time are looked at each time.
+/// A cache of recently verified certificate chains. Chain verification is a quarter of a client's work for a new
+/// connection. The leaf certificate's names and validity period are still checked on every full handshake.
 ///
 /// Guarded by: its lock.
 final class VerifiedChains: Sendable {
-  /// What an authority vouched for so long ago still holds.
+  /// The time for which a successful verification is cached, in seconds.
   private static let seconds = 600
   private static let most = 4096
 
-  /// When each was checked, in seconds of the monotonic clock, by the digest of all that the server showed.
+  /// The time of each verification, in seconds of the monotonic clock, keyed by the digests of the presented chain.
   private let checkedAt = Mutex<[[UInt8]: Int]>([:])
 
-  /// Whether the chain proves something; `check` does the work where it has to be done.
+  /// Returns whether the presented chain is valid. Calls `check` to verify it unless the cache has a fresh entry.
   func holds(_ shown: OpaquePointer?, check: () -> Bool) -> Bool {
     guard let digest = Self.digest(of: shown) else { return check() }
     let now = Self.now
@@ -29,7 +29,9 @@ final class VerifiedChains: Sendable {
     return true
   }
 
-  /// - Parameter shown: what a handshake's check is about.
+  /// Returns the concatenated SHA-256 digests of the presented certificates, or nil if the chain cannot be cached.
+  ///
+  /// - Parameter shown: the handshake's `X509_STORE_CTX`.
   private static func digest(of shown: OpaquePointer?) -> [UInt8]? {
     let chain = X509_STORE_CTX_get0_untrusted(shown)
     let count = shim_count_certificates(chain)

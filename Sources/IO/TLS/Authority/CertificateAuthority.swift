@@ -1,12 +1,13 @@
 import COpenSSL
 
-/// A cluster's own authority: vouches for the members' certificates, and for the authority that follows it.
+/// A cluster's private CA. It issues the members' certificates, and cross-signs its successor during a CA rotation.
 package struct CertificateAuthority: Sendable {
-  /// An authority outlives its members' certificates by far, whose days are what clients accept of any.
+  /// The validity of a CA certificate, in days. It far exceeds `memberDays`, which is the longest validity that clients
+  /// accept for any server certificate.
   private static let days = 3650
   private static let memberDays = 825
 
-  /// A certificate and its key, in PEM form.
+  /// A certificate and its private key, in PEM format.
   package struct Issued: Sendable {
     package let certificate: String
     package let key: String
@@ -14,11 +15,11 @@ package struct CertificateAuthority: Sendable {
 
   private let own: PEMReader.Certificate
   private let ownKey: PEMReader.Key
-  /// What members believe, in PEM form.
+  /// The CA certificate that members trust, in PEM format.
   package let certificate: String
   package let key: String
 
-  /// A new one.
+  /// Generates a new self-signed CA.
   package init(named name: String) throws(TLSFailure) {
     let key = PEMReader.Key(owning: shim_make_key())
     let made = CertificateMaker(name, days: Self.days, key)
@@ -30,9 +31,9 @@ package struct CertificateAuthority: Sendable {
     (certificate, self.key) = (own.text, key.text)
   }
 
-  /// One that was made before.
+  /// Loads an existing CA from its PEM certificate and private key.
   package init(certificate: String, key: String) throws(TLSFailure) {
-    // Others that are believed stand beside it: those before it, or the next one where a change was broken off.
+    // The bundle may contain other trusted CAs: earlier ones, or the next one if a rotation was interrupted.
     let all = try PEMReader.certificates(in: certificate, called: "CA certificates")
     let found = try PEMReader.key(in: key, called: "CA")
     guard let fitting = all.first(where: { $0.matches(found) }) else {
@@ -42,9 +43,11 @@ package struct CertificateAuthority: Sendable {
     (self.certificate, self.key) = (own.text, ownKey.text)
   }
 
+  /// Issues a member certificate with a new key, for both server and client authentication.
+  ///
   /// - Parameters:
-  ///   - member: its name in the cluster, or a pattern such as `node-*`.
-  ///   - hosts: names and addresses that clients dial.
+  ///   - member: the member's name in the cluster, or a pattern such as `node-*`.
+  ///   - hosts: the host names and IP addresses that clients connect to, which become SANs.
   package func issue(to member: String, hosts: [String]) throws(TLSFailure) -> Issued {
     let key = PEMReader.Key(owning: shim_make_key())
     let made = CertificateMaker(member, days: Self.memberDays, key)
@@ -56,8 +59,8 @@ package struct CertificateAuthority: Sendable {
     return Issued(certificate: try made.signed(by: (own, ownKey)).text, key: key.text)
   }
 
-  /// Says of the next authority that whoever believes this one may believe it: its members show that beside their own
-  /// certificates, to those who know only this one.
+  /// Cross-signs the next CA and returns the certificate as PEM. Members with certificates from the next CA include it
+  /// in their chain, so that peers that trust only this CA accept them.
   package func vouch(for next: CertificateAuthority) throws(TLSFailure) -> String {
     let made = CertificateMaker(copying: next.own, days: Self.days, next.ownKey)
     made.add(NID_basic_constraints, "critical,CA:TRUE,pathlen:0")
@@ -67,19 +70,19 @@ package struct CertificateAuthority: Sendable {
   }
 }
 
-/// A certificate in the making. Guarded by: whoever makes it.
+/// Builds and signs one X.509 certificate. Guarded by: its creator, which does not share it.
 private struct CertificateMaker {
-  /// Clocks differ: valid since yesterday, it holds where it is early still.
+  /// The offset of `notBefore`, in seconds. Certificates are backdated by a day to tolerate clock skew.
   private static let early = -86_400
 
   private let certificate: PEMReader.Certificate
-  /// What is wrong with one of its fields is told when it is signed.
+  /// The subject's key pair.
   private let key: PEMReader.Key
 
   init(_ name: String, days: Int, _ key: PEMReader.Key) {
     self.init(days: days, key)
     let subject = X509_get_subject_name(certificate.pointer)
-    // The field holds 64 letters; who is meant is said in full among the names.
+    // The common name is limited to 64 characters (RFC 5280). A member's full name is in the SAN extension.
     X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, String(name.prefix(64)), -1, -1, 0)
   }
 
@@ -89,7 +92,7 @@ private struct CertificateMaker {
   }
 
   private init(days: Int, _ key: PEMReader.Key) {
-    // What others have left there would be taken for this one's.
+    // `signed` reports any error in this thread's OpenSSL error queue, so clear stale errors first.
     ERR_clear_error()
     certificate = PEMReader.Certificate(owning: X509_new())
     self.key = key
@@ -116,7 +119,9 @@ private struct CertificateMaker {
     X509_EXTENSION_free(field)
   }
 
-  /// - Parameter issuer: nil: it stands for itself.
+  /// Signs the certificate. Also throws if setting one of its fields failed earlier.
+  ///
+  /// - Parameter issuer: the issuing CA's certificate and key; nil for a self-signed certificate.
   func signed(by issuer: (PEMReader.Certificate, PEMReader.Key)?) throws(TLSFailure) -> PEMReader.Certificate {
     let above = issuer?.0.pointer ?? certificate.pointer
     X509_set_issuer_name(certificate.pointer, X509_get_subject_name(above))
