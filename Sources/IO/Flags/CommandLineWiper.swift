@@ -1,8 +1,8 @@
 import Glibc
 
-/// Takes a word of this process's command line out of what process lists show.
+/// Hides a secret command-line argument from process listings such as `ps`, by overwriting it in `argv`.
 package enum CommandLineWiper {
-  /// Also finds it as the value in `--flag=value`.
+  /// Overwrites `word` with `x` characters wherever it is a whole argument or the value in `--flag=value`.
   package static func wipe(_ word: String) {
     for index in 1..<max(1, Int(CommandLine.argc)) {
       guard let argument = CommandLine.unsafeArgv[index], case let text = String(cString: argument),

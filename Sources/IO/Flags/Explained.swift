@@ -1,25 +1,27 @@
 import Clockwork
 
-/// Names with what is to be said about each, wrapped to fit a terminal: a help page's commands and flags.
+/// A two-column table of names and descriptions, wrapped to fit a terminal. Help pages use it for commands and flags.
 package struct Explained {
-  /// Help is wrapped to this many columns in a pipe and on wider terminals.
+  /// The width to which help text is wrapped when the output is a pipe or a wider terminal.
   package static let helpColumns = 100
 
   private static let gap = 2
-  /// Lines shorter than this are harder to read than ones that the terminal breaks.
+  /// The minimum width of the description column. Narrower text is harder to read than lines that the terminal wraps.
   private static let narrowestText = 30
 
-  /// What is said is a paragraph each.
+  /// The rows of the table. Each element of `text` is one paragraph.
   package var entries: [(name: String, text: [String])] = []
 
   package init() {}
 
   package mutating func add(_ name: String, _ text: String...) { entries.append((name, text)) }
 
-  /// - Parameter width: the columns that there are.
+  /// Renders the table.
+  ///
+  /// - Parameter width: the available width in terminal columns; `.max` disables wrapping.
   package func text(indent: Int = 0, width: Int = .max) -> String {
     let widest = entries.map { TextWidth.of($0.name) }.max() ?? 0
-    // A few long names must not push all texts to the edge: they get a line of their own.
+    // Cap the name column, so that a few long names do not squeeze every description. A longer name gets its own line.
     let names = width == .max ? widest : min(widest, max(0, width / 3 - indent - Self.gap))
     let start = indent + names + Self.gap
     let blanks = String(repeating: " ", count: start)
@@ -33,8 +35,8 @@ package struct Explained {
     }.joined()
   }
 
-  /// Lines that are too long are broken between words. What goes on stands below where its text began: behind the
-  /// blanks at the line's front, or behind a name and its gap.
+  /// Wraps the long lines of preformatted text at word boundaries, with a hanging indent. Continuation lines align with
+  /// the line's indentation or, in an indented two-column row, with the start of the description.
   package static func folded(_ text: String, to width: Int) -> String {
     let width = width == .max ? helpColumns : width
     return text.split(separator: "\n", omittingEmptySubsequences: false).flatMap { line -> [String] in
@@ -52,7 +54,7 @@ package struct Explained {
     }.joined(separator: "\n")
   }
 
-  /// Lines of whole words.
+  /// Splits `text` into lines of at most `width` columns. A word is never split, even if it is longer.
   package static func wrapped(_ text: String, to width: Int) -> [String] {
     var (lines, room) = ([""], width)
     for word in text.split(separator: " ") {

@@ -1,27 +1,30 @@
-/// One flag of a command: its name, what it takes, and a line of help.
+/// The declaration of a command-line flag: its name, the kind of value it takes, and its help text.
 package struct Flag: Sendable {
   package enum Form: Sendable, Equatable {
-    /// `--json`: on when present.
+    /// A boolean flag such as `--json`, which is true when present.
     case toggle
-    /// `--name NAME`: the last one counts.
+    /// A flag with one value, such as `--name NAME`. If it is repeated, the last value wins.
     case value(String)
-    /// `--join A,B --join C`: every value, comma lists taken apart.
+    /// A repeatable flag whose values are split at commas: `--join A,B --join C`.
     case list(String)
-    /// `--worker NAME=COMMAND`: every value as it is; the environment gives one a line.
+    /// A repeatable flag whose values are not split: `--worker NAME=COMMAND`. Its environment variable holds one value
+    /// per line.
     case repeated(String)
   }
 
-  /// Without the dashes: `drain-timeout`.
+  /// The long name without the leading dashes, such as `drain-timeout`.
   package let name: String
   package let form: Form
   package let summary: String
-  /// False for one that another command's variable of the same name must not set.
+  /// Whether the flag can also be set by its environment variable. False if a variable that is meant for another
+  /// command's flag of the same name must not affect it.
   package let isFromEnvironment: Bool
 
-  /// `o` for `-o`; only for flags that take a value.
+  /// The short option, such as `o` for `-o`. Only flags that take a value may have one.
   package let short: Character?
 
-  /// A flag of `K=V` pairs that also gets this one's value: `--url V` is then `--arg url=V`, in the same position.
+  /// The name of a `K=V` flag that also receives this flag's value: `--url V` then adds `--arg url=V` at the same
+  /// position.
   let pairFlag: String?
 
   package init(
@@ -33,12 +36,12 @@ package struct Flag: Sendable {
     (self.short, self.isFromEnvironment) = (short, isFromEnvironment)
   }
 
-  /// Where the environment may give it: `IGNAREO_DRAIN_TIMEOUT`.
+  /// The name of the flag's environment variable, such as `IGNAREO_DRAIN_TIMEOUT`.
   package var variable: String {
     "IGNAREO_" + String(name.map { $0 == "-" ? "_" : Character($0.uppercased()) })
   }
 
-  /// `--name NAME`, `--json`, `--tag K=V ...`.
+  /// The flag's syntax for help text, such as `--name NAME`, `--json` or `--tag K=V...`.
   package var usage: String {
     let names = (short.map { "-\($0), " } ?? "") + "--\(name)"
     return switch form {
@@ -48,7 +51,7 @@ package struct Flag: Sendable {
     }
   }
 
-  /// The flags as a table of two columns for a help page.
+  /// Formats the flags as a two-column table for a help page.
   package static func table(_ flags: [Flag], width: Int = Explained.helpColumns) -> String {
     var table = Explained()
     for flag in flags { table.add(flag.usage, flag.summary) }

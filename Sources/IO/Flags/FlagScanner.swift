@@ -1,10 +1,10 @@
 internal import Glibc
 
-/// Takes a command line apart: `--x V`, `--x=V`, toggles, lists, what stands alone, and `--`, after which all stands
-/// alone.
+/// The command-line parser. It accepts `--x V`, `--x=V`, boolean flags, lists and operands (positional arguments).
+/// Everything after `--` is an operand.
 ///
-/// What the command line leaves out comes from the environment (`IGNAREO_` and the flag's name). The result holds texts
-/// with their origin; `ScannedFlags` turns them into values.
+/// A flag that is not on the command line is read from the environment (`IGNAREO_` plus the flag's name). The result
+/// holds raw strings and their origin; `ScannedFlags` converts them to typed values.
 package struct FlagScanner {
   private let flags: [String: Flag]
 
@@ -12,8 +12,10 @@ package struct FlagScanner {
     self.flags = Dictionary(flags.map { ($0.name, $0) }) { _, last in last }
   }
 
-  /// - Parameter arguments: without the program's and the command's own name.
-  /// - Throws: an unknown flag (naming the nearest one), a missing value, a toggle with a value.
+  /// Parses a command line.
+  ///
+  /// - Parameter arguments: the arguments after the program name and the subcommand.
+  /// - Throws: for an unknown flag (suggesting the closest match), a missing value, or a boolean flag with a value.
   package func scan(
     _ arguments: [String], environment: (String) -> String? = FlagScanner.environment
   ) throws(UsageError) -> ScannedFlags {
@@ -37,13 +39,13 @@ package struct FlagScanner {
     return result
   }
 
-  /// The process's own environment.
+  /// Returns a variable from this process's environment.
   package static func environment(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
 
-  /// `-o` and `-XPOST` become `--output` and `--method=POST`.
+  /// Expands a short option: `-o` becomes `--output`, and `-XPOST` becomes `--method=POST`.
   private func longForm(of argument: String) -> String {
     let (letter, value) = (argument.dropFirst().first, argument.dropFirst(2))
-    // `-output` is a misspelt `--output`, and not a file named `utput`.
+    // Treat `-output` as a misspelled `--output`, not as `-o` with a file named `utput`.
     guard let flag = flags.values.first(where: { $0.short != nil && $0.short == letter }),
       flags[String(argument.dropFirst().prefix { $0 != "=" })] == nil
     else { return argument }
@@ -107,8 +109,8 @@ package struct FlagScanner {
     return UsageError(origin: "flag \(argument)", why: "unknown; did you mean --\(nearest.name)?")
   }
 
-  /// Levenshtein's distance, one row at a time. A name that the other begins with counts as one step, so that `--drain`
-  /// finds `--drain-timeout`.
+  /// Returns the Levenshtein distance, computed one row at a time. If `right` is a proper prefix of `left`, the
+  /// distance is 1, so that `--drain` suggests `--drain-timeout`.
   package static func editDistance(_ left: String, _ right: String) -> Int {
     if !right.isEmpty, left.hasPrefix(right) { return left == right ? 0 : 1 }
     let (left, right) = (Array(left), Array(right))

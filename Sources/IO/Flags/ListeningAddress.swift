@@ -2,13 +2,15 @@ import Clockwork
 package import HTTP
 package import Loop
 
-/// A flag's `HOST:PORT` as an address to bind.
+/// Resolves and binds the listen address that a flag gives as `HOST:PORT`.
 package enum ListeningAddress {
-  /// The first address of the host, or all interfaces if a secured member's own host name resolves to loopback.
+  /// Returns the host's first address. If the member is secured and the host is this machine's own name but resolves to
+  /// loopback, returns the wildcard address instead.
   ///
   /// - Parameters:
-  ///   - flag: which flag gave it, for the complaint: `--http`.
-  ///   - isSecured: without authentication, nothing is exposed that the flag did not name.
+  ///   - flag: the flag that gave the address, such as `--http`, for error messages and logs.
+  ///   - isSecured: whether the member requires authentication. If not, it never listens on more than the flag
+  ///     specified.
   package static func resolve(
     _ authority: Authority, flag: String, isSecured: Bool, on loop: EventLoop, log: Log
   ) async throws(StartError) -> SocketAddress {
@@ -31,20 +33,21 @@ package enum ListeningAddress {
         ])
       return first
     }
-    // Not just the network address: clients on this machine resolve the name to loopback, too.
+    // Bind the wildcard, not just the network address, because local clients also resolve the name to loopback.
     let wildcard = SocketAddress(ip: addresses.allSatisfy(\.isIPv6) ? "::" : "0.0.0.0", port: authority.port)!
     log.info("listening_on_all_interfaces", ["flag": flag, "cause": cause])
     return wildcard
   }
 
-  /// For so long an outgoing connection is waited for.
+  /// The maximum time to wait for an outgoing connection to release the port.
   private static let patience = Duration.seconds(300)
   private static let pause = Duration.milliseconds(200)
 
-  /// Binds the address with `bind`. Linux takes the ports of outgoing connections from a range in which ours may lie:
-  /// where one has just taken it, that one's end is waited for. Where somebody listens there, waiting would be in vain.
+  /// Calls `bind`, and retries while an outgoing connection occupies the port, which can happen if the port is in
+  /// Linux's ephemeral port range. Fails immediately if another socket is listening on the port, since waiting would
+  /// not help.
   ///
-  /// - Parameter datagrams: the port is wanted for them, too.
+  /// - Parameter datagrams: whether the port is also needed for UDP.
   package static func bind<Bound>(
     _ authority: Authority, flag: String, datagrams: Bool = false, on loop: EventLoop, log: Log,
     _ bind: () throws(LoopError) -> Bound
@@ -68,7 +71,7 @@ package enum ListeningAddress {
           ])
         isTold = true
       }
-      // The process is told to end.
+      // The sleep throws if the task is canceled because the process is shutting down.
       guard (try? await loop.sleep(for: pause)) != nil else {
         throw StartError(flag: flag, authority: authority, because: failure)
       }

@@ -1,9 +1,9 @@
 package import Loop
 
-/// Recognizes host names that lead to this machine's loopback interface only here. Debian and Ubuntu write
-/// `127.0.1.1 HOSTNAME` into /etc/hosts, while other machines resolve that name to a network address.
+/// Detects host names that resolve to loopback only on this machine. Debian and Ubuntu write `127.0.1.1 HOSTNAME` to
+/// /etc/hosts, while other machines resolve that name to a network address.
 package enum LoopbackName {
-  /// Whether a name resolved to loopback although it does not say so, as `localhost` or an address does.
+  /// Returns whether `host` resolved to loopback although it is neither an IP literal nor a name like `localhost`.
   package static func isUnexpected(_ host: String, _ address: SocketAddress) -> Bool {
     guard address.isLoopback, !host.allSatisfy({ $0.isNumber || $0 == "." }), !host.contains(":") else { return false }
     return !host.lowercased().split { $0 == "." || $0 == "-" }.contains {
@@ -11,9 +11,10 @@ package enum LoopbackName {
     }
   }
 
-  /// Whether it is also this machine's host name, and not an alias that someone defined for local use.
+  /// Returns whether `host` unexpectedly resolved to loopback and is this machine's own host name, rather than an alias
+  /// defined for local use.
   ///
-  /// - Parameter addresses: the name's, in the resolver's order.
+  /// - Parameter addresses: the addresses of `host`, in the resolver's order.
   package static func isOwn(_ host: String, _ addresses: [SocketAddress]) -> Bool {
     guard let first = addresses.first, isUnexpected(host, first) else { return false }
     return addresses.contains { $0.ipBytes == [127, 0, 1, 1] } || HostName.own.map(firstLabel) == firstLabel(host)

@@ -1,9 +1,9 @@
 package import HTTP
 
-/// A command line taken apart: each flag's texts, and readers that turn them into values or say what is wrong with
-/// them.
+/// A parsed command line: the raw values of each flag, and accessors that convert them to typed values or throw a
+/// `UsageError`.
 ///
-/// Asking for a flag that was not declared is a mistake in the program and traps.
+/// Reading a flag that was not declared is a programming error and traps.
 package struct ScannedFlags {
   package enum Origin: Sendable { case commandLine, environment }
 
@@ -14,7 +14,7 @@ package struct ScannedFlags {
 
   private var declared: [String: Flag]
   private var found: [String: Found] = [:]
-  /// What is no flag, in order.
+  /// The positional arguments, in order.
   package var operands: [String] = []
 
   init(declared: [String: Flag]) { self.declared = declared }
@@ -23,7 +23,8 @@ package struct ScannedFlags {
     found[flag.name, default: Found(texts: [], origin: origin)].texts.append(text)
   }
 
-  /// Lets the plan of another command read flags that this one does not offer: they are absent.
+  /// Declares flags that this command does not accept, so that code shared with another command can read them as unset
+  /// instead of trapping.
   package mutating func declareAbsent(_ flags: [Flag]) {
     for flag in flags where declared[flag.name] == nil { declared[flag.name] = flag }
   }
@@ -46,7 +47,7 @@ package struct ScannedFlags {
 
   package func text(_ name: String) -> String? { texts(name).last }
 
-  /// `flag --x: why`, or `IGNAREO_X: why` when the environment gave it.
+  /// Returns an error of the form `flag --x: why`, or `IGNAREO_X: why` if the value came from the environment.
   package func error(_ name: String, _ why: String) -> UsageError {
     let isFromEnvironment = found[name]?.origin == .environment
     let origin = isFromEnvironment ? declared[name]?.variable : nil
@@ -61,7 +62,7 @@ package struct ScannedFlags {
     return value
   }
 
-  /// A number of seconds, fractions allowed.
+  /// Parses the flag as a number of seconds, which may be fractional.
   package func seconds(_ name: String) throws(UsageError) -> Duration? {
     guard let text = text(name) else { return nil }
     guard let value = Double(text), value >= 0, value <= 1e9 else {
@@ -88,7 +89,7 @@ package struct ScannedFlags {
     "MB": 1_000_000, "GB": 1_000_000_000, "MiB": 1 << 20, "GiB": 1 << 30, "M": 1 << 20, "G": 1 << 30,
   ]
 
-  /// A size of a megabyte at least, such as `512MiB` or `1.5G`.
+  /// Parses the flag as a size of at least 1 MB, such as `512MiB` or `1.5G`.
   package func bytes(_ name: String) throws(UsageError) -> Int? {
     guard let text = text(name) else { return nil }
     let number = text.prefix { $0.isNumber || $0 == "." }
@@ -98,7 +99,7 @@ package struct ScannedFlags {
     return Int(bytes)
   }
 
-  /// One of an enum's cases by its raw text.
+  /// Parses the flag as the raw value of an enum case.
   package func choice<Choice>(_ name: String, of: Choice.Type) throws(UsageError) -> Choice?
   where Choice: RawRepresentable<String> & CaseIterable {
     guard let text = text(name) else { return nil }
@@ -109,7 +110,7 @@ package struct ScannedFlags {
     return choice
   }
 
-  /// `K=V` texts in order; a key that comes twice keeps its last value.
+  /// Parses the flag's values as `K=V` pairs, in order. For a duplicate key, the last value wins.
   package func pairs(_ name: String) throws(UsageError) -> [(key: String, value: String)] {
     var pairs: [(key: String, value: String)] = []
     for text in texts(name) {
@@ -121,7 +122,7 @@ package struct ScannedFlags {
     return pairs
   }
 
-  /// An address to listen at; port 0 asks for a free one.
+  /// Parses the flag as a `HOST:PORT` to listen on. Port 0 lets the kernel pick a free port.
   package func listeningAuthority(_ name: String) throws(UsageError) -> Authority? {
     guard let text = text(name) else { return nil }
     guard let authority = Authority(text) else {
@@ -130,7 +131,7 @@ package struct ScannedFlags {
     return authority
   }
 
-  /// Addresses to dial.
+  /// Parses the flag's values as `HOST:PORT` addresses to connect to.
   package func remoteAuthorities(_ name: String) throws(UsageError) -> [Authority] {
     var authorities: [Authority] = []
     for text in texts(name) {

@@ -2,7 +2,7 @@ import Glibc
 package import HTTP
 package import Loop
 
-/// Why a process cannot start: one line with the cause and the way out, and the status to exit with.
+/// An error that prevents startup: a one-line message with the cause and the remedy, and the exit status.
 package struct StartError: Error, Equatable, CustomStringConvertible {
   package let text: String
   package let exitStatus: Int32
@@ -11,9 +11,9 @@ package struct StartError: Error, Equatable, CustomStringConvertible {
 
   package init(_ error: UsageError) { self.init(error.text, exitStatus: UsageError.exitStatus) }
 
-  /// A socket that could not be bound.
+  /// Creates the error for a listen address that could not be resolved or bound.
   ///
-  /// - Parameter flag: which flag gave the address: `--http`, `--gossip`.
+  /// - Parameter flag: the flag that gave the address, such as `--http` or `--gossip`.
   package init(flag: String, authority: Authority, because error: LoopError) {
     let cause = error.errno == 0 ? "\(error)" : LoopError.text(of: error.errno)
     let wayOut =

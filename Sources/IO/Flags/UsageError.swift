@@ -1,13 +1,13 @@
-/// A command line or an environment that cannot be meant: one line that says which flag and why.
+/// An invalid command line or environment variable, with a one-line message that names the flag and the problem.
 package struct UsageError: Error, Equatable, CustomStringConvertible {
-  /// What a program exits with after printing `text` to standard error.
+  /// The status that the program exits with after printing `text` to standard error.
   package static let exitStatus: Int32 = 2
 
   package let text: String
 
   package init(_ text: String) { self.text = text }
 
-  /// `flag --join: why`, or `IGNAREO_JOIN: why` for what came from the environment.
+  /// Creates a message such as `flag --join: why`, or `IGNAREO_JOIN: why` for a value from the environment.
   package init(origin: String, why: String) { text = "\(origin): \(why)" }
 
   package var description: String { text }
