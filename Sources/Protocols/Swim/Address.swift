@@ -1,8 +1,8 @@
 extension Swim {
-  /// Where a member listens, for datagrams and streams alike: an IP address and a port.
+  /// The IP address and port on which a member listens, for both UDP and TCP.
   ///
-  /// The wire carries the IP as 4 or 16 bytes. An IPv4 address mapped into 16 bytes is another address than the same in
-  /// 4 bytes: memberlist compares bytes, and so does this type.
+  /// The wire format carries the IP address as 4 or 16 bytes. An IPv4-mapped IPv6 address is not equal to the same
+  /// address in 4 bytes, because this type compares bytes, as memberlist does.
   package struct Address: Hashable, Sendable, CustomStringConvertible {
     private enum IP: Hashable, Sendable {
       case version4(UInt32)
@@ -12,7 +12,7 @@ extension Swim {
     private let ip: IP
     package let port: UInt16
 
-    /// An address from 4 or 16 bytes in network order; nil for any other count.
+    /// Creates an address from 4 or 16 bytes in network byte order. Returns nil for any other length.
     package init?(ipBytes: some Collection<UInt8>, port: UInt16) {
       switch ipBytes.count {
       case 4: ip = .version4(ipBytes.reduce(0) { $0 << 8 | UInt32($1) })
@@ -24,7 +24,7 @@ extension Swim {
       self.port = port
     }
 
-    /// An IPv4 address in host order: 127.0.0.1 is 0x7f00_0001.
+    /// Creates an IPv4 address from an integer in host byte order: 127.0.0.1 is 0x7f00_0001.
     package init(version4 number: UInt32, port: UInt16) {
       ip = .version4(number)
       self.port = port
@@ -35,7 +35,7 @@ extension Swim {
       self.port = port
     }
 
-    /// The 4 or 16 bytes in network order.
+    /// The 4 or 16 bytes of the IP address, in network byte order.
     package var ipBytes: [UInt8] {
       switch ip {
       case .version4(let number): (0..<4).map { UInt8(truncatingIfNeeded: number >> (24 - 8 * UInt32($0))) }
@@ -46,7 +46,7 @@ extension Swim {
 
     package func with(port: UInt16) -> Address { Address(ip: ip, port: port) }
 
-    /// `127.0.0.1:7946`, `[::1]:7946` (RFC 5952).
+    /// The address and port as text, such as `127.0.0.1:7946` or `[::1]:7946` (RFC 5952).
     package var description: String {
       switch ip {
       case .version4: ipBytes.map { String($0) }.joined(separator: ".") + ":\(port)"
@@ -54,6 +54,7 @@ extension Swim {
       }
     }
 
+    /// Formats an IPv6 address, replacing the first longest run of two or more zero groups with `::`.
     private static func text(high: UInt64, low: UInt64) -> String {
       let groups = (0..<8).map { UInt16(truncatingIfNeeded: ($0 < 4 ? high : low) >> (48 - 16 * UInt64($0 % 4))) }
       var longest = 0..<0

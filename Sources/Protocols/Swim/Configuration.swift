@@ -1,35 +1,44 @@
 extension Swim {
-  /// The protocol's figures. The presets hold memberlist's own, so that members of both kinds agree on time.
+  /// The tunable parameters of the membership protocol. The presets use memberlist's defaults, so that timeouts agree
+  /// in a cluster that mixes this implementation with memberlist.
   package struct Configuration: Sendable, Equatable {
-    /// One member is probed in each interval. Shorter finds failures sooner and costs more packets.
+    /// The protocol period: one member is probed per interval. A shorter interval detects failures sooner and sends
+    /// more packets.
     package var probeInterval: Duration
-    /// How long a direct ping may take before others are asked; a few times the round trip. Never scaled.
+    /// The time to wait for the ack of a direct ping before probing indirectly; a few round-trip times. The local
+    /// health multiplier does not scale it.
     package var probeTimeout: Duration
-    /// How many others are asked to ping a silent member.
+    /// The number of members that relay an indirect probe.
     package var indirectChecks: Int
-    /// A message is gossiped `retransmitMultiplier × ceil(log10(n + 1))` times.
+    /// Scales the retransmit limit: a broadcast is sent `retransmitMultiplier × ceil(log10(n + 1))` times in a cluster
+    /// of n members. `Swim.transmitLimit` adds a lower bound.
     package var retransmitMultiplier: Int
-    /// Scales how long a suspect has to refute: too small kills slow members, too large keeps dead ones.
+    /// Scales the suspicion timeout, the time a suspect has to refute. Too small a value declares slow members dead;
+    /// too large a value delays the detection of real failures.
     package var suspicionMultiplier: Int
-    /// A suspicion that nobody confirms lasts so many times longer.
+    /// The factor by which the timeout of an unconfirmed suspicion exceeds the minimum suspicion timeout.
     package var suspicionMaxTimeoutMultiplier: Int
+    /// The maximum factor by which the local health multiplier lengthens a probe.
     package var awarenessMaxMultiplier: Int
     package var gossipInterval: Duration
+    /// The number of random members that receive broadcasts in each gossip round.
     package var gossipNodes: Int
-    /// Dead members still get gossip for so long, so that one that lives can refute; then the protocol forgets them.
+    /// How long a dead member still receives gossip, so that it can refute if it is in fact alive. After that it is
+    /// removed from the member table.
     package var gossipToTheDead: Duration
     package var pushPullInterval: Duration
-    /// A whole exchange on a stream, connecting included.
+    /// The timeout for a whole TCP exchange, including the connect.
     package var streamTimeout: Duration
-    /// A dead member's name may be taken over from another address after so long; zero means never.
+    /// How long a member must have been dead before another address may reclaim its name. Zero means never.
     package var deadNodeReclaim: Duration
-    /// About every so often a dead member is dialled, for ever, so that a healed partition merges. The same on a WAN:
-    /// the network's return is waited for as impatiently there.
+    /// The average interval between attempts to reconnect to a dead member. The attempts never stop, so that a healed
+    /// partition merges. The WAN preset keeps the LAN value, because recovery is just as urgent there.
     package var redialInterval: Duration
 
-    /// The largest datagram, everything included.
+    /// The maximum size of an outgoing datagram, including all overhead.
     package var packetBytes: Int
-    /// What the shell wraps around each datagram: `EncryptionFrame.overheadBytes` with a key, plus a label's header.
+    /// The overhead that the I/O layer adds to each datagram: `EncryptionFrame.overheadBytes` if encryption is on, plus
+    /// the label header.
     package var wrappingBytes: Int
     package var lifeguard = Lifeguard.whole
 
@@ -40,7 +49,7 @@ extension Swim {
       streamTimeout: .seconds(10), deadNodeReclaim: .zero, redialInterval: .seconds(30), packetBytes: 1400,
       wrappingBytes: 0)
 
-    /// Longer round trips and more loss than in one building.
+    /// The preset for a wide-area network, which has longer round trips and more packet loss than a LAN.
     package static let wan: Configuration = {
       var figures = lan
       figures.probeInterval = .seconds(5)
@@ -54,7 +63,7 @@ extension Swim {
       return figures
     }()
 
-    /// One machine: no loss, no distance.
+    /// The preset for members on one host, with negligible latency and packet loss.
     package static let local: Configuration = {
       var figures = lan
       figures.probeTimeout = .milliseconds(200)
@@ -69,15 +78,16 @@ extension Swim {
       return figures
     }()
 
-    /// The preset as our members run it. They differ from memberlist's in one thing: a process that was killed and
-    /// started again elsewhere must get its name back without an operator.
+    /// This preset as Ignareo members use it. It differs from memberlist's only in `deadNodeReclaim`: a process that
+    /// was killed and restarted at another address must get its name back without operator action.
     package var asRun: Configuration {
       var figures = self
       figures.deadNodeReclaim = .seconds(5)
       return figures
     }
 
-    /// Intervals pass, and an alive of the longest name and meta fits a packet.
+    /// Whether the configuration is usable: intervals are at least 1 ms, counts and multipliers are in range, and an
+    /// alive message with the longest name and metadata fits in a packet.
     package var isSane: Bool {
       let intervals = [probeInterval, probeTimeout, gossipInterval, pushPullInterval, streamTimeout, redialInterval]
       return intervals.allSatisfy { $0 >= .milliseconds(1) } && payloadBytes >= 1024 && suspicionMultiplier > 0
@@ -85,7 +95,7 @@ extension Swim {
         && gossipNodes > 0 && indirectChecks >= 0
     }
 
-    /// What the machine's own messages may take of a packet.
+    /// The number of bytes in a packet that are available for protocol messages.
     package var payloadBytes: Int { packetBytes - wrappingBytes }
   }
 }

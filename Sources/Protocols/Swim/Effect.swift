@@ -1,77 +1,82 @@
 package import Clockwork
 
 extension Swim {
-  /// What a machine asks of its shell, to be done in order. See `Swim` for the contract.
+  /// An action that the `Swim` state machine asks its I/O shell to perform. The shell performs effects in order; see
+  /// `Swim` for the contract.
   package enum Effect: Sendable, Equatable {
-    /// One datagram with all these messages; they fit `Configuration.packetBytes` with the wrapping counted.
+    /// Send these messages in one datagram. They fit in `Configuration.packetBytes`, including the shell's overhead.
     case send([Message], to: Address)
-    /// Connect, send this state, read one answer: then `pushPullAnswered` or `exchangeFailed`. The machine keeps the
-    /// time.
+    /// Connect, send this state and read one response, then report `pushPullAnswered` or `exchangeFailed`. The state
+    /// machine enforces the timeout.
     case openPushPull(OutgoingExchange, to: Address, PushPull)
-    /// Connect, send this ping, read one answer: then `streamPingAnswered` or `exchangeFailed`. The machine keeps the
-    /// time.
+    /// Connect, send this ping and read one response, then report `streamPingAnswered` or `exchangeFailed`. The state
+    /// machine enforces the timeout.
     case openStreamPing(OutgoingExchange, to: Address, Ping)
-    /// Drop a stream that this machine opened; no input about it is wanted any more.
+    /// Close an outgoing stream and report no further input for it.
     case abandon(OutgoingExchange)
-    /// Send this and close.
+    /// Send this response on an incoming stream, then close the stream.
     case reply(IncomingExchange, Reply)
-    /// Close without a word.
+    /// Close an incoming stream without a response.
     case close(IncomingExchange)
-    /// One timer: this replaces the time asked for before.
+    /// Set the single wake-up timer, replacing its previous deadline.
     case wake(at: Instant)
     case event(MemberEvent)
-    /// An input, or a message of it, changed nothing; `Ignored` says why.
+    /// An input, or one of its messages, had no effect for the given reason.
     case ignored(Ignored)
-    /// The leave is over; sockets may close.
+    /// The graceful leave is complete, so the sockets may be closed.
     case left
   }
 
+  /// The response to a request on an incoming stream.
   package enum Reply: Sendable, Equatable {
     case pushPull(PushPull)
     case ack(Ack)
   }
 }
 
-/// What the machine learned that the application may want to know.
+/// A membership change or problem that the state machine reports to the application.
 package enum MemberEvent: Sendable, Equatable {
-  /// Heard of for the first time, or alive again after dead or left.
+  /// A member was seen for the first time, or is alive again after it died or left.
   case joined(Member)
-  /// The application's bytes or the address changed.
+  /// A member's metadata or address changed.
   case updated(Member)
   case suspected(Member)
-  /// No longer suspect: it refuted.
+  /// A suspect member refuted the suspicion and is alive again.
   case refuted(Member)
-  /// `by`: who declared it dead, its accusers' word or not.
+  /// A member was declared dead by the member named `by`, which need not be one of those that suspected it.
   case died(Member, by: String)
-  /// It said good-bye.
+  /// A member left gracefully.
   case left(Member)
-  /// Dead or left for an hour, or in the way of later ones in a full list: no longer listed.
+  /// A dead or left member is no longer listed, because an hour has passed or its tombstone was evicted at the limit.
   case forgotten(Member)
-  /// Somebody at `claimed` uses the name of a member at `held` (which may be this process); at most once a minute a
-  /// name.
+  /// A process at `claimed` uses the name of the member at `held`, which may be the local member. Reported at most once
+  /// a minute per name.
   case nameConflict(name: String, held: Swim.Address, claimed: Swim.Address)
-  /// It answers on streams but not in datagrams: UDP to it is blocked or lost. At most once a minute.
+  /// A member acks pings over TCP but not over UDP, so UDP traffic is blocked or lost. Reported at most once a minute
+  /// per member.
   case unreachableByDatagram(Member)
-  /// Somebody of either side speaks a version that not all alive members can speak: nothing was merged. At most once a
-  /// minute.
+  /// A push/pull was not merged, because a member in the local or remote state uses a protocol version that not all
+  /// alive members support. Reported at most once a minute.
   case versionsDisagree(with: Swim.Address?, reason: String)
-  /// Alone, and none of the addresses answered: once at first, then once a minute. `seconds` since the first try.
+  /// The local member is alone and no join address led to a cluster. Reported after the first failure, then once a
+  /// minute. `seconds` is the time since the first attempt.
   case joinFailing(addresses: [Swim.Address], reason: String, seconds: Int)
-  /// A join address answered after the first try or after `joinFailing`.
+  /// The local member was alone and has joined through this address, on the first attempt or after `joinFailing`.
   case joinSucceeded(through: Swim.Address)
 }
 
-/// Why an input, or one message of it, changed nothing.
+/// The reason why an input, or one of its messages, had no effect.
 package enum Ignored: Sendable, Hashable, CaseIterable {
   case notStarted, alreadyStarted, leaving, nothingToDo
-  /// A ping for another name; an ack or nack for a number that nobody waits for; a stream's end that nobody waits for.
+  /// In order: a ping addressed to another name, an ack or nack with a sequence number that is not pending, and the
+  /// result of an exchange that is not pending.
   case pingForAnother, unknownSequence, unknownExchange
-  /// A message about a member nobody told us of, or one that says nothing new.
+  /// A message about an unknown member, or one with stale or duplicate information.
   case unknownMember, oldIncarnation, alreadyKnown, notAlive
   case nameConflict, unusableName, unusableVersions
-  /// An alive or meta too long to be gossiped; a table at its limit.
+  /// In order: an alive message or metadata too large to gossip, a full member table, and too many relayed pings.
   case tooLarge, tableFull, tooManyRelays
-  /// Somebody claims the highest incarnation there is for us: no higher one can answer it.
+  /// A message about the local member carries the maximum incarnation number, so it cannot be refuted.
   case incarnationExhausted
   case userMessage
 }

@@ -1,48 +1,53 @@
 extension Swim {
-  /// An exchange on a stream that this machine asked for. The machine numbers them and never uses a number twice.
+  /// Identifies a request and its response on a TCP stream that the local member opened. The state machine assigns the
+  /// numbers and never reuses one.
   package struct OutgoingExchange: Hashable, Sendable {
     package let number: UInt64
     package init(number: UInt64) { self.number = number }
   }
 
-  /// An exchange on a stream that somebody else opened. The shell numbers them.
+  /// Identifies a request and its response on a TCP stream that a peer opened. The I/O shell assigns the numbers.
   package struct IncomingExchange: Hashable, Sendable {
     package let number: UInt64
     package init(number: UInt64) { self.number = number }
   }
 
-  /// What happens to a machine. See `Swim` for the contract.
+  /// An event or command that the I/O shell feeds to the `Swim` state machine. See `Swim` for the contract.
   package enum Input: Sendable, Equatable {
-    /// Once, when the sockets are bound. Before it everything but `setMeta` and `join` is ignored.
+    /// Starts the protocol. Sent once, when the sockets are bound. Before it, only `setMeta`, `join` and `leave` take
+    /// effect.
     case start
-    /// The time of the last `.wake(at:)` has come. Too early or too often does no harm.
+    /// The deadline of the latest `.wake(at:)` effect has passed. Early or repeated wake-ups are harmless.
     case wake
-    /// One packet's messages in order, and where it came from.
+    /// A datagram arrived from this address with these messages, in order.
     case datagram([Message], from: Address)
-    /// A datagram to this address could not be sent for a reason on this machine (no buffer, no route).
+    /// Sending a datagram to this address failed with a local error (no buffer space, no route).
     case datagramUnsent(to: Address)
-    /// The addresses to join through. They replace those of an earlier `join`; this process's own is left out.
+    /// Sets the seed addresses to join through, replacing those of an earlier `join`. The local member's own address is
+    /// skipped.
     case join([Address])
-    /// Exchange whole states with whoever is at this address, once.
+    /// Starts a single push/pull with the member at this address.
     case meet(Address)
-    /// Sends a suspect or dead member its accusation, so that it can refute it to this process directly. `overStream`
-    /// also uses push-pull, for a member that datagrams do not reach.
+    /// Sends a suspect message to the named suspect or dead member, so that it can refute directly to the local member.
+    /// `overStream` also starts a push/pull, for a member that UDP does not reach.
     case challenge(String, overStream: Bool)
-    /// Somebody opened a stream and sent its state. Answered by `.reply` or `.close` with the same exchange.
+    /// A peer opened a stream and sent its state. A `.reply` or `.close` effect for the same exchange follows.
     case pushPullReceived(PushPull, exchange: IncomingExchange)
-    /// Somebody opened a stream and pinged. Answered by `.reply` or `.close` with the same exchange.
+    /// A peer opened a stream and sent a ping. A `.reply` or `.close` effect for the same exchange follows.
     case streamPingReceived(Ping, exchange: IncomingExchange)
-    /// The answer on a stream opened for `.openPushPull`. The shell closes the stream itself.
+    /// The response to an `.openPushPull` arrived. The shell closes the stream itself.
     case pushPullAnswered(OutgoingExchange, PushPull)
-    /// The answer on a stream opened for `.openStreamPing`. The shell closes the stream itself.
+    /// The response to an `.openStreamPing` arrived. The shell closes the stream itself.
     case streamPingAnswered(OutgoingExchange, Ack)
-    /// A stream could not be opened, broke, or brought something else. `reason` is for people, as "connection refused".
+    /// An outgoing stream failed to connect, broke, or carried an unexpected response. `reason` is human-readable, such
+    /// as "connection refused".
     case exchangeFailed(OutgoingExchange, reason: String)
-    /// The application's bytes about this process, at most `Limits.metaBytes`.
+    /// Sets the local member's application metadata, at most `Limits.metaBytes` bytes.
     case setMeta([UInt8])
-    /// Leave the cluster. `.left` follows, after about a second in which this process must go on.
+    /// Leaves the cluster gracefully. The `.left` effect follows after about a second, during which the shell must keep
+    /// running the state machine.
     case leave
-    /// The loop was late by so much: this process may be too slow to judge others.
+    /// The event loop was delayed by this duration, so the local member may be too slow to detect failures reliably.
     case lagged(Duration)
   }
 }

@@ -1,23 +1,27 @@
 extension Swim {
-  /// What keeps a slow process from harming others, each part of which can be left out: to measure what it is worth,
-  /// not for a cluster. The first three are Lifeguard's (Dadgar, Phillips, Currey, section IV), the last is our own.
+  /// The extensions to SWIM that keep a slow member from falsely suspecting healthy ones.
+  ///
+  /// Each can be disabled to measure its benefit; a real cluster should use all of them. The first three come from the
+  /// Lifeguard paper (Dadgar, Phillips, Currey, section IV), and the last is specific to this implementation.
   package struct Lifeguard: OptionSet, Hashable, Sendable {
     package let rawValue: UInt8
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
-    /// Whoever hears no answers doubts itself and judges more slowly; relays say so when a target is silent.
+    /// Local Health Aware Probe: a member that misses acks, or the nacks that relays send when a target does not
+    /// respond, raises its local health multiplier and probes more slowly.
     package static let awareness = Lifeguard(rawValue: 1)
-    /// A suspicion that nobody shares lasts longer.
+    /// Local Health Aware Suspicion: a suspicion that no other member confirms has a longer timeout.
     package static let suspicion = Lifeguard(rawValue: 2)
-    /// A suspect is told of it with the next ping, and not by gossip alone.
+    /// Buddy System: a suspect is notified of the suspicion directly with the next ping, not only by gossip.
     package static let buddy = Lifeguard(rawValue: 4)
-    /// Time in which this process stood still does not count; see `StallClock`.
+    /// Stall compensation: time during which this process was not running does not count toward timeouts. See
+    /// `StallClock`.
     package static let stalls = Lifeguard(rawValue: 8)
 
-    /// As the paper has it, and as memberlist does.
+    /// The extensions that the paper describes and memberlist implements.
     package static let paper: Lifeguard = [.awareness, .suspicion, .buddy]
     package static let whole: Lifeguard = [.awareness, .suspicion, .buddy, .stalls]
-    /// SWIM alone.
+    /// Plain SWIM, without extensions.
     package static let none: Lifeguard = []
   }
 }

@@ -1,56 +1,65 @@
 extension Swim {
-  /// Every bound of the machine and its format. What exceeds one is refused with a reason, never cut.
+  /// The fixed limits of the membership protocol and its wire format. Input that exceeds a limit is rejected with a
+  /// reason instead of being truncated.
   package enum Limits {
-    /// A member's name. Longer ones would crowd a packet.
+    /// The maximum length of a member's name. Longer names would take up too much of a packet.
     package static let nameBytes = 255
-    /// The application's bytes about this process. Others' are taken up to what a packet holds.
+    /// The maximum size of the local member's metadata. Other members' metadata is accepted if it fits in a packet.
     package static let metaBytes = 512
-    /// Members in the table, this process left out.
+    /// The maximum number of members in the member table, excluding the local member.
     package static let members = 100_000
-    /// Members that the protocol forgot and that are still listed or dialled; the oldest go first.
+    /// The maximum number of tombstones: dead or left members that were removed from the member table but are still
+    /// listed or redialed. The oldest is evicted first.
     package static let departedMembers = 16_384
     /// How long a dead or left member stays listed.
     package static let listedAfterEnd = Duration.seconds(3600)
-    /// How long a leave takes at most, from `.leave` to `.left`, on the machine's own clock.
+    /// The maximum duration of a graceful leave, from `.leave` to `.left`, on the state machine's `StallClock`.
     package static let leave = Duration.seconds(5)
-    /// Pings on behalf of others under way at once.
+    /// The maximum number of concurrent pings relayed for other members' indirect probes.
     package static let relays = 1024
-    /// Of these, for those who are no members here.
+    /// The number of concurrent relayed pings at which requests from non-members are rejected.
     package static let relaysForStrangers = 256
-    /// The addresses of one `join`.
+    /// The maximum number of addresses used from one `join`.
     package static let joinAddresses = 256
-    /// Streams of others served at once, as in memberlist.
+    /// The maximum number of incoming streams served concurrently, as in memberlist.
     package static let incomingExchanges = 127
-    /// Dead members that one member dials in one interval at most.
+    /// The maximum number of dead members that one member redials per interval.
     package static let redialsAtOnce = 8
-    /// Push-pulls with accused members at once. Each response has the whole table.
+    /// The maximum number of concurrent push/pulls that challenge suspect or dead members. Each response carries the
+    /// whole member table.
     package static let challengeExchanges = 32
-    /// How often the same complaint is raised again.
+    /// The minimum interval between two reports of the same problem.
     package static let complaintInterval = Duration.seconds(60)
 
-    /// memberlist 0.2.2 misreads a compound of 128 or more.
+    /// The maximum number of messages in a compound message. memberlist 0.2.2 misparses one with 128 or more.
     package static let compoundParts = 127
-    /// The largest datagram that is read.
+    /// The maximum size of an incoming datagram.
     package static let packetBytesRead = 65_535
-    /// What one datagram may expand to, all its compressed parts together: as much as one may carry uncompressed.
+    /// The maximum total decompressed size of all compressed parts of one datagram. It matches what a datagram can
+    /// carry uncompressed.
     package static let packetBytesExpanded = 1 << 16
-    /// What a compressed part counts as at least, since the smallest costs its decoder's tables.
+    /// The minimum that each compressed part counts toward `packetBytesExpanded`, because even the smallest part
+    /// allocates the decoder's tables.
     package static let packetPartBytesExpanded = 4096
-    /// What compressed bytes may expand to: so many times their own number, and a little always. Members' states shrink
-    /// to a tenth or so; more is made of one byte again and again, to cost whoever reads it.
+    /// The defense against decompression bombs: data may decompress to `expansionRatio` times its size or to
+    /// `expansionAlways` bytes, whichever is larger. Real member states compress about 10:1; much higher ratios come
+    /// from repeated bytes meant to exhaust the receiver.
     package static let expansionRatio = 64
     package static let expansionAlways = 1 << 16
-    /// Compounds and compressions within each other.
+    /// The maximum nesting depth of compound and compressed messages.
     package static let nesting = 8
-    /// One message on a stream, encrypted or plain: memberlist's own bound on the encrypted length.
+    /// The maximum size of one encrypted stream message, which is memberlist's own limit. `streamBytes` is the maximum
+    /// for an unencrypted one.
     package static let streamBytesEncrypted = 20 << 20
     package static let streamBytes = 40 << 20
-    /// Expanded in one step, in which this process does nothing else: some 60,000 members' states.
+    /// The maximum decompressed size of a stream message, enough for about 60,000 member states. Decompression runs in
+    /// one step and blocks the event loop.
     package static let streamBytesExpanded = 8 << 20
-    /// The table, and whoever sends it.
+    /// The maximum number of states in a push/pull: a full member table plus the sender.
     package static let pushPullStates = members + 1
     package static let userBytes = 20 << 20
-    /// Fields of one message, and values in fields that nobody here knows.
+    /// The maximum number of fields in one message. The next two limits bound the number and nesting depth of the
+    /// values skipped in unknown fields.
     package static let fields = 64
     package static let skippedValues = 4096
     package static let skippedNesting = 32

@@ -1,6 +1,6 @@
 package import Clockwork
 
-/// What a member is believed to be. The numbers are those of memberlist's push-pull.
+/// The state of a member in the local view of the cluster. The raw values are those of memberlist's push/pull format.
 package enum MemberState: UInt8, Sendable, Hashable, CaseIterable, CustomStringConvertible {
   case alive = 0
   case suspect = 1
@@ -17,8 +17,8 @@ package enum MemberState: UInt8, Sendable, Hashable, CaseIterable, CustomStringC
   }
 }
 
-/// The six version bytes of a member: what it can speak and what it does speak, of memberlist's protocol (`protocol…`)
-/// and of the application on top (`application…`).
+/// A member's six version bytes (memberlist's `Vsn`): the minimum, maximum and current version of the memberlist
+/// protocol (`protocol…`) and of the application protocol on top of it (`application…`).
 package struct Versions: Hashable, Sendable {
   package var protocolMin: UInt8
   package var protocolMax: UInt8
@@ -27,9 +27,9 @@ package struct Versions: Hashable, Sendable {
   package var applicationMax: UInt8
   package var applicationNow: UInt8
 
-  /// A plain memberlist node's: able to speak 1 to 5, speaking 2, no application version.
+  /// The versions of a default memberlist node: it supports protocols 1 to 5, uses 2, and has no application version.
   package static let plain = Versions(1, 5, 2, 0, 0, 0)
-  /// What a missing vector counts as.
+  /// The versions assumed for a member that sent none.
   package static let none = Versions(0, 0, 0, 0, 0, 0)
 
   package init(_ pmin: UInt8, _ pmax: UInt8, _ pnow: UInt8, _ amin: UInt8, _ amax: UInt8, _ anow: UInt8) {
@@ -39,7 +39,7 @@ package struct Versions: Hashable, Sendable {
 
   static let byteCount = 6
 
-  /// From the wire: the first six bytes; nil if there are fewer.
+  /// Decodes the first six bytes. Returns nil if there are fewer.
   package init?(bytes: some Collection<UInt8>) {
     guard bytes.count >= Self.byteCount else { return nil }
     let first = Array(bytes.prefix(Self.byteCount))
@@ -50,29 +50,31 @@ package struct Versions: Hashable, Sendable {
     [protocolMin, protocolMax, protocolNow, applicationMin, applicationMax, applicationNow]
   }
 
-  /// From protocol 3 on a member answers a ping on a stream.
+  /// Whether the member acks pings over TCP, which protocol version 3 introduced.
   package var answersStreamPings: Bool { protocolMax >= 3 }
-  /// From protocol 4 on a relay says so when the target did not answer.
+  /// Whether the member sends a nack when the target of an indirect probe does not respond, which protocol version 4
+  /// introduced.
   package var sendsNacks: Bool { protocolMax >= 4 }
 }
 
-/// One member as this process sees it.
+/// A cluster member, as the local member sees it.
 package struct Member: Sendable, Equatable {
   package var name: String
   package var address: Swim.Address
-  /// The application's own bytes about it, at most 512 from well-behaved members.
+  /// The member's application metadata. Well-behaved members send at most 512 bytes.
   package var meta: [UInt8]
   package var versions: Versions
-  /// Raised by the member itself only: a higher one overrules what is said about lower ones.
+  /// The incarnation number, which only the member itself increments. A message with a higher incarnation overrides
+  /// those with lower ones.
   package var incarnation: UInt32
   package var state: MemberState
-  /// When `state` began, on the clock handed to the machine.
+  /// The time at which the member entered `state`, on the clock passed to `Swim.handle`.
   package var since: Instant
-  /// While suspect: who accused it, the first accuser first.
+  /// The names of the members that suspect this one, starting with the one that raised the suspicion.
   package var suspectedBy: [String]
-  /// Of the direct probes, smoothed; nil before the first answer and for this process itself.
+  /// The smoothed round-trip time of direct probes; nil before the first ack and for the local member.
   package var roundTrip: Duration?
-  /// Consecutive probes that it acknowledged only on a stream.
+  /// The number of consecutive probes that the member acked only over TCP.
   package internal(set) var streamOnlyProbes = 0
 
   package init(
@@ -90,7 +92,8 @@ package struct Member: Sendable, Equatable {
     self.roundTrip = roundTrip
   }
 
-  /// TCP's gain (RFC 6298, section 2): one late answer says little of the way there.
+  /// Adds a sample to the smoothed round-trip time. Uses TCP's gain of 1/8 (RFC 6298, section 2), because one late ack
+  /// says little about the path.
   mutating func noteRoundTrip(_ measured: Duration) {
     roundTrip = roundTrip.map { ($0 * 7 + measured) / 8 } ?? measured
   }

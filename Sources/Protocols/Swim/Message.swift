@@ -1,4 +1,4 @@
-/// What members say to each other in datagrams. `Wire/` turns it into memberlist's bytes.
+/// A protocol message that members exchange over UDP. `Wire/` encodes and decodes it in memberlist's wire format.
 package enum Message: Hashable, Sendable {
   case ping(Ping)
   case indirectPing(IndirectPing)
@@ -6,15 +6,16 @@ package enum Message: Hashable, Sendable {
   case nack(Nack)
   case suspect(Accusation)
   case alive(Alive)
-  /// Also a graceful leave: then `from` is the member itself.
+  /// Declares a member dead, or announces a graceful leave if `from` is the member itself.
   case dead(Accusation)
-  /// The application's own bytes; this machine neither sends nor reads them.
+  /// An application-defined payload. `Swim` never sends one and ignores those it receives.
   case user([UInt8])
 }
 
+/// A probe that asks its receiver for an `Ack` with the same sequence number.
 package struct Ping: Hashable, Sendable {
   package var sequence: UInt32
-  /// Whom the ping means; empty means whoever gets it. A member of another name does not answer.
+  /// The name of the intended receiver, or empty for any receiver. A member with a different name does not ack.
   package var node: String
   package var source: Source?
 
@@ -25,10 +26,10 @@ package struct Ping: Hashable, Sendable {
   }
 }
 
-/// Who sent a ping, and where its answer shall go.
+/// The sender of a ping and the address for its ack.
 package struct Source: Hashable, Sendable {
   package var name: String
-  /// nil if the sender did not say, or said port 0: the answer goes where the packet came from.
+  /// The reply address; nil if the sender omitted it or gave port 0. The ack then goes to the packet's source address.
   package var address: Swim.Address?
 
   package init(name: String, address: Swim.Address?) {
@@ -37,10 +38,10 @@ package struct Source: Hashable, Sendable {
   }
 }
 
-/// "Ping that one for me."
+/// A request to ping `target` on the sender's behalf and forward the ack (SWIM's ping-req).
 package struct IndirectPing: Hashable, Sendable {
   package var sequence: UInt32
-  /// Port 0 stands for the port that the receiver itself listens on.
+  /// The address to ping. Port 0 means the receiver's own listening port.
   package var target: Swim.Address
   package var node: String
   package var wantsNack: Bool
@@ -55,6 +56,7 @@ package struct IndirectPing: Hashable, Sendable {
   }
 }
 
+/// The response to the `Ping` or `IndirectPing` with the same sequence number.
 package struct Ack: Hashable, Sendable {
   package var sequence: UInt32
   package var payload: [UInt8]?
@@ -65,13 +67,15 @@ package struct Ack: Hashable, Sendable {
   }
 }
 
+/// A relay's notice that the target of an `IndirectPing` has not acked yet. It shows the prober that the relay itself
+/// is reachable.
 package struct Nack: Hashable, Sendable {
   package var sequence: UInt32
 
   package init(sequence: UInt32) { self.sequence = sequence }
 }
 
-/// The body of suspect and dead: `from` says it of `node` as of `incarnation`.
+/// The body of a suspect or dead message: the member `from` declares `node` suspect or dead at `incarnation`.
 package struct Accusation: Hashable, Sendable {
   package var incarnation: UInt32
   package var node: String
@@ -84,10 +88,11 @@ package struct Accusation: Hashable, Sendable {
   }
 }
 
+/// An announcement that `node` is alive at `incarnation`, with its address, metadata and versions.
 package struct Alive: Hashable, Sendable {
   package var incarnation: UInt32
   package var node: String
-  /// Port 0 stands for the port that the receiver itself listens on.
+  /// The member's address. Port 0 means the receiver's own listening port.
   package var address: Swim.Address
   package var meta: [UInt8]
   package var versions: Versions?
@@ -101,15 +106,16 @@ package struct Alive: Hashable, Sendable {
   }
 }
 
-/// Everything one side knows, exchanged whole on a stream.
+/// A member's full view of the cluster. Two members exchange and merge these over TCP in a push/pull.
 package struct PushPull: Hashable, Sendable {
+  /// The state of one member in a push/pull.
   package struct State: Hashable, Sendable {
     package var name: String
     package var address: Swim.Address
     package var meta: [UInt8]
     package var incarnation: UInt32
     package var state: MemberState
-    /// nil counts as six zeros in the version check.
+    /// The member's versions. The compatibility check treats nil as six zeros.
     package var versions: Versions?
 
     package init(
@@ -126,7 +132,7 @@ package struct PushPull: Hashable, Sendable {
 
   package var isJoin: Bool
   package var states: [State]
-  /// The application's own bytes.
+  /// Application-defined state, opaque to the protocol.
   package var userState: [UInt8]
 
   package init(isJoin: Bool, states: [State], userState: [UInt8] = []) {

@@ -1,6 +1,6 @@
 import Clockwork
 
-/// A ping made for somebody else.
+/// A pending ping that the local member sent on behalf of another member's indirect probe.
 struct Relay: Sendable {
   let requester: Swim.Address
   let name: String?
@@ -10,8 +10,9 @@ struct Relay: Sendable {
 }
 
 extension Swim {
+  /// Acks a ping addressed to the local member.
   mutating func answer(_ ping: Ping, from source: Address) {
-    // A process that took over the address of a dead one must not answer in its place.
+    // A process that took over the address of a dead member must not ack on its behalf.
     guard ping.node.isEmpty || ping.node == me.name else { return ignore(.pingForAnother) }
     let ack = Message.ack(Ack(sequence: ping.sequence))
     if let end = endToTell(ping.source) {
@@ -22,10 +23,13 @@ extension Swim {
     knock(at: ping.source)
   }
 
-  /// One that asks and is held for dead, or gone, has started again, and gossip has not brought that here: told of its
-  /// end, it says so. memberlist's members wait for their next push-pull, which may be half a minute away.
+  /// Returns a dead message to send with the ack if the ping's sender is dead or left in the local view.
   ///
-  /// - Returns: nil where there is nothing to tell, or somebody was told just now: who has left may go on pinging.
+  /// Such a sender has restarted, and gossip has not brought that here yet. The dead message makes it refute. A
+  /// memberlist node instead waits for its next push/pull, which can take 30 seconds.
+  ///
+  /// - Returns: nil if the sender is not dead or left, or if such a message was sent within the last quarter of a probe
+  ///   interval. The rate limit is needed because a member that has left may keep pinging.
   private mutating func endToTell(_ source: Source?) -> Message? {
     guard phase == .running, let source, source.address != nil, let member = member(named: source.name),
       member.state == .dead || member.state == .left,
@@ -35,8 +39,11 @@ extension Swim {
     return .dead(Accusation(incarnation: member.incarnation, node: member.name, from: me.name))
   }
 
-  /// News rides along to members only. What is told to a stranger counts as sent: somebody who pings without end would
-  /// use up all the news before a member heard it, and turn a few bytes with a forged source into a full packet.
+  /// Sends `message`, piggybacking broadcasts only if the receiver is a known member.
+  ///
+  /// Every transmission counts toward a broadcast's retransmit limit, so a non-member that pings continuously could use
+  /// up the broadcasts before any member received them. It could also amplify a few bytes with a spoofed source address
+  /// into a full packet.
   private mutating func answer(_ message: Message, to address: Address, of name: String?) {
     guard let name, isMember(name, at: address) else { return emit(.send([message], to: address)) }
     send(message, to: address)
@@ -54,10 +61,11 @@ extension Swim {
     emit(.reply(exchange, .ack(Ack(sequence: ping.sequence))))
   }
 
+  /// Serves an indirect probe by pinging its target on the requester's behalf.
   mutating func relay(_ request: IndirectPing, from source: Address) {
     let requester = request.source?.address ?? source
     let isFromMember = request.source.map { isMember($0.name, at: requester) } ?? false
-    // Strangers get a share, so that they cannot make this process useless to its members.
+    // Non-members have a lower limit, so that they cannot use up the relay capacity that members need.
     guard relays.count < (isFromMember ? Limits.relays : Limits.relaysForStrangers) else {
       return ignore(.tooManyRelays)
     }
@@ -70,15 +78,20 @@ extension Swim {
     set(.relay(sequence), after: request.wantsNack ? nackDelay : configuration.probeTimeout)
   }
 
-  /// An ack that no probe waits for: it may belong to a relayed ping. Its payload is not passed on.
+  /// Forwards the ack of a relayed ping to the requester, without its payload. Called for every ack that does not match
+  /// the local probe.
   mutating func passOn(_ ack: Ack) {
     guard let relay = relays.removeValue(forKey: ack.sequence) else { return ignore(.unknownSequence) }
     answer(.ack(Ack(sequence: relay.sequence)), to: relay.requester, of: relay.name)
   }
 
-  /// A requester that hears nothing doubts itself, so silence of the target is reported: at four fifths of the time
-  /// (Lifeguard, section IV.A). memberlist waits for all of it; a requester in good health, who asked at half of its
-  /// interval, then gets the nack a round trip after the interval's end, and doubts itself over every death it notices.
+  /// Handles the timer of a relayed ping: sends a nack if one was requested and not yet sent, and otherwise drops the
+  /// relay.
+  ///
+  /// A requester that receives neither ack nor nack raises its local health multiplier, so the nack is sent at 80% of
+  /// the probe timeout (Lifeguard, section IV.A). memberlist waits for the full timeout. A healthy requester, which
+  /// sends its request halfway through the probe interval, then gets the nack one round trip after the interval ends,
+  /// and penalizes itself for every failure that it detects.
   mutating func endRelay(_ sequence: UInt32) {
     guard let relay = relays[sequence], relay.wantsNack, !relay.isNackSent else {
       relays[sequence] = nil

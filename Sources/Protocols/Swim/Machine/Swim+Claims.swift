@@ -1,7 +1,7 @@
 import Clockwork
 
-// What is said about other members. A higher incarnation overrules a lower one; within one, suspect overrules alive and
-// dead overrules both (SWIM, section 4.2).
+// Handles alive, suspect and dead messages about other members. A higher incarnation overrides a lower one. At the same
+// incarnation, suspect overrides alive, and dead overrides both (SWIM, section 4.2).
 
 extension Swim {
   mutating func weigh(alive claim: Alive) {
@@ -17,7 +17,8 @@ extension Swim {
     }
   }
 
-  /// Every member begins as dead with incarnation 0, so an alive of incarnation 0 says nothing.
+  /// Adds a new member to the table. An unknown member counts as dead at incarnation 0, so an alive message with
+  /// incarnation 0 is stale.
   private mutating func admit(_ claim: Alive) {
     guard claim.incarnation > 0 else { return ignore(.oldIncarnation) }
     guard table.count < Limits.members else { return ignore(.tableFull) }
@@ -50,6 +51,7 @@ extension Swim {
     tell(of: table[place].member, was: known)
   }
 
+  /// Emits the events for a member that an alive message changed from `known` to `member`.
   private mutating func tell(of member: Member, was known: Member) {
     switch known.state {
     case .dead, .left: emit(.event(.joined(member)))
@@ -61,7 +63,8 @@ extension Swim {
     }
   }
 
-  /// A name whose owner has gone may be used from another address.
+  /// Returns whether another address may reclaim the name of `known`: it has left, or has been dead for longer than a
+  /// nonzero `deadNodeReclaim`.
   private func mayTakeOver(_ known: Member) -> Bool {
     switch known.state {
     case .left: true
@@ -77,7 +80,9 @@ extension Swim {
     emit(.event(.nameConflict(name: claim.node, held: table[place].member.address, claimed: claim.address)))
   }
 
-  /// - Parameter source: where the datagram came from that said so; nil where none did.
+  /// Handles a suspect message by starting a suspicion or confirming the current one.
+  ///
+  /// - Parameter source: the source address of the datagram, or nil if the message did not arrive in one.
   mutating func weigh(suspect claim: Accusation, from source: Address? = nil) {
     guard Self.isUsable(claim.node), Self.isUsable(claim.from) else { return ignore(.unusableName) }
     if claim.node == me.name { return weigh(ownSuspect: claim, from: source) }
@@ -105,6 +110,7 @@ extension Swim {
     timers.set(.suspicion(name: claim.node, number: suspicion.number), at: suspicion.deadline)
   }
 
+  /// Declares a suspect dead when its suspicion timeout expires. Ignores the timer of an earlier suspicion.
   mutating func suspicionTimer(_ name: String, _ number: UInt64) {
     guard let place = table.place(of: name), let suspicion = table[place].suspicion, suspicion.number == number,
       suspicion.deadline <= time
@@ -112,6 +118,7 @@ extension Swim {
     weigh(dead: Accusation(incarnation: table[place].member.incarnation, node: name, from: me.name))
   }
 
+  /// Handles a dead message. One that a member sends about itself announces a graceful leave.
   mutating func weigh(dead claim: Accusation, from source: Address? = nil) {
     guard Self.isUsable(claim.node), Self.isUsable(claim.from) else { return ignore(.unusableName) }
     if claim.node == me.name { return weigh(ownDead: claim, from: source) }
@@ -133,6 +140,6 @@ extension Swim {
 }
 
 extension Versions {
-  /// Protocol 0 does not exist, and the range must not be empty.
+  /// Whether the protocol version range is valid: it is not empty and excludes version 0, which does not exist.
   var isUsable: Bool { protocolMin >= 1 && protocolMax >= 1 && protocolMin <= protocolMax }
 }

@@ -1,42 +1,49 @@
 import Clockwork
 
-/// The search for others: the addresses to join through, and what became of trying them.
+/// The state of joining a cluster: the seed addresses and the progress of the attempts to reach them.
 struct Dialling: Sendable {
   var addresses: [Swim.Address] = []
-  /// Addresses that turned out to lead to this process.
+  /// The seed addresses that turned out to lead to the local member.
   var ownAliases: Set<Swim.Address> = []
   var inFlight: Set<Swim.Address> = []
-  /// Tells the timer of the plan at hand from those of earlier plans.
+  /// The generation of the current join timer. Timers of earlier generations are ignored.
   var round: UInt64 = 0
-  /// Rounds made since this process was last with others, and answers that brought nobody.
+  /// The number of join rounds since the local member last had a peer. `emptyAnswers` counts the responses in that time
+  /// that added no live member.
   var roundsAlone = 0
   var emptyAnswers = 0
   var firstTry: Instant?
   var lastReason = ""
   var complaint = Complaint.none
 
+  /// Whether `joinFailing` is being reported periodically. `period` identifies the timer of the current series of
+  /// reports.
   enum Complaint: Sendable, Equatable {
     case none
     case made(period: UInt64)
   }
 
   var periods: UInt64 = 0
-  /// Rounds made in company since the addresses were given.
+  /// The number of join rounds made with live peers since the seed addresses were set.
   var roundsInCompany = 0
-  /// When a stranger's ping last made a lonely process ask it for the cluster.
+  /// The last time that a ping made the local member, while alone, start a push/pull with the sender.
   var lastKnock: Instant?
 }
 
 extension Swim {
-  /// Alone, an address is tried again after 1 s, 2 s … and then at most every so long.
+  /// The maximum retry delay while the local member is alone. The delay starts at 1 s and doubles.
   private static let longestWaitAlone = Duration.seconds(30)
-  /// With others, addresses that belong to nobody known are tried about so often: behind one may sit a lost part. Soon
-  /// at first, since members that are started together answer one after the other.
+  /// The maximum retry delay while the local member has peers. Seed addresses that match no live member are still
+  /// retried, because one may lead to another partition. The delay starts short, because members that are started
+  /// together come up one after another.
   private static let waitInCompany = Duration.seconds(60)
   private static let dialledAtOnce = 16
+  /// The delay before a push/pull is repeated to collect a peer's refutation. `secondLooks` is the maximum number of
+  /// repeats.
   private static let secondLook = Duration.seconds(1)
   private static let secondLooks = 5
 
+  /// Replaces the seed addresses and, if the protocol is running, dials the new ones.
   mutating func join(_ addresses: [Address]) {
     guard phase == .idle || phase == .running else { return ignore(.leaving) }
     var kept: [Address] = []
@@ -53,7 +60,7 @@ extension Swim {
     planJoin()
   }
 
-  /// At the start, and whenever the last of the others has gone.
+  /// Resets the backoff and schedules a join round. Called at startup and whenever the last peer dies or leaves.
   mutating func startJoining() {
     guard phase == .running else { return }
     dialling.roundsAlone = 0
@@ -73,6 +80,7 @@ extension Swim {
     exchanges.removeAll()
   }
 
+  /// Runs one join round: dials several seed addresses if the local member is alone, and otherwise one.
   mutating func joinTick(_ round: UInt64) {
     guard phase == .running, round == dialling.round else { return }
     let candidates = unknown(dialling.addresses).shuffled(using: &generator)
@@ -86,6 +94,7 @@ extension Swim {
     planJoin()
   }
 
+  /// Schedules the next join round, with exponential backoff and jitter.
   private mutating func planJoin() {
     dialling.round += 1
     guard !dialling.addresses.isEmpty else { return }
@@ -101,7 +110,7 @@ extension Swim {
     openPushPull(.join(address), to: address, isJoin: true)
   }
 
-  /// Those behind which nobody reachable is known to sit.
+  /// Returns the addresses that belong neither to an alive or suspect member nor to an alias of the local member.
   private func unknown(_ addresses: [Address]) -> [Address] {
     let reachable = table.entries.lazy.map(\.member).filter { $0.state == .alive || $0.state == .suspect }
     let taken = Set(reachable.map(\.address)).union(dialling.ownAliases)
@@ -109,7 +118,7 @@ extension Swim {
   }
 }
 
-// MARK: - Answers of join addresses
+// MARK: - Join responses
 
 extension Swim {
   mutating func joinAnswered(_ address: Address, _ state: PushPull) {
@@ -129,7 +138,9 @@ extension Swim {
     planJoin()
   }
 
-  /// It answered before it heard that it counts as dead here: its refutation comes with the next answer.
+  /// Handles a join response that added no live member. The peer may be dead in the local view and have responded
+  /// before it learned that. Its refutation then comes with the next response, so the first few retries skip the
+  /// backoff.
   private mutating func joinBroughtNobody(_ address: Address) {
     dialling.emptyAnswers += 1
     if dialling.emptyAnswers <= Self.secondLooks {
@@ -150,6 +161,7 @@ extension Swim {
     complain()
   }
 
+  /// Repeats the `joinFailing` event for as long as the local member is alone.
   mutating func complainTick(_ period: UInt64) {
     guard dialling.complaint == .made(period: period) else { return }
     guard phase == .running, reachableCount == 0, !dialling.addresses.isEmpty else {
@@ -169,12 +181,14 @@ extension Swim {
   }
 }
 
-// MARK: - Dialling the dead
+// MARK: - Reconnecting to dead members
 
 extension Swim {
-  /// A dead member may only have been cut off. On average one member of the cluster dials each of the dead in each
-  /// interval, so a large cluster does not storm a dead member, and a lonely one tries every time; where most are dead,
-  /// each dials a few of them.
+  /// Dials random dead members, which may only be partitioned away.
+  ///
+  /// On average, one member of the cluster dials each dead member per interval. A large cluster therefore does not
+  /// flood a dead member, while a member that is alone dials in every interval. If most members are dead, each live
+  /// member dials several.
   mutating func redialTick() {
     guard phase == .running else { return }
     let interval = configuration.redialInterval
@@ -188,8 +202,8 @@ extension Swim {
     }
   }
 
-  /// Every second one among those that died last: a part that was cut off is among them, where a long life has
-  /// gathered thousands that never come back.
+  /// Picks a dead member to redial. Half of the picks among tombstones favor the most recent deaths: those include the
+  /// members behind a partition, whereas a long-running cluster accumulates thousands that never return.
   private mutating func randomDead() -> Member? {
     let here = table.count(.dead)
     let isHere = Int.random(in: 0..<here + departed.deadCount, using: &generator) < here
@@ -198,8 +212,10 @@ extension Swim {
       ? departed.recentDead(using: &generator) : departed.randomDead(using: &generator)
   }
 
-  /// Alone and pinged: who pings knows this process from an earlier life, and the others with it. Asked at once, it
-  /// tells all that a restart has lost; its own next push-pull may be half a minute away.
+  /// Starts a push/pull with the sender of a ping if the local member is alone.
+  ///
+  /// The sender knows the local member from before a restart, and knows the rest of the cluster too. The push/pull
+  /// restores the membership at once, whereas the sender's own next push/pull can take 30 seconds.
   mutating func knock(at source: Source?) {
     guard phase == .running, reachableCount == 0, let source, let address = source.address, source.name != me.name,
       address != me.address, dialling.lastKnock.map({ now - $0 >= Self.secondLook }) ?? true
@@ -212,7 +228,8 @@ extension Swim {
     openPushPull(.redial(name: name, address: address, triesLeft: tries), to: address, isJoin: true)
   }
 
-  /// It answered, but its answer was made before it heard that it counts as dead: its refutation comes with the next.
+  /// Schedules another push/pull if the redialed member is still dead in the local view. It built its response before
+  /// it learned that it was declared dead, so its refutation comes with the next response.
   mutating func redialAnswered(_ name: String, _ address: Address, _ tries: Int) {
     guard tries > 0, let place = table.place(of: name), table[place].member.state == .dead else { return }
     set(.redialAgain(name: name, address: address, triesLeft: tries - 1), after: Self.secondLook)

@@ -1,16 +1,18 @@
 import Clockwork
 
 extension Swim {
-  /// Queues news about a member and sees to it that gossip runs. It rests while there is none.
+  /// Queues a broadcast about the member `name` and schedules a gossip round. The gossip timer does not run while the
+  /// queue is empty.
   mutating func spread(_ message: Message, about name: String) {
     queue.put(message, about: name)
     guard !gossipIsScheduled, phase != .idle, phase != .left else { return }
     gossipIsScheduled = true
-    // A little late even when the last round is long past, so that what one input brings goes out together.
+    // Wait briefly even if the last round was long ago, so that all broadcasts from one input go out together.
     let due = max(lastGossip + configuration.gossipInterval, time + configuration.gossipInterval / 10)
     timers.set(.gossip, at: due)
   }
 
+  /// Runs one gossip round: sends queued broadcasts to up to `gossipNodes` random members.
   mutating func gossipTick() {
     gossipIsScheduled = false
     guard phase != .left, !queue.isEmpty else { return }
@@ -19,12 +21,12 @@ extension Swim {
     let targets = table.pick(configuration.gossipNodes, using: &generator) { [now] in
       switch $0.state {
       case .alive, .suspect: true
-      // It may be alive and only needs to hear of its death to refute.
+      // A recently dead member may be alive, and can refute only if it receives the dead message.
       case .dead: now - $0.since <= longest
       case .left: false
       }
     }
-    // With nobody to talk to, the queue waits for the next news: whoever joins brings some.
+    // With no targets, gossip pauses until the next broadcast is queued, which happens when a member joins.
     guard !targets.isEmpty else { return }
     for target in targets {
       let packets = takeNews()
@@ -36,9 +38,11 @@ extension Swim {
     set(.gossip, after: configuration.gossipInterval)
   }
 
-  /// News for one datagram. Where more waits than it holds as it is, twice as much goes compressed, for what members
-  /// say of themselves is much alike: a cluster that starts at once agrees the sooner. In several datagrams where that
-  /// does not fit after all.
+  /// Dequeues the broadcasts for one gossip target, grouped by datagram.
+  ///
+  /// If the backlog exceeds one uncompressed datagram, up to twice as much is dequeued and sent compressed. Alive
+  /// messages are similar and compress well, so a cluster whose members all start at once converges sooner. A batch
+  /// that does not fit even when compressed is split into several datagrams.
   private mutating func takeNews() -> [[Message]] {
     let room = configuration.payloadBytes - Packet.compoundBytes
     guard queue.byteCount > room else {
@@ -61,7 +65,7 @@ extension Swim {
     return packets
   }
 
-  /// Sends one message at once, and news with it as far as they fit.
+  /// Sends `message` immediately, piggybacking as many queued broadcasts as fit in the packet.
   mutating func send(_ message: Message, to address: Address) {
     guard !queue.isEmpty else { return emit(.send([message], to: address)) }
     let own = message.encoded.count + Packet.partBytes
@@ -70,16 +74,19 @@ extension Swim {
     emit(.send([message] + news, to: address))
   }
 
-  /// memberlist's formula, but never fewer sends than `enough` or than there are others. When each who hears something
-  /// tells it f times to somebody random, a share of about e^-f hears nothing: with the local profile's 2 in a cluster
-  /// of five that is every few events, and then only a push-pull many seconds later brings it.
+  /// The number of times that each broadcast is sent: memberlist's formula, but at least `enough` or the number of
+  /// other members, whichever is smaller.
+  ///
+  /// If every member forwards a broadcast to f random members, a fraction of about e^-f never receives it. With the
+  /// local preset's f = 2 in a cluster of five, that happens every few broadcasts, and only a push/pull many seconds
+  /// later repairs it.
   package var transmitLimit: Int {
     let enough = 8
     let formula = configuration.retransmitMultiplier * Logarithm.decimalDigitsUp(knownCount + 1)
     return max(formula, min(enough, table.count))
   }
 
-  /// Whether a message can ever be gossiped.
+  /// Returns whether `message` is small enough to be gossiped as part of a compound packet.
   func fitsAPacket(_ message: Message) -> Bool {
     message.encoded.count + Packet.compoundBytes + Packet.partBytes <= configuration.payloadBytes
   }

@@ -1,5 +1,6 @@
 extension Swim {
-  /// How much of each thing a machine holds. All of it is bounded, most of it by the number of members.
+  /// The sizes of the state machine's collections, for checking its memory use. All are bounded, most by the number of
+  /// members.
   package struct Holdings: Sendable, Equatable {
     package var members = 0
     package var departed = 0
@@ -22,11 +23,11 @@ extension Swim {
     return held
   }
 
-  /// How many pieces of news there have been to gossip, each of which is sent `transmitLimit` times at most.
+  /// The total number of broadcasts ever queued. Each is sent at most `transmitLimit` times.
   package var newsEver: Int { Int(queue.lastNumber) }
 
-  /// Begins with all of these in the table, as if they had been known for long: nothing is told of them, to nobody. So
-  /// a simulation of thousands need not first sit through their joining each other.
+  /// Preloads the member table without emitting events or broadcasts, so that a simulation of thousands of members can
+  /// skip the join phase. Must be called before `.start`.
   package mutating func assume(_ members: [Member]) {
     precondition(phase == .idle, "members can be assumed before the start only")
     for member in members where member.name != me.name { _ = table.insert(member, using: &generator) }

@@ -1,17 +1,19 @@
 import Clockwork
 
 extension Swim {
-  /// How long a leaving process goes on: at least until everybody has had time to ask about it once, longer while its
-  /// good-bye is still being sent, and no longer than `Limits.leave`.
+  /// The minimum duration of a graceful leave, which gives every member time to probe the leaving member once. The
+  /// leave lasts longer while its message is still being sent, up to `Limits.leave`.
   private static let leaveAtLeast = Duration.seconds(1)
   private static let leaveStep = Duration.milliseconds(100)
-  /// So many members hear the good-bye from the leaving process itself; memberlist leaves all of it to gossip.
+  /// The maximum number of members that are sent the leave message directly. memberlist relies on gossip alone.
   private static let toldDirectly = 64
-  /// So many hear it on a stream where datagrams do not get through; they tell the others.
+  /// The maximum number of members that are notified over TCP because UDP does not reach them. They gossip the leave to
+  /// the others.
   private static let toldOnStreams = 4
-  /// Datagrams to a member count as lost for so long after its last probe that needed a stream.
+  /// How long a member counts as unreachable over UDP after it was last reported so.
   private static let lossLasts = Limits.complaintInterval * 5
 
+  /// Starts a graceful leave: stops probing and joining, and broadcasts a dead message about the local member.
   mutating func leave() {
     switch phase {
     case .leaving, .left: return ignore(.leaving)
@@ -35,6 +37,7 @@ extension Swim {
     set(.leave, after: Self.leaveAtLeast)
   }
 
+  /// Finishes the leave once the leave message has been sent, no peer remains, or `Limits.leave` has passed.
   mutating func leaveTick() {
     guard case .leaving(let since) = phase else { return }
     let isUnderWay = queue.contains(me.name) || !exchanges.isEmpty
@@ -42,7 +45,8 @@ extension Swim {
     set(.leave, after: Self.leaveStep)
   }
 
-  /// The state that goes over in an exchange says that this process has left.
+  /// Starts a push/pull with a few members that UDP does not reach. The state that it sends lists the local member as
+  /// left.
   private mutating func sayGoodByeOnStreams() {
     let unreached = Set(
       table.entries.lazy.filter { [now] in $0.datagramLossTold.map { now - $0 < Self.lossLasts } ?? false }

@@ -1,6 +1,7 @@
 import Clockwork
 
-// What is said about this process, by others or by its own earlier life.
+// Handles alive, suspect and dead messages about the local member. They come from other members, or are left over from
+// before the local member restarted.
 
 extension Swim {
   mutating func weigh(ownAlive claim: Alive) {
@@ -19,8 +20,10 @@ extension Swim {
     refute(claim.incarnation)
   }
 
-  /// It still believes of us what was refuted since: gossip has not told it, and may have ended by now. memberlist says
-  /// nothing to it, and dies there when the suspicion's time has passed.
+  /// Sends the current alive message to an accuser whose suspect or dead message was already refuted.
+  ///
+  /// The accuser missed the refutation, and its broadcast may have ended. A memberlist node sends nothing here, so the
+  /// accuser declares it dead when the suspicion times out.
   private mutating func enlighten(_ accuser: String, at source: Address?) {
     ignore(.oldIncarnation)
     guard let source, isMember(accuser, at: source) else { return }
@@ -33,7 +36,8 @@ extension Swim {
     refute(claim.incarnation)
   }
 
-  /// Rises above what was claimed and says so. Having to do it is a reason to doubt oneself.
+  /// Refutes a message by broadcasting an alive message with a higher incarnation than `claimed`. Having to refute
+  /// raises the local health multiplier (Lifeguard, section IV.A).
   private mutating func refute(_ claimed: UInt32) {
     guard raiseIncarnation(above: claimed) else { return ignore(.incarnationExhausted) }
     selfTrust.change(by: 1)
@@ -53,18 +57,22 @@ extension Swim {
     emit(.event(.nameConflict(name: me.name, held: me.address, claimed: claimed)))
   }
 
-  /// Others still hold our name for an earlier life at another address, and take no word of ours before it has been
-  /// dead for a while. They do not know where we are either, so nobody will tell us when that time has come.
+  /// Schedules an attempt to reclaim the local member's name, which a peer lists as suspect or dead at the address that
+  /// it had before a restart.
+  ///
+  /// Peers reject alive messages from the new address until the old one has been dead for `deadNodeReclaim`. They do
+  /// not know the new address either, so they cannot report when that time has passed.
   mutating func noteOwnName(held state: MemberState) {
     guard state == .dead || state == .suspect, phase == .running, !nameClaimIsPlanned,
       configuration.deadNodeReclaim > .zero
     else { return }
     nameClaimIsPlanned = true
-    // A little more, since not all have known of the death equally long.
+    // Add a margin, because members learn of the death at different times.
     set(.claimName, after: configuration.deadNodeReclaim + configuration.probeInterval)
   }
 
-  /// Says again who we are, and asks somebody, whose answer tells whether that is now believed.
+  /// Broadcasts the local alive message again and starts a push/pull with a random member, whose response shows whether
+  /// the name has been reclaimed.
   mutating func claimName() {
     nameClaimIsPlanned = false
     guard phase == .running else { return }
@@ -74,6 +82,7 @@ extension Swim {
     openPushPull(.exchange, to: member.address, isJoin: false)
   }
 
+  /// Updates the local member's metadata and, if the protocol is running, broadcasts it with a new incarnation.
   mutating func setMeta(_ meta: [UInt8]) {
     guard meta.count <= Limits.metaBytes else { return ignore(.tooLarge) }
     guard meta != me.meta else { return ignore(.alreadyKnown) }

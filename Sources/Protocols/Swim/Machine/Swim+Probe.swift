@@ -1,12 +1,14 @@
 import Clockwork
 
-/// One member asked whether it lives: first directly, then through others and on a stream, for one interval in all.
+/// A failure-detection probe of one member: a direct ping, then indirect pings and a TCP fallback ping. The whole probe
+/// lasts at most one probe interval, scaled by the local health multiplier.
 struct Probe: Sendable {
   enum Stage: Sendable {
     case direct
     case indirect(nacksExpected: Int, nacksHeard: Int, stream: StreamPing)
   }
 
+  /// The state of the TCP fallback ping.
   enum StreamPing: Sendable, Equatable {
     case none
     case open(Swim.OutgoingExchange)
@@ -14,7 +16,8 @@ struct Probe: Sendable {
   }
 
   let sequence: UInt32
-  /// As it was when the probe began: a member that has refuted since then is not accused.
+  /// A snapshot of the target at the start of the probe. A failed probe suspects this incarnation, so it does not
+  /// affect a member that has refuted since.
   let target: Member
   let sentAt: Instant
   var stage = Stage.direct
@@ -27,6 +30,8 @@ extension Swim {
     if probe == nil { startProbe() } else { probeIsOverdue = true }
   }
 
+  /// Pings the next member in round-robin order. At the end of a round, members that have been dead or left for
+  /// `gossipToTheDead` move from the table to the tombstones.
   private mutating func startProbe() {
     probeIsOverdue = false
     let ended = now + (.zero - configuration.gossipToTheDead)
@@ -51,7 +56,8 @@ extension Swim {
     set(.probeEnd(sequence), after: selfTrust.scaled(configuration.probeInterval))
   }
 
-  /// No answer in time: others may reach it, and a stream may pass where datagrams do not.
+  /// Starts the indirect probe after the direct ping timed out, because other members may still reach the target. Also
+  /// pings over TCP, which may work where UDP does not.
   mutating func askOthers(_ sequence: UInt32) {
     guard var probe, probe.sequence == sequence, case .direct = probe.stage else { return }
     let target = probe.target
@@ -108,11 +114,13 @@ extension Swim {
     self.probe = probe
   }
 
+  /// Ends a probe that got no ack over UDP, and suspects the target unless it acked over TCP. Each missed nack raises
+  /// the local health multiplier.
   mutating func endProbe(_ sequence: UInt32) {
     guard let probe, probe.sequence == sequence else { return }
     let target = probe.target
     guard case .indirect(let expected, let heard, let stream) = probe.stage else {
-      // The interval is shorter than the time-out, which only an odd configuration has: nobody was asked.
+      // No indirect probe was started. This happens only if the probe interval is shorter than the probe timeout.
       finishProbe(trust: 1)
       return accuse(target)
     }
@@ -124,8 +132,8 @@ extension Swim {
     accuse(target)
   }
 
-  /// Whoever is accused is told at once: gossip draws those whom it tells, and a lost packet more may mean that the
-  /// accused never hears of it.
+  /// Suspects `target` and sends it the suspect message directly. Gossip picks its receivers at random, so one more
+  /// lost packet could mean that the suspect never learns of the suspicion.
   private mutating func accuse(_ target: Member) {
     let accusation = Accusation(incarnation: target.incarnation, node: target.name, from: me.name)
     weigh(suspect: accusation)
@@ -135,8 +143,10 @@ extension Swim {
     emit(.send([.suspect(accusation)], to: table[place].member.address))
   }
 
-  /// A refutation is gossiped to random members, which the accused may be unable to reach. The accusation precedes the
-  /// ping, so that the refutation is piggybacked on the ack.
+  /// Asks a suspect or dead member to refute directly to the local member.
+  ///
+  /// A refutation is normally gossiped to random members, which the suspect may be unable to reach. The suspect message
+  /// precedes the ping, so that the refutation is piggybacked on the ack.
   mutating func challenge(_ name: String, overStream: Bool) {
     guard let member = accused(name) else { return ignore(.nothingToDo) }
     let accusation = Accusation(incarnation: member.incarnation, node: name, from: me.name)
@@ -145,20 +155,23 @@ extension Swim {
     if overStream { openChallenge(to: member, isRepeat: false) }
   }
 
-  /// Nil unless the member is suspect or dead.
+  /// Returns the named member if it is suspect or dead, and otherwise nil.
   func accused(_ name: String) -> Member? {
     guard let place = table.place(of: name) else { return nil }
     let member = table[place].member
     return member.state == .suspect || member.state == .dead ? member : nil
   }
 
-  /// The target does not answer what never left this machine; others may have a way to it, and a stream may. Without
-  /// that a member at an address that nobody can send to would count as alive for ever.
+  /// Starts the indirect probe at once if the direct ping could not be sent, because other members or TCP may still
+  /// reach the target. Without this, a member at an address that no member can send to would stay alive forever.
   mutating func datagramUnsent(to address: Address) {
     guard let probe, probe.target.address == address, case .direct = probe.stage else { return ignore(.nothingToDo) }
     askOthers(probe.sequence)
   }
 
+  /// Clears the current probe and starts the next one if it is overdue.
+  ///
+  /// - Parameter trust: the change to the local health multiplier; a positive value means worse health.
   mutating func finishProbe(trust: Int) {
     guard let probe else { return }
     if case .indirect(_, _, .open(let exchange)) = probe.stage, exchanges.removeValue(forKey: exchange) != nil {
@@ -177,7 +190,7 @@ extension Swim {
     emit(.event(.unreachableByDatagram(table[place].member)))
   }
 
-  /// The same complaint is made once a minute.
+  /// Returns whether a problem that was last reported at `last` may be reported again, which is once a minute.
   func isTimeToTell(_ last: Instant?) -> Bool { last.map { now - $0 >= Limits.complaintInterval } ?? true }
 
   mutating func nextSequence() -> UInt32 {

@@ -1,6 +1,6 @@
 import Clockwork
 
-/// Why this machine opened a stream.
+/// The reason why the local member opened a stream, which determines how the response is handled.
 enum Purpose: Sendable, Equatable {
   case streamPing(UInt32)
   case exchange
@@ -10,7 +10,8 @@ enum Purpose: Sendable, Equatable {
 }
 
 extension Swim {
-  /// Longer in a large cluster, where each exchange is larger and gossip does most of the work.
+  /// The interval between periodic push/pulls. It grows logarithmically above 32 members, because each exchange gets
+  /// larger and gossip does most of the work.
   package var pushPullInterval: Duration {
     knownCount <= 32
       ? configuration.pushPullInterval
@@ -28,7 +29,8 @@ extension Swim {
     open(purpose, to: address, sending: ownState(isJoin: isJoin))
   }
 
-  /// Sends only the two members' states: with the whole table, each accusation would cost as much as a join.
+  /// Starts a push/pull that asks a suspect or dead member to refute. Sends only the local member's and the target's
+  /// states, because with the whole table each challenge would cost as much as a join.
   mutating func openChallenge(to member: Member, isRepeat: Bool) {
     let challenged = exchanges.values.compactMap { if case .challenge(let name, _) = $0 { name } else { nil } }
     guard challenged.count < Limits.challengeExchanges, !challenged.contains(member.name) else { return }
@@ -49,17 +51,18 @@ extension Swim {
     return exchange
   }
 
-  /// All that is known, the dead and the left too.
+  /// Returns the state of the local member and of every member in the table, including dead and left ones.
   private func ownState(isJoin: Bool) -> PushPull {
     PushPull(isJoin: isJoin, states: [PushPull.State(me)] + table.entries.map { PushPull.State($0.member) })
   }
 
-  /// The answer goes out first, and then the state is merged: what came in the same exchange is not sent back.
+  /// Handles a push/pull that a peer started. Responds before merging, so that the peer's own state is not echoed back.
   mutating func pushPullReceived(_ state: PushPull, _ exchange: IncomingExchange) {
     emit(.reply(exchange, .pushPull(ownState(isJoin: false))))
     _ = merge(state, with: nil)
   }
 
+  /// Handles the response to a push/pull that the local member started.
   mutating func pushPullAnswered(_ exchange: OutgoingExchange, _ state: PushPull) {
     guard let purpose = exchanges.removeValue(forKey: exchange) else { return ignore(.unknownExchange) }
     switch purpose {
@@ -72,8 +75,10 @@ extension Swim {
     }
   }
 
-  /// A member responds before it merges, so its refutation comes with a second exchange. Its view of the others is
-  /// dropped: it accuses all that it cannot reach, and each of them would be challenged in turn.
+  /// Handles the response to a challenge.
+  ///
+  /// A member responds before it merges, so its refutation comes with a second exchange. Only its own state is merged:
+  /// it suspects every member that it cannot reach, and each of those would be challenged in turn.
   private mutating func challengeAnswered(_ name: String, _ state: PushPull, isRepeat: Bool) {
     let own = PushPull(isJoin: false, states: state.states.filter { $0.name == name })
     guard merge(own, with: nil), !isRepeat, let member = accused(name) else { return }
@@ -94,7 +99,8 @@ extension Swim {
     if case .join(let address) = purpose { joinFailed(address, "timed out") }
   }
 
-  /// False if the versions disagree; then nothing is merged.
+  /// Merges a peer's state. Returns false and merges nothing if the protocol versions are incompatible or the local
+  /// member has left.
   mutating func merge(_ remote: PushPull, with address: Address?) -> Bool {
     guard phase != .left else {
       ignore(.leaving)
@@ -112,7 +118,8 @@ extension Swim {
     return true
   }
 
-  /// A death that others believe in is only a suspicion here: the member gets its chance to refute.
+  /// Merges one member's state. A member that the peer lists as dead is only suspected, so that it gets a chance to
+  /// refute.
   private mutating func merge(_ state: PushPull.State) {
     if state.name == me.name, state.address != me.address { noteOwnName(held: state.state) }
     switch state.state {
@@ -127,8 +134,11 @@ extension Swim {
     }
   }
 
-  /// Whether every member, of either side and in any state, speaks versions that all alive members can speak. One that
-  /// does not spoils the exchange: so memberlist decides, and a cluster must decide alike.
+  /// Returns a description of the version mismatch, or nil if every local and remote member, in any state, uses
+  /// versions that all alive members support.
+  ///
+  /// A single incompatible member fails the whole push/pull. That is memberlist's rule, and all members of a cluster
+  /// must apply the same one.
   private func versionDisagreement(with remote: PushPull) -> String? {
     var common = Versions(0, 255, 0, 0, 255, 0)
     for state in remote.states where state.state == .alive {
@@ -139,7 +149,8 @@ extension Swim {
     let remoteOnes = remote.states.map { (name: $0.name, address: $0.address, versions: $0.versions ?? .none) }
     let known = ([me] + table.entries.map(\.member)).map { (name: $0.name, address: $0.address, versions: $0.versions) }
     let odd = (remoteOnes + known).filter { !common.contains($0.versions) }
-    // With one who speaks otherwise nobody is left who can speak with all: the odd one is whom we cannot speak with.
+    // One incompatible member can make all members fail the check, so prefer to name one that is incompatible with the
+    // local member.
     guard let one = odd.first(where: { !$0.versions.suits(me.versions) }) ?? odd.first else { return nil }
     return "\(one.name) at \(one.address) speaks \(one.versions.words), this member \(me.versions.words)"
   }
@@ -154,6 +165,7 @@ extension PushPull.State {
 }
 
 extension Versions {
+  /// Intersects the supported version ranges with those of `other`.
   fileprivate mutating func narrow(to other: Versions) {
     protocolMin = max(protocolMin, other.protocolMin)
     protocolMax = min(protocolMax, other.protocolMax)
@@ -161,12 +173,13 @@ extension Versions {
     applicationMax = min(applicationMax, other.applicationMax)
   }
 
+  /// Returns whether the current versions of `other` are within the supported ranges.
   fileprivate func contains(_ other: Versions) -> Bool {
     protocolMin <= other.protocolNow && other.protocolNow <= protocolMax
       && applicationMin <= other.applicationNow && other.applicationNow <= applicationMax
   }
 
-  /// Whether two that speak so understand each other.
+  /// Returns whether each side supports the versions that the other currently uses.
   fileprivate func suits(_ other: Versions) -> Bool {
     protocolMin <= other.protocolNow && other.protocolNow <= protocolMax
       && other.protocolMin <= protocolNow && protocolNow <= other.protocolMax
@@ -174,7 +187,8 @@ extension Versions {
       && other.applicationMin <= applicationNow && applicationNow <= other.applicationMax
   }
 
-  /// memberlist calls the application's versions those of its delegate; a program without one has only zeros.
+  /// The current versions as text for an error message. memberlist calls the application protocol the delegate
+  /// protocol; a program without one has all zeros.
   fileprivate var words: String {
     let delegate =
       (applicationMin, applicationMax, applicationNow) == (0, 0, 0) ? "no" : "version \(applicationNow) of a"

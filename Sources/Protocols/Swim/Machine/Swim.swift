@@ -1,44 +1,54 @@
 package import Clockwork
 
-/// The membership machine: SWIM with Lifeguard's additions, speaking memberlist's protocol.
+/// The cluster membership state machine: SWIM with the Lifeguard extensions, wire-compatible with hashicorp/memberlist.
 ///
-/// It decides and does nothing else. A shell owns the clock, the sockets, the bytes and the key. Sources: Das, Gupta,
-/// Motivala: "SWIM" (DSN 2002); Dadgar, Phillips, Currey: "Lifeguard" (DSN 2018); memberlist's own behaviour.
+/// It performs no I/O. Its caller, the I/O shell, owns the clock, the sockets, encoding and encryption. Sources: Das,
+/// Gupta, Motivala: "SWIM" (DSN 2002); Dadgar, Phillips, Currey: "Lifeguard" (DSN 2018); memberlist's behavior.
 ///
 /// **The contract with the shell**
-/// - One `handle` for each thing that happens, with the time at which it happens; times never go back.
-/// - Effects are done in the order given. None may call `handle` again before all are done.
-/// - `.wake(at:)` asks for *the* timer: the shell keeps one and moves it. When it fires, the input is `.wake`.
-/// - A datagram goes in decoded (`Packet.decode`), all its messages in one input, with the address it came from.
-///   What goes out as `.send` fits one packet: `Packet.encode` makes one message or a compound of it, and the shell
-///   wraps that. `Configuration.wrappingBytes` says how much the shell adds (`EncryptionFrame.overheadBytes`, label).
-/// - `.openPushPull` and `.openStreamPing` open a stream, send one message (`StreamMessage.encode`), and read one
-///   answer (`StreamDecoder`). The result comes back with the same `OutgoingExchange`; at most once; never after
-///   `.abandon`. The machine keeps the time for them, the shell need not.
-/// - A stream that somebody else opened brings one message. It becomes `pushPullReceived` or `streamPingReceived`
-///   with a number of the shell's, and exactly one `.reply` or `.close` with that number follows in the same effects.
-///   Time limits and the number of such streams (`Limits.incomingExchanges`) are the shell's.
-/// - After `.leave` the shell goes on until `.left`. A machine that has left still answers pings and streams.
-/// - Nothing is dropped silently: what changes nothing gives `.ignored(reason)`.
+/// - The shell calls `handle` once per input, with the current time. Time never goes backward.
+/// - The shell performs the effects in order, and does not call `handle` again until all are done.
+/// - The shell keeps a single timer, which `.wake(at:)` reschedules. When it fires, the shell sends the input `.wake`.
+/// - The shell decodes each datagram (`Packet.decode`) and passes all its messages in one input, with the source
+///   address. The messages of a `.send` fit in one packet: `Packet.encode` produces a single or compound message, which
+///   the shell wraps. `Configuration.wrappingBytes` is the size of that wrapping (`EncryptionFrame.overheadBytes` and
+///   the label header).
+/// - `.openPushPull` and `.openStreamPing` open a TCP stream, send one message (`StreamMessage.encoded`) and read one
+///   response (`StreamDecoder`). The shell reports the result with the same `OutgoingExchange`, at most once and never
+///   after `.abandon`. The state machine enforces the timeouts of these streams.
+/// - An incoming stream carries one request. The shell assigns it an `IncomingExchange` and reports `pushPullReceived`
+///   or `streamPingReceived`. The effects of that call contain exactly one `.reply` or `.close` for it. The shell
+///   enforces the timeouts of incoming streams and limits their number (`Limits.incomingExchanges`).
+/// - After `.leave`, the shell keeps running until `.left`. Even after that, the state machine responds to pings and
+///   incoming streams.
+/// - Nothing is dropped silently: an input or message that has no effect produces `.ignored(reason)`.
 ///
-/// **Where things are**: `Swim+Probe` finds failures, `Swim+Answers` answers pings and relays them, `Swim+Claims`
-/// weighs what is said about others and `Swim+OwnName` what is said about this process, `Swim+Gossip` spreads news,
-/// `Swim+PushPull` merges whole states, `Swim+Dial` joins and heals, `Swim+Leave` says good-bye. `State/` holds their
-/// data.
+/// **Source layout**
+/// - `Swim+Probe` detects failures.
+/// - `Swim+Answers` acks pings and relays indirect probes.
+/// - `Swim+Claims` handles alive, suspect and dead messages about other members.
+/// - `Swim+OwnName` refutes such messages about the local member.
+/// - `Swim+Gossip` disseminates broadcasts.
+/// - `Swim+PushPull` exchanges and merges full state.
+/// - `Swim+Dial` joins the cluster and heals partitions.
+/// - `Swim+Leave` leaves gracefully.
+/// - `State/` holds the data structures.
 ///
-/// **Time that does not count.** A process that was stopped or starved finds all its deadlines passed at once, while
-/// the answers wait unread in its sockets. The machine's own time stands still for what exceeds half a probe timeout,
-/// so that the shell can read first; memberlist would suspect everybody here.
+/// **Stall compensation.** A process that was suspended or starved of CPU finds all its deadlines expired at once,
+/// while the acks wait unread in its sockets. When a timer is more than half a probe timeout late, the state machine's
+/// own clock (`StallClock`) leaves out the stall, so that the shell can read the sockets first. memberlist would
+/// suspect healthy members in this situation.
 package struct Swim: Sendable {
   enum Phase: Sendable, Equatable {
     case idle
     case running
-    /// Since when, on the machine's own clock.
+    /// A graceful leave has been in progress since this time on the `StallClock`.
     case leaving(Instant)
     case left
   }
 
   package let configuration: Configuration
+  /// The local member.
   package internal(set) var me: Member
 
   var phase = Phase.idle
@@ -51,7 +61,9 @@ package struct Swim: Sendable {
   var generator: SplitMix64
 
   var probe: Probe?
+  /// Whether the next probe became due while the current one was still running.
   var probeIsOverdue = false
+  /// The pings relayed for other members' indirect probes, by the sequence number of the relayed ping.
   var relays: [UInt32: Relay] = [:]
   var lastSequence: UInt32 = 0
   var lastSuspicion: UInt64 = 0
@@ -61,24 +73,27 @@ package struct Swim: Sendable {
   var gossipIsScheduled = false
   var lastGossip = Instant.zero
   var ownConflictTold: Instant?
-  /// When a member that pinged was last told that it is held for dead or gone.
+  /// The last time that an ack carried a dead message about the sender of the ping.
   var lastEndTold: Instant?
   var nameClaimIsPlanned = false
   var versionsTold: Instant?
   var lagCounted: Instant?
 
-  /// The time of the input at hand, on the shell's clock and on the machine's own.
+  /// The time of the current input on the shell's clock. `time` is the same moment on the `StallClock`, which timers
+  /// use.
   var now = Instant.zero
   var time: Instant { clock.time }
-  /// The caller's array while an input is at hand.
+  /// The caller's effects array, swapped in for the duration of `handle`.
   private var effects: [Effect] = []
   private var lastWake: Instant?
 
+  /// Creates an idle state machine, which the `.start` input starts.
+  ///
   /// - Parameters:
-  ///   - name: unique in the cluster, 1 to `Limits.nameBytes` bytes.
-  ///   - address: what others dial.
-  ///   - meta: at most `Limits.metaBytes`.
-  ///   - seed: the whole of the machine's chance.
+  ///   - name: the local member's name, unique in the cluster, 1 to `Limits.nameBytes` bytes.
+  ///   - address: the address advertised to other members.
+  ///   - meta: the application metadata, at most `Limits.metaBytes` bytes.
+  ///   - seed: the seed of the random number generator, which is the only source of randomness.
   package init(name: String, address: Address, meta: [UInt8] = [], configuration: Configuration, seed: UInt64) {
     precondition(1...Limits.nameBytes ~= name.utf8.count, "a member's name has 1 to 255 bytes, not \(name.utf8.count)")
     precondition(configuration.isSane, "an interval is zero, or a packet cannot hold a member: \(configuration)")
@@ -92,7 +107,8 @@ package struct Swim: Sendable {
     generator = SplitMix64(seed: seed)
   }
 
-  /// See the contract above. Appends to `effects`.
+  /// Processes one input and all timers that are due, and appends the resulting effects to `effects`. See `Swim` for
+  /// the contract.
   package mutating func handle(_ input: Input, at now: Instant, into effects: inout [Effect]) {
     precondition(now >= self.now, "time went back from \(self.now.nanoseconds) to \(now.nanoseconds) ns")
     swap(&effects, &self.effects)
@@ -111,6 +127,7 @@ package struct Swim: Sendable {
 
   mutating func set(_ timer: Timer, after delay: Duration) { timers.set(timer, at: time + delay) }
 
+  /// Emits `.wake(at:)` if the earliest deadline differs from the one that the shell's timer is set to.
   private mutating func askForWake() {
     guard let next = timers.next.map({ clock.shellTime(of: $0) }), next != lastWake else { return }
     lastWake = next
@@ -118,7 +135,7 @@ package struct Swim: Sendable {
   }
 }
 
-// MARK: - What comes in
+// MARK: - Input handling
 
 extension Swim {
   private mutating func take(_ input: Input) {
@@ -182,8 +199,8 @@ extension Swim {
     }
   }
 
-  /// Every timer starts after a random delay of up to one interval, so that members started together do not stay in
-  /// step.
+  /// Starts the protocol. The periodic protocol timers begin after a random delay of up to one interval, so that
+  /// members that are started together do not stay synchronized.
   private mutating func start() {
     phase = .running
     me.since = now
@@ -199,8 +216,11 @@ extension Swim {
     guard lag >= clock.tolerance, doubt() else { return ignore(.nothingToDo) }
   }
 
-  /// Being late is a reason to doubt oneself, once an interval: whoever is late judges others by its own lateness. The
-  /// shell's word and the machine's own finding are about one and the same delay.
+  /// Raises the local health multiplier after a stall or event loop lag, because a slow member mistakes its own delay
+  /// for the failure of others.
+  ///
+  /// Counts at most once per probe interval, because the shell's `.lagged` input and the `StallClock` can report the
+  /// same delay. Returns whether this call was counted.
   @discardableResult
   private mutating func doubt() -> Bool {
     if let lagCounted, now - lagCounted < configuration.probeInterval { return false }
@@ -215,7 +235,8 @@ extension Swim {
     timers = kept
   }
 
-  /// Whether a timer that has not fired still has its reason.
+  /// Returns whether the probe, relay, exchange, suspicion or join round that a timer belongs to is still pending.
+  /// Other timers are always kept.
   private func isWanted(_ timer: Timer) -> Bool {
     switch timer {
     case .probeTimeout(let sequence), .probeEnd(let sequence): probe?.sequence == sequence
@@ -227,6 +248,7 @@ extension Swim {
     }
   }
 
+  /// Stops listing the members that died or left more than `Limits.listedAfterEnd` ago.
   private mutating func keepHouse() {
     set(.housekeeping, after: Limits.complaintInterval)
     for member in departed.unlist(endedBefore: now + (.zero - Limits.listedAfterEnd)) {
@@ -235,16 +257,18 @@ extension Swim {
   }
 }
 
-// MARK: - What can be seen
+// MARK: - Queries
 
 extension Swim {
-  /// Everybody to be listed, this process first, the others in no order: dead and left members for an hour.
+  /// Returns the member list: the local member first, then the others in no particular order. Dead and left members
+  /// stay listed for an hour.
   package func members(at now: Instant) -> [Member] {
     let others = table.entries.lazy.map(\.member).filter { Self.isListed($0, at: now) }
     return [me] + others + departed.listed.filter { Self.isListed($0, at: now) }
   }
 
-  /// When a suspect is given up, by the shell's clock, unless it answers or more accuse it; nil for any other.
+  /// Returns the time, on the shell's clock, at which a suspect will be declared dead, or nil if the member is not
+  /// suspect. A refutation cancels the deadline, and confirmations bring it forward.
   package func deathDue(of name: String) -> Instant? {
     table.place(of: name).flatMap { table[$0].suspicion }.map { clock.shellTime(of: $0.deadline) }
   }
@@ -254,16 +278,16 @@ extension Swim {
     return table.place(of: name).map { table[$0].member } ?? departed.listed(name)
   }
 
-  /// Alive and suspect members, this process left out.
+  /// The number of alive and suspect members, excluding the local member.
   package var reachableCount: Int { table.count(.alive) + table.count(.suspect) }
 
-  /// Lifeguard's score of this process: 0 is healthy.
+  /// The Lifeguard local health multiplier; 0 is healthy.
   package var awareness: Int { selfTrust.score }
 
   private static func isListed(_ member: Member, at now: Instant) -> Bool {
     member.state == .alive || member.state == .suspect || now - member.since <= Limits.listedAfterEnd
   }
 
-  /// This process and everybody in the table: what the protocol's figures scale with.
+  /// The cluster size that timeouts and retransmit limits scale with: the local member plus every member in the table.
   var knownCount: Int { table.count + 1 }
 }

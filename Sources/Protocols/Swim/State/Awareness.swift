@@ -1,5 +1,5 @@
-/// How far this process trusts itself (Lifeguard, section IV.A): 0 is healthy. It judges others more slowly as it
-/// rises.
+/// The local health multiplier (Lifeguard, section IV.A), which memberlist calls awareness. A score of 0 is healthy. A
+/// higher score lengthens probes, so that a slow member takes longer to suspect others.
 struct Awareness: Sendable, Equatable {
   private(set) var score = 0
   private let limit: Int

@@ -1,6 +1,7 @@
-/// Messages to be gossiped, each a bounded number of times; at most one about each member, the newest.
+/// The queue of messages to gossip, like memberlist's `TransmitLimitedQueue`. Each message is sent a limited number of
+/// times, and only the newest message about each member is kept.
 ///
-/// What was sent least goes first; among equals the longest that fits; then the newest.
+/// Messages with the fewest transmissions go first. Ties go to the longest message that fits, then to the newest.
 struct BroadcastQueue: Sendable {
   private struct Item: Sendable {
     let name: String
@@ -9,7 +10,7 @@ struct BroadcastQueue: Sendable {
     var transmits: Int
   }
 
-  /// The items of one length that were sent equally often, oldest first.
+  /// A bucket of the items that have the same size and transmit count, oldest first.
   private struct Shelf: Sendable {
     let byteCount: Int
     var numbers: [UInt64]
@@ -17,12 +18,12 @@ struct BroadcastQueue: Sendable {
 
   private var items: [UInt64: Item] = [:]
   private var numbers: [String: UInt64] = [:]
-  /// By the times sent; within, the longest first.
+  /// The buckets, indexed by transmit count. Each tier is sorted by message size, longest first.
   private var tiers: [[Shelf]] = []
-  /// How many were put in so far.
+  /// The ID of the newest item, which is also the number of items ever queued.
   private(set) var lastNumber: UInt64 = 0
 
-  /// What all of it takes in a packet.
+  /// The total size of the queued messages in a compound packet, including their length fields.
   private(set) var byteCount = 0
 
   var isEmpty: Bool { items.isEmpty }
@@ -30,7 +31,7 @@ struct BroadcastQueue: Sendable {
 
   func contains(_ name: String) -> Bool { numbers[name] != nil }
 
-  /// Queues a message about a member in place of an earlier one.
+  /// Queues a message about the member `name`, replacing any earlier message about it.
   mutating func put(_ message: Message, about name: String) {
     if let old = numbers[name], let item = items.removeValue(forKey: old) {
       unshelve(old, item)
@@ -44,11 +45,12 @@ struct BroadcastQueue: Sendable {
     shelve(lastNumber, item)
   }
 
-  /// Takes messages for one packet and counts them as sent once.
+  /// Returns the messages for one packet and increments their transmit counts. Removes those that reach `limit`.
   ///
   /// - Parameters:
-  ///   - room: bytes; each message takes its own and a part's length.
-  ///   - limit: how often each is sent in all.
+  ///   - room: the available bytes. Each message uses its encoded size plus `Packet.partBytes`.
+  ///   - parts: the maximum number of messages to return.
+  ///   - limit: the total number of times that each message is sent.
   mutating func take(room: Int, parts: Int, limit: Int) -> [Message] {
     var taken: [(number: UInt64, item: Item)] = []
     var room = room
@@ -96,7 +98,7 @@ struct BroadcastQueue: Sendable {
     if tiers[item.transmits][place].numbers.isEmpty { tiers[item.transmits].remove(at: place) }
   }
 
-  /// Where the item's shelf is or belongs: after all longer ones.
+  /// Returns the index of the item's bucket in its tier, or the index at which to insert that bucket.
   private func shelfPlace(_ item: Item) -> Int {
     let shelves = tiers[item.transmits]
     var (low, high) = (0, shelves.count)

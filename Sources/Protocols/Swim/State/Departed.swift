@@ -1,6 +1,7 @@
 import Clockwork
 
-/// Members that the protocol has forgotten: still listed for an hour after their end, and the dead dialled for ever.
+/// The tombstones of dead and left members that were removed from the member table. A member stays listed for an hour
+/// after it died or left. A dead member is then kept unlisted, so that it can be redialed indefinitely.
 struct Departed: Sendable {
   private struct Entry: Sendable {
     var member: Member
@@ -8,14 +9,15 @@ struct Departed: Sendable {
     var arrival: UInt64
   }
 
+  /// The base-2 logarithm of the largest window that `recentDead` picks from.
   private static let widestLook = 8
 
   private var entries: [Entry] = []
   private var places: [String: Int] = [:]
-  /// Who came when, the first one first: a search for the oldest would cost each newcomer a walk through all. Who was
-  /// removed is still in it, with an arrival that is nobody's.
+  /// The insertion order, oldest first, which lets eviction find the oldest entry without a scan. Removal is lazy: the
+  /// record of a removed member stays here, with an `arrival` that matches no entry.
   private var arrivals: [(name: String, arrival: UInt64)] = []
-  /// What lies before it in `arrivals` is done with.
+  /// The head of the `arrivals` queue. The records before this index have been consumed.
   private var firstArrival = 0
   private var lastArrival: UInt64 = 0
   private(set) var deadCount = 0
@@ -29,7 +31,7 @@ struct Departed: Sendable {
     return entries[place].member
   }
 
-  /// Returns the one that came first if it had to make room and was still listed.
+  /// Adds a tombstone, evicting the oldest one at the limit. Returns the evicted member if it was still listed.
   mutating func insert(_ member: Member) -> Member? {
     _ = remove(member.name)
     var unlisted: Member?
@@ -52,7 +54,8 @@ struct Departed: Sendable {
     return true
   }
 
-  /// Takes off the list what ended before `moment`: the left go, the dead stay to be dialled. Returns what went off.
+  /// Stops listing the members that died or left before `moment`, and returns them. Left members are removed, and dead
+  /// members are kept for redialing.
   mutating func unlist(endedBefore moment: Instant) -> [Member] {
     var gone: [Member] = []
     for place in entries.indices.reversed() where entries[place].isListed && entries[place].member.since < moment {
@@ -68,8 +71,10 @@ struct Departed: Sendable {
     return entries.lazy.filter { $0.member.state == .dead }.dropFirst(wanted).first?.member
   }
 
-  /// One of the last dead to come, the very last most often: of the last one, two, four … or 256, each as likely. Those
-  /// that come together are cut off together, and nobody knows how many they are.
+  /// Returns a random dead member, biased toward the most recently added.
+  ///
+  /// Picks a window of the last 1, 2, 4 … or 256 dead members with equal probability, then a member within it. Members
+  /// that were partitioned away together are added together, but their number is unknown.
   func recentDead(using generator: inout SplitMix64) -> Member? {
     let wanted = 1 << Int.random(in: 0...Self.widestLook, using: &generator)
     var recent: [Member] = []
@@ -90,7 +95,7 @@ struct Departed: Sendable {
     return nil
   }
 
-  /// When most of the queue is done with: each arrival is moved about once in all.
+  /// Drops the stale records from `arrivals` once they are the majority, which keeps the amortized cost constant.
   private mutating func compactArrivals() {
     guard arrivals.count > 2 * entries.count + 64 else { return }
     arrivals = arrivals[firstArrival...].filter { entry in

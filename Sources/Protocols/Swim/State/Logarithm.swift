@@ -1,6 +1,7 @@
-/// Logarithms for what the protocol scales by the size of the cluster. Written out because this target imports no libm.
+/// Logarithms for scaling timeouts and retransmit limits with the cluster size. They are implemented here because this
+/// target does not import libm.
 enum Logarithm {
-  /// The smallest d with 10^d ≥ `number`, which is at least 1.
+  /// Returns ceil(log10(`number`)). `number` must be at least 1.
   static func decimalDigitsUp(_ number: Int) -> Int {
     var (digits, power) = (0, 1)
     while power < number {
@@ -10,11 +11,13 @@ enum Logarithm {
     return digits
   }
 
-  /// The smallest b with 2^b ≥ `number`, which is at least 1.
+  /// Returns ceil(log2(`number`)). `number` must be at least 1.
   static func bitsUp(_ number: Int) -> Int { Int.bitWidth - (number - 1).leadingZeroBitCount }
 
-  /// The natural logarithm of a number ≥ 1, to about 1e-15: exponent and significand apart, and for the latter
-  /// ln m = 2 artanh((m − 1) / (m + 1)), whose series converges by a ninth a term.
+  /// Returns the natural logarithm of a number ≥ 1, accurate to about 1e-15.
+  ///
+  /// Splits the number into its exponent and significand m, and uses ln m = 2 artanh((m − 1) / (m + 1)). Each term of
+  /// that series is at most a ninth of the previous one.
   static func natural(_ number: Double) -> Double {
     precondition(number >= 1 && number.isFinite, "no logarithm of \(number) is needed here")
     let ratio = (number.significand - 1) / (number.significand + 1)

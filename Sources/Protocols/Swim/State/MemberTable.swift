@@ -1,13 +1,14 @@
 import Clockwork
 
-/// All other members that the protocol knows of, in the order in which they are probed.
+/// The table of all known members except the local one, stored in probe order and indexed by name.
 ///
-/// Found by name at once; walked in rounds, shuffled between them, so that each is probed once in a round and the time
-/// until it is probed is bounded (SWIM, section 4.3).
+/// Members are probed round-robin, and the order is shuffled after each round. Each member is thus probed once per
+/// round, which bounds the time to detect its failure (SWIM, section 4.3).
 struct MemberTable: Sendable {
   struct Entry: Sendable {
     var member: Member
-    /// Few members have any of it at a time, so it lies apart: a table of ten thousand is half as large without.
+    /// The fields that few members need at any one time. Storing them out of line halves the size of a table of 10,000
+    /// members.
     private var exceptional: Boxed?
 
     init(member: Member) { self.member = member }
@@ -17,7 +18,7 @@ struct MemberTable: Sendable {
       set { exception.suspicion = newValue }
     }
 
-    /// When these two were last told to the application.
+    /// The last time that a name conflict was reported for this member. `datagramLossTold` is the same for UDP loss.
     var conflictTold: Instant? {
       get { exception.conflictTold }
       set { exception.conflictTold = newValue }
@@ -34,6 +35,7 @@ struct MemberTable: Sendable {
     }
   }
 
+  /// The rarely set fields of an `Entry`.
   private struct Exception: Sendable {
     var suspicion: Suspicion?
     var conflictTold: Instant?
@@ -42,7 +44,7 @@ struct MemberTable: Sendable {
     var isNone: Bool { suspicion == nil && conflictTold == nil && datagramLossTold == nil }
   }
 
-  /// On the heap, and still a value.
+  /// A heap box with value semantics.
   private indirect enum Boxed: Sendable {
     case exception(Exception)
   }
@@ -58,7 +60,8 @@ struct MemberTable: Sendable {
 
   func place(of name: String) -> Int? { places[name] }
 
-  /// A state is changed with `setState` only, since states are counted.
+  /// Accesses the entry at an index. Change a member's state only with `setState`, which maintains the per-state
+  /// counts.
   subscript(place: Int) -> Entry {
     get { entries[place] }
     _modify { yield &entries[place] }
@@ -71,7 +74,7 @@ struct MemberTable: Sendable {
     entries[place].member.since = now
   }
 
-  /// Puts a new member at a random place of the round.
+  /// Inserts a new member at a random position in the probe order, and returns its index.
   mutating func insert(_ member: Member, using generator: inout SplitMix64) -> Int {
     precondition(places[member.name] == nil, "\(member.name) is in the table already")
     let place = Int.random(in: 0...entries.count, using: &generator)
@@ -83,8 +86,10 @@ struct MemberTable: Sendable {
     return place
   }
 
-  /// The next alive or suspect member of the round; at its end a new one begins, without those that `isOver` names,
-  /// which are handed to `remove`. Nil if nobody is left to probe.
+  /// Returns the next alive or suspect member in probe order, or nil if there is none.
+  ///
+  /// At the end of a round, removes the members for which `isOver` returns true, passes each to `remove`, and shuffles
+  /// the rest.
   mutating func nextToProbe(
     using generator: inout SplitMix64, isOver: (Member) -> Bool, remove: (Member) -> Void
   ) -> Member? {
@@ -117,8 +122,8 @@ struct MemberTable: Sendable {
     for (place, entry) in entries.enumerated() { places[entry.member.name] = place }
   }
 
-  /// Up to `count` different random members that `accepts` takes. A large table is sampled, and walked only when
-  /// samples keep being refused.
+  /// Returns up to `count` distinct random members that satisfy `accepts`. A large table is sampled at random, and
+  /// scanned in full only if too many samples are rejected.
   func pick(_ count: Int, using generator: inout SplitMix64, where accepts: (Member) -> Bool) -> [Member] {
     var chosen: [Int] = []
     if entries.count > 8 * count {
@@ -131,7 +136,8 @@ struct MemberTable: Sendable {
     return chosen.map { entries[$0].member }
   }
 
-  /// Reservoir sampling (Vitter, 1985), then shuffled, since a reservoir keeps its first places in order.
+  /// Selects indices by reservoir sampling (Vitter, 1985). The result is shuffled, because the reservoir keeps its
+  /// initial elements in table order.
   private func pickFromAll(
     _ count: Int, using generator: inout SplitMix64, where accepts: (Member) -> Bool
   ) -> [Int] {

@@ -1,19 +1,22 @@
 import Clockwork
 
-/// The machine's own time: the shell's, minus what passed while this process could hear nothing.
+/// The clock that the `Swim` timers run on: the I/O shell's clock minus the time during which this process was stalled.
 ///
-/// When the earliest timer is found overdue by more than `tolerance`, the process was stopped or starved, and the
-/// answers it waited for may lie unread in its sockets. Its time is then set to `tolerance` before that timer, once: a
-/// timer that is late again fires, so that a process that is always slow still gets on.
+/// If the earliest timer is overdue by more than `tolerance`, the process was suspended or starved of CPU, and the acks
+/// that it waited for may be unread in its sockets. The clock then advances only to `tolerance` before that timer. This
+/// happens once per deadline: a timer that is late again fires, so that a process that is always slow still makes
+/// progress.
 struct StallClock: Sendable {
   let tolerance: Duration
   private(set) var time = Instant.zero
+  /// The total stall time left out so far.
   private var skipped = Duration.zero
+  /// The last deadline that was postponed because of a stall.
   private var forgiven: Instant?
 
   init(tolerance: Duration) { self.tolerance = tolerance }
 
-  /// Takes the shell's time. True if a stall was found.
+  /// Advances the clock to the shell's time `now`, less any stalls. Returns true if it detected a new stall.
   mutating func advance(to now: Instant, nextTimer: Instant?) -> Bool {
     let plain = now + (.zero - skipped)
     guard let nextTimer, nextTimer != forgiven, plain - nextTimer > tolerance else {
@@ -26,6 +29,6 @@ struct StallClock: Sendable {
     return true
   }
 
-  /// When the shell's clock will show what this one calls `deadline`.
+  /// Converts a deadline on this clock to the shell's clock.
   func shellTime(of deadline: Instant) -> Instant { deadline + skipped }
 }

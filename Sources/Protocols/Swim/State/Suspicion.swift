@@ -1,17 +1,21 @@
 import Clockwork
 
-/// One member's time to refute, shortened by each independent accuser (Lifeguard, section IV.B).
+/// The suspicion timeout of one member: the time it has to refute before it is declared dead. Each independent
+/// confirmation shortens the timeout (Lifeguard, section IV.B).
 struct Suspicion: Sendable {
-  /// Tells this suspicion's timer from those of earlier ones.
+  /// The ID that distinguishes this suspicion's timer from those of earlier suspicions.
   let number: UInt64
   private let start: Instant
   private let shortest: Duration
   private let longest: Duration
   private let confirmationsWanted: Int
-  /// The first one does not count as a confirmation.
+  /// The members that suspect the target. The first one raised the suspicion and does not count as a confirmation.
   private(set) var accusers: [String]
 
-  /// - Parameter members: all that are known: this process, suspects and the dead that are not yet forgotten.
+  /// Starts a suspicion raised by `accuser`.
+  ///
+  /// - Parameter members: the cluster size, including the local member, suspects, and dead members that are still in
+  ///   the member table.
   init(number: UInt64, accuser: String, at start: Instant, members: Int, configuration: Swim.Configuration) {
     self.number = number
     self.start = start
@@ -19,14 +23,15 @@ struct Suspicion: Sendable {
     let wanted = configuration.suspicionMultiplier - 2
     confirmationsWanted = members - 2 < wanted ? 0 : max(wanted, 0)
     let scale = max(1, Logarithm.decimal(Double(max(1, members))))
-    // A little more than nothing, so that a power of ten is not cut below itself.
+    // The epsilon keeps floating-point error from rounding the logarithm of a power of ten down.
     let thousandths = Int((scale * 1000 + 1e-9).rounded(.down))
     shortest = configuration.probeInterval * (configuration.suspicionMultiplier * thousandths) / 1000
     let stretches = configuration.lifeguard.contains(.suspicion)
     longest = stretches ? shortest * configuration.suspicionMaxTimeoutMultiplier : shortest
   }
 
-  /// True if this accuser is new and still wanted; only then is the accusation worth passing on.
+  /// Records a confirmation. Returns true if `accuser` is new and more confirmations were needed; only then should the
+  /// suspect message be gossiped again.
   mutating func confirm(by accuser: String) -> Bool {
     guard accusers.count - 1 < confirmationsWanted, !accusers.contains(accuser) else { return false }
     accusers.append(accuser)

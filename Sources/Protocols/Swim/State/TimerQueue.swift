@@ -1,6 +1,7 @@
 import Clockwork
 
-/// What the machine does later. A timer whose reason has gone is found out when it fires, not taken out before.
+/// An action that the `Swim` state machine has scheduled. Timers are not canceled individually: the handler of an
+/// obsolete timer ignores it when it fires.
 enum Timer: Sendable, Equatable {
   case probe
   case probeTimeout(UInt32)
@@ -19,7 +20,8 @@ enum Timer: Sendable, Equatable {
   case housekeeping
 }
 
-/// A binary heap by deadline; equal deadlines in the order in which they were set.
+/// A priority queue of timers, implemented as a binary min-heap by deadline. Timers with equal deadlines fire in the
+/// order in which they were set.
 struct TimerQueue: Sendable {
   private struct Entry: Sendable {
     let deadline: Instant
@@ -68,14 +70,14 @@ struct TimerQueue: Sendable {
     crowd = Self.smallCrowd
   }
 
-  /// Whether there are so many that it is time to `keep` only those with a reason. A member that is accused and refutes
-  /// thousands of times a second, as a forger can have it, leaves a timer behind each time.
+  /// Whether the heap has grown enough that obsolete timers should be dropped with `keep`. Every refuted suspicion
+  /// leaves one behind, and forged messages can cause thousands of those per second.
   var isCrowded: Bool { heap.count > crowd }
 
-  /// Drops the timers that `isWanted` refuses. The next crowd is twice what is left, so that this costs each timer a
-  /// bounded number of looks.
+  /// Drops the timers for which `isWanted` returns false. The next threshold is twice the remaining count, so that each
+  /// timer is examined an amortized constant number of times.
   mutating func keep(_ isWanted: (Timer) -> Bool) {
-    // A sorted array is a heap.
+    // A sorted array is a valid heap.
     heap = heap.filter { isWanted($0.timer) }.sorted { $0.isBefore($1) }
     crowd = max(Self.smallCrowd, 2 * heap.count)
   }

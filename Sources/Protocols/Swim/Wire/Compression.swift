@@ -1,7 +1,7 @@
-/// memberlist's compressed message: its type, then a map that names the algorithm (0 is LZW, and the only one there is)
-/// and holds the compressed bytes of one whole message.
+/// The encoder for memberlist's compressed message: a type byte, then a msgpack map with the algorithm and the
+/// compressed bytes of one whole message. The only algorithm is 0, LZW.
 package enum Compression {
-  /// The message compressed, or as it is where that makes it no shorter. Whoever receives either reads both.
+  /// Returns the compressed message, or the original if compression does not make it shorter. Receivers accept both.
   package static func shorten(_ message: [UInt8]) -> [UInt8] {
     let compressed = encode(message)
     return compressed.count < message.count ? compressed : message

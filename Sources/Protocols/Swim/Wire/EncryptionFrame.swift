@@ -1,19 +1,21 @@
-/// The frame around AES-GCM: `version u8 | nonce 12 | ciphertext | tag 16`. The cipher itself is the shell's.
+/// memberlist's framing of an AES-GCM encrypted message: `version u8 | nonce 12 | ciphertext | tag 16`. The caller
+/// performs the encryption itself.
 ///
-/// A datagram is one such frame. On a stream it follows `0A` and its length in 4 bytes, and these 5 bytes are
-/// authenticated with it. A label's bytes are authenticated in both, after those.
+/// A datagram is one such frame. On a stream, the frame follows a 5-byte header: the type byte `0A` and the 4-byte
+/// frame length. The additional authenticated data is that header, if any, followed by the label.
 package enum EncryptionFrame {
   package static let nonceBytes = 12
   package static let tagBytes = 16
   package static let versionBytes = 1
-  /// What version 1, the one sent, adds to a message.
+  /// The number of bytes that a version 1 frame adds to a message. Only version 1 is sent.
   package static let overheadBytes = versionBytes + nonceBytes + tagBytes
-  /// Version 0 pads the plaintext to 16 bytes (PKCS#7); version 1 does not.
+  /// The frame versions. Version 0 pads the plaintext to a multiple of 16 bytes (PKCS#7); version 1 does not.
   package static let padded: UInt8 = 0
   package static let unpadded: UInt8 = 1
   package static let streamHeaderBytes = 5
 
-  /// The parts of one frame, as ranges of `bytes`. Throws for a version above 1 and for too few bytes.
+  /// Returns the version of a frame and its parts as ranges of `bytes`. Throws if the version is above 1 or the frame
+  /// is too short.
   package static func split(
     _ bytes: ArraySlice<UInt8>
   ) throws(WireError) -> (version: UInt8, nonce: Range<Int>, ciphertext: Range<Int>, tag: Range<Int>) {
@@ -26,13 +28,14 @@ package enum EncryptionFrame {
     return (version, nonce..<ciphertext, ciphertext..<tag, tag..<bytes.endIndex)
   }
 
-  /// `0A` and the frame's length, for a message of so many bytes in version 1.
+  /// Returns the stream header, `0A` and the frame length, for a version 1 frame that holds `messageBytes` of
+  /// plaintext.
   package static func streamHeader(messageBytes: Int) -> [UInt8] {
     let length = UInt32(messageBytes + overheadBytes)
     return [MessageType.encrypt.rawValue] + (0..<4).map { UInt8(truncatingIfNeeded: length >> (24 - 8 * UInt32($0))) }
   }
 
-  /// Takes version 0's padding off a decrypted message and checks all of it; version 1 has none.
+  /// Validates and removes the padding of a decrypted version 0 message. Returns a version 1 message unchanged.
   package static func unpad(_ plain: [UInt8], version: UInt8) throws(WireError) -> [UInt8] {
     guard version == padded else { return plain }
     guard let count = plain.last, 1...16 ~= count, plain.count.isMultiple(of: 16),

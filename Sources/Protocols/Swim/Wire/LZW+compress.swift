@@ -1,6 +1,6 @@
 extension LZW {
-  /// The bytes that Go's `compress/lzw` makes of the same input: a clear first, another one whenever the table is full,
-  /// the end, and zeros up to the next byte.
+  /// Compresses `input` to the same bytes as Go's `compress/lzw`. The output starts with a clear code, has another one
+  /// whenever the table fills up, and ends with the end code and zero padding to a byte boundary.
   static func compress(_ input: [UInt8]) -> [UInt8] {
     var codes = CodeWriter()
     var words = WordTable()
@@ -36,7 +36,7 @@ extension LZW {
 
   private static let widest = 12
 
-  /// Codes one after another, the least significant bit first.
+  /// A writer that packs variable-width codes into bytes, least significant bit first.
   private struct CodeWriter {
     private var bytes: [UInt8] = []
     private var held: UInt32 = 0
@@ -58,15 +58,17 @@ extension LZW {
     }
   }
 
-  /// The codes of words by (code of the word without its last byte, last byte): a hash table with open places, a
-  /// quarter full at most. An entry is 20 bits of key and 12 of code; no word has code 0.
+  /// The encoder's dictionary, which maps a prefix code and the next byte to a code.
+  ///
+  /// It is an open-addressing hash table with a load factor of at most 1/4. An entry holds a 20-bit key and a 12-bit
+  /// code. Zero marks an empty slot, because no dictionary entry has code 0.
   private struct WordTable {
     private static let places = 1 << 14
     private var entries = [UInt32](repeating: 0, count: places)
     private(set) var width = 9
     private(set) var newest = end
 
-    /// Counts one more code, and widens the codes that follow where that needs it. False when there is none left.
+    /// Allocates the next code and increases the code width if needed. Returns false if the codes are exhausted.
     mutating func takeCode() -> Bool {
       newest += 1
       if newest == 1 << width { width += 1 }
@@ -89,7 +91,7 @@ extension LZW {
 
     private func key(_ prefix: Int, _ last: UInt8) -> UInt32 { UInt32(prefix) << 8 | UInt32(last) }
 
-    /// Where the word is, or where it would be.
+    /// Returns the slot that holds the key, or the empty slot where it belongs (linear probing).
     private func place(of prefix: Int, _ last: UInt8) -> Int {
       let key = key(prefix, last)
       var place = Int((key >> 12 ^ key) & UInt32(Self.places - 1))

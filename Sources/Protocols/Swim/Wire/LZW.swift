@@ -1,11 +1,14 @@
-/// memberlist's compression: LZW with 8-bit literals, least significant bit first, codes of 9 to 12
-/// bits, 256 clears, 257 ends, no early change of width (as GIF, unlike TIFF).
+/// The LZW variant that memberlist uses for compression: 8-bit literals and codes of 9 to 12 bits, packed least
+/// significant bit first. Code 256 clears the table and 257 ends the data. There is no early change of the code width
+/// (as in GIF, unlike TIFF).
 enum LZW {
   static let clear = 256
   static let end = 257
   static let tableSize = 4096
 
-  /// - Parameter limit: the most bytes to make; more is `.tooLarge`.
+  /// Decompresses `input`.
+  ///
+  /// - Parameter limit: the maximum output size in bytes. Exceeding it throws `.tooLarge`.
   static func expand(_ input: [UInt8], limit: Int) throws(WireError) -> [UInt8] {
     var output: [UInt8] = []
     var codes = CodeReader(input: input)
@@ -23,6 +26,7 @@ enum LZW {
     }
   }
 
+  /// A reader that unpacks variable-width codes, least significant bit first.
   private struct CodeReader {
     let input: [UInt8]
     var place = 0
@@ -46,8 +50,8 @@ enum LZW {
     }
   }
 
-  /// Words as (prefix code, last byte, length). `defined` is one past the last word; it differs from `next` before the
-  /// first word and when the table is full.
+  /// The decoder's dictionary, which stores each entry as a prefix code, a last byte and a length. `defined` is one
+  /// past the last defined code. It differs from `next` before the first entry is defined and when the table is full.
   private struct Table {
     private(set) var width = 9
     private var next = 257
@@ -66,6 +70,7 @@ enum LZW {
       previous = nil
     }
 
+    /// Appends the bytes of `code` to `output` and extends the dictionary. Returns false if the code is invalid.
     mutating func append(_ code: Int, to output: inout [UInt8]) -> Bool {
       if code < 256 || code < defined {
         if let previous { define(previous, last: first(of: code)) }

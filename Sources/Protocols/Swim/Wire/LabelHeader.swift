@@ -1,15 +1,16 @@
-/// `F4 | length u8 | label`: in the clear before every datagram, and at the start of a stream by its opener only.
+/// memberlist's label header, `F4 | length u8 | label`, which identifies the cluster that traffic belongs to. It is
+/// sent unencrypted before every datagram and, by the connecting side only, at the start of a stream.
 package enum LabelHeader {
   package static func byteCount(of label: [UInt8]) -> Int { label.isEmpty ? 0 : 2 + label.count }
 
-  /// The header for a label of 1 to 255 bytes; nothing for an empty one.
+  /// Returns the header for a label of 1 to 255 bytes, or no bytes for an empty label.
   package static func encode(_ label: [UInt8]) -> [UInt8] {
     precondition(label.count <= 255, "a label of \(label.count) bytes; its length is sent in one byte")
     return label.isEmpty ? [] : [MessageType.label.rawValue, UInt8(label.count)] + label
   }
 
-  /// Cuts the header off. The label is empty if there is none: the caller compares it with its own and drops a packet
-  /// whose label differs.
+  /// Splits `bytes` into the label and the remaining bytes. The label is empty if there is no header. The caller must
+  /// drop a packet whose label differs from its own.
   package static func split(
     _ bytes: ArraySlice<UInt8>
   ) throws(WireError) -> (label: ArraySlice<UInt8>, rest: ArraySlice<UInt8>) {

@@ -1,5 +1,5 @@
-// The names of each message's keys stand in the order in which Go declares the fields: that order counts when a sender
-// writes an array in place of the map.
+// Decoders for the msgpack bodies of memberlist's messages. Each lists its keys in the order of the fields in
+// memberlist's Go struct, which matters when a sender encodes the message as an array instead of a map.
 
 extension MessagePackReader {
   mutating func number() throws(WireError) -> UInt32 { UInt32(try unsigned(upTo: UInt64(UInt32.max))) }
@@ -12,7 +12,8 @@ extension MessagePackReader {
     return Int(count)
   }
 
-  /// Six bytes or none. One to five, which make memberlist 0.2.2 crash, are never let in, so never passed on.
+  /// Reads a version vector, or nil if it is empty. Rejects a vector of 1 to 5 bytes, which crashes memberlist 0.2.2,
+  /// so that one is never gossiped to other members.
   mutating func versions() throws(WireError) -> Versions? {
     let start = position
     guard let bytes = try data(), !bytes.isEmpty else { return nil }
@@ -105,11 +106,12 @@ extension MessagePackReader {
     return Alive(incarnation: incarnation, node: node, address: address, meta: meta, versions: versions)
   }
 
-  /// One member of a push-pull. Where it can be read, but says what no member can be, its successors can be read too.
+  /// Reads one member state of a push/pull. Returns a failure for a state that is well-formed but has invalid values,
+  /// so that the caller can skip it and read the next one.
   ///
-  /// A member has a name; one byte could stand for a state without, and a stream holds millions.
+  /// A missing name throws instead: a nameless state can be encoded in one byte, so a stream could hold millions.
   ///
-  /// - Throws: what makes the rest of the stream unreadable, and a missing name.
+  /// - Throws: `WireError` if the rest of the stream cannot be parsed, or if the name is missing.
   mutating func pushPullState() throws(WireError) -> Result<PushPull.State, WireError> {
     let start = position
     var (name, incarnation, port) = ([UInt8](), UInt32(0), UInt16(0))
@@ -139,7 +141,7 @@ extension MessagePackReader {
         versions: Versions(bytes: versions)))
   }
 
-  /// The body of a compressed message, expanded to at most `limit` bytes.
+  /// Reads the body of a compressed message and decompresses it to at most `limit` bytes.
   mutating func expansion(limit: Int) throws(WireError) -> [UInt8] {
     let start = position
     var algorithm: UInt64 = 0
@@ -155,7 +157,7 @@ extension MessagePackReader {
   }
 }
 
-/// The three optional keys that say where an answer shall go.
+/// The three optional fields of a ping or indirect ping that identify the sender and its reply address.
 private struct SourceFields {
   var ip: [UInt8] = []
   var port: UInt16 = 0

@@ -1,5 +1,5 @@
 extension Message {
-  /// The message as memberlist writes it: the type, then a map with its keys in byte order.
+  /// The message in memberlist's wire format: a type byte, then a msgpack map with its keys sorted bytewise.
   package var encoded: [UInt8] {
     var writer = MessagePackWriter()
     switch self {
@@ -62,7 +62,7 @@ extension IndirectPing {
 }
 
 extension Source {
-  /// The three keys are left out one by one when they have nothing to say.
+  /// Returns the number of source fields that `write` emits. Empty fields are omitted.
   fileprivate static func fieldCount(_ source: Source?) -> Int {
     guard let source else { return 0 }
     return (source.address == nil ? 0 : 2) + (source.name.isEmpty ? 0 : 1)
@@ -150,7 +150,7 @@ extension MessagePackWriter {
     if meta.isEmpty { null() } else { raw(meta) }
   }
 
-  /// memberlist 0.2.2 crashes on a vector of 1 to 5 bytes, so it is six or nil.
+  /// Writes six version bytes or nil, because memberlist 0.2.2 crashes on a vector of 1 to 5 bytes.
   fileprivate mutating func versions(_ versions: Versions?) {
     if let versions { raw(versions.bytes) } else { null() }
   }

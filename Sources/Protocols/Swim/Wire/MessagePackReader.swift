@@ -1,5 +1,6 @@
-/// Reads msgpack liberally: any width of integer, raw, str and bin alike, nil anywhere, unknown keys, arrays in place
-/// of maps. Every length is checked against the bytes that are there before anything is allocated.
+/// A lenient msgpack decoder. It accepts integers of any width, treats raw, str and bin alike, and allows nil values,
+/// unknown keys, and arrays in place of maps. Every length is checked against the available bytes before any
+/// allocation.
 struct MessagePackReader {
   let bytes: [UInt8]
   var position: Int
@@ -14,8 +15,8 @@ struct MessagePackReader {
 
   var remaining: Int { end - position }
 
-  /// Reads a map and calls `body` with the place of each key in `names`; it must then read exactly one value. Other
-  /// keys are skipped. An array stands for a map whose values come in the order of `names`.
+  /// Reads a map and calls `body` with the index in `names` of each known key. `body` must read exactly one value.
+  /// Unknown keys are skipped. An array is read as a map whose values are in the order of `names`.
   mutating func fields(
     _ names: [StaticString], _ body: (inout MessagePackReader, Int) throws(WireError) -> Void
   ) throws(WireError) {
@@ -38,7 +39,7 @@ struct MessagePackReader {
     }
   }
 
-  /// A text; nil counts as empty.
+  /// Reads a UTF-8 string. A msgpack nil is read as the empty string.
   mutating func text() throws(WireError) -> String {
     let start = position
     guard let range = try rawRange() else { return "" }
@@ -46,7 +47,7 @@ struct MessagePackReader {
     return text
   }
 
-  /// Bytes: raw, str, bin, or an array of small integers; nil stays nil.
+  /// Reads a byte string encoded as raw, str, bin or an array of bytes. Returns nil for a msgpack nil.
   mutating func data() throws(WireError) -> [UInt8]? {
     guard position < end, 0x90...0x9f ~= bytes[position] || bytes[position] == 0xdc else {
       return try rawRange().map { Array(bytes[$0]) }
@@ -60,7 +61,7 @@ struct MessagePackReader {
     return data
   }
 
-  /// A non-negative integer in any form; nil counts as 0.
+  /// Reads a non-negative integer of any encoding, up to `limit`. A msgpack nil is read as 0.
   mutating func unsigned(upTo limit: UInt64) throws(WireError) -> UInt64 {
     let start = position
     let head = try byte()
@@ -90,7 +91,7 @@ struct MessagePackReader {
     }
   }
 
-  /// Bytes that msgpack knows nothing of, as many as a header announced.
+  /// Reads `count` bytes that are not msgpack-encoded, such as the payload that follows a header.
   mutating func trailing(_ count: Int) throws(WireError) -> [UInt8] {
     guard count <= remaining else { throw WireError(.truncated, at: end) }
     defer { position += count }
@@ -111,6 +112,7 @@ struct MessagePackReader {
     }
   }
 
+  /// Consumes a raw, str or bin value and returns the range of its contents in `bytes`, or nil for a msgpack nil.
   private mutating func rawRange() throws(WireError) -> Range<Int>? {
     let start = position
     let head = try byte()

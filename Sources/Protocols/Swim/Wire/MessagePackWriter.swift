@@ -1,5 +1,5 @@
-/// Writes the dialect of msgpack that memberlist's every version reads: raw strings only, shortest integers, no bin.
-/// The caller gives keys in byte order.
+/// An encoder for the msgpack dialect that every memberlist version reads: raw strings only, no bin type, and the
+/// shortest encoding of each integer. The caller must write map keys in bytewise order.
 struct MessagePackWriter {
   var bytes: [UInt8] = []
 

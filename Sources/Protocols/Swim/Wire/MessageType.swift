@@ -1,4 +1,4 @@
-/// The first byte of every message.
+/// The message type, which is the first byte of every message. The raw values are memberlist's.
 enum MessageType: UInt8 {
   case ping = 0
   case indirectPing = 1

@@ -1,18 +1,19 @@
 import Checksum
 
-/// One datagram, after decryption: layers of checksum, compression and compound around messages.
+/// The codec for the plaintext of one UDP datagram: messages, optionally wrapped in checksum, compression and compound
+/// layers.
 package enum Packet {
-  /// What a datagram brought. A damaged part takes nothing from its neighbours.
+  /// The result of decoding a datagram. A corrupt part of a compound message does not invalidate the other parts.
   package struct Contents: Sendable, Equatable {
     package var messages: [Message] = []
     package var faults: [WireError] = []
   }
 
-  /// A compound's header, and each part's length.
+  /// The size of a compound message's header. `partBytes` is the size of the length field of each part.
   package static let compoundBytes = 2
   package static let partBytes = 2
 
-  /// One message as it is, more as a compound; at most `Swim.Limits.compoundParts`.
+  /// Encodes a single message as is, or up to `Swim.Limits.compoundParts` messages as a compound message.
   package static func encode(_ messages: [Message]) -> [UInt8] {
     if messages.count == 1 { return messages[0].encoded }
     precondition(
@@ -28,13 +29,13 @@ package enum Packet {
     return bytes
   }
 
-  /// The same, compressed where it is longer than that.
+  /// Encodes the messages and compresses the result if it exceeds `limit` bytes. The result may still exceed `limit`.
   package static func encode(_ messages: [Message], within limit: Int) -> [UInt8] {
     let bytes = encode(messages)
     return bytes.count > limit ? Compression.shorten(bytes) : bytes
   }
 
-  /// The messages within, in order, and what was wrong with the rest.
+  /// Decodes a datagram into its messages, in order, and the errors for the parts that could not be decoded.
   package static func decode(_ bytes: [UInt8]) -> Contents {
     var decoder = PacketDecoder()
     decoder.decodeWhole(bytes)
@@ -44,7 +45,7 @@ package enum Packet {
 
 private struct PacketDecoder {
   var contents = Packet.Contents()
-  /// What compressed parts may still expand to, so that nesting multiplies nothing.
+  /// The remaining decompression budget. All parts of the datagram share it, so that nesting cannot multiply it.
   private var expandable = Swim.Limits.packetBytesExpanded
 
   init() {}
@@ -78,7 +79,7 @@ private struct PacketDecoder {
       case .compound: decodeParts(bytes, start + 1, end, depth: depth + 1)
       case .compress:
         let limit = expandable
-        // Of one that does not expand nobody knows what it cost.
+        // A failed decompression uses up the whole budget, because its cost is unknown.
         expandable = 0
         guard limit > 0 else { throw WireError(.tooLarge, at: start) }
         let plain = try reader.expansion(limit: limit)
@@ -91,8 +92,8 @@ private struct PacketDecoder {
     }
   }
 
-  /// Too few bytes for the table of lengths: nothing is taken. A part that runs past the end: it and what follows is
-  /// not.
+  /// Decodes the parts of a compound message. If the table of lengths is truncated, no part is decoded. If a part runs
+  /// past the end, it and all later parts are dropped.
   private mutating func decodeParts(_ bytes: [UInt8], _ start: Int, _ end: Int, depth: Int) {
     guard start < end else { return fault(.truncated, at: end) }
     let count = Int(bytes[start])

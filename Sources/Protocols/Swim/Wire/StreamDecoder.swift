@@ -1,14 +1,14 @@
-/// Reads one side of a stream as its bytes come in, in any pieces.
+/// An incremental decoder for one direction of a memberlist TCP stream. It accepts bytes in chunks of any size.
 ///
-/// A plain stream has no length in front: it is read until its one message is whole. An encrypted one is handed out as
-/// the header and the frame; what the cipher makes of it goes through `decode(decrypted:)`.
+/// An unencrypted stream has no length prefix, so it is parsed until its single message is complete. An encrypted
+/// stream yields its header and frame, which the caller decrypts and passes to `decode(decrypted:)`.
 package struct StreamDecoder: Sendable {
   package enum Event: Sendable, Equatable {
-    /// The opener's label header; comes first, and only if `readsLabel`.
+    /// The label sent by the connecting peer. It is the first event, and occurs only if `readsLabel` is true.
     case label([UInt8])
-    /// `header` is the 5 bytes that are authenticated with `frame`, an `EncryptionFrame`.
+    /// An encrypted message. `frame` is an `EncryptionFrame`, and `header` is the 5 bytes authenticated with it.
     case encrypted(header: [UInt8], frame: [UInt8])
-    /// Comes before its message.
+    /// Invalid member states were skipped. This event precedes the message that contained them.
     case skipped(SkippedMembers)
     case message(StreamMessage)
   }
@@ -17,7 +17,7 @@ package struct StreamDecoder: Sendable {
     case atLabel
     case atMessage
     case inMessage(MessageProgress)
-    /// Read; what was left out of it is told first.
+    /// The message is complete and is returned next, after its `.skipped` event.
     case read(StreamMessage)
     case ended
   }
@@ -25,10 +25,12 @@ package struct StreamDecoder: Sendable {
   private var state: State
   private var bytes: [UInt8] = []
 
-  /// - Parameter readsLabel: true where somebody else opened the stream; an answer has no label header.
+  /// Creates a decoder for one stream.
+  ///
+  /// - Parameter readsLabel: true for a stream that a peer opened. A response has no label header.
   package init(readsLabel: Bool) { state = readsLabel ? .atLabel : .atMessage }
 
-  /// Memory held for what has come so far: the bytes, and the members read from them.
+  /// An estimate of the memory in use: the buffered bytes plus the member states decoded from them.
   package var heldBytes: Int {
     switch state {
     case .inMessage(let progress): return bytes.count + progress.memberBytes
@@ -38,7 +40,8 @@ package struct StreamDecoder: Sendable {
 
   package mutating func append(_ more: some Sequence<UInt8>) { bytes.append(contentsOf: more) }
 
-  /// The next event, or nil until more bytes come. After a message or a frame nothing follows: later bytes are ignored.
+  /// Returns the next event, or nil if more bytes are needed. No event follows a message or an encrypted frame; later
+  /// bytes are ignored.
   package mutating func next() throws(WireError) -> Event? {
     guard bytes.count <= Swim.Limits.streamBytes else { throw WireError(.tooLarge, at: bytes.count) }
     if case .atLabel = state, let event = try readLabel() { return event }
@@ -65,7 +68,7 @@ package struct StreamDecoder: Sendable {
     }
   }
 
-  /// What a frame held: a message, compressed or not.
+  /// Decodes the plaintext of an encrypted frame: one message, which may be compressed.
   package static func decode(
     decrypted bytes: [UInt8]
   ) throws(WireError) -> (message: StreamMessage, skipped: SkippedMembers?) {
@@ -103,11 +106,11 @@ package struct StreamDecoder: Sendable {
   }
 }
 
-/// Members of a push-pull that were left out, each for saying what no member can be: one odd entry, which some program
-/// let in, is not to keep two sides apart.
+/// A summary of the member states that were skipped in a push/pull because they had invalid values. They are skipped so
+/// that one bad entry, accepted by some other implementation, cannot keep two members from merging their state.
 package struct SkippedMembers: Sendable, Equatable {
   package private(set) var count = 1
-  /// What was wrong with the first.
+  /// The error for the first skipped state.
   package let first: WireError
 
   init(first: WireError) { self.first = first }
@@ -115,7 +118,8 @@ package struct SkippedMembers: Sendable, Equatable {
   fileprivate mutating func add() { count += 1 }
 }
 
-/// How far a message has been read, so that a long list of members is not read again with each piece that comes.
+/// The parsing state of a partially received message, kept so that a long member list is not parsed again for each
+/// chunk.
 private struct MessageProgress: Sendable {
   private struct Members: Sendable {
     var isJoin = false
@@ -135,8 +139,8 @@ private struct MessageProgress: Sendable {
 
   init() {}
 
-  /// The list has room for twice its members at most; each name and meta may be a piece of memory of its own, which
-  /// the bytes they were read from stand for.
+  /// An estimate of the memory that the decoded states use. The array's capacity is at most twice its count. Names and
+  /// metadata may be separate allocations, which the caller approximates by counting the input bytes.
   var memberBytes: Int { (members?.states.count ?? 0) * 2 * MemoryLayout<PushPull.State>.stride }
 
   mutating func read(_ bytes: [UInt8]) throws(WireError) -> StreamMessage {

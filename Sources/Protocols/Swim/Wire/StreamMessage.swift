@@ -1,13 +1,14 @@
-/// What members say to each other on streams: one request, at most one answer.
+/// A protocol message that members exchange over TCP. Each stream carries one request and at most one response.
 package enum StreamMessage: Hashable, Sendable {
   case ping(Ping)
   case ack(Ack)
   case pushPull(PushPull)
   case user([UInt8])
-  /// The other side could not read what it got; for people.
+  /// A human-readable error from a peer that could not read the request.
   case error(String)
 
-  /// As memberlist reads it; never compressed. With a key the shell wraps it in an `EncryptionFrame`.
+  /// The message in memberlist's wire format, uncompressed. If encryption is on, the caller wraps it in an
+  /// `EncryptionFrame`.
   package var encoded: [UInt8] {
     var writer = MessagePackWriter()
     switch self {

@@ -1,13 +1,14 @@
-/// Why bytes are no message, and where.
+/// An error in decoding memberlist's wire format, with the byte offset at which it occurred.
 package struct WireError: Error, Hashable, Sendable, CustomStringConvertible {
   package enum Code: Hashable, Sendable {
-    /// More bytes are needed. On a stream this means: wait; elsewhere it is an error.
+    /// More bytes are needed. On a stream, the decoder waits for them; elsewhere this is an error.
     case truncated
     case empty
-    /// A member's state without a name.
+    /// A member state in a push/pull has no name.
     case nameless
     case unknownType(UInt8)
-    /// A type that exists, but not here: an alive on a stream, a checksum within a compound.
+    /// A known message type where it is not allowed, such as an alive message on a stream or a checksum inside a
+    /// compound message.
     case misplacedType(UInt8)
     case notAMap
     case wrongKind(UInt8)
@@ -27,7 +28,7 @@ package struct WireError: Error, Hashable, Sendable, CustomStringConvertible {
   }
 
   package let code: Code
-  /// Counted from the first byte of the innermost layer that was being read (after decryption and expansion).
+  /// The offset from the first byte of the innermost layer being read, after decryption and decompression.
   package let offset: Int
 
   package init(_ code: Code, at offset: Int) {
