@@ -2,44 +2,45 @@ import Clockwork
 package import HTTP
 import Loop
 
-/// The cookies of one session: requests that carry the same jar see what the others were given.
+/// The cookie store of one session (RFC 6265). Requests that use the same jar share the cookies set by their responses.
 ///
-/// It costs no more than an empty object until there is a cookie: most jars never see one.
+/// The store is allocated lazily, because most jars never receive a cookie.
 ///
-/// Guarded by: the loop of the client whose requests carry it, or its owner's lock.
+/// Guarded by: the event loop of the client whose requests use the jar, or its owner's lock.
 package final class CookieJar: CookieSource, @unchecked Sendable {
-  /// What the latest answer sets, as it came: most jars are never asked for it.
+  /// The headers of the latest response that set cookies. They are parsed lazily, because most jars are never read.
   @exclusivity(unchecked) private var unread: Unread?
   /// Nil until there is a cookie.
   @exclusivity(unchecked) private var store: CookieStore?
 
   package init() {}
 
-  /// Takes in what an answer sets.
+  /// Stores the cookies in a response's `Set-Cookie` headers.
   package func take(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace) {
     guard headers.contains("set-cookie") else { return }
     read()
     unread = Unread(headers: headers, place: place(), time: WallClock.now)
   }
 
-  /// What a request sends in its `Cookie` field; nil: nothing.
+  /// Returns the value of the `Cookie` header for a request, or nil if no cookie applies.
   package func field(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
     read()
     return store == nil ? nil : store?.field(for: place(), at: WallClock.now)
   }
 
-  /// Those that have not expired.
+  /// The cookies that have not expired.
   package var cookies: [StoredCookie] {
     read()
     return store?.cookies(at: WallClock.now) ?? []
   }
 
-  /// The memory that its cookies take.
+  /// The memory used by the stored cookies.
   package var byteCount: Int {
     read()
     return store?.byteCount ?? 0
   }
 
+  /// Parses the pending `Set-Cookie` headers into the store.
   private func read() {
     guard let unread else { return }
     self.unread = nil
@@ -47,7 +48,7 @@ package final class CookieJar: CookieSource, @unchecked Sendable {
     store?.take(unread.headers, from: unread.place, at: unread.time, suffixes: PublicSuffixFile.rules)
   }
 
-  /// Takes a cookie in, or out where it has expired. One with a flaw is left aside.
+  /// Stores a cookie. An expired cookie deletes the stored one that it matches, and an invalid cookie is ignored.
   package func set(_ cookie: StoredCookie) {
     guard cookie.flaw == nil else { return }
     read()
@@ -58,6 +59,7 @@ package final class CookieJar: CookieSource, @unchecked Sendable {
   package func removeAll() { (store, unread) = (nil, nil) }
 }
 
+/// The headers of a response whose `Set-Cookie` fields have not been parsed yet.
 private final class Unread: Sendable {
   let headers: HTTPHeaders
   let place: CookiePlace
@@ -68,12 +70,14 @@ private final class Unread: Sendable {
   }
 }
 
-/// The list of publicsuffix.org where the system has it: Debian's package `publicsuffix`, and the like elsewhere.
+/// The system's copy of the Public Suffix List (publicsuffix.org), if one is installed, as by Debian's `publicsuffix`
+/// package or its equivalent in other distributions.
 private enum PublicSuffixFile {
-  /// Read when the first cookie names a domain. That takes a loop about a millisecond, once in the process's life.
+  /// The parsed list, loaded when the first cookie has a `Domain` attribute. Loading blocks an event loop for about a
+  /// millisecond, once per process.
   static let rules = PublicSuffixes(list: bytes) ?? .withoutList
 
-  /// Twenty times as long as it is.
+  /// The maximum file size, about twenty times the actual size of the list.
   private static let bytesAtMost = 4 << 20
 
   private static var bytes: [UInt8] {

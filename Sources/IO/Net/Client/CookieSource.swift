@@ -1,9 +1,10 @@
 package import HTTP
 
-/// Supplies the cookies of a request's hops, and receives those that their responses set. The client calls it on its
-/// loop.
+/// A cookie store that supplies the cookies for a request and each of its redirects, and receives the cookies that the
+/// responses set. The client calls it on its event loop.
 package protocol CookieSource: AnyObject, Sendable {
+  /// Stores the cookies in a response's `Set-Cookie` headers.
   func take(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace)
-  /// The value of the `Cookie` header, if there is one.
+  /// Returns the value of the `Cookie` header for a request, or nil if no cookie applies.
   func field(for place: @autoclosure () -> CookiePlace) -> [UInt8]?
 }

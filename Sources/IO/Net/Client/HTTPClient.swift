@@ -4,10 +4,12 @@ package import Loop
 
 /// An HTTP client on one event loop, with connection pools, streamed responses, timeouts, redirects and proxies.
 ///
-/// It owns the parts that transfers share. Each `HTTPTransfer` moves through them by itself: `OriginTable` finds its
-/// route, `ConnectionSlots` bounds its concurrency, and one of two engines carries it. `HTTP1Engine` takes nearly all
-/// requests and `CurlEngine` the rest; callers cannot tell which one ran.
-/// Guarded by: the loop's thread; each entry from another module asserts it.
+/// The client owns the components that transfers share, and each `HTTPTransfer` drives itself through them:
+/// `OriginTable` finds its route, `ConnectionSlots` limits concurrency, and one of two engines performs the request.
+/// `HTTP1Engine` handles nearly all requests and `CurlEngine` the rest; callers cannot tell which one ran. A hop is a
+/// single request within a transfer: the first one, a redirect or a resend.
+///
+/// Guarded by: the event loop's thread; each entry point from another module asserts it.
 package final class HTTPClient: @unchecked Sendable {
   package let loop: EventLoop
   package let configuration: HTTPClientConfiguration
@@ -25,7 +27,7 @@ package final class HTTPClient: @unchecked Sendable {
   private var begun = 0
   private var errors: [HTTPClientError.Code: Int] = [:]
 
-  /// Call it on the loop's thread, and call `close()` before releasing the client.
+  /// Creates a client. Call this on the event loop's thread, and call `close()` before releasing the client.
   package init(loop: EventLoop, configuration: HTTPClientConfiguration = HTTPClientConfiguration()) {
     loop.assertCurrent()
     (self.loop, self.configuration) = (loop, configuration)
@@ -39,10 +41,10 @@ package final class HTTPClient: @unchecked Sendable {
 
   deinit { assert(isClosed, "an HTTPClient was released without close()") }
 
-  /// Transfers that have not ended, waiting ones included.
+  /// The number of transfers that have not ended, queued ones included.
   package var transferCount: Int { transfers.count }
 
-  /// Connections that are open, idle ones included, and how many were ever opened.
+  /// The number of open connections, idle ones included, and the total number ever opened.
   package var connectionCounts: (open: Int, opened: Int) {
     (http1.connections.open + curl.connections.open, http1.connections.opened + curl.connections.opened)
   }
@@ -69,9 +71,10 @@ package final class HTTPClient: @unchecked Sendable {
     return transfer
   }
 
-  /// Awaits a whole response, whatever its status. Call it in a task of the client's loop.
+  /// Sends a request and returns the complete response, whatever its status. Call it from a task on the client's event
+  /// loop.
   ///
-  /// - Throws: `cancelled` when the task is cancelled, which closes the connection.
+  /// - Throws: `cancelled` when the task is canceled, which closes the connection.
   package func fetch(
     _ request: consuming HTTPClientRequest, isolation: isolated (any Actor)? = #isolation
   ) async throws(HTTPClientError) -> HTTPClientResponse {
@@ -80,8 +83,9 @@ package final class HTTPClient: @unchecked Sendable {
     return try transfer.takeResponse()
   }
 
-  /// With `run` and `HTTPTransfer.takeResponse`, this is `fetch` in three steps. The suspended task then holds one
-  /// reference instead of a request and a response, which saves three kilobytes of frames.
+  /// Creates a transfer without starting it. Followed by `run` and `HTTPTransfer.takeResponse`, this is equivalent to
+  /// `fetch`, but the suspended task holds one reference instead of a request and a response, which saves three
+  /// kilobytes of async frames.
   package func transfer(
     for request: consuming HTTPClientRequest, observer: (any TransferObserver)? = nil
   ) -> HTTPTransfer {
@@ -94,17 +98,18 @@ package final class HTTPClient: @unchecked Sendable {
       _ = isolation  // Captured so that the closure is isolated like its caller, which saves two enqueues.
       await withUnsafeContinuation { start(transfer, for: .awaiting($0)) }
     } onCancel: {
-      // On the loop it stops at once, so that it cannot take a slot which another cancelled transfer frees.
+      // On the event loop, the transfer stops immediately, so that it cannot acquire a slot freed by another canceled
+      // transfer.
       if loop.isCurrent { transfer.failSoon(.cancelled, "cancelled") } else { loop.execute { transfer.cancel() } }
     }
   }
 
-  /// Ends every transfer with the code `cancelled` and closes every connection. From within `onHead` and `onBody`, that
-  /// happens right after they return.
+  /// Fails every transfer with the code `cancelled` and closes every connection. If called from `onHead` or `onBody`,
+  /// this takes effect right after the callback returns.
   package func close() {
     loop.assertCurrent()
     guard !exchange(&isClosed, with: true) else { return }
-    // All stop before any ends, so that none takes over a freed slot.
+    // All transfers are stopped before any of them completes, so that none acquires a slot freed by another.
     nesting.inside {
       for transfer in transfers { transfer.fail(.cancelled, "the client was closed") }
       nesting.afterwards { [self] in
@@ -116,7 +121,7 @@ package final class HTTPClient: @unchecked Sendable {
     }
   }
 
-  // MARK: For transfers
+  // MARK: Transfer bookkeeping and SSRF checks
 
   private func start(_ transfer: HTTPTransfer, for owner: TransferOwner) {
     loop.assertCurrent()
@@ -135,7 +140,8 @@ package final class HTTPClient: @unchecked Sendable {
     last.index = transfer.index
   }
 
-  /// Why a hop must not start. It is checked for each hop, with the addresses that would be dialled.
+  /// Returns the reason why a hop must not start, or nil if it may. Each hop is checked against the addresses that it
+  /// would connect to.
   func denial(of route: Route, for transfer: HTTPTransfer) -> String? {
     if transfer.request.member != nil, configuration.engines == .libcurl || route.dialled.addresses.all.isEmpty {
       return "the built-in HTTP client cannot connect to this member's address"
@@ -147,7 +153,8 @@ package final class HTTPClient: @unchecked Sendable {
     return transfer.request.isOfCluster ? nil : configuration.targets?.denial(of: route)
   }
 
-  /// The same for one address of the host or the proxy. The addresses may have changed since the hop started.
+  /// Returns the reason why a transfer must not connect to one address of the host or proxy, or nil if it may. The
+  /// addresses may have changed since the hop started.
   func denial(of host: String, at address: SocketAddress, for transfer: HTTPTransfer) -> String? {
     if transfer.request.forbidsPrivateAddresses, transfer.request.proxy == nil, PrivateAddresses.contain(address) {
       transfer.request.addressLog?.recordRefusal()

@@ -1,35 +1,37 @@
-/// What all requests of one client share.
+/// The settings that apply to all requests of one `HTTPClient`.
 package struct HTTPClientConfiguration: Sendable {
-  /// Requests under way to one host and port; more wait their turn.
+  /// The maximum number of in-flight requests to one host and port. Further requests are queued.
   package var maxConnectionsPerHost = 256
-  /// Where several clients have divided a limit on each host: what was left over.
+  /// The slots left over when a per-host limit is divided evenly among several clients, which share them.
   package var sharedSlots: SharedSlots?
-  /// Requests under way in all, and kept-alive connections; more wait their turn, hosts by turns.
+  /// The maximum number of in-flight requests in total, and of keep-alive connections. Further requests are queued, and
+  /// their hosts are served round-robin.
   package var maxConnections = 10_000
-  /// What collected bodies may take while they come, shared with other clients; nil: no bound but each one's own.
+  /// The memory budget for bodies that are being collected, shared with other clients. If nil, only each request's own
+  /// size limit applies.
   package var bodies: BodyBudget?
   /// Whether requests may wait for busy connections to save dials: good for throughput, bad for latency.
   package var prefersReuse = false
   /// Backpressure from the consumer of the responses: while it returns true, requests wait for a connection.
   package var isCongested: (@Sendable () -> Bool)?
-  /// Sent where the request has no `User-Agent` of its own; nil: none.
+  /// The default `User-Agent`, sent if the request sets none. If nil, no default is sent.
   package var userAgent: String? = "ignareo"
   package enum Engines: Sendable, CaseIterable {
-    /// libcurl for everything.
+    /// libcurl handles every request.
     case libcurl
-    /// Beside it the loop's own for the common case.
+    /// The built-in HTTP/1.1 engine handles the common case, and libcurl the rest.
     case both
   }
 
-  /// For tests and measurements, which run each engine by itself.
+  /// The engines in use. Tests and benchmarks change this to run each engine separately.
   package var engines = Engines.both
-  /// A PEM file of the certificate authorities that are believed; nil: there are none.
+  /// The path of a PEM bundle of trusted CA certificates; nil if there is no bundle.
   package var authoritiesFile = AuthorityFiles.system
 
-  /// Where requests may go; nil: anywhere.
+  /// The SSRF protection that restricts where requests may go. If nil, all targets are allowed.
   package var targets: TargetGuard?
 
-  /// Plain HTTP/1.1 requests go to this process's own listeners: see `SocketAddress.inProcess`.
+  /// Whether cleartext HTTP/1.1 requests go to this process's own listeners. See `SocketAddress.inProcess`.
   package var isInProcess = false
 
   package init() {}

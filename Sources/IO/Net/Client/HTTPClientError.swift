@@ -1,45 +1,45 @@
 import Glibc
 import Loop
 
-/// How a request came to nothing: what kind of failure, at which host, and whether it can have had an effect.
+/// The error of a failed request: the kind of failure, the host, and whether the request may have had an effect.
 package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertible {
   package enum Code: String, Sendable, CaseIterable {
-    /// The URL cannot be read, or is neither http nor https.
+    /// The URL is invalid, or its scheme is neither http nor https.
     case badURL = "bad_url"
-    /// A method, header or body that HTTP cannot carry.
+    /// The method, a header or the body cannot be sent over HTTP.
     case badRequest = "bad_request"
-    /// The name has no address, or no name server answered in time.
+    /// The host name has no address, or no name server responded in time.
     case dns
-    /// Nobody answered at the address within the connect timeout, or this process has no descriptor left to dial with.
+    /// No connection was established within the connect timeout, or the process is out of file descriptors.
     case connect
-    /// The peer speaks no TLS, or its certificate does not prove that it is the host.
+    /// The TLS handshake failed: for example, the peer does not speak TLS or its certificate is not valid for the host.
     case tls
-    /// The whole timeout or the idle timeout passed.
+    /// The total timeout or the idle timeout expired.
     case timeout
     /// The body is larger than the request allows.
     case tooLarge = "too_large"
     case headTooLarge = "head_too_large"
     case tooManyRedirects = "too_many_redirects"
-    /// The connection broke before the answer was complete.
+    /// The connection closed before the response was complete.
     case closed
-    /// What came is not HTTP, or not as HTTP says.
+    /// The response is not valid HTTP.
     case protocolError = "protocol_error"
-    /// This side's own rules (`TargetRules`) keep it from going there.
+    /// The client's SSRF rules (`TargetRules`) deny the target.
     case forbidden
-    /// `cancel()`, the end of the task that awaited it, or the client's `close()`.
+    /// The transfer or the task that awaited it was canceled, or the client was closed.
     case cancelled
   }
 
   package let code: Code
-  /// `host:port` of the server (or of the proxy, where that is what failed); empty when the URL could not be read.
+  /// The `host:port` of the server, or of the proxy if the proxy failed. Empty if the URL is invalid.
   package let host: String
-  /// One line for people: the host and the cause.
+  /// A one-line, human-readable message with the host and the cause.
   package let message: String
-  /// Nothing of the request was sent, so that it can be made again whatever it does.
+  /// Whether none of the request was sent, so that it is safe to retry even if it is not idempotent.
   package let surelyNoEffect: Bool
-  /// Whose certificate is at fault, where one is.
+  /// The certificate that was rejected, the server's or the client's own; nil for other failures.
   package let certificate: Certificate?
-  /// Set if the failure came after the head of the final response.
+  /// The status and URL of the final response, if its head arrived before the failure.
   package let response: Response?
 
   package struct Response: Hashable, Sendable {
@@ -64,13 +64,14 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
 
   package var description: String { message }
 
-  /// A name server said that the host has no address, as opposed to not responding.
+  /// Whether a name server reported that the host has no address, as opposed to not responding.
   package var isUnknownHost: Bool { code == .dns && Resolver.statesNoAddress(message) }
 
-  /// The server's certificate leads to no trusted CA, which may only be for lack of an intermediate one.
+  /// Whether the server's certificate does not chain to a trusted CA. The cause may be just a missing intermediate
+  /// certificate.
   package var lacksIssuer: Bool { certificate == .servers && message.contains(TLSCause.unknownIssuer) }
 
-  /// The host itself said that nobody listens at the port.
+  /// Whether the host refused the connection (`ECONNREFUSED`).
   package var isRefused: Bool {
     code == .connect && message.hasSuffix(": \(LoopError.text(of: ECONNREFUSED))")
   }

@@ -1,22 +1,22 @@
-/// What a client does and has done, or several clients together.
+/// Request and connection statistics of one `HTTPClient`, or the sum over several clients.
 package struct HTTPClientFigures: Sendable, Equatable {
-  /// Of one engine.
+  /// The connection counts of one engine.
   package struct Connections: Sendable, Equatable {
-    /// Open now, idle ones included.
+    /// The number of open connections, idle ones included.
     package var open = 0
-    /// Ever opened.
+    /// The total number of connections ever opened.
     package var opened = 0
   }
 
-  /// Requests that have their place among the connections, and those that wait for one or for an address.
+  /// The number of requests that hold a connection slot, and the number that are waiting for a slot or for DNS.
   package var running = 0
   package var waiting = 0
-  /// Requests ever begun.
+  /// The total number of requests ever started.
   package var begun = 0
-  /// The loop's own engine's.
+  /// The connections of the built-in HTTP/1.1 engine.
   package var own = Connections()
   package var libcurl = Connections()
-  /// How many requests came to nothing, by why.
+  /// The number of failed requests, by error code.
   package var errors: [HTTPClientError.Code: Int] = [:]
 
   package init() {}

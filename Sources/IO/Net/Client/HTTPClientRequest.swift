@@ -1,19 +1,19 @@
 package import Clockwork
 package import HTTP
 
-/// One request, and how long, how much and by what way it may take.
+/// An HTTP request with its options: timeouts, size limits, redirects, proxy and TLS.
 package struct HTTPClientRequest: Sendable {
   package enum Body: Sendable {
     case none
     case bytes([UInt8])
-    /// Bytes that are still being made; they are sent as they come.
+    /// A streamed body, whose bytes are sent as they become available.
     case upload(HTTPUpload)
 
     @inline(__always) var isReplayable: Bool {
       if case .upload(let upload) = self { upload.source != nil } else { true }
     }
 
-    /// Nil if it is sent chunked.
+    /// The content length, or nil if the body is sent with chunked transfer coding.
     var byteCount: Int? {
       switch self {
       case .none: 0
@@ -32,24 +32,24 @@ package struct HTTPClientRequest: Sendable {
   }
 
   package enum VersionPolicy: Sendable {
-    /// HTTP/1.1, and HTTP/2 where a server speaks nothing else.
+    /// HTTP/1.1, or HTTP/2 if the server supports nothing else.
     case automatic
     case http1
-    /// Over TLS where the server agrees, else HTTP/1.1. Without TLS at once: libcurl 7.88 breaks such a connection when
-    /// more is asked of it at once than the server takes.
+    /// HTTP/2. Over TLS it is negotiated by ALPN, with a fallback to HTTP/1.1. Without TLS it uses prior knowledge;
+    /// libcurl 7.88 breaks such a connection if it gets more concurrent requests than the server allows.
     case http2
   }
 
-  /// What becomes of an answer's body. `maxBodyBytes` is about bodies that are kept.
+  /// How the client handles the response body. `maxBodyBytes` applies only to bodies that are kept.
   package enum BodyUse: Sendable {
     case kept
-    /// Read to its end for its size, and dropped.
+    /// The body is read to its end to measure its size, and discarded.
     case counted
-    /// Nobody wants it: the answer may end behind its head.
+    /// The body is discarded, so the response may end right after its head.
     case dropped
     /// The first `ClientLimits.sampledBytes` are kept, and the rest is dropped.
     case sampled
-    /// Kept up to `maxBodyBytes`, where the response ends instead of failing.
+    /// The body is kept up to `maxBodyBytes`, at which point the response ends instead of failing.
     case truncated
   }
 
@@ -62,67 +62,76 @@ package struct HTTPClientRequest: Sendable {
 
   package var method: String
   package var url: String
-  /// Sent as they are. `Content-Length` and `Transfer-Encoding` are left out: the framing is the client's.
+  /// The headers, sent verbatim. `Content-Length` and `Transfer-Encoding` are omitted, because the client controls the
+  /// message framing.
   package var headers: HTTPHeaders
   package var body: Body
 
-  /// From `start` to the last byte, with every redirect; nil: unlimited. Waits in the client's queues count only for a
-  /// request without a gate or an observer.
+  /// The total timeout, from `start` to the last byte, redirects included; nil means unlimited. Time spent in the
+  /// client's queues counts only for a request without a gate or an observer.
   package var timeout: Duration? = .seconds(60)
-  /// From dialling to the end of the TLS handshake, for each redirect anew. Ends with the code `connect`.
+  /// The timeout from dialing to the end of the TLS handshake. It restarts for each redirect, and its expiry fails the
+  /// request with the code `connect`.
   package var connectTimeout: Duration = .seconds(10)
-  /// The longest silence: neither a byte received nor one sent. For answers that last. Not counted while paused.
+  /// The maximum time without a byte sent or received, for long-lived responses. It does not run while the transfer is
+  /// paused.
   package var idleTimeout: Duration?
-  /// A response that accepts the request counts only once the server has the whole body. Members respond early to
-  /// a body that they do not need.
+  /// Whether a successful response is accepted only once the server has received the whole request body. Cluster
+  /// members leave this off, because they respond early to a body that they do not need.
   package var requiresWholeBody = false
   package var followsRedirects = true
-  /// Called on the loop before a redirect turns the request into a GET. A returned cause fails the transfer instead.
+  /// A callback that runs on the event loop before a redirect changes the method to GET. If it returns a reason, the
+  /// transfer fails with that reason instead.
   package var objectionToGet: (@Sendable (_ status: Int, _ source: String, _ target: String) -> String?)?
   package var maxRedirects = 10
-  /// Of the decoded body, so that a compressed one cannot swell. nil: `ClientLimits.collectedBytes` for `fetch`, no
-  /// limit for a streamed answer.
+  /// The maximum size of the body after decompression, which guards against decompression bombs. If nil, the limit is
+  /// `ClientLimits.collectedBytes` for `fetch`, and a streamed response has none.
   package var maxBodyBytes: Int?
   package var bodyUse = BodyUse.kept
-  /// The body of a response with such a status is sampled, whatever `bodyUse` says.
+  /// A predicate for error statuses. The body of a matching response is `sampled`, regardless of `bodyUse`.
   package var isError: (@Sendable (_ status: Int) -> Bool)?
-  /// The connection is set up at once, and the request is written no earlier than this.
+  /// The earliest time at which the request is written. The connection is established immediately.
   package var notBefore: Instant?
-  /// `http://`, `https://`, `socks4a://` or `socks5h://` and `host:port`; nil: none, whatever the environment says.
+  /// The proxy URL: `http://`, `https://`, `socks4a://` or `socks5h://`, followed by `host:port`. If nil, no proxy is
+  /// used, regardless of environment variables.
   package var proxy: String?
   package var verifiesTLS = true
-  /// Certificate authorities as PEM text, instead of the system's.
+  /// The CA certificates to trust instead of the system's, as PEM text.
   package var authorities: String?
-  /// This side's own certificate and its key as PEM text, for servers that ask who calls.
+  /// The client certificate and its private key as PEM text, for servers that require mTLS.
   package var clientCertificate: String?
-  /// The member of the cluster that must answer, which proves it by its certificate, whatever its host is called.
+  /// The name of the cluster member that the server must be. Its certificate is verified against this name instead of
+  /// the URL's host.
   package var member: String?
-  /// The cluster's own call, for which rules about targets do not hold.
+  /// Whether this is one of the cluster's internal requests, which are exempt from `TargetRules`.
   package var isOfCluster = false
-  /// No hop may go to one of the `PrivateAddresses`, whatever the rules about targets allow.
+  /// Whether every hop is barred from `PrivateAddresses` (SSRF protection), even if `TargetRules` allows them.
   package var forbidsPrivateAddresses = false
-  /// The first hop that has only public addresses sets `forbidsPrivateAddresses`.
+  /// Whether `forbidsPrivateAddresses` is turned on by the first hop whose addresses are all public.
   package var staysPublic = false
   package var addressLog: AddressLog?
-  /// For servers that want to be told by `Digest` (RFC 7616), which takes a question first; other schemes are a field.
+  /// The credentials for Digest authentication (RFC 7616), which needs a challenge from the server first. For other
+  /// schemes, set the `Authorization` header.
   package var digest: Credentials?
-  /// Gives the `Authorization` header when the request is written, because a token may expire while it is queued.
-  /// Nil cancels the request before any of it is sent.
+  /// A callback that supplies the `Authorization` header when the request is written, because a token may expire while
+  /// the request is queued. Returning nil cancels the request before any of it is sent.
   package var authorization: (@Sendable () -> String?)?
   /// Whether redirects use the strict `CredentialScope`.
   package var hasStrictScope = false
-  /// The `Referer` header is not the user's own, so redirects apply the `Referrer` policy to it.
+  /// Whether the `Referer` header was generated rather than set by the user. If so, redirects apply the `Referrer`
+  /// policy to it.
   package var hasAutomaticReferrer = false
-  /// Asks for a compressed answer and decodes it. When false, a compressed answer comes as it is.
+  /// Whether to send `Accept-Encoding` and decompress the response. If false, a compressed body is delivered as is.
   package var acceptsCompression = false
   package var version = VersionPolicy.automatic
   package var cookies: (any CookieSource)?
-  /// Whether the request may be sent a second time when a kept-alive connection turns out to be dead after it was
-  /// sent; nil: as RFC 9110, section 9.2.2, says of its method.
+  /// Whether the request may be resent if a keep-alive connection turns out to be dead after the request was sent on
+  /// it. If nil, the method decides (RFC 9110, section 9.2.2).
   package var isIdempotent: Bool?
-  /// Decides when each hop may go to its host.
+  /// The gate that decides when each hop may be sent to its host.
   package var gate: (any RequestGate)?
-  /// The resolver serves groups in turn, so that one batch's slow names do not delay another's.
+  /// The group of the request's DNS lookups. The resolver serves groups round-robin, so that one batch's slow names do
+  /// not delay another's.
   package var lookupGroup = 0
 
   package init(
@@ -135,17 +144,20 @@ package struct HTTPClientRequest: Sendable {
     Self.mayBeSentTwice(method, body, isIdempotent: isIdempotent)
   }
 
-  /// Takes the fields, for a caller that must not copy the whole request.
+  /// Returns whether a request may be resent. It takes individual fields, for callers that must not copy the whole
+  /// request.
   static func mayBeSentTwice(_ method: String, _ body: Body, isIdempotent: Bool?) -> Bool {
     body.isReplayable && (isIdempotent ?? HTTPMethod.isIdempotent(method))
   }
 
-  /// An error or a redirect to another address tells the client to stop sending (RFC 9112, section 9.5).
+  /// Returns whether the rest of the request body must be sent after a response with this head. An error, or a redirect
+  /// that moves the request to another URL, means that the client should stop sending (RFC 9112, section 9.5).
   @inline(__always) func mustFinishBody(after status: Int, _ headers: HTTPHeaders) -> Bool {
     requiresWholeBody && (status < 300 || status == 303 || status == 302 && leadsToResult(headers))
   }
 
-  /// Most frameworks respond 302 to a POST where they mean 303. The same path at another origin is a move.
+  /// Returns whether a 302 response to a POST points to its result. Most frameworks send 302 where they mean 303. A
+  /// redirect to the same path at another origin means that the resource has moved.
   private func leadsToResult(_ headers: HTTPHeaders) -> Bool {
     guard method == "POST", let source = ParsedURL(url),
       let target = headers["location"].flatMap({ ParsedURL($0, base: source) })
@@ -153,7 +165,7 @@ package struct HTTPClientRequest: Sendable {
     return target.path != source.path || target.hasSameOrigin(as: source)
   }
 
-  /// What makes it impossible to send. (Headers are validated when they are added.)
+  /// The reason why the request cannot be sent, or nil if it is valid. Headers are validated when they are added.
   var flaw: String? {
     if method == "GET" || method == "POST" { return nil }
     guard HTTPHeaders.isName(method) else { return "the method \"\(method)\" is not a valid HTTP token" }
@@ -161,7 +173,7 @@ package struct HTTPClientRequest: Sendable {
     return method == "HEAD" ? "HEAD has no body" : nil
   }
 
-  /// Its method and URL, without the credentials and the query.
+  /// The method and URL, without credentials, query or fragment.
   var redactedSummary: String {
     let text = url.prefix { $0 != "?" && $0 != "#" }.prefix(200)
     return "\(method) \(text.lastIndex(of: "@").map { "…" + text[$0...] } ?? text)"

@@ -1,11 +1,11 @@
 package import HTTP
 
-/// A whole answer.
+/// A complete HTTP response, with its collected body.
 package struct HTTPClientResponse: Sendable {
-  /// What comes before the body.
+  /// The status line and headers of a response.
   package struct Head: Sendable {
     package var status: Int
-    /// Where the answer came from: after redirects not what was asked for.
+    /// The effective URL, which differs from the requested one after redirects.
     package var url: String
     /// `1.0`, `1.1` or `2`.
     package var httpVersion: String
@@ -21,15 +21,16 @@ package struct HTTPClientResponse: Sendable {
 
   package var head: Head
   package var body: [UInt8]
-  /// Of the decoded body, also where it was not kept.
+  /// The size of the body after decompression, even if the body was not kept.
   package var bodyBytes: Int
   package var timing: HTTPClientTiming
-  /// What a long body takes of its client's budget, as long as somebody holds on to this.
+  /// The part of the client's `BodyBudget` reserved for a large body. It is returned when the last reference is
+  /// released.
   package var share: BodyShare?
-  /// How many were followed.
+  /// The number of redirects followed.
   package var redirects: UInt8 = 0
 
-  /// If so, a server may have acted on the request, whatever the final status is.
+  /// Whether a redirect was followed. If so, a server may have acted on the request, whatever the final status is.
   package var wasRedirected: Bool { redirects > 0 }
   package var status: Int { head.status }
   package var url: String { head.url }
@@ -38,12 +39,13 @@ package struct HTTPClientResponse: Sendable {
 }
 
 extension HTTPClientResponse {
-  /// One without a body, which no transfer has produced.
+  /// Creates a response without a body that does not come from a transfer.
   package init(_ head: Head) { self.init(head: head, body: [], bodyBytes: 0, timing: HTTPClientTiming()) }
 }
 
-/// When each stage was over, counted from `start`, waits and redirects included; a stage that did not happen (a
-/// kept-alive connection, no TLS) takes no time: `connect` is then where `dns` is, and `tls` is zero.
+/// The time at which each phase of a request completed, measured from `start`, queueing and redirects included.
+///
+/// A skipped phase takes no time: on a reused connection `connect` equals `dns`, and without a handshake `tls` is zero.
 package struct HTTPClientTiming: Hashable, Sendable {
   package var dns: Duration = .zero
   package var connect: Duration = .zero

@@ -1,18 +1,19 @@
-/// A streamed request body: written in pieces or pulled from a source, and sent as fast as the server takes it.
+/// A streamed request body, either written in chunks or pulled from an `UploadSource`, and sent as fast as the server
+/// reads it.
 ///
-/// Guarded by: the loop of the client that sends it; the transfer asserts it.
+/// Guarded by: the event loop of the client that sends it; the transfer asserts it.
 package final class HTTPUpload: @unchecked Sendable {
   enum Piece: Equatable {
     case bytes(Int)
     case end
-    /// Nothing is there yet.
+    /// No bytes are available yet.
     case later
   }
 
-  /// nil: sent chunked.
+  /// The content length, or nil if the body is sent with chunked transfer coding.
   let byteCount: Int?
   let source: (any UploadSource)?
-  /// Where the source's next block begins.
+  /// The offset of the next block to read from `source`.
   private var sourceOffset = 0
   private var isReading = false
   private var queue: [UInt8] = []
@@ -20,14 +21,17 @@ package final class HTTPUpload: @unchecked Sendable {
   private var isFinished = false
   private var wasCongested = false
   weak var transfer: HTTPTransfer?
-  /// Called when the queue has gone below its low mark after `isCongested`.
+  /// The callback that runs when the queue falls to its low watermark after `isCongested` was true.
   package var onDrain: (() -> Void)?
 
-  /// - Parameter byteCount: how much will be written in all, if that is known; a body that ends earlier breaks the
-  ///   request off, and what goes beyond is not sent.
+  /// Creates an upload that the caller feeds with `write` and ends with `finish`.
+  ///
+  /// - Parameter byteCount: the total number of bytes that will be written, if known. A shorter body aborts the
+  ///   request, and excess bytes are not sent.
   package init(byteCount: Int? = nil) { (self.byteCount, source) = (byteCount, nil) }
 
-  /// Holds at most one block, and none before the request has a connection.
+  /// Creates an upload that reads from `source`. It buffers at most one block, and none until the request has a
+  /// connection.
   package init(source: any UploadSource) { (byteCount, self.source) = (source.byteCount, source) }
 
   /// Whether the writer should wait for `onDrain`.
@@ -47,7 +51,8 @@ package final class HTTPUpload: @unchecked Sendable {
 
   var queuedBytes: Int { queue.count - start }
 
-  /// Starts a transmission from the first byte. Fails without a source, because written bytes are gone once sent.
+  /// Restarts the body from its first byte. Returns false if there is no source, because bytes passed to `write` are
+  /// discarded once sent.
   @discardableResult
   func rewind() -> Bool {
     guard source != nil else { return false }
@@ -62,7 +67,7 @@ package final class HTTPUpload: @unchecked Sendable {
     source.read(at: sourceOffset) { [self, offset = sourceOffset] block in
       isReading = false
       guard let transfer, transfer.isActive, case .upload = transfer.request.body else { return }
-      // It was rewound during the read.
+      // The upload was rewound during the read.
       guard offset == sourceOffset else { return readBlock() }
       guard let block else { return _ = transfer.fail(.badRequest, "the request body cannot be read") }
       (queue, sourceOffset) = (block, offset + block.count)
@@ -79,7 +84,7 @@ package final class HTTPUpload: @unchecked Sendable {
     return .bytes(count)
   }
 
-  /// - Parameter count: of bytes that are there.
+  /// Moves `count` bytes from the queue to `output`. `count` must not exceed `queuedBytes`.
   func take(_ count: Int, into output: inout [UInt8]) -> Piece {
     guard count > 0 else { return isFinished ? .end : .later }
     output += queue[start..<start + count]
@@ -99,7 +104,7 @@ package final class HTTPUpload: @unchecked Sendable {
     }
   }
 
-  /// Whether `onDrain` is due.
+  /// Whether `onDrain` must be called now. Reading true resets the flag, so each congestion is reported once.
   var drainIsDue: Bool {
     guard wasCongested, queuedBytes <= ClientLimits.uploadDrainedBytes else { return false }
     wasCongested = false

@@ -1,4 +1,5 @@
-/// An intrusive queue: an element leaves from any position in constant time, and queueing allocates nothing.
+/// An intrusive doubly linked list, used as a queue. Removal at any position takes constant time, and appending does
+/// not allocate.
 struct LinkedList<Element: ListElement> {
   private(set) var first: Element?
   /// Guarded by: the chain from `first`, which keeps it alive.
@@ -16,7 +17,7 @@ struct LinkedList<Element: ListElement> {
     count += 1
   }
 
-  /// Does nothing if the element is in no list. It must not be in another one.
+  /// Removes an element, or does nothing if it is not in a list. The element must not be in a different list.
   mutating func remove(_ element: Element) {
     guard element.link.isLinked else { return }
     let (previous, next) = (element.link.previous, element.link.next)

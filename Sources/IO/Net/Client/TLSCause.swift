@@ -1,13 +1,15 @@
-/// What is wrong with a server's certificate, in words that follow its name, and the way out where there is one: for
-/// both engines.
+/// The error messages for a server certificate that fails verification, shared by both engines. Each message follows
+/// the server's name, and includes a remedy if there is one.
 enum TLSCause {
   static let unknownIssuer =
     "its certificate is signed by an unknown CA, or the server omits an intermediate certificate"
 
+  /// Returns the message for a certificate verification error.
+  ///
   /// - Parameters:
-  ///   - code: of OpenSSL's `X509_V_ERR_` numbers.
-  ///   - names: those that the certificate is for, where that is known.
-  ///   - words: OpenSSL's own, for what has no sentence here.
+  ///   - code: an OpenSSL `X509_V_ERR_*` value.
+  ///   - names: the names that the certificate is valid for, if known.
+  ///   - words: OpenSSL's own message, used for codes that have no message here.
   static func certificate(_ code: Int, names: [String] = [], or words: String) -> String {
     switch code {
     case 9: "its certificate is not valid yet: check this machine's clock and the server's"
@@ -22,7 +24,7 @@ enum TLSCause {
     }
   }
 
-  /// A certificate may hold hundreds of names.
+  /// Joins the first five names and counts the rest, because a certificate may hold hundreds.
   private static func list(_ names: [String]) -> String {
     let shown = names.prefix(5).joined(separator: ", ")
     return names.count <= 5 ? shown : "\(shown) and \(names.count - 5) more names"

@@ -1,30 +1,30 @@
 import Synchronization
 
-/// The memory budget for response bodies and the values made of them, shared by several clients. Without it, a thousand
-/// slow pages of a megabyte would take a gigabyte before the first one is complete.
+/// The memory budget for response bodies and the values derived from them, shared by several clients. Without it, a
+/// thousand slow pages of one megabyte each would use a gigabyte before the first one is complete.
 package final class BodyBudget: Sendable {
-  /// Stalled bodies may exceed the limit by this fraction of it.
+  /// Stalled bodies may together exceed the limit by an overdraft of `limit / overdraftDivisor`.
   private static let overdraftDivisor = 8
 
   private let limit: Int
   private let held = Atomic<Int>(0)
   private let overdraft = Atomic<Int>(0)
-  /// Whether a share has exceeded the limit. One at a time may, so that some task always completes.
+  /// Whether a `BodyShare` has been allowed to exceed the limit. One at a time may, so that some task always completes.
   fileprivate let hasExcess = Atomic<Bool>(false)
 
   package init(limit: Int) { self.limit = limit }
 
-  /// One whose limit and overdraft together stay within `total`.
+  /// Creates a budget whose limit and overdraft together stay within `total`.
   package convenience init(total: Int) { self.init(limit: total / (Self.overdraftDivisor + 1) * Self.overdraftDivisor) }
 
   var heldBytes: Int { held.load(ordering: .relaxed) }
   var isFull: Bool { heldBytes >= limit }
 
-  /// Whether bodies that stalled beyond the limit hold so much that no further one may go beyond it.
+  /// Whether stalled bodies have used up the overdraft, so that no further body may exceed the limit.
   var isOverdrawn: Bool { overdraft.load(ordering: .relaxed) >= limit / Self.overdraftDivisor }
   func changeOverdraft(by bytes: Int) { overdraft.wrappingAdd(bytes, ordering: .relaxed) }
 
-  /// Whether a share has exceeded the limit already.
+  /// Whether a `BodyShare` has already been allowed to exceed the limit.
   var isExceeded: Bool { hasExcess.load(ordering: .relaxed) }
 
   fileprivate func hasRoom(for bytes: Int) -> Bool { heldBytes + bytes <= limit }
@@ -33,7 +33,7 @@ package final class BodyBudget: Sendable {
   func giveBack(_ bytes: Int) { held.wrappingSubtract(bytes, ordering: .relaxed) }
 }
 
-/// A part of the budget, which is returned when this object is released.
+/// A reservation of bytes in a `BodyBudget`. The bytes are returned when this object is released.
 package final class BodyShare: Sendable {
   private let budget: BodyBudget
   private let held = Atomic<Int>(0)
@@ -46,13 +46,14 @@ package final class BodyShare: Sendable {
     if isExcess.load(ordering: .relaxed) { budget.hasExcess.store(false, ordering: .relaxed) }
   }
 
-  /// Sets the total that it holds.
+  /// Sets the total number of reserved bytes, regardless of the limit.
   package func hold(_ bytes: Int) {
     let before = held.exchange(bytes, ordering: .relaxed)
     if bytes != before { budget.take(bytes - before) }
   }
 
-  /// The same, if the budget allows it.
+  /// Sets the total number of reserved bytes, if they fit in the budget or this is the one reservation that may exceed
+  /// it.
   ///
   /// - Returns: false if the caller has to wait.
   package func holdIfRoom(_ bytes: Int) -> Bool {

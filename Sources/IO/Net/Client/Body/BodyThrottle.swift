@@ -1,19 +1,20 @@
 import Clockwork
 import Loop
 
-/// Pauses a client's growing bodies while the shared memory budget is full.
+/// Backpressure for response bodies: pauses a client's downloads while the shared memory budget is full.
 ///
-/// One body at a time is exempt, so that some body always completes and frees memory. If that one stalls, the
-/// exemption passes to the next.
-/// Guarded by: the loop of its client.
+/// One body at a time is exempt, so that some body always completes and frees memory. If that body stalls, the
+/// exemption passes to the next one.
+///
+/// Guarded by: the event loop of its client.
 final class BodyThrottle {
   let budget: BodyBudget
   private let loop: EventLoop
   private var paused = LinkedList<HTTPTransfer>()
   private var exempt: (transfer: HTTPTransfer, grewAt: Instant, bytes: Int)?
-  /// What bodies received while they were exempt, if they stalled then.
+  /// The bytes that each stalled transfer received while it was exempt. They count toward the budget's overdraft.
   private var overdrafts: [ObjectIdentifier: Int] = [:]
-  /// Other threads free memory too, so the budget is polled while bodies are paused.
+  /// The timer that polls the budget while bodies are paused, because other threads free memory too.
   private var timer: LoopTimer?
 
   init(_ budget: BodyBudget, on loop: EventLoop) { (self.budget, self.loop) = (budget, loop) }

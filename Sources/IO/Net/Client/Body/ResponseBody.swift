@@ -1,31 +1,34 @@
 import HTTP
 import Loop
 
-/// The body of one response, from either engine: decompresses it piece by piece, enforces its size limit, and
-/// collects, streams or drops it.
+/// The body of one response, from either engine. It decompresses the body incrementally, enforces the size limit, and
+/// collects, streams or discards the bytes.
 ///
-/// Guarded by: the loop of its client. An engine is on the stack in every call that takes bytes.
+/// Guarded by: the event loop of its client. Every method that receives bytes runs with an engine on the call stack
+/// (see `Nesting`).
 final class ResponseBody {
-  /// Owns this body, and so outlives it. A checked reference would send every transfer down the slow path of release.
+  /// The transfer, which owns this body and so outlives it. A checked `unowned` reference would force every transfer
+  /// onto the runtime's slow deallocation path.
   private unowned(unsafe) let transfer: HTTPTransfer
   private let use: HTTPClientRequest.BodyUse
   private let stream: (([UInt8]) -> Void)?
   private let tee: (([UInt8]) -> Void)?
   private let decompresses: Bool
   @exclusivity(unchecked) private var collected: [UInt8] = []
-  /// Nil until the body is large enough to count toward the memory budget.
+  /// The body's reservation in the memory budget; nil until the body is large enough to be charged.
   @exclusivity(unchecked) private var share: BodyShare?
   private var chargedBytes = 0
   @exclusivity(unchecked) private var decoder: ContentDecoder?
-  /// Whether the decoder holds output that was too much for the owner, or for one turn of the loop.
+  /// Whether the decoder has undelivered output, because the consumer paused or the output was too much for one
+  /// iteration of the event loop.
   private var hasBacklog = false
   private var isPartialContent = false
-  /// After decompression.
+  /// The number of bytes received, after decompression.
   @exclusivity(unchecked) private(set) var byteCount = 0
-  /// The rest is not worth reading, so the response ends here and its connection closes.
+  /// Whether the rest of the body is not worth reading. If so, the response ends here and its connection is closed.
   @exclusivity(unchecked) private(set) var isSatisfied = false
 
-  /// - Parameter stream: receives the pieces of a kept body; nil collects them.
+  /// - Parameter stream: the callback that receives the chunks of a kept body. If nil, they are collected in memory.
   init(of transfer: HTTPTransfer, route: consuming BodyRoute, stream: (([UInt8]) -> Void)?) {
     (self.transfer, self.stream, tee) = (transfer, stream, route.tee)
     use = route.tee != nil && route.use == .dropped ? .counted : route.use
@@ -33,11 +36,13 @@ final class ResponseBody {
   }
 
   var wantsMore: Bool { transfer.isActive && !isSatisfied }
-  /// If so, a connection that breaks within the body loses nothing.
+  /// Whether the rest of the body is discarded, so that nothing is lost if the connection breaks in the middle of it.
   var isDropped: Bool { use == .dropped || use == .sampled }
 
   private var limit: Int { transfer.request.maxBodyBytes ?? (stream == nil ? ClientLimits.collectedBytes : .max) }
 
+  /// Prepares to receive the body once the response head has arrived.
+  ///
   /// - Parameter isDecoded: whether the engine decompresses the body itself.
   func begin(_ head: borrowing HTTPClientResponse.Head, length: Int?, isDecoded: Bool) {
     guard use != .dropped else {
@@ -47,10 +52,10 @@ final class ResponseBody {
     }
     isPartialContent = head.status == 206
     if decompresses, !isDecoded { chooseDecoder(AnswerCoding(head.headers)) }
-    // A 304 announces the length of a body that it does not send.
+    // The `Content-Length` of a 304 response describes a body that is not sent.
     guard let length, use == .kept || use == .truncated, head.status != 304 else { return }
     if use == .kept, decoder == nil, length > limit { return failAsTooLarge() }
-    // The announcement alone is worth only a bounded allocation.
+    // The server may never send the declared length, so the allocation is capped.
     let expected = decoder == nil ? length : min(length, ClientLimits.reservedBytes) * ClientLimits.compressionRatio
     if stream == nil { collected.reserveCapacity(min(expected, ClientLimits.reservedBytes)) }
   }
@@ -60,13 +65,14 @@ final class ResponseBody {
     case .plain: break
     case .packed(let layers): decoder = transfer.client.decoders.take(layers)
     case .foreign:
-      // Only libcurl gets here: it has to know beforehand, whereas the HTTP/1.1 engine relays such a response.
+      // This is reached only with libcurl, whose decoding must be enabled before the request. The HTTP/1.1 engine
+      // relays such a response to libcurl instead.
       transfer.hop?.route.target.recordForeignEncoding(at: transfer.client.loop.now)
       failToDecode("the server used a content encoding that was not requested; the next request accepts it")
     }
   }
 
-  /// - Returns: whether the engine should continue.
+  /// Processes the next bytes of the body. Returns whether the engine should continue.
   func append(_ bytes: UnsafeRawBufferPointer) -> Bool {
     guard wantsMore else { return false }
     transfer.recordActivity()
@@ -82,15 +88,16 @@ final class ResponseBody {
     return !hasBacklog
   }
 
-  /// The response has ended. Returns whether the whole body is delivered; if not, call it again.
+  /// Handles the end of the response. Returns whether the whole body has been delivered; if not, call it again.
   func finish() -> Bool { drain() && endDecoding(atConnectionEnd: false, ignoringPause: false) }
 
-  /// The same for an engine that cannot come back: the owner gets the rest even if it has paused.
+  /// Handles the end of the response for an engine that cannot call again. The rest of the body is delivered even if
+  /// the consumer has paused.
   func finishNow(atConnectionEnd: Bool = false) {
     while !endDecoding(atConnectionEnd: atConnectionEnd, ignoringPause: true) {}
   }
 
-  /// The transfer has ended.
+  /// Returns the decoder to its pool and leaves the throttle when the transfer has ended.
   func close() {
     if let decoder = decoder.take() { transfer.client.decoders.giveBack(decoder) }
     if share != nil { transfer.client.throttle?.remove(transfer) }
@@ -125,7 +132,7 @@ final class ResponseBody {
     }
   }
 
-  /// The status of an error matters more than its text.
+  /// Fails the transfer, unless the body is only sampled: the status of an error response matters more than its body.
   private func failToDecode(_ cause: String) {
     if use == .sampled { isSatisfied = true } else { transfer.fail(.protocolError, cause) }
   }

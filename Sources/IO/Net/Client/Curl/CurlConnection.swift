@@ -2,11 +2,13 @@ import Clockwork
 import Glibc
 import Loop
 
-/// A connection of libcurl's with a server or a proxy, as far as libcurl tells of it.
+/// The client's record of one libcurl connection to a server or proxy, inferred from libcurl's callbacks.
 ///
-/// libcurl shows its transfers and never its connections, but those decide what may be sent once more, and what came
-/// without being asked for. One is known again by its two ends.
-/// Guarded by: the loop of its client.
+/// libcurl exposes transfers but not connections. The client needs the state of a connection to decide whether a
+/// request may be resent, and to detect unsolicited data. A connection is identified by its peer address and its two
+/// ports.
+///
+/// Guarded by: the event loop of its client.
 final class CurlConnection {
   struct Ends: Hashable {
     let peer: String
@@ -14,28 +16,29 @@ final class CurlConnection {
     let localPort: Int32
   }
 
-  /// By then, a server that closes behind its answers has closed.
+  /// How long a keep-alive trial leaves a connection idle. A server that closes the connection after each response has
+  /// done so by then.
   private static let trial: Duration = .milliseconds(60)
 
   let ends: Ends
   let descriptor: Int32
   private let origin: Origin
   private let loop: EventLoop
-  /// Outlives its connections.
+  /// The socket table, which outlives its connections.
   private unowned let sockets: CurlSockets
   private(set) var isOpen = true
-  /// HTTP/2: it carries several requests at a time, and its server may say something at any time.
+  /// Whether the connection uses HTTP/2, so that it multiplexes requests and the server may send frames at any time.
   private var isShared = false
   private(set) var answers = 0
-  /// Transfers that libcurl has given to it.
+  /// The number of transfers that libcurl has assigned to this connection.
   private var users = 0
   private var restingSince = Instant.distantFuture
-  /// When something last came, or had first to be waited for.
+  /// The time of the last socket event, or the time at which the idle connection got a request, whichever is later.
   private var heardAt = Instant.distantFuture
-  /// A new connection would have come about meanwhile.
+  /// How long the connection may stay silent: the connect timeout, within which a new connection could be established.
   private var patience = Duration.zero
   private var trial: LoopTimer?
-  /// The last stream that its server handles, once that has said so.
+  /// The last stream ID that the server will process, according to its GOAWAY frame.
   private var lastStream = Int.max
 
   init(_ ends: Ends, _ descriptor: Int32, to origin: Origin, of sockets: CurlSockets) {
@@ -43,7 +46,7 @@ final class CurlConnection {
     loop = sockets.loop
   }
 
-  /// Whether it may carry a request of which nothing has been sent.
+  /// Returns whether the connection is safe to use for a request that has not been sent yet.
   func mayCarry(_ request: HTTPClientRequest) -> Bool {
     guard isResting else { return !isSilent }
     guard survives() else { return false }
@@ -59,21 +62,23 @@ final class CurlConnection {
 
   func heard() { heardAt = loop.now }
 
-  /// It owes answers, and its server may have vanished. With HTTP/2, whoever gives up leaves it open for others.
+  /// Whether responses are outstanding and the server has been silent for so long that it may be gone. With HTTP/2, a
+  /// transfer that times out leaves the connection open for others, so a dead one must be detected here.
   private var isSilent: Bool { users > 0 && loop.now - heardAt >= patience }
 
-  /// The head of an answer has come.
+  /// Records that a response head has arrived.
   func answered(isShared: Bool) {
     self.isShared = isShared
     answers += 1
   }
 
-  /// A transfer has left.
+  /// Records that a transfer has stopped using the connection.
   func end() {
     if isSilent, users == 1, isOpen { shutdown(descriptor, Int32(SHUT_RDWR)) }
     users -= 1
     restingSince = loop.now
-    // Where nothing is sent but what must not be sent twice, nothing else would show that connections live on.
+    // A trial leaves the connection idle briefly and checks that it is still open. If all requests to the origin are
+    // non-idempotent, nothing else would show that the server keeps connections alive.
     guard isResting, !origin.keepAlive.isSafe(after: .zero), sockets.beginTrial(at: origin) else { return }
     trial = loop.schedule(after: Self.trial) { [unowned self] in
       endTrial()
@@ -93,15 +98,16 @@ final class CurlConnection {
     sockets.endTrial(at: origin)
   }
 
-  // MARK: HTTP/1.1 between two requests
+  // MARK: Idle HTTP/1.1 connections
 
-  /// That is known once it has answered.
+  /// Whether the connection is known to use HTTP/1.x, which requires a first response.
   var speaksHTTP1: Bool { answers > 0 && !isShared }
 
-  /// Whatever comes now is nobody's, or its end.
+  /// Whether this is an idle HTTP/1.x connection, on which any input is either unsolicited data or EOF.
   var isResting: Bool { isOpen && users == 0 && speaksHTTP1 }
 
-  /// Whether nothing has come since it rests. libcurl would take that for the next answer.
+  /// Returns whether the idle connection is still open and has no pending input, which libcurl would mistake for the
+  /// next response. If so, records the idle time in the origin's keep-alive history.
   private func survives() -> Bool {
     var byte: UInt8 = 0
     let count = recv(descriptor, &byte, 1, Int32(MSG_PEEK) | Int32(MSG_DONTWAIT))
@@ -110,7 +116,8 @@ final class CurlConnection {
     return true
   }
 
-  /// Something has come: its server is told that nobody reads it, and libcurl finds it closed.
+  /// Handles EOF or unsolicited data on the idle connection. It shuts the socket down, so that both the server and
+  /// libcurl see it as closed.
   func endRest() {
     endTrial()
     origin.keepAlive.ended(after: loop.now - restingSince)
@@ -119,8 +126,9 @@ final class CurlConnection {
 
   // MARK: HTTP/2
 
+  /// Records the last stream ID of a GOAWAY frame.
   func takesNoMore(behind stream: Int) { lastStream = min(lastStream, stream) }
 
-  /// Whether its server has surely not begun to handle that request.
+  /// Returns whether a GOAWAY frame guarantees that the server has not processed the stream.
   func hasRefused(_ stream: Int) -> Bool { stream > lastStream }
 }

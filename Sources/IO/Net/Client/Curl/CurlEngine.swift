@@ -1,10 +1,10 @@
 import HTTP
 import Loop
 
-/// Carries the requests that the HTTP/1.1 engine cannot. libcurl is started at the first such request, so other
-/// processes are spared its memory and start-up time.
+/// The libcurl-based engine, which performs the requests that `HTTP1Engine` cannot. libcurl is initialized at the first
+/// such request, so a process that makes none avoids its memory and startup cost.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the event loop of its client.
 final class CurlEngine {
   var names = CurlNameCache()
 
@@ -16,7 +16,8 @@ final class CurlEngine {
   private var spareHandles: [EasyHandle] = []
   private var activeHandles = 0
 
-  /// - Parameter reclaimSockets: frees descriptors if it can, when the process has none left.
+  /// - Parameter reclaimSockets: called when the process is out of file descriptors. It frees some if it can, and
+  ///   returns whether it did.
   init(
     _ configuration: HTTPClientConfiguration, nesting: Nesting, on loop: EventLoop,
     reclaimSockets: @escaping () -> Bool
@@ -25,7 +26,7 @@ final class CurlEngine {
     idleLimit = max(1, configuration.maxConnections / ClientLimits.curlIdleDivisor)
   }
 
-  /// Whether the response may have an encoding that only libcurl decodes: `br` or `zstd`.
+  /// Returns whether the response may have a content coding that only libcurl decodes: `br` or `zstd`.
   static func mustDecode(_ transfer: HTTPTransfer, on route: Route) -> Bool {
     guard transfer.request.acceptsCompression else { return false }
     if route.target.usesForeignEncoding(at: transfer.client.loop.now) { return true }
@@ -63,7 +64,7 @@ final class CurlEngine {
     if spareHandles.count < ClientLimits.pooledHandles { spareHandles.append(handle) }
   }
 
-  /// Every handle must have been released.
+  /// Shuts the engine down. Every handle must have been released.
   func close() {
     spareHandles = []
     startedMulti?.close()

@@ -3,26 +3,27 @@ import Clockwork
 import HTTP
 import Loop
 
-/// One hop that libcurl carries: translates between an easy handle's callbacks and the transfer.
+/// One request/response exchange (a hop) performed by libcurl. It translates between the callbacks of an easy handle
+/// and the `HTTPTransfer`.
 ///
-/// Guarded by: the loop of its client.
+/// Guarded by: the event loop of its client.
 final class CurlExchange {
   enum Reception { case taken, paused, refused }
 
   let transfer: HTTPTransfer
   let route: Route
-  /// Nil before `send()` and after `close()`.
+  /// The easy handle; nil before `send()` and after `close()`.
   private var handle: EasyHandle?
-  /// Set if the HTTP/1.1 engine made the request, and libcurl only reads the response.
+  /// The relay, if the HTTP/1.1 engine sent the request and libcurl only parses the response.
   private let relay: CurlRelay?
   private var startedAt: Instant
-  /// Whether libcurl has chosen a connection for the request. Bytes before that belong to a proxy's handshake.
+  /// Whether libcurl has chosen a connection for the request. Bytes sent before that belong to a proxy handshake.
   private var isWritten = false
   private var bodyOffset = 0
   private var mustFinishBody = false
   private var isReceivingPaused = false
   private var isSendingPaused = false
-  /// Set while the response has ended and the decoder still has a backlog.
+  /// The final timing, held while the response has ended but the decoder still has output to deliver.
   private var endTiming: HTTPClientTiming?
   private var dialProblem: CurlFailure.DialProblem?
 
@@ -44,7 +45,7 @@ final class CurlExchange {
       unpacks: CurlEngine.mustDecode(transfer, on: route))
   }
 
-  // MARK: For the transfer
+  // MARK: Calls from the transfer
 
   func send() {
     let handle = engine.takeHandle()
@@ -76,9 +77,11 @@ final class CurlExchange {
 
   // MARK: Connecting
 
-  /// libcurl is about to open a socket. After a denial it tries the next address.
+  /// Returns whether the SSRF rules allow the address for which libcurl is about to open a socket. After a denial,
+  /// libcurl tries the next address.
   func mayDial(_ address: UnsafePointer<curl_sockaddr>) -> Bool {
-    // Guarded by: libcurl, until its callback returns; an IPv6 address is longer than the type says.
+    // Guarded by: libcurl, which keeps the address valid until its callback returns. An IPv6 address extends beyond the
+    // declared `sockaddr`.
     let start = UnsafeRawPointer(address) + MemoryLayout<curl_sockaddr>.offset(of: \.addr)!
     let bytes = UnsafeRawBufferPointer(start: start, count: Int(address.pointee.addrlen))
     guard let dialled = SocketAddress(kernelForm: bytes),
@@ -90,7 +93,8 @@ final class CurlExchange {
 
   func couldNotOpenSocket(_ errno: Int32) { dialProblem = dialProblem ?? .noSocket(errno, isRelay: relay != nil) }
 
-  /// Whether to restart because the server refused the HTTP/1.1 that was offered in place of libcurl's default.
+  /// Returns whether to restart with HTTP/2, because the client offered only HTTP/1.1 by ALPN, instead of libcurl's
+  /// default, and the server rejected it.
   func switchesToHTTP2(after result: CURLcode) -> Bool {
     guard result == CURLE_SSL_CONNECT_ERROR, transfer.request.version == .automatic, handle?.shape?.version == .http1,
       handle?.lacksCommonProtocol == true
@@ -101,7 +105,7 @@ final class CurlExchange {
 
   // MARK: Sending
 
-  /// libcurl has chosen a connection, possibly for a second transmission. Returns whether it may send.
+  /// Returns whether libcurl may send the request on the connection that it has chosen. This may be a resend.
   func maySendNow(on connection: CurlConnection?) -> Bool {
     guard transfer.isActive, let handle else { return false }
     transfer.recordActivity()
@@ -120,14 +124,15 @@ final class CurlExchange {
     return true
   }
 
-  /// When a kept-alive connection dies, libcurl dials again before it asks whether the request may go out.
+  /// Whether the request has been sent and must not be sent again. Connect errors must check this too: when a
+  /// keep-alive connection dies, libcurl reconnects before it calls `maySendNow`.
   private var mustNotResend: Bool { hasSent && !transfer.request.mayBeSentTwice }
 
-  /// The server has stated that it did not process the request, so the next transmission is the first.
+  /// Records that the server refused the request without processing it, so the next transmission counts as the first.
   func requestWasRefused() { isWritten = false }
 
-  /// The server rejects `Expect` (RFC 9110, section 15.5.18), which libcurl would repeat forever. Returns whether the
-  /// request can be sent without it.
+  /// Removes the `Expect` header after a 417 response (RFC 9110, section 15.5.18), because libcurl would resend it
+  /// forever. Returns whether the request can be sent again.
   func stopExpecting() -> Bool {
     guard rewindBody(to: 0) else {
       return transfer.fail(.protocolError, "the server refuses `Expect`, and the uploaded body cannot be sent again")
@@ -174,7 +179,8 @@ final class CurlExchange {
     }
   }
 
-  /// Fails for an upload without a source, whose sent bytes are gone.
+  /// Seeks to `offset` in the request body. Returns false if that is impossible, as for an upload without a source,
+  /// whose bytes are discarded once sent.
   func rewindBody(to offset: Int) -> Bool {
     guard offset != bodyOffset else { return true }
     switch transfer.request.body {
@@ -188,7 +194,7 @@ final class CurlExchange {
 
   // MARK: Receiving
 
-  /// A header block has ended. Returns whether libcurl should continue.
+  /// Handles the end of a header block. Returns whether libcurl should continue.
   func receive(_ event: ResponseHeadReader.Event) -> Bool {
     guard let handle else { return false }
     switch event {
@@ -199,14 +205,14 @@ final class CurlExchange {
       if let reason = framingFlaw(headers, status, version) { return transfer.fail(.protocolError, reason) }
       mustFinishBody = transfer.request.mustFinishBody(after: status, headers)
       if status >= 300 {
-        // libcurl sends no more of the request body now, but still waits for a paused one.
+        // libcurl sends no more of the request body now, but would still wait for a paused upload.
         transfer.uploadHasMore()
-        // With HTTP/2 it also waits until the server takes the end of the request body, which may be never.
+        // With HTTP/2, libcurl also waits for the server to accept the end of the request body, which may never happen.
         if version == "2", handle.shape?.hasBody == true { handle.bodyLeft = deliveredLength(headers) }
       }
       let head = HTTPClientResponse.Head(
         status: status, url: transfer.request.url, httpVersion: version, headers: headers)
-      // libcurl may react to a 417 by resending the request, in which case this head is not the response.
+      // libcurl may react to a 417 by resending the request, in which case this head is not the final response.
       guard status == 417, transfer.request.headers.contains("Expect") else { return receive(head) }
       handle.heldHead = head
       return true
@@ -226,8 +232,11 @@ final class CurlExchange {
     return body.append(bytes) ? .taken : .refused
   }
 
-  /// libcurl accepts the last of several lengths, and reuses a connection after ambiguous framing, which would allow
-  /// response smuggling.
+  /// Validates the framing of an HTTP/1.x response, and returns the reason if it is invalid. Ambiguous framing disables
+  /// reuse of the connection.
+  ///
+  /// libcurl accepts the last of several `Content-Length` values and reuses a connection after ambiguous framing, which
+  /// would allow response smuggling.
   private func framingFlaw(_ headers: HTTPHeaders, _ status: Int, _ version: String) -> String? {
     guard version.hasPrefix("1") else { return nil }
     do throws(HTTPError) {
@@ -236,13 +245,14 @@ final class CurlExchange {
         requestMethod: transfer.request.method)
       guard !isUnambiguous else { return nil }
       handle?.closeConnectionBehind()
-      // With another transfer coding, libcurl ignores the length and waits for the connection to close.
+      // With a transfer coding other than chunked, libcurl ignores the length and waits for the connection to close.
       if !headers.contains("Transfer-Encoding", token: "chunked") { handle?.bodyLeft = deliveredLength(headers) }
       return nil
     } catch { return error.reason }
   }
 
-  /// The length of the body as libcurl delivers it; nil if `Content-Length` is missing, invalid or does not apply.
+  /// Returns the length of the body as libcurl delivers it, or nil if `Content-Length` is missing, invalid or does not
+  /// apply.
   private func deliveredLength(_ headers: HTTPHeaders) -> Int? {
     if handle?.shape?.unpacks == true, headers.contains("content-encoding") { return nil }
     guard transfer.request.method != "HEAD", let digits = headers.firstValue("Content-Length"),
@@ -253,7 +263,7 @@ final class CurlExchange {
 
   // MARK: Ending
 
-  /// libcurl is done with the handle. Does nothing if the transfer has left.
+  /// Handles libcurl's result for the handle. Does nothing if the transfer has already detached from this exchange.
   func didEnd(_ result: CURLcode) {
     let nesting = transfer.client.nesting
     if let handle, handle.heldHead != nil { _ = nesting.inside { handle.passHeldHead() } }
@@ -272,7 +282,8 @@ final class CurlExchange {
     return shim_get_offset(handle.easy, CURLINFO_SIZE_UPLOAD_T) < transfer.request.body.byteCount ?? 0
   }
 
-  /// A highly compressed body yields to the loop's other work, and to backpressure.
+  /// Delivers the rest of the body and ends the response. Decompression of a highly compressed body yields to other
+  /// work on the event loop, and to backpressure.
   private func finishBody(_ timing: HTTPClientTiming) {
     guard handle != nil, transfer.isActive, let body = transfer.body else { return }
     if transfer.client.nesting.inside({ body.finish() }) { return transfer.responseDidEnd(timing) }

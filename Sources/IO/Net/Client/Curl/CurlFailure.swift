@@ -2,9 +2,9 @@ import CCurl
 import Clockwork
 import Loop
 
-/// A libcurl result in the client's codes and wording.
+/// A failed libcurl transfer, translated from its `CURLcode` to an `HTTPClientError` code and message.
 struct CurlFailure {
-  /// Why the client kept libcurl from dialling.
+  /// The reason why the client did not give libcurl a socket to connect with.
   enum DialProblem {
     case denied(String)
     case noSocket(Int32, isRelay: Bool)
@@ -14,7 +14,7 @@ struct CurlFailure {
   let cause: String
   private(set) var certificate: HTTPClientError.Certificate?
 
-  /// Whether the result means that the connection or stream ended early.
+  /// Returns whether the result means that the connection or stream ended prematurely.
   static func isLoss(_ result: CURLcode) -> Bool {
     switch result {
     case CURLE_GOT_NOTHING, CURLE_PARTIAL_FILE, CURLE_RECV_ERROR, CURLE_SEND_ERROR, CURLE_HTTP2: true
@@ -24,7 +24,7 @@ struct CurlFailure {
 
   private init(_ code: HTTPClientError.Code, _ cause: String) { (self.code, self.cause) = (code, cause) }
 
-  /// - Parameter bodyBytes: nil if no response head has arrived.
+  /// - Parameter bodyBytes: the number of body bytes received, or nil if no response head has arrived.
   init(
     _ result: CURLcode, _ handle: EasyHandle, _ request: HTTPClientRequest, bodyBytes: Int?, isWritten: Bool,
     mustNotResend: Bool, dialProblem: DialProblem?
@@ -37,9 +37,9 @@ struct CurlFailure {
     let closed =
       bodyBytes.map { TransferFailure.closedInBody(after: $0, reason) } ?? TransferFailure.closedBeforeResponse(reason)
     switch result {
-    // libcurl takes a truncated head for a response.
+    // libcurl reports success for a truncated response head.
     case CURLE_OK: self.init(.closed, TransferFailure.closedInHead)
-    // That is its result for a header which exceeds its buffer.
+    // libcurl returns this code for a header that exceeds its buffer.
     case CURLE_OUT_OF_MEMORY where bodyBytes == nil: self.init(.headTooLarge, TransferFailure.headTooLarge)
     case CURLE_URL_MALFORMAT: self.init(.badURL, text)
     case CURLE_COULDNT_RESOLVE_HOST, CURLE_COULDNT_RESOLVE_PROXY: self.init(.dns, text)
@@ -47,7 +47,7 @@ struct CurlFailure {
       if mustNotResend {
         self.init(.closed, TransferFailure.notResent(request.method))
       } else if result == CURLE_OPERATION_TIMEDOUT {
-        // libcurl times only the connect phase.
+        // The connect timeout is the only timeout that libcurl enforces.
         self.init(.connect, "not connected within \(request.connectTimeout.inSeconds) s")
       } else {
         self = dialProblem.map(Self.init) ?? Self(.connect, errno == 0 ? text : "connect: \(reason)")
@@ -69,7 +69,8 @@ struct CurlFailure {
     case CURLE_HTTP2_STREAM where detail.isEmpty:
       self.init(
         .closed, "the server reset the stream during the upload, and its response is lost (HTTP/1.1 would report it)")
-    // An invalid chunk has the same result as a broken connection, but no errno. HTTP/2 has no chunks.
+    // libcurl returns the same code for an invalid chunk as for a broken connection, but without an errno. HTTP/2 has
+    // no chunks.
     case CURLE_RECV_ERROR where errno != 0 || handle.stream > 0: self.init(.closed, closed)
     default: self.init(.protocolError, text)
     }

@@ -3,26 +3,29 @@ import Clockwork
 import Glibc
 import Loop
 
-/// libcurl as a process: set up once.
+/// The process-wide state of libcurl, which is initialized once.
 enum Curl {
   private static let version: String = {
-    // libcurl reads international names by the locale, which is none of any letters unless it is set.
+    // libcurl converts internationalized domain names using the locale, and the default C locale is ASCII-only.
     setlocale(LC_CTYPE, "C.UTF-8")
     curl_global_init(Int(CURL_GLOBAL_ALL))
-    // OpenSSL writes with write(2), which would end the process when a peer has gone away.
+    // OpenSSL writes with write(2), so a peer that has closed its connection would kill the process with SIGPIPE.
     signal(SIGPIPE, SIG_IGN)
     return String(cString: curl_version())
   }()
 
   static func start() { _ = version }
 
-  /// 7.88 alone does: see `EasyShape.wantsFreshConnections`.
+  /// Whether this is libcurl 7.88, the only version that mishandles reused cleartext HTTP/2 connections. See
+  /// `EasyShape.wantsFreshConnections`.
   static let confusesPlainHTTP2 = shim_version() >> 8 == 0x0758
 
-  /// How servers of radio streams begin. Guarded by: never changed, and kept as long as the process.
+  /// The status line of SHOUTcast radio servers, for `CURLOPT_HTTP200ALIASES`.
+  ///
+  /// Guarded by: immutability; the list lives as long as the process.
   nonisolated(unsafe) static let radioStatus = curl_slist_append(nil, "ICY 200")
 
-  /// The line that libcurl sends for every coding that it was built with, in its order.
+  /// The `Accept-Encoding` line that libcurl sends: every content coding that it was built with, in libcurl's order.
   static let acceptEncoding: [UInt8] = {
     start()
     let features = shim_features()
@@ -34,15 +37,18 @@ enum Curl {
   }()
 }
 
-/// libcurl's multi handle on a loop: its sockets are epoll interests, its one timeout is a timer of the loop.
+/// A libcurl multi handle driven by an event loop. Its sockets are registered with epoll, and its single timeout is a
+/// timer on the loop.
 ///
-/// Transfers are added in one go behind the turn's events, and libcurl is entered once for all of them: added one by
-/// one, each would be sent from within the next one's event, and the answers would come in one by one too.
-/// libcurl must never be entered from inside one of its callbacks: `nesting` says whether that is so now.
+/// New transfers are added in one batch after the events of a loop iteration, and libcurl is entered once for the
+/// batch. If they were added individually, each would be sent while the next one's event is handled, and the responses
+/// would arrive one at a time too.
+///
+/// libcurl must never be reentered from one of its callbacks; `nesting` tracks whether one is running.
 final class CurlMulti: @unchecked Sendable {
   // Guarded by: the loop's thread; the client asserts it at each entry.
   private let loop: EventLoop
-  /// Owned by this object; nil once `close()` has freed it.
+  /// The `CURLM` pointer, owned by this object; nil once `close()` has freed it.
   private var owned: UnsafeMutableRawPointer?
   let sockets: CurlSockets
   private var timer: LoopTimer?
@@ -51,7 +57,8 @@ final class CurlMulti: @unchecked Sendable {
   private let nesting: Nesting
   private var queued: [EasyHandle] = []
   private var addTimer: LoopTimer?
-  /// Of HTTP/2: libcurl tells one of the transfers there of the end, and the others when more comes, perhaps never.
+  /// HTTP/2 connections on which a transfer has failed, and which must be read again. libcurl reports a closed
+  /// connection to only one of its transfers, and to the others at the next socket event, which may never come.
   private var broken: [CurlConnection] = []
 
   init(loop: EventLoop, nesting: Nesting) {
@@ -60,13 +67,13 @@ final class CurlMulti: @unchecked Sendable {
     (self.loop, self.nesting, owned) = (loop, nesting, multi)
     sockets = CurlSockets(loop: loop)
     sockets.ready = { [unowned self] descriptor, readiness in act(on: descriptor, readiness) }
-    // Both contexts live as long as the multi handle: `close()` ends it before they go.
+    // Both context objects outlive the multi handle, because `close()` frees it before they are released.
     shim_multi_on_socket(multi, socketCallback, Unmanaged.passUnretained(sockets).toOpaque())
     shim_multi_on_timer(multi, timerCallback, Unmanaged.passUnretained(self).toOpaque())
   }
 
-  /// A callback or an end may have closed the client: who goes on behind one asks `isClosed` first. To enter libcurl
-  /// then would read freed memory; here it stops the process instead.
+  /// The `CURLM` pointer. Any callback or transfer completion may close the client, so code that continues after one
+  /// must check `isClosed` first. Entering libcurl after that would be a use after free, so this traps instead.
   private var multi: UnsafeMutableRawPointer {
     guard let owned else { preconditionFailure("libcurl is entered after close()") }
     return owned
@@ -74,10 +81,10 @@ final class CurlMulti: @unchecked Sendable {
 
   private var isClosed: Bool { owned == nil }
 
-  /// Beyond this number, libcurl closes its oldest idle connection whenever a transfer ends.
+  /// Sets `CURLMOPT_MAXCONNECTS`. Above this count, libcurl closes its oldest idle connection whenever a transfer ends.
   func limitConnections(to count: Int) { shim_multi_set_long(multi, CURLMOPT_MAXCONNECTS, count) }
 
-  /// Begins a transfer within this turn or the next. Does not enter libcurl.
+  /// Queues a transfer to start in this iteration of the event loop or the next. Does not enter libcurl.
   func add(_ handle: EasyHandle) {
     handle.isQueued = true
     queued.append(handle)
@@ -87,7 +94,7 @@ final class CurlMulti: @unchecked Sendable {
   private func addQueued() {
     let due = queued
     queued.removeAll(keepingCapacity: due.count <= 1024)
-    // Who was removed meanwhile is still in the queue, and is there twice when it was added again.
+    // A handle that was removed after being queued is still in the array, and appears twice if it was added again.
     for handle in due where handle.isQueued {
       handle.isQueued = false
       let result = nesting.inside { curl_multi_add_handle(multi, handle.easy) }
@@ -97,7 +104,7 @@ final class CurlMulti: @unchecked Sendable {
     act(on: CURL_SOCKET_TIMEOUT, 0)
   }
 
-  /// Ends a transfer that is still going: its connection is closed, or its HTTP/2 stream reset.
+  /// Removes a transfer. If it is still in progress, its connection is closed or its HTTP/2 stream is reset.
   func remove(_ handle: EasyHandle) {
     guard !handle.isQueued else {
       handle.isQueued = false
@@ -106,15 +113,15 @@ final class CurlMulti: @unchecked Sendable {
     _ = nesting.inside { curl_multi_remove_handle(multi, handle.easy) }
   }
 
-  /// Lets a transfer go on whose callbacks had asked for a pause. Its exchange is not notified of a failure in this
-  /// call: it is the result.
+  /// Resumes a transfer that its callbacks paused, except for the directions in `paused`. A failure during this call is
+  /// returned instead of being reported to the exchange.
   func unpause(_ handle: EasyHandle, keeping paused: Int32) -> CURLcode {
     let result = nesting.inside { curl_easy_pause(handle.easy, paused) }
-    // The whole body has come.
+    // The abort after the last byte of the body is not a failure.
     return handle.bodyLeft == 0 ? CURLE_OK : result
   }
 
-  /// Every handle must have been removed. Closes the idle connections.
+  /// Frees the multi handle and closes the idle connections. Every easy handle must have been removed.
   func close() {
     let closing = multi
     owned = nil
@@ -126,7 +133,7 @@ final class CurlMulti: @unchecked Sendable {
 
   private func act(on descriptor: Int32, _ readiness: Int32) {
     enter(descriptor, readiness)
-    // Whom that ends has its connection noted again.
+    // Each transfer that fails here appends its connection to `broken` again, so this repeats until all have ended.
     while !isClosed, let connection = broken.popLast() {
       if connection.isOpen { enter(connection.descriptor, Int32(CURL_CSELECT_IN)) }
     }
@@ -143,7 +150,7 @@ final class CurlMulti: @unchecked Sendable {
     var left: Int32 = 0
     while !isClosed, let message = curl_multi_info_read(multi, &left) {
       guard message.pointee.msg == CURLMSG_DONE, let easy = message.pointee.easy_handle else { continue }
-      // The message goes with its handle.
+      // The message is valid only until its easy handle is removed.
       let handle = EasyHandle.of(easy)
       // Each call below may end the exchange, after which the handle may serve another one.
       guard let exchange = handle.exchange else { continue }
@@ -162,19 +169,20 @@ final class CurlMulti: @unchecked Sendable {
 
   // MARK: The timer
 
-  /// libcurl's one timeout: -1 none, 0 "as soon as I am not on the stack".
+  /// Sets libcurl's single timeout: -1 clears it, and 0 means as soon as libcurl has returned.
   fileprivate func setTimeout(_ milliseconds: Int) {
     switch milliseconds {
     case ..<0: deadline = .distantFuture
-    // This turn's own timers, or the next turn's where those have run: one call for all that was added in a turn.
+    // This fires with the timers of the current loop iteration, or of the next if those have run, so one call into
+    // libcurl covers all transfers added in an iteration.
     case 0: deadline = loop.now
     default: deadline = MonotonicClock.now + .milliseconds(milliseconds)
     }
     arm()
   }
 
-  /// A timer that is early enough stays as it is and looks again when it fires: libcurl moves its timeout with every
-  /// request, mostly back.
+  /// Schedules the timer for `deadline`. A timer that fires no later is kept, and rechecks the deadline when it fires,
+  /// because libcurl moves its timeout with every request, usually to a later time.
   private func arm() {
     guard !isClosed, deadline < timerDeadline else { return }
     timer?.cancel()

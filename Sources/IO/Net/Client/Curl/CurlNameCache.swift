@@ -1,7 +1,7 @@
 import Loop
 
-/// Mirrors the client's addresses into libcurl's DNS cache, because libcurl would start a thread for each lookup.
-/// Changes travel with the next transfer, as `CURLOPT_RESOLVE` entries.
+/// The pending updates that mirror the client's resolved addresses into libcurl's DNS cache, without which libcurl
+/// would start a thread for each lookup. They are passed with the next transfer, as `CURLOPT_RESOLVE` entries.
 struct CurlNameCache {
   private var pending: [String] = []
 
@@ -14,7 +14,7 @@ struct CurlNameCache {
     return exchange(&pending, with: [])
   }
 
-  /// For entries whose transfer ended before libcurl saw it.
+  /// Requeues the entries of a transfer that ended before it was added to libcurl.
   mutating func restore(_ entries: [String]) { pending.insert(contentsOf: entries, at: 0) }
 
   mutating func forget(_ origin: Origin) {

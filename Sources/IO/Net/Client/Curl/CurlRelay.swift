@@ -1,21 +1,22 @@
 import HTTP
 import Loop
 
-/// Hands an answer that the loop's own engine has begun to read over to libcurl: through a local socket, which libcurl
-/// dials as if it were the server, to make the request and to get what the server has answered already.
+/// A relay that hands a response over from the built-in HTTP/1.1 engine to libcurl. libcurl connects to a local socket
+/// as if it were the server, sends its request there, and receives the bytes of the real server's response.
 ///
-/// So whatever an answer holds that the own engine does not read, such as a body that is packed with `br`, is read by
-/// libcurl, and the request is not made a second time.
-/// Guarded by: the loop of its client.
+/// This lets libcurl parse what the built-in engine does not support, such as a body compressed with `br`, without the
+/// server receiving the request a second time.
+///
+/// Guarded by: the event loop of its client.
 final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   enum Reason {
-    /// `br` or `zstd`.
+    /// The content coding is `br` or `zstd`.
     case encoding
     case malformed
-    /// 101, which nobody has asked for.
+    /// The response is an unsolicited 101 (Switching Protocols).
     case switching
 
-    /// Nil for a plain answer.
+    /// Returns nil for a response that needs no relay.
     init?(_ head: HTTPResponseHead, for transfer: HTTPTransfer) {
       if head.status == 101 {
         self = .switching
@@ -28,17 +29,17 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   private enum State {
-    /// libcurl has not dialled yet.
+    /// libcurl has not connected yet.
     case waiting(OwnListener, bytes: [UInt8], endsThen: Bool)
     case open(TCPConnection)
     case over
   }
 
-  /// Where the bytes come from, until the answer has come whole.
+  /// The connection to the server; nil once the whole response has been received.
   private var source: HTTP1Connection?
-  /// What the server's connection knew when it handed over.
+  /// The timing that the connection to the server had measured at the handover.
   let timing: HTTPClientTiming
-  /// The response began before the server had the whole request body, of which no more is sent.
+  /// Whether the response began before the server had the whole request body. The rest of that body is not sent.
   var isEarly = false
   private var state = State.over
 
@@ -48,7 +49,7 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     state = .waiting(listener, bytes: [], endsThen: false)
   }
 
-  /// The local socket address that libcurl has to dial.
+  /// The local socket address that libcurl must connect to.
   var address: [UInt8] {
     guard case .waiting(let listener, _, _) = state else { preconditionFailure("a relay is dialled twice") }
     return listener.address
@@ -57,12 +58,12 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   func write(_ bytes: Span<UInt8>) {
     switch state {
     case .waiting(let listener, var held, let endsThen):
-      // Guarded by: copied within the call.
+      // Guarded by: the call's scope; the bytes are copied before it returns.
       bytes.withUnsafeBufferPointer { held.append(contentsOf: $0) }
       state = .waiting(listener, bytes: held, endsThen: endsThen)
       source?.pauseForRelay()
     case .open(let connection):
-      // Guarded by: copied within the call.
+      // Guarded by: the call's scope; the bytes are copied before it returns.
       connection.write { output in bytes.withUnsafeBufferPointer { output.append(contentsOf: $0) } }
       if connection.isCongested { source?.pauseForRelay() }
     case .over: break
@@ -72,7 +73,7 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   private func dialled(_ result: Result<TCPConnection, LoopError>) {
     guard case .waiting(_, let held, let endsThen) = state else { return }
     guard case .success(let connection) = result else {
-      // libcurl's own end is closed by the kernel now, and libcurl says so.
+      // The kernel closes libcurl's side of the connection, and libcurl reports the failure.
       state = .over
       return
     }
@@ -83,7 +84,8 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     if endsThen { connection.closeAfterFlush() } else { source?.resumeForRelay() }
   }
 
-  /// No more comes from the server.
+  /// Handles the end of the server's response. If it ended by closing the connection, libcurl's connection is closed
+  /// too, after the buffered bytes.
   func responseDidEnd(withConnection: Bool) {
     source = nil
     guard withConnection else { return }
@@ -94,7 +96,7 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     }
   }
 
-  /// The transfer is over, and libcurl's end closed.
+  /// Tears the relay down once the transfer has ended and libcurl's socket is closed.
   func end() {
     switch state {
     case .waiting(let listener, _, _): listener.close()
@@ -107,11 +109,11 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     source?.release(self)
   }
 
-  /// libcurl's request, which the server has had already.
+  /// Discards libcurl's request, which the server has already received from the built-in engine.
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {}
 
   func connectionDrained(_ connection: TCPConnection) { source?.resumeForRelay() }
 
-  /// libcurl has closed its end; it says itself what became of the transfer.
+  /// Closes this side after libcurl has closed its socket. libcurl reports the transfer's result itself.
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) { connection.close() }
 }

@@ -3,57 +3,62 @@ import CLinux
 import Glibc
 import Loop
 
-/// libcurl's sockets as interests of the loop.
+/// The table of libcurl's sockets and their epoll registrations with the event loop.
 ///
-/// Between two transfers on a kept-alive connection libcurl takes its interest back and states it anew. A connection's
-/// registration is therefore kept until an event comes that nobody wants: two system calls fewer a request, a third of
-/// the whole. That is safe for the descriptors opened here alone, because libcurl says before it closes one of them, or
-/// takes its interest back behind that (`wasGivenUp`); all others (the resolver's own pairs) it closes without a word,
-/// and their registration ends with the interest.
-/// Guarded by: the loop's thread; libcurl is entered nowhere else.
+/// Between two transfers on a keep-alive connection, libcurl removes its interest in the socket and then adds it again.
+/// The registration is therefore kept until an unwanted event arrives, which saves two system calls per request, a
+/// third of the total.
+///
+/// That is safe only for the file descriptors opened here, because libcurl either calls the close callback for them or
+/// removes its interest right after closing them (`wasGivenUp`). libcurl closes all others (its resolver's socket
+/// pairs) without notice, so those are unregistered as soon as the interest is removed.
+///
+/// Guarded by: the event loop's thread; libcurl is entered nowhere else.
 final class CurlSockets: @unchecked Sendable {
   private struct Socket {
     var watch: Watch?
-    /// CURL_POLL_IN, OUT, INOUT; 0 for none.
+    /// The events that libcurl is interested in: `CURL_POLL_IN`, `CURL_POLL_OUT` or `CURL_POLL_INOUT`; 0 for none.
     var wanted: Int32 = 0
-    /// The same, of what the loop was told.
+    /// The events that are registered with the event loop, in the same encoding.
     var registered: Int32 = 0
     var kind = Kind.foreign
-    /// Nil until a request goes out on it.
+    /// The connection record; nil until a request is sent on the socket.
     var connection: CurlConnection?
   }
 
   private enum Kind {
-    /// Opened by libcurl, and closed by it without a word.
+    /// A socket that libcurl opens itself and closes without notice.
     case foreign
     case connection
-    /// One end of a pair, which is no connection with a server.
+    /// libcurl's end of a local `CurlRelay` connection, which does not count as a connection to a server.
     case relay
   }
 
   let loop: EventLoop
-  /// By descriptor.
+  /// The sockets, indexed by file descriptor.
   private var sockets: [Socket] = []
   private var byEnds: [CurlConnection.Ends: CurlConnection] = [:]
-  /// Those of which a connection rests to show whether they close it.
+  /// The origins with a keep-alive trial in progress, in which a connection is left idle to see whether the server
+  /// closes it.
   private var onTrial: Set<ObjectIdentifier> = []
-  /// Connections that send nothing until libcurl returns, by descriptor.
+  /// The file descriptors that are corked (`TCP_CORK`) until libcurl returns.
   private var held: [Int32] = []
-  /// Connections open now, idle ones included.
+  /// The number of open connections, idle ones included.
   private(set) var connections = 0
-  /// Connections ever opened.
+  /// The total number of connections ever opened.
   private(set) var opened = 0
-  /// A wanted descriptor is ready: the descriptor, and CURL_CSELECT bits; with none, libcurl looks for itself.
+  /// The callback for a ready socket. It receives the file descriptor and the `CURL_CSELECT_*` bits; if no bit is set,
+  /// libcurl polls the socket itself.
   var ready: (Int32, Int32) -> Void = { _, _ in }
-  /// The kernel has no room to watch a descriptor: the transfer that wants it would never hear of it.
+  /// The callback for a socket that the kernel lacks the resources to watch. Its transfer would never get an event.
   var failed: (EasyHandle, LoopError) -> Void = { _, _ in }
-  /// The process has no descriptor left: whether one could be given back.
+  /// The callback for when the process is out of file descriptors. It returns whether it freed one.
   var exhausted: () -> Bool = { false }
 
   init(loop: EventLoop) { self.loop = loop }
 
-  /// Opens what libcurl is to connect: non-blocking, and closed in the programs that this one starts.
-  /// -1 with `errno` where the process has no descriptor left.
+  /// Opens a non-blocking, close-on-exec socket for libcurl to connect. Returns -1 and sets `errno` on failure, for
+  /// example when the process is out of file descriptors.
   func open(_ address: curl_sockaddr) -> Int32 {
     let flags = Int32(SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
     var descriptor = socket(address.family, address.socktype | flags, address.`protocol`)
@@ -62,7 +67,7 @@ final class CurlSockets: @unchecked Sendable {
     }
     guard descriptor >= 0 else { return descriptor }
     reserve(descriptor)
-    // Whatever had this number is closed, said or unsaid.
+    // The previous socket with this descriptor number is closed, whether or not libcurl reported it.
     if sockets[Int(descriptor)].kind == .connection { connections -= 1 }
     forget(descriptor)
     sockets[Int(descriptor)].kind = .connection
@@ -71,8 +76,8 @@ final class CurlSockets: @unchecked Sendable {
     return descriptor
   }
 
-  /// Which connection libcurl has chosen for a transfer. One that has carried nothing yet is among `fresh`, the
-  /// descriptors that were opened for the transfer. Nil for a relay.
+  /// Returns the connection that libcurl has chosen for a transfer, or nil for a relay. A connection that has not been
+  /// used yet is searched for in `fresh`, the file descriptors opened for this transfer.
   func connection(_ ends: CurlConnection.Ends, among fresh: [Int32], to origin: Origin) -> CurlConnection? {
     if let known = byEnds[ends] { return known }
     for descriptor in fresh where sockets[Int(descriptor)].kind == .connection {
@@ -85,25 +90,26 @@ final class CurlSockets: @unchecked Sendable {
     return nil
   }
 
-  /// False where another one is on trial.
+  /// Starts a keep-alive trial for the origin. Returns false if one is already in progress.
   func beginTrial(at origin: Origin) -> Bool { onTrial.insert(ObjectIdentifier(origin)).inserted }
   func endTrial(at origin: Origin) { onTrial.remove(ObjectIdentifier(origin)) }
-  /// Whether connections that rest there are to be left alone by what must not be sent twice.
+  /// Returns whether non-idempotent requests must avoid the origin's idle connections, because its keep-alive trial is
+  /// in progress.
   func isOnTrial(_ origin: Origin) -> Bool {
     onTrial.contains(ObjectIdentifier(origin)) && !origin.keepAlive.isSafe(after: .zero)
   }
 
-  /// Keeps back what a connection is given until `release`, so that a request's head goes out with its body.
+  /// Corks the socket (`TCP_CORK`) until `release`, so that a request's head is sent together with its body.
   ///
-  /// With HTTP/2, libcurl reads between the two. A server that needs no body may have answered by then, and have said
-  /// that it takes none: libcurl 7.88 loses such an answer.
+  /// With HTTP/2, libcurl reads from the socket between sending the two. A server that does not need the body may have
+  /// responded and reset the stream by then, and libcurl 7.88 loses such a response.
   func hold(_ descriptor: Int32) {
     guard held.last != descriptor else { return }
     held.append(descriptor)
     Self.set(isHeld: true, descriptor)
   }
 
-  /// libcurl has returned. Whatever has the number of one that is closed by now takes no harm.
+  /// Uncorks the sockets after libcurl has returned. This is harmless if a descriptor has been closed and reused since.
   func release() {
     guard !held.isEmpty else { return }
     for descriptor in held { Self.set(isHeld: false, descriptor) }
@@ -115,9 +121,9 @@ final class CurlSockets: @unchecked Sendable {
     setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_CORK, &value, socklen_t(MemoryLayout<Int32>.size))
   }
 
-  /// Of this side.
+  /// Returns the socket's local port.
   private static func port(of descriptor: Int32) -> Int32 {
-    // Its port stands at the same place whatever the family.
+    // The port is at the same offset in `sockaddr_in` and `sockaddr_in6`.
     var address = sockaddr_in6()
     var length = socklen_t(MemoryLayout<sockaddr_in6>.size)
     withUnsafeMutablePointer(to: &address) {
@@ -147,7 +153,7 @@ final class CurlSockets: @unchecked Sendable {
     (sockets, byEnds) = ([], [:])
   }
 
-  /// libcurl's wish for a descriptor: CURL_POLL_IN, OUT, INOUT, or REMOVE.
+  /// Updates libcurl's interest in a socket (`CURLMOPT_SOCKETFUNCTION`). `what` is one of the `CURL_POLL_*` values.
   func want(_ descriptor: Int32, _ what: Int32, for easy: UnsafeMutableRawPointer) {
     reserve(descriptor)
     let index = Int(descriptor)
@@ -172,7 +178,8 @@ final class CurlSockets: @unchecked Sendable {
     }
   }
 
-  /// Whether libcurl has closed a connection that it was still dialling, which it does without a word.
+  /// Returns whether libcurl has closed a socket that was still connecting, which it does without calling the close
+  /// callback.
   private func wasGivenUp(_ descriptor: Int32) -> Bool {
     let socket = sockets[Int(descriptor)]
     return socket.kind == .connection && socket.wanted & CURL_POLL_OUT != 0 && fcntl(descriptor, F_GETFD) < 0
@@ -198,21 +205,22 @@ final class CurlSockets: @unchecked Sendable {
         sockets[index].watch?.update(.read)
         return
       }
-      // Left registered, it would wake the loop for ever.
+      // If the socket stayed registered, it would wake the event loop forever.
       sockets[index].watch?.cancel()
       sockets[index].watch = nil
       sockets[index].registered = 0
-      // An idle connection was closed by its peer, or sends what nobody asked for. libcurl looks before it uses it
-      // again.
+      // The peer has closed an idle connection or sent unsolicited data. libcurl checks the connection before reusing
+      // it.
       if let connection = sockets[index].connection, connection.isResting { connection.endRest() }
       return
     }
-    // The first request goes out behind this event. libcurl would take the event's bits for all that can be done then,
-    // and keep the body back; others on that connection would read the answer meanwhile, which is lost (see `hold`).
+    // The first request on a new connection is sent during this event, so no bits are passed. libcurl would treat them
+    // as the only possible operations and delay the body. Other transfers on the connection would read the response in
+    // the meantime, and it would be lost (see `hold`).
     guard sockets[index].connection != nil || sockets[index].kind != .connection else { return ready(descriptor, 0) }
     sockets[index].connection?.heard()
     var bits: Int32 = 0
-    // In bits, once for each event of every connection: the set's own operations are not specialized here.
+    // Raw bits are used because this runs for every socket event, and `OptionSet` operations are not specialized here.
     if raw & (Readiness.read.rawValue | Readiness.failed.rawValue) != 0 { bits |= CURL_CSELECT_IN }
     if raw & Readiness.write.rawValue != 0 { bits |= CURL_CSELECT_OUT }
     if raw & UInt32(EPOLLERR.rawValue) != 0 { bits |= CURL_CSELECT_ERR }

@@ -1,28 +1,29 @@
 import CCurl
 
-/// Beginning a request anew that met the end of its connection instead of an answer.
+/// Restarts a request whose connection closed before any response arrived.
 ///
-/// libcurl would do that by itself where it takes the connection for a stale one, without asking whether the request
-/// may be repeated, and would tell nobody why. So it is kept from it, and what it gives up is looked at here. Only what
-/// a server of HTTP/2 has refused unprocessed (RFC 9113, section 8.7) it still repeats, and says so in its log, which
-/// also tells the rest: the number of a request, and the last one that a closing server handles.
+/// libcurl would retry by itself on a connection that it considers stale, without checking whether the request is
+/// idempotent and without reporting why. Its retry is therefore disabled, and its failed transfers are examined here.
+/// libcurl still retries requests that an HTTP/2 server refused without processing them (RFC 9113, section 8.7). It
+/// reports those retries in its debug log, which is also the source of each request's stream ID and of the last stream
+/// ID in a GOAWAY frame.
 extension EasyHandle {
-  /// A server that refuses everything is believed in the end.
+  /// The maximum number of restarts, so that a request fails eventually if the server refuses every attempt.
   private static let mostRestarts = 5
 
-  /// Whether libcurl repeats nothing but what was refused. An option for RTSP brings that about for every protocol; a
-  /// libcurl that was built without RTSP does not know it.
+  /// Whether libcurl's own retries can be limited to refused HTTP/2 streams. Setting `CURLOPT_RTSP_REQUEST` to
+  /// `CURL_RTSPREQ_RECEIVE` has that effect for every protocol, but a libcurl built without RTSP rejects the option.
   static let repeatsOnlyRefused: Bool = {
     guard let easy = curl_easy_init() else { return false }
     defer { curl_easy_cleanup(easy) }
     return shim_set_long(easy, CURLOPT_RTSP_REQUEST, CURL_RTSPREQ_RECEIVE) == CURLE_OK
   }()
 
-  /// libcurl is done with the transfer. Returns whether that is to be made again.
+  /// Returns whether to restart a transfer that libcurl has finished with `result`.
   func isToRestart(after result: CURLcode) -> Bool {
     guard let exchange, exchange.transfer.isActive, case .none = relayAddress else { return false }
     let transfer = exchange.transfer
-    // Behind the whole body, libcurl leaves it at that.
+    // libcurl does not retry a 417 that arrives after the whole request body was sent.
     if heldHead?.status == 417 {
       forgetSent()
       return exchange.stopExpecting()
@@ -37,7 +38,8 @@ extension EasyHandle {
     return wasRefused ? mayRestart(refused: exchange) : mayRestart(lost: exchange)
   }
 
-  /// The server has handled nothing of it: it said so, or libcurl has given up what it refused again and again.
+  /// Whether the server did not process the request: either its GOAWAY frame excludes the stream, or libcurl gave up
+  /// after the stream was refused repeatedly.
   private var wasRefused: Bool {
     connection?.hasRefused(stream) == true || Self.repeatsOnlyRefused && failureText.hasPrefix("Connection died")
   }
@@ -48,23 +50,26 @@ extension EasyHandle {
       return exchange.transfer.fail(
         .closed, "the server refused the request \(restarts + 1) times without processing it")
     }
-    // Many at once may be more than the next connection takes, too: the first one there is sure of its place.
+    // Many concurrent retries may exceed the next connection's stream limit too, whereas the first stream on a new
+    // connection is always within it.
     wantsFreshConnection = restarts > 0
     return true
   }
 
   private func mayRestart(lost exchange: CurlExchange) -> Bool {
-    // One that had served nobody yet: its end says something of the server, or of the request.
+    // If the connection never delivered a response, it was not stale: the server or the request caused the failure.
     guard let connection, connection.answers > 0 else { return false }
     guard sentBytes == 0 || exchange.transfer.request.mayBeSentTwice else {
       return exchange.transfer.fail(.closed, TransferFailure.notResent(exchange.transfer.request.method))
     }
-    // Others that rest may be dead, too. With HTTP/2, all that was under way would open one each.
+    // Other idle HTTP/1.1 connections may be dead too. With HTTP/2, forcing a new connection would open one for each
+    // request that was in flight.
     wantsFreshConnection = connection.speaksHTTP1
     return restarts < Self.mostRestarts && exchange.rewindBody(to: 0)
   }
 
-  /// Before the transfer is added again; it must have been removed.
+  /// Resets the handle for another attempt. Call it after removing the handle from the multi handle, and before adding
+  /// it again.
   func restart() {
     guard let exchange else { preconditionFailure("a handle without a transfer begins anew") }
     let (count, isFresh) = (restarts + 1, wantsFreshConnection)
@@ -74,9 +79,10 @@ extension EasyHandle {
     load(exchange, names: [])
   }
 
-  // MARK: libcurl's log
+  // MARK: Parsing libcurl's debug log
 
-  /// A line of it. Wordings that are not known here only leave it open what became of a request.
+  /// Parses one line of the log. An unrecognized message is harmless: it only leaves unknown whether the server
+  /// processed the request.
   func read(log line: UnsafeRawBufferPointer) {
     if let number = Self.number(behind: "Using Stream ID: ", in: line) ?? Self.number(behind: "[HTTP/2] [", in: line) {
       stream = number
@@ -86,7 +92,7 @@ extension EasyHandle {
     } else if line.starts(with: "Connection died".utf8) && Self.repeatsOnlyRefused
       || line.starts(with: "Downgrades to HTTP/1.1".utf8)
     {
-      // What is sent next is sent for the first time.
+      // The server did not process the request, so the next transmission counts as the first.
       forgetSent()
       leaveConnection()
       exchange?.requestWasRefused()
@@ -94,7 +100,7 @@ extension EasyHandle {
   }
 
   private static func number(behind words: StaticString, in line: UnsafeRawBufferPointer) -> Int? {
-    // The program's own constant: it lives as long as the program.
+    // The bytes of a `StaticString` live as long as the program.
     let words = UnsafeBufferPointer(start: words.utf8Start, count: words.utf8CodeUnitCount)
     return line.starts(with: words) ? number(line[words.count...]) : nil
   }

@@ -2,9 +2,11 @@ import CCurl
 import HTTP
 
 extension EasyHandle {
-  /// Makes the handle ready to be added: what differs from request to request, and the shape where it does.
+  /// Prepares the handle for a transfer. It sets the per-request options, and the `EasyShape` options if they have
+  /// changed.
   ///
-  /// - Parameter names: entries for libcurl's cache of names (`host:port:address,…`; `-host:port` forgets).
+  /// - Parameter names: `CURLOPT_RESOLVE` entries for libcurl's DNS cache. `host:port:address,…` adds an entry, and
+  ///   `-host:port` removes one.
   func load(_ exchange: CurlExchange, names: [String]) {
     loadRequest(of: exchange)
     forgetConnections()
@@ -50,7 +52,7 @@ extension EasyHandle {
     if wanted.hasBody { loadBody(request.body) }
   }
 
-  /// Lets go of all that belongs to the transfer, after the handle was removed.
+  /// Releases all per-transfer state. Call it after removing the handle from the multi handle.
   func letGo() {
     if shape?.hasBody == true { shim_set_pointer(easy, CURLOPT_POSTFIELDS, nil) }
     if addressList != nil {
@@ -65,13 +67,15 @@ extension EasyHandle {
     }
     names = []
     endRelay()
-    // libcurl does not forget a refusal that it has not acted upon, and would act upon it in a later transfer.
+    // libcurl remembers a refused stream that it has not retried, and would act on that in a later transfer.
     if stream > 0, hasFailed { renew() }
     forgetConnections()
     (restarts, wantsFreshConnection, hasFailed) = (0, false, false)
     exchange = nil
   }
 
+  /// Sets the request body. A small body is copied into libcurl; a large or streamed one goes through the read
+  /// callback.
   private func loadBody(_ body: HTTPClientRequest.Body) {
     let bytes: [UInt8]
     switch body {
@@ -95,7 +99,7 @@ extension EasyHandle {
     }
   }
 
-  /// As bytes, because header values need not be UTF-8.
+  /// Returns the lines for `CURLOPT_HTTPHEADER`. They are bytes, because header values need not be UTF-8.
   private func wireHeaders(of request: HTTPClientRequest, cookies: [UInt8]?, _ shape: EasyShape) -> [[UInt8]] {
     let clientDecodes = request.acceptsCompression && !shape.unpacks
     var lines = clientDecodes ? [Array("Accept-Encoding: \(AcceptedCodings.asked(by: request.headers))".utf8)] : []
@@ -104,21 +108,23 @@ extension EasyHandle {
       switch String(decoding: name, as: UTF8.self).lowercased() {
       case "content-length", "transfer-encoding", "cookie": break
       case "accept-encoding" where clientDecodes: break
-      // These lines pass through a CONNECT or SOCKS tunnel to the site.
+      // These headers pass through a CONNECT or SOCKS tunnel to the origin server, which must not see proxy
+      // credentials.
       case "proxy-authorization" where request.proxy != nil: break
-      // libcurl omits a header without a value, unless it ends with a semicolon.
+      // libcurl omits a header with an empty value unless it is written as `Name;`.
       default: lines.append(Array(name) + (value.isEmpty ? ";" : ": ").utf8 + value)
       }
     }
     guard shape.hasBody else { return lines }
-    // libcurl would add a form's media type to any body, and wait a second before a large one.
+    // By default, libcurl adds a form `Content-Type` to any body, and sends `Expect: 100-continue` and waits a second
+    // before a large one. An empty header suppresses each.
     if !request.headers.contains("Content-Type") { lines.append(Array("Content-Type:".utf8)) }
     if !request.headers.contains("Expect") { lines.append(Array("Expect:".utf8)) }
     return lines
   }
 
   private static func list(_ lines: [[UInt8]]) -> UnsafeMutablePointer<curl_slist>? {
-    var list: UnsafeMutablePointer<curl_slist>?  // Handed to the caller, who frees it.
+    var list: UnsafeMutablePointer<curl_slist>?  // The caller owns the list and frees it.
     for line in lines { list = curl_slist_append(list, line.map { CChar(truncatingIfNeeded: $0) } + [0]) }
     return list
   }

@@ -1,13 +1,14 @@
 import CCurl
 import TLS
 
-/// What libcurl says of TLS that failed, in the words of the loop's own engine.
+/// Translates libcurl's TLS errors into the messages that the built-in HTTP/1.1 engine uses.
 extension EasyHandle {
   func tlsFailure(_ result: CURLcode, _ text: String) -> String {
-    // 0 is none, and 1 that there was no certificate to judge.
+    // 0 means no verification error, and 1 means that there was no certificate to verify.
     let verdict = shim_get_long(easy, CURLINFO_SSL_VERIFYRESULT)
     if verdict > 1 { return TLSCause.certificate(verdict, or: text) }
-    // libcurl compares the names by itself, behind a certificate that is sound.
+    // libcurl verifies the host name itself, after OpenSSL has accepted the chain. 62 is
+    // `X509_V_ERR_HOSTNAME_MISMATCH`.
     if result == CURLE_PEER_FAILED_VERIFICATION, text.contains(" match") {
       return TLSCause.certificate(62, names: certificateNames, or: text)
     }
@@ -18,13 +19,14 @@ extension EasyHandle {
     result == CURLE_PEER_FAILED_VERIFICATION || shim_get_long(easy, CURLINFO_SSL_VERIFYRESULT) > 1
   }
 
-  /// Whether the server closed or reset the connection during the handshake. libcurl has no code of its own for that.
+  /// Returns whether the server closed or reset the connection during the TLS handshake. libcurl has no dedicated error
+  /// code for that.
   func lostHandshake(_ result: CURLcode) -> Bool {
     let signs = ["SSL_ERROR_SYSCALL", "Connection reset", "Broken pipe", "unexpected eof"]
     return result == CURLE_SSL_CONNECT_ERROR && signs.contains { failureText.contains($0) }
   }
 
-  /// What is wrong with the texts that a request has for certificates.
+  /// Returns the reason why the request's CA certificates or client certificate are not valid PEM, or nil if they are.
   static func flaw(ofTextsIn request: HTTPClientRequest) -> String? {
     do throws(TLSFailure) {
       if let text = request.authorities { _ = try TLSAuthorities(pem: text) }
@@ -33,7 +35,7 @@ extension EasyHandle {
     } catch { return error.text }
   }
 
-  /// What a server says of this side's certificate.
+  /// Returns the error message if libcurl's error `text` shows that the server rejected the client certificate.
   func certificateRefusal(_ text: String) -> String? {
     guard let failure = Self.failure(in: text), failure.refusesOwnCertificate else { return nil }
     return failure.text
@@ -42,14 +44,15 @@ extension EasyHandle {
   /// Whether the server rejected every protocol that was offered by ALPN.
   var lacksCommonProtocol: Bool { Self.failure(in: failureText)?.isWithoutCommonProtocol == true }
 
-  /// `… error:0A00010B:SSL routines::…`, with OpenSSL's number.
+  /// Extracts the OpenSSL error code from a message such as `… error:0A00010B:SSL routines::…`.
   private static func failure(in text: String) -> TLSFailure? {
     let parts = text.split(separator: ":")
     guard let mark = parts.firstIndex(where: { $0.hasSuffix("error") }), mark + 1 < parts.count else { return nil }
     return UInt(parts[mark + 1], radix: 16).map { TLSFailure.of($0, isOpen: false) }
   }
 
-  /// Those of the server's own certificate: `DNS:a.example, IP Address:192.0.2.1`.
+  /// The subject alternative names of the server's certificate, parsed from a list such as `DNS:a.example, IP
+  /// Address:192.0.2.1`.
   private var certificateNames: [String] {
     var names: [String] = []
     for line in certificateLines where line.hasPrefix("X509v3 Subject Alternative Name:") {
@@ -60,10 +63,10 @@ extension EasyHandle {
     return names
   }
 
-  /// What libcurl has noted of the first certificate.
+  /// The `CURLINFO_CERTINFO` lines of the leaf certificate.
   private var certificateLines: [String] {
     var lines: [String] = []
-    // Both lists are libcurl's, until the next transfer.
+    // libcurl owns both lists, which stay valid until the next transfer.
     let chain = shim_get_certificates(easy)
     guard let chain, chain.pointee.num_of_certs > 0 else { return lines }
     var line = chain.pointee.certinfo[0]

@@ -2,63 +2,65 @@ import CCurl
 import Glibc
 import Loop
 
-/// A libcurl easy handle: one transfer at a time, pooled between transfers.
+/// A libcurl easy handle, which runs one transfer at a time and is pooled between transfers.
 ///
-/// libcurl calls back with a pointer to this object, which the client keeps alive until the handle is cleaned up. What
-/// the callbacks say is passed on to the transfer that holds the handle.
-/// Guarded by: the loop's thread; libcurl is entered nowhere else.
+/// libcurl's callbacks receive a pointer to this object, which the client keeps alive until the handle is cleaned up.
+/// They forward their events to the `CurlExchange` that is using the handle.
+///
+/// Guarded by: the event loop's thread; libcurl is entered nowhere else.
 final class EasyHandle: @unchecked Sendable {
-  /// Where a transfer dials that serves a `CurlRelay`.
+  /// The local address that the handle connects to when it reads a response from a `CurlRelay`.
   enum RelayAddress {
     case none
     case toDial([UInt8])
     case dialled
   }
 
-  /// Owned by this object; valid until it goes, or takes another one.
+  /// The `CURL` pointer, owned by this object and valid until `deinit` or `renew()`.
   private(set) var easy: UnsafeMutableRawPointer
   let sockets: CurlSockets
-  /// Whom the callbacks serve; nil in the pool.
+  /// The exchange that receives the callbacks; nil while the handle is in the pool.
   var exchange: CurlExchange?
-  /// Waits to be added to libcurl's multi handle.
+  /// Whether the handle is waiting to be added to the multi handle.
   var isQueued = false
-  /// What libcurl was last told to fetch.
+  /// The current value of `CURLOPT_URL`.
   var url = ""
-  /// What the handle is set up for; nil: nothing yet.
+  /// The options that the handle is configured with; nil if it is not configured yet.
   var shape: EasyShape?
-  /// The header lines libcurl reads while the transfer runs; owned here, freed when they are replaced.
+  /// The `CURLOPT_HTTPHEADER` list, which libcurl reads during the transfer. It is owned here and freed when replaced.
   var headerList: UnsafeMutablePointer<curl_slist>?
-  /// Header lines for the proxy alone; owned here, freed when the transfer is over.
+  /// The `CURLOPT_PROXYHEADER` list, sent only to the proxy. It is owned here and freed when the transfer ends.
   var proxyHeaderList: UnsafeMutablePointer<curl_slist>?
-  /// Addresses handed to libcurl's cache; owned here, freed when the transfer is over.
+  /// The `CURLOPT_RESOLVE` list for libcurl's DNS cache. It is owned here and freed when the transfer ends.
   var addressList: UnsafeMutablePointer<curl_slist>?
-  /// The same addresses, for whom they are given back to when libcurl never saw them.
+  /// The entries of `addressList`, kept so that they can be returned to `CurlNameCache` if libcurl never saw them.
   var names: [String] = []
   var headerLines: [[UInt8]] = []
   var headReader = ResponseHeadReader()
-  /// A head that may not be the answer: libcurl may go on to another one.
+  /// The head of a 417 response, which is withheld because libcurl may resend the request and get another response.
   var heldHead: HTTPClientResponse.Head?
   private(set) var relayAddress = RelayAddress.none
   private var takesFreshConnection = false
   private var forbidsReuse = false
   private var isListening = false
-  /// What the present request has gone out on; nil before libcurl has chosen one.
+  /// The connection that the current request was sent on; nil until libcurl has chosen one.
   private(set) var connection: CurlConnection?
-  /// Its number there: HTTP/2.
+  /// The HTTP/2 stream ID of the current request; 0 if it has none.
   var stream = 0
-  /// Descriptors that libcurl has opened for it, until it has chosen.
+  /// The file descriptors opened for this transfer, kept until libcurl has chosen a connection.
   private var opened: [Int32] = []
-  /// Bytes that went out and surely had no effect.
+  /// The number of bytes sent in attempts that the server is known not to have processed.
   private var harmlessBytes = 0
-  /// How often the transfer was begun anew.
+  /// The number of times that the transfer has been restarted.
   var restarts = 0
-  /// The one that libcurl has chosen was not good enough for it.
+  /// Whether the next attempt must use a new connection, because the one that libcurl chose was unsuitable.
   var wantsFreshConnection = false
-  /// Bytes that the body still has where libcurl does not know its end; at none, libcurl is told to break off.
+  /// The remaining bytes of the response body, if libcurl would not detect its end. At zero, the callbacks abort the
+  /// transfer.
   var bodyLeft: Int?
-  /// libcurl has ended the transfer with a failure.
+  /// Whether libcurl ended the transfer with an error.
   var hasFailed = false
-  /// libcurl's words for a failure; owned here.
+  /// The `CURLOPT_ERRORBUFFER`, owned by this object.
   private let words = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
 
   init(sockets: CurlSockets) {
@@ -79,34 +81,34 @@ final class EasyHandle: @unchecked Sendable {
     words.deallocate()
   }
 
-  /// Takes another handle from libcurl, which remembers of the old one more than a reset undoes.
+  /// Replaces the libcurl handle with a new one, because `curl_easy_reset` does not clear all of its state.
   func renew() {
     curl_easy_cleanup(easy)
     easy = Self.makeEasy()
     shape = nil
   }
 
-  /// The object behind a handle that libcurl names.
+  /// Returns the `EasyHandle` that owns a `CURL` pointer.
   static func of(_ easy: UnsafeMutableRawPointer) -> EasyHandle {
     Unmanaged<EasyHandle>.fromOpaque(shim_get_pointer(easy, CURLINFO_PRIVATE)!).takeUnretainedValue()
   }
 
-  /// Bytes of the present request that went out, its head included, and may have had an effect.
+  /// The number of bytes of the current request, head included, that were sent and may have had an effect.
   var sentBytes: Int {
-    // With HTTP/2, libcurl counts a request that it could not send to its end as nothing.
+    // With HTTP/2, libcurl reports zero bytes for a request that it sent only in part.
     max(shim_get_long(easy, CURLINFO_REQUEST_SIZE) - harmlessBytes, stream > 0 ? 1 : 0)
   }
 
-  /// The server has surely not acted upon what it was sent so far.
+  /// Records that the server did not process what has been sent so far, which resets `sentBytes`.
   func forgetSent() {
     harmlessBytes = shim_get_long(easy, CURLINFO_REQUEST_SIZE)
     stream = 0
   }
 
-  /// What libcurl says of the failure, without a trailing stop; empty when it says nothing.
+  /// libcurl's error message, without a trailing period; empty if there is none.
   var failureText: String { String(cString: words) }
 
-  /// After `curl_easy_reset`: what is the same for every transfer.
+  /// Installs the callbacks, which are the same for every transfer. Call it after `curl_easy_reset`.
   func setUpCallbacks() {
     (takesFreshConnection, forbidsReuse, isListening) = (false, false, false)
     let context = Unmanaged.passUnretained(self).toOpaque()
@@ -119,19 +121,22 @@ final class EasyHandle: @unchecked Sendable {
     shim_on_prerequest(easy, prerequestCallback, context)
     shim_on_log(easy, logCallback, context)
     shim_on_open(easy, openCallback, context)
-    // Called when a connection closes, long after this transfer: hence the sockets, which outlive every connection.
+    // The close callback may run long after this transfer, so its context is `sockets`, which outlives every
+    // connection.
     shim_on_close(easy, closeCallback, Unmanaged.passUnretained(sockets).toOpaque())
   }
 
   func clearFailureText() { words[0] = 0 }
 
-  /// What libcurl takes for a failure may be none: it was told to break off behind the answer's end, or a server of
-  /// HTTP/2 has broken the body off that it did not want, behind its answer, which libcurl finds nothing to say about.
+  /// Returns whether the response is complete even though libcurl may report an error. Either the callbacks aborted the
+  /// transfer at the end of the body, or an HTTP/2 server reset the stream after its response to stop an unwanted
+  /// request body, in which case libcurl has no error message.
   func hasWholeAnswer(_ result: CURLcode) -> Bool {
     bodyLeft == 0 || result == CURLE_HTTP2_STREAM && headReader.isComplete && failureText.isEmpty
   }
 
-  /// libcurl has not gone on from the held head: it is the answer's. Returns whether to go on.
+  /// Delivers `heldHead` as the final response, since libcurl did not resend the request. Returns whether the transfer
+  /// should continue.
   func passHeldHead() -> Bool {
     guard let head = heldHead else { return true }
     heldHead = nil
@@ -140,13 +145,14 @@ final class EasyHandle: @unchecked Sendable {
 
   // MARK: Connections
 
-  /// libcurl has chosen one. Returns whether the transfer goes on with it.
+  /// Handles libcurl's choice of a connection (`CURLOPT_PREREQFUNCTION`). Returns whether the request may be sent on
+  /// it.
   fileprivate func choose(_ ends: CurlConnection.Ends) -> Bool {
     guard let exchange else { return false }
     let connection = sockets.connection(ends, among: opened, to: exchange.route.dialled)
     guard exchange.maySendNow(on: connection) else { return false }
     listen(isOn: shape?.version == .http2 || shape?.mayShareConnection == true && connection?.speaksHTTP1 != true)
-    // Only now: behind a question, it may be the same.
+    // The previous connection is left only now, because a follow-up request may use the same one.
     leaveConnection()
     connection?.begin(exchange.transfer.request)
     if isListening, shape?.hasBody == true, let connection { sockets.hold(connection.descriptor) }
@@ -159,7 +165,7 @@ final class EasyHandle: @unchecked Sendable {
     connection = nil
   }
 
-  /// The connection carries no other request.
+  /// Makes libcurl close the connection after this transfer instead of reusing it.
   func closeConnectionBehind() { forbidReuse(true) }
 
   private func forbidReuse(_ isForbidden: Bool) {
@@ -168,8 +174,8 @@ final class EasyHandle: @unchecked Sendable {
     shim_set_long(easy, CURLOPT_FORBID_REUSE, isForbidden ? 1 : 0)
   }
 
-  /// Whether libcurl writes its log, which tells what becomes of a request of HTTP/2. Not while it connects: it would
-  /// tell of each piece that TLS sends from then on.
+  /// Turns libcurl's debug log on or off. The log reports the fate of HTTP/2 streams. It must be off while connecting,
+  /// or libcurl would log every TLS record from then on.
   func listen(isOn: Bool) {
     guard isOn != isListening else { return }
     isListening = isOn
@@ -182,7 +188,7 @@ final class EasyHandle: @unchecked Sendable {
     shim_set_long(easy, CURLOPT_FRESH_CONNECT, isFresh ? 1 : 0)
   }
 
-  /// Before each beginning.
+  /// Resets the connection state before each attempt.
   func forgetConnections() {
     leaveConnection()
     forbidReuse(shape?.wantsFreshConnections == true)
@@ -191,7 +197,8 @@ final class EasyHandle: @unchecked Sendable {
 
   // MARK: Relays
 
-  /// The transfer dials a local address once, whatever its URL says; its connection is neither an old one nor kept.
+  /// Makes the transfer connect once to a relay's local address, regardless of its URL. The connection is new and is
+  /// not reused.
   func relay(through address: [UInt8]) {
     relayAddress = .toDial(address)
     // The relayed bytes are already decrypted, and a literal address needs no lookup.
@@ -208,7 +215,7 @@ final class EasyHandle: @unchecked Sendable {
     forbidReuse(false)
   }
 
-  /// -1 with `errno` where there is none to be had.
+  /// Opens a socket for libcurl (`CURLOPT_OPENSOCKETFUNCTION`). Returns -1 and sets `errno` on failure or denial.
   fileprivate func open(_ address: UnsafeMutablePointer<curl_sockaddr>) -> Int32 {
     switch relayAddress {
     case .none:
@@ -226,7 +233,7 @@ final class EasyHandle: @unchecked Sendable {
       let descriptor = OwnListener.openDialler()
       guard descriptor >= 0 else { return -1 }
       relayAddress = .dialled
-      // Guarded by: libcurl, until this callback returns.
+      // Guarded by: libcurl, which keeps `address` valid until this callback returns.
       local.withUnsafeBytes { shim_set_local_address(address, $0.baseAddress, UInt32($0.count)) }
       sockets.adopt(descriptor)
       return descriptor
@@ -238,9 +245,9 @@ private func handle(_ context: UnsafeMutableRawPointer?) -> EasyHandle {
   Unmanaged<EasyHandle>.fromOpaque(context!).takeUnretainedValue()
 }
 
-/// Fewer bytes than were handed over end the transfer.
+/// The `CURLOPT_HEADERFUNCTION` callback. Returning fewer bytes than were passed in aborts the transfer.
 private let headerCallback: shim_bytes_callback = { bytes, size, count, context in
-  // The bytes live as long as the call.
+  // The bytes are valid only during this call.
   let line = UnsafeRawBufferPointer(start: bytes, count: size * count)
   let handle = handle(context)
   guard ResponseHeadReader.isBlank(line) else {
@@ -255,7 +262,7 @@ private let headerCallback: shim_bytes_callback = { bytes, size, count, context 
 private let bodyCallback: shim_bytes_callback = { bytes, size, count, context in
   let handle = handle(context)
   guard handle.passHeldHead() else { return 0 }
-  // The bytes live as long as the call.
+  // The bytes are valid only during this call.
   let body = UnsafeRawBufferPointer(start: bytes, count: min(size * count, handle.bodyLeft ?? .max))
   switch handle.exchange?.receive(body: body) {
   case .taken:
@@ -267,7 +274,7 @@ private let bodyCallback: shim_bytes_callback = { bytes, size, count, context in
 }
 
 private let readCallback: shim_bytes_callback = { bytes, size, count, context in
-  // The space lives as long as the call.
+  // The buffer is valid only during this call.
   let space = UnsafeMutableRawBufferPointer(start: bytes, count: size * count)
   return handle(context).exchange?.nextBodyBytes(space) ?? Int(CURL_READFUNC_ABORT)
 }
@@ -286,7 +293,7 @@ private let prerequestCallback: shim_prerequest_callback = { context, peer, _, p
 }
 
 private let logCallback: shim_log_callback = { _, kind, text, size, context in
-  // The text lives as long as the call.
+  // The text is valid only during this call.
   if kind == CURLINFO_TEXT { handle(context).read(log: UnsafeRawBufferPointer(start: text, count: size)) }
   return 0
 }

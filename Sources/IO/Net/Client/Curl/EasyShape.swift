@@ -1,11 +1,12 @@
 import CCurl
 import Clockwork
 
-/// The options that two requests mostly share: a pooled handle that has them already is not set up again.
+/// The libcurl options that rarely differ between requests. A pooled easy handle that already has the same options is
+/// not reconfigured.
 struct EasyShape: Equatable {
   enum Method: Equatable {
     case get, head, post
-    /// Any other, sent with or without a body.
+    /// Any other method, sent with or without a body.
     case other(String, hasBody: Bool)
   }
 
@@ -14,17 +15,19 @@ struct EasyShape: Equatable {
   var version: HTTPClientRequest.VersionPolicy
   var connectMilliseconds: Int
   var verifiesTLS: Bool
-  /// Whether libcurl unpacks bodies; else the client does.
+  /// Whether libcurl decompresses response bodies. Otherwise the client does.
   var unpacks: Bool
   var authorities: String?
   var clientCertificate: String?
-  /// Rather shares a connection that another request is opening just now, once it is known to take several at a time,
-  /// than opening one of its own. Only where TLS negotiates that: elsewhere it would wait in vain.
+  /// Whether to wait for a connection that another request is opening, in case it supports multiplexing, instead of
+  /// opening a new one (`CURLOPT_PIPEWAIT`). This is set only if ALPN can negotiate HTTP/2; otherwise the wait is
+  /// useless.
   var mayShareConnection: Bool
-  /// libcurl 7.88 puts HTTP/2 over HTTP/2 where it uses such a connection again that it has not negotiated.
+  /// Whether every request needs its own connection. When libcurl 7.88 reuses an HTTP/2 connection made with prior
+  /// knowledge, it layers a second HTTP/2 session on top of the first.
   let wantsFreshConnections: Bool
 
-  /// - Parameter policy: overrides that of the request.
+  /// - Parameter policy: the HTTP version policy, which overrides the request's own.
   init(_ request: HTTPClientRequest, proxy: String?, policy: HTTPClientRequest.VersionPolicy, unpacks: Bool) {
     let hasBody = if case .none = request.body { false } else { true }
     let isOverTLS = request.url.hasPrefix("https:")
@@ -33,7 +36,7 @@ struct EasyShape: Equatable {
       case "GET" where !hasBody: .get
       case "HEAD": .head
       case "POST": .post
-      // With a body of no bytes: a server may wait for one (RFC 9110, section 8.6).
+      // These methods always get a body, even an empty one, because a server may wait for one (RFC 9110, section 8.6).
       case "PUT", "PATCH": .other(request.method, hasBody: true)
       default: .other(request.method, hasBody: hasBody)
       }
@@ -42,7 +45,7 @@ struct EasyShape: Equatable {
     verifiesTLS = request.verifiesTLS
     self.unpacks = unpacks
     (authorities, clientCertificate) = (request.authorities, request.clientCertificate)
-    // Over TLS the server is asked first; without it, it has to be known.
+    // Over TLS, HTTP/2 is negotiated by ALPN. Without TLS, it requires prior knowledge.
     version = policy == .http2 && isOverTLS ? .automatic : policy
     mayShareConnection = version == .automatic && isOverTLS
     wantsFreshConnections = version == .http2 && Curl.confusesPlainHTTP2
@@ -56,7 +59,7 @@ struct EasyShape: Equatable {
     }
   }
 
-  /// Sets a handle up from nothing.
+  /// Resets the handle and applies all options.
   func apply(to handle: EasyHandle, _ configuration: HTTPClientConfiguration) {
     let easy = handle.easy
     curl_easy_reset(easy)
@@ -65,19 +68,19 @@ struct EasyShape: Equatable {
     shim_set_string(easy, CURLOPT_PROTOCOLS_STR, "http,https")
     shim_set_list(easy, CURLOPT_HTTP200ALIASES, Curl.radioStatus)
     shim_set_long(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1)
-    // The client itself looks names up and says when they are stale. With any other value libcurl walks through its
-    // whole cache after every transfer.
+    // The client resolves names and expires the entries itself. With any other value, libcurl scans its whole DNS cache
+    // after every transfer.
     shim_set_long(easy, CURLOPT_DNS_CACHE_TIMEOUT, -1)
-    // A peer whose machine has vanished is noticed on an answer that lasts.
+    // TCP keepalive detects a dead peer during a long-lived response.
     shim_set_long(easy, CURLOPT_TCP_KEEPALIVE, 1)
     shim_set_long(easy, CURLOPT_MAXLIFETIME_CONN, ClientLimits.curlConnectionSeconds)
     shim_set_long(easy, CURLOPT_CONNECTTIMEOUT_MS, connectMilliseconds)
-    // Both keep libcurl from looking for proxies, or for exceptions from them, in the environment.
+    // Setting both options keeps libcurl from reading the proxy and `no_proxy` environment variables.
     shim_set_string(easy, CURLOPT_NOPROXY, proxy == nil ? "*" : "")
     shim_set_string(easy, CURLOPT_PROXY, proxy)
     if let userAgent = configuration.userAgent { shim_set_string(easy, CURLOPT_USERAGENT, userAgent) }
     applyTLS(to: easy, configuration)
-    // An empty list stands for every coding that this libcurl was built with.
+    // An empty string enables every content coding that this libcurl was built with.
     if unpacks { shim_set_string(easy, CURLOPT_ACCEPT_ENCODING, "") }
     shim_set_long(easy, CURLOPT_HTTP_VERSION, Int(versionOption))
     if mayShareConnection { shim_set_long(easy, CURLOPT_PIPEWAIT, 1) }
@@ -87,7 +90,7 @@ struct EasyShape: Equatable {
   }
 
   private func applyTLS(to easy: UnsafeMutableRawPointer, _ configuration: HTTPClientConfiguration) {
-    // Where a folder is named beside the file, libcurl reads both again for each connection.
+    // If a CA directory is set in addition to the CA file, libcurl reloads both for each connection.
     if authorities != nil || configuration.authoritiesFile != nil {
       shim_set_string(easy, CURLOPT_CAPATH, nil)
       shim_set_long(easy, CURLOPT_CA_CACHE_TIMEOUT, Self.authoritiesFresh)
@@ -99,7 +102,7 @@ struct EasyShape: Equatable {
     }
     if let authorities {
       Self.set(authorities, CURLOPT_CAINFO_BLOB, easy)
-      // A proxy may have a certificate of the same making, or one that the system's authorities vouch for.
+      // An HTTPS proxy's certificate may be signed by the same CAs, or by one of the system's.
       Self.set(authorities, CURLOPT_PROXY_CAINFO_BLOB, easy)
     }
     if let clientCertificate {
@@ -116,7 +119,7 @@ struct EasyShape: Equatable {
     }
   }
 
-  /// How long, in seconds, new authorities in the system's file may go unnoticed.
+  /// How long libcurl caches the CA bundle, in seconds. Changes to the file may go unnoticed for that long.
   private static let authoritiesFresh = 600
 
   private static func set(_ text: String, _ option: CURLoption, _ easy: UnsafeMutableRawPointer) {

@@ -1,23 +1,23 @@
 import HTTP
 
-/// Gathers the header lines that libcurl hands over one by one into the head of an answer.
+/// A parser that assembles a response head from the header lines that libcurl delivers one at a time.
 struct ResponseHeadReader {
   enum Event {
-    /// An interim answer, or the trailer of a chunked body: the head is still to come, or has come.
+    /// The block was an interim (1xx) response or the trailer section of a chunked body, not the final head.
     case nothing
     case head(status: Int, version: String, HTTPHeaders)
-    /// A status line that cannot be read.
+    /// The status line is invalid.
     case malformed
   }
 
   private var bytes: [UInt8] = []
-  /// Bytes of all heads so far: a peer may not send interim answers for ever.
+  /// The total size of all header blocks so far. Limiting it keeps a peer from sending interim responses forever.
   private var total = 0
   private(set) var isComplete = false
 
   var isUntouched: Bool { total == 0 }
 
-  /// Takes a line with its line break. Returns false when the head has become too large.
+  /// Appends a line, including its line terminator. Returns false if the head has become too large.
   mutating func take(_ line: UnsafeRawBufferPointer) -> Bool {
     total += line.count
     if isComplete { return total <= ClientLimits.headBytes }
@@ -30,7 +30,7 @@ struct ResponseHeadReader {
     line.isEmpty || line[0] == UInt8(ascii: "\r") || line[0] == UInt8(ascii: "\n")
   }
 
-  /// Reads what has come when a blank line ends it.
+  /// Parses the buffered header block when the empty line that ends it arrives.
   mutating func blankLine() -> Event {
     guard !isComplete else { return .nothing }
     defer { bytes = [] }
@@ -38,13 +38,13 @@ struct ResponseHeadReader {
     fields.reserveCapacity(12)
     let start = bytes.withUnsafeMutableBufferPointer { Self.statusLine($0, Self.read($0, &fields)) }
     guard let (version, status) = start else { return .malformed }
-    // 1xx is interim: the answer is still to come.
+    // A 1xx response other than 101 is interim, so the final response is still to come.
     guard status >= 200 || status == 101 else { return .nothing }
     isComplete = true
     return .head(status: status, version: version, HTTPHeaders(bytes: bytes, fields: fields))
   }
 
-  /// Finds the fields of all lines behind the first; returns the first.
+  /// Parses the lines after the status line into `fields`. Returns the range of the status line.
   private static func read(
     _ text: UnsafeMutableBufferPointer<UInt8>, _ fields: inout [HTTPHeaders.Field]
   ) -> Range<Int> {
@@ -59,8 +59,7 @@ struct ResponseHeadReader {
         if start == 0 { first = 0..<end } else { add(start..<end, colon, text, &fields) }
         (start, colon) = (place + 1, -1)
       } else if byte < 0x20, byte != UInt8(ascii: "\t") || place == start {
-        // A control character, a lone carriage return above all, would forge a field where the headers are written
-        // again.
+        // A control character, especially a bare CR, would allow header injection if the headers are serialized again.
         text[place] = UInt8(ascii: " ")
       }
       place += 1
@@ -68,25 +67,26 @@ struct ResponseHeadReader {
     return first
   }
 
-  /// A line without a name is no field; it is passed over, as by the loop's own engine.
+  /// Adds one header line to `fields`. A line without a valid field name is skipped, as in the built-in HTTP/1.1
+  /// engine.
   private static func add(
     _ line: Range<Int>, _ colon: Int, _ text: UnsafeMutableBufferPointer<UInt8>, _ fields: inout [HTTPHeaders.Field]
   ) {
     if !line.isEmpty, text[line.lowerBound] == UInt8(ascii: " "), let last = fields.last {
-      // A folded line goes on with the value above it (RFC 9112, section 5.2); blanks stand for the fold.
+      // An obs-fold line continues the previous value, and spaces replace the fold (RFC 9112, section 5.2).
       for index in last.value.upperBound..<line.lowerBound { text[index] = UInt8(ascii: " ") }
       fields[fields.count - 1] = HTTPHeaders.Field(name: last.name, value: last.value.lowerBound..<line.upperBound)
     } else if colon > line.lowerBound {
       var (nameEnd, start) = (colon, colon + 1)
       while nameEnd > line.lowerBound, text[nameEnd - 1] == UInt8(ascii: " ") { nameEnd -= 1 }
-      // Guarded by: the same text, until this returns.
+      // Guarded by: the caller, which keeps `text` valid until this function returns.
       guard HTTPHeaders.isName(UnsafeBufferPointer(rebasing: text[line.lowerBound..<nameEnd])) else { return }
       while start < line.upperBound, text[start] <= 0x20 { start += 1 }
       fields.append(HTTPHeaders.Field(name: line.lowerBound..<nameEnd, value: start..<max(start, line.upperBound)))
     }
   }
 
-  /// `HTTP/1.1 200 OK`, `HTTP/2 200`.
+  /// Parses a status line such as `HTTP/1.1 200 OK` or `HTTP/2 200`. Returns nil if it is invalid.
   private static func statusLine(
     _ text: UnsafeMutableBufferPointer<UInt8>, _ line: Range<Int>
   ) -> (version: String, status: Int)? {
@@ -102,7 +102,7 @@ struct ResponseHeadReader {
     guard space >= 3, place == digits + 3, place == line.upperBound || text[place] == UInt8(ascii: " ") else {
       return nil
     }
-    // Servers of radio streams call HTTP/1.0 "ICY".
+    // SHOUTcast radio servers send "ICY" in place of "HTTP/1.0".
     guard space > 5 else { return space == 3 ? ("1.0", status) : nil }
     let isPlain = space == 8 && text[5] == UInt8(ascii: "1") && text[7] == UInt8(ascii: "1")
     return (isPlain ? "1.1" : String(decoding: text[5..<space], as: UTF8.self), status)

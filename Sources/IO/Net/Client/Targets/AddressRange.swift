@@ -1,11 +1,11 @@
 package import Loop
 
-/// Addresses with the same beginning: `10.0.0.0/8`, or a single one.
+/// An IP address range in CIDR notation, such as `10.0.0.0/8`, or a single address.
 package struct AddressRange: Sendable, Equatable, CustomStringConvertible {
   private let bytes: [UInt8]
   private let bits: Int
 
-  /// Nil for what is no address, or has more bits than one.
+  /// Parses a range. Returns nil if the address is invalid or the prefix length is out of range for it.
   package init?(_ text: String) {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false)
     guard parts.count <= 2, let address = SocketAddress(ip: String(parts[0]), port: 0) else { return nil }

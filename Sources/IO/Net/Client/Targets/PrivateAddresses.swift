@@ -1,12 +1,14 @@
 import Loop
 
-/// The addresses that the internet does not route, and to which a public site therefore must not send a client (SSRF).
+/// The addresses that are not routed on the public internet. A public site must not be able to direct the client to
+/// them (SSRF).
 enum PrivateAddresses {
   enum Reach { case `public`, mixed, `private` }
 
   static let denial = "a public site may not send requests to a private address"
 
-  /// RFC 1918, RFC 6598 and RFC 4193. `TargetRules` has loopback, link-local addresses and metadata endpoints.
+  /// The private ranges of RFC 1918, RFC 6598 and RFC 4193. `TargetRules` lists the loopback and link-local ranges and
+  /// the cloud metadata endpoints.
   private static let networks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
     .compactMap(AddressRange.init)
 
@@ -14,7 +16,8 @@ enum PrivateAddresses {
     TargetRules.isInner(address) || networks.contains { $0.contains(address.meant) }
   }
 
-  /// A proxy looks names up itself, so behind one only addresses and local names are known to be private.
+  /// Returns whether the addresses of the route's target are public, private or mixed. A proxy resolves names itself,
+  /// so through a proxy only IP literals and well-known local names can be recognized as private.
   static func reach(of route: Route) -> Reach {
     let target = route.target
     guard route.proxy == nil else {
@@ -26,11 +29,12 @@ enum PrivateAddresses {
   }
 }
 
-/// Learns from the hops of a request whether its site is in a private network.
+/// A record of whether the hops of a request went to private addresses, which shows whether its site is on a private
+/// network.
 ///
-/// Guarded by: the loop of the client that runs the request.
+/// Guarded by: the event loop of the client that runs the request.
 package final class AddressLog: @unchecked Sendable {
-  /// False before the first hop.
+  /// Whether every hop so far had only private addresses; false before the first hop.
   package private(set) var isPrivate = false
   /// Whether a hop was refused because its address is private.
   package private(set) var hasRefusal = false
@@ -47,7 +51,7 @@ package final class AddressLog: @unchecked Sendable {
 }
 
 extension HTTPClientRequest {
-  /// Call it for each hop that is allowed.
+  /// Updates `addressLog` and applies `staysPublic`. Call it for each hop that is allowed.
   mutating func recordAddresses(of route: Route) {
     addressLog?.record(route)
     if staysPublic, PrivateAddresses.reach(of: route) == .public { forbidsPrivateAddresses = true }

@@ -1,30 +1,35 @@
 package import Loop
 
-/// Holds the clients of a process to its rules about targets; knows where the cluster's members listen.
+/// The SSRF guard shared by the HTTP clients of a process. It enforces `TargetRules`, and tracks the listen addresses
+/// of the cluster's members so that they can be denied too.
 package final class TargetGuard: Sendable {
   private let rules: TargetRules
-  /// Guarded by: its lock. Told by the loop of the membership, asked by all.
+  /// The members' listen addresses. The membership event loop writes them, and every client reads them.
+  ///
+  /// Guarded by: its lock.
   private let members = Lock<Set<SocketAddress>>([])
 
   package init(_ rules: TargetRules) { self.rules = rules }
 
   package func note(members addresses: Set<SocketAddress>) { members.withLock { $0 = addresses } }
 
+  /// Returns the reason why `host` must not be reached at `address`, or nil if it may.
   func denial(of host: String, at address: SocketAddress) -> String? {
     let isMembers = rules.guardsInner && members.withLock { $0.contains(address) }
     return rules.denial(of: host, at: address, isMembers: isMembers)
   }
 
-  /// Nil if the route has at least one address that may be dialled.
+  /// Returns the reason why the route is denied, or nil if at least one of its addresses is allowed.
   func denial(of route: Route) -> String? {
     if route.proxy != nil, let denial = denial(behindProxy: route.target) { return denial }
     let denials = route.dialled.addresses.all.map { denial(of: route.dialled.host, at: $0) }
     return denials.allSatisfy { $0 != nil } ? denials.first ?? nil : nil
   }
 
-  /// Of a host behind a proxy, which is an address or a name that the proxy looks up.
+  /// Returns the reason why a target reached through a proxy is denied, or nil if it is allowed. The target is an IP
+  /// literal, or a name that the proxy resolves.
   private func denial(behindProxy target: Origin) -> String? {
-    // The zone of an address says only by which way.
+    // An IPv6 zone ID only selects the interface, so it is ignored.
     let host = String(target.host.prefix { $0 != "%" })
     if let address = SocketAddress(ip: host, port: target.port) { return denial(of: target.host, at: address) }
     return rules.denial(ofUnresolved: target.host)

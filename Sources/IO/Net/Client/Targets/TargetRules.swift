@@ -1,8 +1,10 @@
 import Loop
 
-/// Where the requests of tasks may go. What is allowed by name or address may be reached whatever else is denied.
+/// The allowlist and denylist for the outgoing requests of tasks (SSRF protection). An allow rule for a host name or
+/// address takes precedence over all deny rules.
 package struct TargetRules: Sendable, Equatable {
-  /// Denied in a locked cluster unless an address rule allows them: what is meant for this machine alone.
+  /// The loopback, link-local and cloud metadata ranges, which are meant only for this machine. A secured cluster
+  /// denies them unless an address rule allows them.
   private static let inner: [(range: AddressRange, what: String)] = [
     ("127.0.0.0/8", "a loopback address"), ("::1/128", "a loopback address"),
     ("0.0.0.0/8", "an address of this machine"), ("::/128", "an address of this machine"),
@@ -12,34 +14,34 @@ package struct TargetRules: Sendable, Equatable {
     ("100.100.100.200/32", "a cloud metadata endpoint"),
     ("168.63.129.16/32", "a cloud metadata endpoint"),
   ].map { (AddressRange($0.0)!, $0.1) }
-  /// The same by the names that a proxy would look up.
+  /// The host names of loopback and cloud metadata endpoints, checked when a proxy resolves the name.
   private static let innerHosts = ["localhost", "*.localhost", "metadata.google.internal", "instance-data"]
 
   package enum Pattern: Sendable, Equatable {
     case addresses(AddressRange)
-    /// In lower case; `*` alone is every host, `*.example.com` each below that one.
+    /// A lowercase host name. `*` matches every host, and `*.example.com` every subdomain of `example.com`.
     case host(String)
   }
 
   package var allowed: [Pattern] = []
   package var denied: [Pattern] = []
-  /// Whether what is meant for this machine or for members is denied.
+  /// Whether loopback, link-local and cloud metadata addresses and the cluster's own members are denied.
   package var guardsInner = false
 
   package init() {}
 
   package var isEmpty: Bool { denied.isEmpty && !guardsInner }
 
-  /// Whether an address is meant for one machine alone.
+  /// Returns whether the address is loopback, unspecified, link-local or a cloud metadata endpoint.
   static func isInner(_ address: SocketAddress) -> Bool { inner.contains { $0.range.contains(address.meant) } }
 
   static func isInner(host: String) -> Bool { innerHosts.contains { Pattern.host($0).covers(host.withoutLastDot) } }
 
-  /// Why a host must not be reached at an address; nil when it may.
+  /// Returns the reason why `host` must not be reached at `address`, or nil if it may.
   ///
   /// - Parameters:
-  ///   - host: in lower case.
-  ///   - isMembers: a member of the cluster listens there.
+  ///   - host: the lowercase host name.
+  ///   - isMembers: whether a cluster member listens at the address.
   func denial(of host: String, at address: SocketAddress, isMembers: Bool) -> String? {
     let (host, written, address) = (host.withoutLastDot, address, address.meant)
     if allowed.contains(where: { $0.covers(address) }) { return nil }
@@ -58,7 +60,7 @@ package struct TargetRules: Sendable, Equatable {
       "tasks may not reach the cluster's own members: start the member with --allow-target \(address.ip) to allow it"
   }
 
-  /// The same of a host that a proxy looks up.
+  /// Returns the reason why a host name that a proxy resolves is denied, or nil if it is allowed.
   func denial(ofUnresolved host: String) -> String? {
     let host = host.withoutLastDot
     if allowed.contains(where: { $0.covers(host) }) { return nil }
@@ -75,14 +77,15 @@ package struct TargetRules: Sendable, Equatable {
 }
 
 extension TargetRules.Pattern: CustomStringConvertible {
-  /// `10.0.0.0/8`, `::1`, `shop.example`, `*.example.com`, `*`; nil for what is none of these.
+  /// Parses a rule such as `10.0.0.0/8`, `::1`, `shop.example`, `*.example.com` or `*` into its patterns. Returns nil
+  /// if the text is invalid.
   package static func all(_ text: String) -> [TargetRules.Pattern]? {
     if let range = AddressRange(text) { return [.addresses(range)] }
     let host = text.lowercased().withoutLastDot
-    // Who allows or denies this name means its addresses.
+    // A rule for `localhost` also covers the loopback addresses.
     if host == "localhost" { return [.host(host)] + ["127.0.0.0/8", "::1"].map { .addresses(AddressRange($0)!) } }
     let name = host.hasPrefix("*.") ? host.dropFirst(2) : host[...]
-    // A mistyped address would be a host that nobody has.
+    // A numeric last label is rejected, or a mistyped IP address would become a host rule that never matches.
     let isNumber = name.split(separator: ".").last?.allSatisfy(\.isNumber) == true
     let isName =
       !isNumber
@@ -114,12 +117,13 @@ extension TargetRules.Pattern: CustomStringConvertible {
 }
 
 extension String {
-  /// A name with it is the same name (RFC 1034, section 3.1).
+  /// The name without a trailing dot, which does not change its meaning (RFC 1034, section 3.1).
   fileprivate var withoutLastDot: String { hasSuffix(".") ? String(dropLast()) : self }
 }
 
 extension SocketAddress {
-  /// Whom it leads to: some addresses of IPv6 stand for one of IPv4 (RFC 6052, and `::a.b.c.d`).
+  /// The effective destination: the IPv4 address embedded in a NAT64 (RFC 6052) or IPv4-compatible (`::a.b.c.d`) IPv6
+  /// address, or else the address itself.
   var meant: SocketAddress {
     guard isIPv6, ipBytes[12] != 0 else { return self }
     let isTranslated = ipBytes.starts(with: [0, 0x64, 0xff, 0x9b, 0, 0, 0, 0, 0, 0, 0, 0])

@@ -1,10 +1,11 @@
 import HTTP
 
 extension HTTPClientRequest {
-  /// Asks for that URL. Its user name and password go into a field, and the URL that answers and messages show has
-  /// none.
+  /// Sets the request's URL. Its user name and password move to the `Authorization` header, so that responses and error
+  /// messages show the URL without them.
   ///
-  /// - Parameter isSentOn: a server has written it, and knows better whom it expects there than the fields of before.
+  /// - Parameter isSentOn: whether the URL comes from a redirect. If so, its credentials replace an existing
+  ///   `Authorization` header, because the server knows best which ones the new location expects.
   mutating func ask(for url: WebURL, isSentOn: Bool = false) {
     self.url = url.address
     guard let authorization = url.authorization, digest == nil else { return }

@@ -1,9 +1,8 @@
 package import HTTP
 
-/// The URL of a proxy: `http://`, `https://`, `socks5h://` or `socks4a://`, where none is written the first, and a
-/// host.
+/// A validated proxy URL. Its scheme is `http` (the default), `https`, `socks5h` or `socks4a`.
 package struct ProxyURL: Sendable, Equatable {
-  /// With its port, so that everybody who reads it dials the same one; without a path.
+  /// The normalized URL, without a path. The port is always explicit, so that both engines connect to the same one.
   package let text: String
   let parts: URLParts
   /// The URL's credentials as a `Proxy-Authorization` value.
@@ -12,7 +11,8 @@ package struct ProxyURL: Sendable, Equatable {
   package init(_ text: String) throws(URLFlaw) {
     let whole = text.contains("://") ? text : "http://\(text)"
     let url = try ParsedURL(request: Array(whole.utf8), schemes: URLParts.Schemes.proxy.names)
-    // Otherwise a part of the password would be looked up as the host.
+    // An unescaped delimiter in the password ends the authority early, so part of the credentials would be resolved as
+    // the host.
     guard !url.pathQueryAndFragment.contains(UInt8(ascii: "@")) else {
       throw URLFlaw(text: "its password has /, ? or #; percent-encode them as %2F, %3F and %23")
     }
@@ -22,6 +22,6 @@ package struct ProxyURL: Sendable, Equatable {
     self.text = "\(parts.scheme)://\(userInfo)\(parts.name)"
   }
 
-  /// `host:port`.
+  /// The proxy's `host:port`.
   package var authority: String { parts.name }
 }

@@ -2,10 +2,12 @@ import CCurl
 import HTTP
 import Loop
 
-/// The host that is dialled for a URL. libcurl has the last word on an unusual name: it has the complete IDNA tables,
-/// and it must not read an address where the guards have read a name.
+/// The normalization of a URL's host into the name or address to connect to.
+///
+/// libcurl normalizes unusual names, because it has the complete IDNA tables, and because it must never parse a host as
+/// an IP address that the SSRF checks treated as a name.
 enum URLHost {
-  /// In lower case; an IPv6 address without brackets, and with its zone: `fe80::1%eth0`.
+  /// Returns the host in lowercase ASCII. An IPv6 address has no brackets and keeps its zone ID: `fe80::1%eth0`.
   static func dialled(for url: ParsedURL) throws(URLFlaw) -> String {
     let host = url.hostBytes
     if host.first == UInt8(ascii: "[") {
@@ -19,7 +21,7 @@ enum URLHost {
     return mapped.host
   }
 
-  /// An ordinary name, or an IPv4 address.
+  /// Returns whether the host is an ordinary ASCII name or an IPv4 address, which needs no normalization.
   private static func isPlain(_ host: ArraySlice<UInt8>) -> Bool {
     guard host.allSatisfy(isNameByte) else { return false }
     let name = host.last == UInt8(ascii: ".") ? host.dropLast() : host
@@ -33,11 +35,11 @@ enum URLHost {
   }
 
   private static func asciiByLibcurl(_ host: ArraySlice<UInt8>) throws(URLFlaw) -> String {
-    // International names are read by the process's locale, which is set with libcurl.
+    // libcurl converts internationalized names using the process's locale, which `Curl.start()` sets.
     if host.contains(where: { $0 >= 0x80 }) { Curl.start() }
     guard let url = curl_url() else { fatalError("libcurl has no memory for a URL") }
     defer { curl_url_cleanup(url) }
-    var text: UnsafeMutablePointer<CChar>?  // Freed below.
+    var text: UnsafeMutablePointer<CChar>?  // libcurl allocates the string; it is freed below.
     var result = curl_url_set(url, CURLUPART_URL, "http://\(String(decoding: host, as: UTF8.self))/", 0)
     if result == CURLUE_OK { result = curl_url_get(url, CURLUPART_HOST, &text, UInt32(CURLU_PUNYCODE)) }
     defer { curl_free(text) }

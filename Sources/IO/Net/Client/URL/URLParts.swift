@@ -1,16 +1,16 @@
 import HTTP
 import Loop
 
-/// What to dial for a URL.
+/// The scheme, host and port of a URL, normalized for connecting.
 struct URLParts: Sendable, Equatable {
-  /// What is dialled decides which schemes there are, and which port goes without saying.
+  /// The kind of URL, which determines the allowed schemes and the default port.
   enum Schemes {
     case web, proxy
 
     var names: [String] {
       switch self {
       case .web: ["http", "https"]
-      // Without `socks4` and `socks5`, for which libcurl would look the destination up, with a thread for each
+      // `socks4` and `socks5` are excluded, because libcurl would resolve the target locally, with one thread per
       // transfer.
       case .proxy: ["http", "https", "socks5h", "socks4a"]
       }
@@ -20,14 +20,14 @@ struct URLParts: Sendable, Equatable {
       switch self {
       case _ where scheme == "https": 443
       case .web: 80
-      // What libcurl takes, and its users expect.
+      // This is libcurl's default proxy port, which its users expect.
       case .proxy: 1080
       }
     }
   }
 
   let scheme: String
-  /// In lower case; an international name in its ASCII form; IPv6 without brackets.
+  /// The lowercase host. An internationalized name is in Punycode, and an IPv6 address has no brackets.
   let host: String
   let port: UInt16
 
@@ -39,27 +39,27 @@ struct URLParts: Sendable, Equatable {
 
   init(_ text: String) throws(URLFlaw) { self = try WebURL(text).parts }
 
-  /// `host:port`, IPv6 in brackets.
+  /// The authority as `host:port`, with an IPv6 address in brackets.
   var name: String { "\(bracketedHost):\(port)" }
 
-  /// `http://host`, or `http://host:port` where the port does not go without saying.
+  /// The serialized origin: `http://host`, or `http://host:port` if the port is not the default.
   var urlStart: String { "\(scheme)://\(hostField)" }
 
-  /// What a `Host` field says.
+  /// The value of the `Host` header.
   var hostField: String {
     port == Schemes.web.port(scheme) ? bracketedHost : name
   }
 
   private var bracketedHost: String { host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]" : host }
 
-  /// Whether dialling needs no name server.
+  /// Whether the host needs no DNS lookup, because it is an IP address or a `localhost` name.
   var isLiteral: Bool {
     host == "localhost" || host.hasSuffix(".localhost") || SocketAddress(ip: host, port: port) != nil
       || host.utf8.contains(UInt8(ascii: ":"))
   }
 
-  /// What to dial where no name server is needed, as libcurl does: `localhost` is both loopback addresses. Empty for an
-  /// address with a zone, which only libcurl dials.
+  /// The addresses of a host that needs no DNS lookup. As in libcurl, `localhost` maps to both loopback addresses. The
+  /// list is empty for an IPv6 address with a zone ID, which only libcurl can connect to.
   var literalAddresses: [SocketAddress] {
     if let address = SocketAddress(ip: host, port: port) { return [address] }
     guard isLiteral, !host.utf8.contains(UInt8(ascii: ":")) else { return [] }

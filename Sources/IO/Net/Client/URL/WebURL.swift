@@ -1,18 +1,19 @@
 package import HTTP
 
-/// A URL that the client can dial. The guards against SSRF, the gate and libcurl all get their host from here.
+/// A validated and normalized http or https URL. The SSRF checks, the `RequestGate` and libcurl all get the host from
+/// this type, so they agree on it.
 package struct WebURL: Sendable, Equatable {
-  /// In its normal form: what is asked for, and where it was written in another way, the same as it.
+  /// The normalized URL. Equivalent spellings of a URL have the same text.
   package let text: String
   let parts: URLParts
-  /// Without user name and password.
+  /// The normalized URL without its user name and password.
   let address: String
-  /// What user name and password say in an `Authorization` field.
+  /// The URL's user name and password as a Basic `Authorization` value; nil if it has none.
   let authorization: String?
 
   package init(_ text: String) throws(URLFlaw) { try self.init(ParsedURL(request: Array(text.utf8))) }
 
-  /// The target of a redirect from `base`.
+  /// Resolves the `Location` header of a redirect against `base`.
   init(_ location: [UInt8], from base: String) throws(URLFlaw) {
     try self.init(ParsedURL(request: Array(base.utf8)).following(location))
   }
@@ -29,6 +30,6 @@ package struct WebURL: Sendable, Equatable {
     authorization = BasicCredentials.field(userInfo: Array(userInfo))
   }
 
-  /// `host:port`: what has the same is the same server.
+  /// The `host:port`, which identifies the server.
   package var authority: String { parts.name }
 }
