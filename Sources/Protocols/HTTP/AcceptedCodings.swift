@@ -1,12 +1,12 @@
-/// What a request's own `Accept-Encoding` asks for (RFC 9110, section 12.5.3), of a reader that knows `gzip` and
-/// `deflate` alone.
+/// A request's `Accept-Encoding` field (RFC 9110, section 12.5.3), interpreted for a decoder that supports only `gzip`
+/// and `deflate`.
 package struct AcceptedCodings {
-  /// The field without what could not be read then; empty where that leaves nothing.
+  /// The field value with the unsupported codings removed; empty if none remain.
   package let readable: String
-  /// It wants another coding, and would not take one of these instead.
+  /// Whether the request accepts `br` or `zstd` but neither `gzip` nor `deflate`.
   package let wantsOther: Bool
 
-  /// Nil where the request says nothing of it.
+  /// Returns nil if the request has no `Accept-Encoding` field.
   package init?(_ headers: HTTPHeaders) {
     guard let field = headers["accept-encoding"] else { return nil }
     var (kept, names): ([Substring], Set<String>) = ([], [])
@@ -22,14 +22,14 @@ package struct AcceptedCodings {
 
   private static func isReadable(_ name: String) -> Bool { ["gzip", "x-gzip", "deflate"].contains(name) }
 
-  /// `br;q=0` names what must not come.
+  /// Returns whether the list member has a weight of zero, as in `br;q=0`, which means "not acceptable".
   private static func isRefused(_ member: Substring) -> Bool {
     guard let equals = member.lastIndex(of: "=") else { return false }
     return member[equals...].dropFirst().allSatisfy { $0 == "0" || $0 == "." || $0 == " " }
   }
 
-  /// What to send where the answer is unpacked here: a browser's copied field names codings that nothing here reads;
-  /// without them, the answer is still text.
+  /// Returns the `Accept-Encoding` value to send when this process decompresses the response. A field copied from a
+  /// browser lists codings that are not supported here; removing them ensures that the response can be decoded.
   package static func asked(by headers: HTTPHeaders) -> String {
     guard let own = AcceptedCodings(headers), !own.readable.isEmpty else { return "gzip, deflate" }
     return own.readable

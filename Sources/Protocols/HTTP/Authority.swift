@@ -1,10 +1,11 @@
-/// A host and a port: `localhost:80`, `10.0.0.7:55568`, `[::1]:7946` (RFC 3986, section 3.2, without user information).
+/// A host and a port, such as `localhost:80`, `10.0.0.7:55568` or `[::1]:7946` (RFC 3986, section 3.2, without
+/// userinfo).
 ///
-/// Nothing is resolved here.
+/// This type does not resolve host names.
 package struct Authority: Hashable, Sendable, CustomStringConvertible {
-  /// A name or an IP address; an IPv6 address without its brackets.
+  /// A host name or an IP address. An IPv6 address is stored without its brackets.
   package var host: String
-  /// 0 asks for any free port.
+  /// The port number. For a listener, 0 selects any free port.
   package var port: UInt16
 
   package init(host: String, port: UInt16) {
@@ -12,13 +13,14 @@ package struct Authority: Hashable, Sendable, CustomStringConvertible {
     self.port = port
   }
 
-  /// Reads `host:port`; nil for what `init(parsing:defaultPort:)` refuses.
+  /// Parses `host:port`. Returns nil where `init(parsing:defaultPort:)` would throw.
   package init?(_ text: some StringProtocol, defaultPort: UInt16? = nil) {
     guard let authority = try? Authority(parsing: text, defaultPort: defaultPort) else { return nil }
     self = authority
   }
 
-  /// Reads `host:port`; without `defaultPort` the port is required. Throws 400 with a reason that a message can quote.
+  /// Parses `host:port`. The port is required unless `defaultPort` is given. Throws an error with status 400 and a
+  /// reason that is suitable for an error message.
   package init(parsing text: some StringProtocol, defaultPort: UInt16? = nil) throws(HTTPError) {
     let text = String(text)
     let hostEnd: String.Index
@@ -41,7 +43,7 @@ package struct Authority: Hashable, Sendable, CustomStringConvertible {
     port = try Self.port(text[hostEnd...], of: text, defaultPort)
   }
 
-  /// With brackets around an IPv6 address.
+  /// The authority as `host:port`, with brackets around an IPv6 address.
   package var description: String { host.utf8.contains(Octet.colon) ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
   private static func port(
@@ -57,14 +59,15 @@ package struct Authority: Hashable, Sendable, CustomStringConvertible {
     return port
   }
 
-  /// Whether the host is an IP address: of IPv4 four numbers with dots, the only form that browsers send.
+  /// Whether the host is an IP address. IPv4 is recognized only in dotted-decimal notation, the only form that browsers
+  /// send.
   package var hostIsAddress: Bool { host.utf8.contains(Octet.colon) || Self.isIPv4(Array(host.utf8)[...]) }
 
   private static func isNameByte(_ byte: UInt8) -> Bool {
     Octet.isLetter(byte) || Octet.isDigit(byte) || "-._~".utf8.contains(byte)
   }
 
-  /// A zone may follow `%`.
+  /// Returns whether `text` is an IPv6 address, optionally followed by `%` and a zone ID.
   private static func isIPv6(_ text: String) -> Bool {
     let parts = Array(text.utf8).split(separator: Octet.percent, maxSplits: 1, omittingEmptySubsequences: false)
     if parts.count == 2, parts[1].isEmpty || !parts[1].allSatisfy(isNameByte) { return false }

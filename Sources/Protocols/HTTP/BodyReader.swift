@@ -1,11 +1,12 @@
-/// Reads a body to its end, whatever its framing: RFC 9112, sections 6 and 7.
+/// An incremental reader of an HTTP/1.1 message body in any framing (RFC 9112, sections 6 and 7).
 ///
-/// Small, because it moves with its parser's state: the parser lends it the readers of lines and fields.
+/// It is kept small because it is copied in and out of the parser's state enum. The parser owns the line and field
+/// readers and passes them in as `Tools`.
 struct BodyReader: Sendable {
   enum Step {
-    /// The body's bytes in the input.
+    /// The range of the input that holds the next body bytes.
     case bytes(Range<Int>)
-    /// With the trailers of a chunked body.
+    /// The end of the body, with the trailer fields if it was chunked.
     case end(HTTPHeaders)
   }
 
@@ -13,7 +14,7 @@ struct BodyReader: Sendable {
     case length(remaining: Int)
     case chunkLine
     case chunkData(remaining: Int)
-    /// The line end after a chunk's data.
+    /// Expecting the CRLF that follows a chunk's data.
     case chunkEnd(sawReturn: Bool)
     case trailers
     case untilClose
@@ -22,7 +23,7 @@ struct BodyReader: Sendable {
   private var state: State
   private var total = 0
 
-  /// What the parser lends.
+  /// The line reader, field reader and limits that the parser owns and shares with the body reader.
   struct Tools: Sendable {
     var lines = LineReader()
     var block: FieldBlock
@@ -34,7 +35,7 @@ struct BodyReader: Sendable {
     }
   }
 
-  /// Throws 413 for a length that is beyond the limit already.
+  /// Throws 413 if the declared content length exceeds the limit.
   init(_ framing: HTTPFraming, limits: HTTPLimits) throws(HTTPError) {
     switch framing {
     case .none: state = .length(remaining: 0)
@@ -46,8 +47,8 @@ struct BodyReader: Sendable {
     }
   }
 
-  /// A body that the end of the connection ends: also one whose last chunk has come, since some servers leave out the
-  /// empty line behind it.
+  /// Whether the body is complete if the connection closes now. This also holds after the last chunk of a chunked body,
+  /// because some servers omit the final empty line.
   var endsWithConnection: Bool {
     switch state {
     case .untilClose, .trailers: true
@@ -55,7 +56,7 @@ struct BodyReader: Sendable {
     }
   }
 
-  /// Nil: all input is used up and more is needed.
+  /// Returns the next part of the body or its end, or nil if the input is exhausted and more is needed.
   mutating func next(
     _ span: Span<UInt8>, _ place: inout Int, with tools: inout Tools
   ) throws(HTTPError) -> Step? {
@@ -127,9 +128,10 @@ struct BodyReader: Sendable {
     }
   }
 
-  /// `1*HEXDIG [ BWS ";" extensions ]`; the extensions are ignored. Some servers pad the line with whitespace.
+  /// Parses a chunk-size line, `1*HEXDIG [ BWS ";" extensions ]`, and returns the size. The extensions are ignored.
+  /// Some servers pad the line with whitespace.
   ///
-  /// A request's extensions must be well-formed, because a proxy in front may end a malformed line elsewhere (request
+  /// A request's extensions must be well-formed, because a reverse proxy may end a malformed line elsewhere (request
   /// smuggling). A response's need not be: rejecting them would only lose the page.
   private static func chunkSize(_ span: Span<UInt8>, _ line: Range<Int>, _ isLenient: Bool) throws(HTTPError) -> Int {
     var size = 0

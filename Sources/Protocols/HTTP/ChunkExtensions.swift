@@ -1,7 +1,9 @@
-/// The `chunk-ext` grammar of RFC 9112, section 7.1.1:
+/// A validator for the `chunk-ext` grammar of RFC 9112, section 7.1.1:
 /// `*( BWS ";" BWS token [ BWS "=" BWS ( token / quoted-string ) ] )`.
 enum ChunkExtensions {
-  /// - Parameter range: the rest of the line after the chunk's size. It contains no control characters.
+  /// Returns whether the bytes in `range` match the grammar.
+  ///
+  /// - Parameter range: the rest of the line after the chunk size. It must not contain control characters.
   static func areValid(_ span: Span<UInt8>, _ range: Range<Int>) -> Bool {
     var rest = range
     while !rest.isEmpty {
@@ -12,7 +14,7 @@ enum ChunkExtensions {
     return true
   }
 
-  /// Also skips the whitespace around the delimiter, but only if the delimiter is there.
+  /// Skips `delimiter` and the whitespace around it. Returns false and consumes nothing if the delimiter is not next.
   private static func skip(delimiter: UInt8, _ span: Span<UInt8>, _ rest: inout Range<Int>) -> Bool {
     var next = rest.drop { Octet.isBlank(span[$0]) }
     guard let index = next.popFirst(), span[index] == delimiter else { return false }

@@ -1,13 +1,13 @@
-/// How a body is coded, as `Content-Encoding` says it: RFC 9110, section 8.4.
+/// The content coding of a request body, from its `Content-Encoding` field (RFC 9110, section 8.4).
 package enum ContentCoding: Sendable, Equatable {
   case identity
   case gzip
 
-  /// Nil for one that is not known here, and for several one over the other.
+  /// Returns nil if the coding is unsupported or the field lists more than one.
   package init?(_ headers: HTTPHeaders) {
     switch headers["Content-Encoding"]?.lowercased() {
     case nil, "", "identity": self = .identity
-    // The older name is the same: section 8.4.1.3.
+    // `x-gzip` is an older alias of `gzip` (section 8.4.1.3).
     case "gzip", "x-gzip": self = .gzip
     default: return nil
     }

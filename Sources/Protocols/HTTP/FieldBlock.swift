@@ -1,16 +1,18 @@
-/// Reads the field lines of a head or of trailers up to the empty line.
+/// An incremental parser of a header or trailer section: the field lines up to the empty line.
 struct FieldBlock: Sendable {
   private(set) var fields: [HTTPHeaders.Field] = []
   private var blockBytes = 0
-  /// Folded lines, bare line feeds and lines that are no fields: refused in requests, where a proxy in front may read
-  /// them otherwise; mended in responses (RFC 9112, sections 2.2 and 5), as browsers do.
+  /// Whether obsolete line folding, bare LFs and malformed field lines are tolerated. Requests are parsed strictly,
+  /// because a reverse proxy may interpret such lines differently. Responses are repaired, as browsers do (RFC 9112,
+  /// sections 2.2 and 5).
   let isLenient: Bool
-  /// A line was no field, or hardly one. What its sender meant by it is not known.
+  /// Whether a malformed field line was repaired or dropped, in which case the sender's intent is uncertain.
   private(set) var isMended = false
 
   init(isLenient: Bool) { self.isLenient = isLenient }
 
-  /// True when the empty line was read; false when more bytes are needed.
+  /// Consumes field lines from `span`. Returns true once the empty line has been read, or false if more input is
+  /// needed.
   mutating func read(
     _ lines: inout LineReader, _ span: Span<UInt8>, _ place: inout Int, within limits: HTTPLimits.Fields
   ) throws(HTTPError) -> Bool {
@@ -28,7 +30,7 @@ struct FieldBlock: Sendable {
     return false
   }
 
-  /// The fields read, with the bytes they lie in.
+  /// Returns the parsed fields with their backing bytes, and resets both this parser and `lines`.
   mutating func take(_ lines: inout LineReader) -> HTTPHeaders {
     let taken = fields
     (fields, blockBytes, isMended) = ([], 0, false)
@@ -50,7 +52,8 @@ struct FieldBlock: Sendable {
     }
   }
 
-  /// Without the blanks around a name and the control characters in a value; nil where there is no name.
+  /// Repairs a malformed field line by trimming whitespace around the name and replacing control characters in the
+  /// value with spaces. Returns nil if the line has no valid name, and throws if the value contains NUL.
   private static func mended(_ lines: inout LineReader, _ line: Range<Int>) throws(HTTPError) -> HTTPHeaders.Field? {
     guard let colon = line.first(where: { lines.bytes[$0] == Octet.colon }) else { return nil }
     let name = trimmed(lines.bytes.span, line.lowerBound..<colon)
@@ -67,14 +70,15 @@ struct FieldBlock: Sendable {
       throw .malformed("a header line starts with whitespace; folded lines are obsolete")
     }
     let value = try Self.value(lines.bytes.span, line)
-    // Blanks alone add nothing, and what follows nothing is the whole value: no value begins or ends in blanks.
+    // A field value must not start or end with whitespace. A whitespace-only continuation line therefore adds nothing,
+    // and the continuation of an empty value becomes the whole value.
     if value.isEmpty { return fields.append(last) }
     if last.value.isEmpty { return fields.append(HTTPHeaders.Field(name: last.name, value: value)) }
     lines.blank(last.value.upperBound..<value.lowerBound)
     fields.append(HTTPHeaders.Field(name: last.name, value: last.value.lowerBound..<value.upperBound))
   }
 
-  /// `field-name ":" OWS field-value OWS`
+  /// Parses `field-name ":" OWS field-value OWS`.
   private static func field(_ span: Span<UInt8>, _ line: Range<Int>) throws(HTTPError) -> HTTPHeaders.Field {
     var colon = line.lowerBound
     while colon < line.upperBound, Octet.isLetter(span[colon]) || Octet.isToken(span[colon]) { colon += 1 }

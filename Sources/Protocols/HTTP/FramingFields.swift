@@ -1,4 +1,4 @@
-/// What a message's fields say of its framing and its connection, gathered in one pass.
+/// The header fields that determine a message's framing and connection handling, collected in one pass.
 struct FramingFields {
   private(set) var contentLength: Int?
   private(set) var hasTransferEncoding = false
@@ -10,15 +10,15 @@ struct FramingFields {
   private(set) var keepsAlive = false
   private(set) var expectation: HTTPHeaders.Field?
 
-  /// A response may repeat one and the same Content-Length, leave members empty, and name the coding that is none. A
-  /// request may not, as a proxy may have read it otherwise.
+  /// Whether the message is a response. A response may repeat the same `Content-Length`, have empty list members and
+  /// list the `identity` transfer coding. A request may not, because a proxy may have interpreted it differently.
   let isResponse: Bool
 
   init(_ headers: HTTPHeaders, isResponse: Bool) throws(HTTPError) {
     self.isResponse = isResponse
     let span = headers.bytes.span
     for field in headers.fields {
-      // Told apart by their lengths first, so that other fields cost a comparison of numbers.
+      // Switching on the name's length first means that most other fields cost only an integer comparison.
       switch field.name.count {
       case 4 where span.equals("host", in: field.name):
         host = host ?? field
@@ -33,7 +33,7 @@ struct FramingFields {
     }
   }
 
-  /// Throws unless the fields of Transfer-Encoding name nothing but `chunked`.
+  /// Throws 501 if `Transfer-Encoding` lists a coding other than `chunked`.
   func checkCodings() throws(HTTPError) {
     guard !hasOtherCoding else {
       throw HTTPError(status: 501, reason: "the only supported transfer coding is chunked")
@@ -89,7 +89,8 @@ struct FramingFields {
   }
 }
 
-/// The members of a comma-separated field value, blanks around them left off, empty ones included.
+/// An iterator over the members of a comma-separated field value. It trims the whitespace around each member and does
+/// not skip empty ones.
 struct ListMembers {
   private var place: Int?
   private let end: Int
@@ -109,10 +110,10 @@ struct ListMembers {
 }
 
 extension Span<UInt8> {
-  /// Are the bytes there the text, letters' case aside?
+  /// Returns whether the bytes in `range` equal `text`, ignoring ASCII case.
   @inline(__always)
   func equals(_ text: StaticString, in range: Range<Int>) -> Bool {
-    // The program's own constant: it lives as long as the program.
+    // The pointer is valid because a `StaticString` lives as long as the process.
     equals(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount), in: range)
   }
 

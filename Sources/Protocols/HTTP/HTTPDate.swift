@@ -1,8 +1,9 @@
 import Clockwork
 
-/// The form of time that HTTP's fields have: RFC 9110, section 5.6.7, `Sun, 06 Nov 1994 08:49:37 GMT`.
+/// Formats and parses HTTP dates in the IMF-fixdate format, such as `Sun, 06 Nov 1994 08:49:37 GMT` (RFC 9110, section
+/// 5.6.7).
 package enum HTTPDate {
-  /// The 29 bytes for a time in seconds since 1970-01-01T00:00:00Z, years 0000 to 9999.
+  /// Returns the 29-byte date for a Unix time in seconds. The year must be between 0000 and 9999.
   package static func bytes(unixSeconds: Int64) -> [UInt8] {
     let days = unixSeconds >= 0 ? unixSeconds / 86_400 : (unixSeconds - 86_399) / 86_400
     let second = unixSeconds - days * 86_400
@@ -24,7 +25,8 @@ package enum HTTPDate {
     return bytes
   }
 
-  /// The time in seconds that such a text means; nil for any other text: the two forms of before 1995 are not read.
+  /// Returns the Unix time of an IMF-fixdate, or nil for any other text. The two obsolete formats (RFC 850 and asctime)
+  /// are not supported.
   package static func unixSeconds(_ text: String) -> Int64? {
     let bytes = Array(text.utf8)
     guard bytes.count == 29 else { return nil }
@@ -36,11 +38,11 @@ package enum HTTPDate {
     let days = CalendarDay.daysSince1970(year: year, month: Int64(month + 1), day: day)
     let seconds = days * 86_400 + hour * 3_600 + minute * 60 + second
     guard representableSeconds.contains(seconds) else { return nil }
-    // What is odd in it (a day that is none, another weekday, a sign for a digit) would be written otherwise.
+    // The round trip rejects a nonexistent day, a wrong weekday and a sign instead of a digit.
     return Self.bytes(unixSeconds: seconds) == bytes ? seconds : nil
   }
 
-  /// The years 0000 to 9999.
+  /// The Unix times of the years 0000 to 9999.
   private static let representableSeconds: ClosedRange<Int64> = -62_167_219_200...253_402_300_799
   private static let weekdays = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"]
   private static let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]

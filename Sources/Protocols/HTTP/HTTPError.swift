@@ -1,7 +1,7 @@
-/// Why a message is refused: the status to answer with and a sentence that names the cause.
+/// The reason why an HTTP message was rejected: the status code to respond with and a description of the cause.
 ///
-/// After one the connection's framing cannot be trusted: answer and close. What is wrong with a response has the status
-/// 502.
+/// After such an error the connection's framing is unreliable, so the server must respond and close the connection.
+/// `HTTPResponseParser` reports all errors in a response with status 502.
 package struct HTTPError: Error, Equatable, Sendable, CustomStringConvertible {
   package let status: Int
   package let reason: String

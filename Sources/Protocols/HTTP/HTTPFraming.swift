@@ -1,11 +1,11 @@
-/// Where a message's body ends: RFC 9112, section 6.3.
+/// How the end of a message body is determined (RFC 9112, section 6.3).
 package enum HTTPFraming: Sendable, Equatable {
   case none
   case length(Int)
   case chunked
-  /// Responses alone: with the connection.
+  /// The body ends when the connection closes. Only responses use this framing.
   case untilClose
 
-  /// How to answer a request with a body whose length is not known: chunked, or with the connection's end for 1.0.
+  /// Returns the framing for a response body of unknown length: chunked, or close-delimited for an HTTP/1.0 client.
   package static func stream(for version: HTTPVersion) -> HTTPFraming { version == .http10 ? .untilClose : .chunked }
 }

@@ -1,6 +1,7 @@
-/// Header fields in the order they came, their names compared without regard to case.
+/// An ordered list of HTTP header fields with case-insensitive names.
 ///
-/// The text of all fields lies in one array; a field is four numbers. Strings are made when they are asked for.
+/// All names and values are stored in one byte array, and each field is four offsets into it. Strings are created on
+/// demand.
 package struct HTTPHeaders: Sendable {
   package struct Field: Sendable {
     private let nameRange: ByteRange
@@ -15,25 +16,25 @@ package struct HTTPHeaders: Sendable {
     package var value: Range<Int> { valueRange.range }
   }
 
-  /// Holds the fields' text among other bytes: a parsed head shares it with its start line.
+  /// The storage for names and values. It may hold other bytes too: in a parsed head it includes the start line.
   private(set) var bytes: [UInt8] = []
   private(set) var fields: [Field] = []
 
   package init() {}
 
-  /// Takes over text in which the fields were found. What is no part of a field is never seen.
+  /// Takes ownership of a buffer and the fields that were parsed from it. Bytes outside the fields' ranges are ignored.
   package init(bytes: consuming [UInt8], fields: consuming [Field]) {
     self.bytes = bytes
     self.fields = fields
   }
 
   package var count: Int { fields.count }
-  /// Of the text that the fields lie in.
+  /// The size of the backing storage in bytes.
   package var byteCount: Int { bytes.count }
   package var isEmpty: Bool { fields.isEmpty }
 
-  /// All values of that name, joined by ", " as RFC 9110, section 5.2 combines them; nil when there is none. Setting
-  /// takes the place of all of them, nil removes them.
+  /// The values of all fields called `name`, joined with ", " (RFC 9110, section 5.2), or nil if there are none.
+  /// Assigning a value replaces all those fields, and assigning nil removes them.
   package subscript(name: String) -> String? {
     get {
       let values = values(name)
@@ -45,7 +46,7 @@ package struct HTTPHeaders: Sendable {
     }
   }
 
-  /// The values of the fields of that name, each as it came.
+  /// Returns the value of each field called `name`, in order and without splitting at commas.
   package func values(_ name: String) -> [String] {
     var values: [String] = []
     for field in fields where matches(field, name) {
@@ -54,22 +55,22 @@ package struct HTTPHeaders: Sendable {
     return values
   }
 
-  /// The bytes of the first field of that name.
+  /// Returns the raw value of the first field called `name`.
   package func firstValue(_ name: String) -> ArraySlice<UInt8>? {
     for field in fields where matches(field, name) { return bytes[field.value] }
     return nil
   }
 
   package func contains(_ name: String) -> Bool {
-    // Asked for each answer, mostly in vain.
+    // This runs for every response and usually finds nothing, so it compares lengths first.
     let length = name.utf8.count
     for field in fields where field.name.count == length && matches(field, name) { return true }
     return false
   }
 
-  /// Is there a field whose name begins so?
+  /// Returns whether any field name starts with `prefix`, ignoring case.
   ///
-  /// - Parameter prefix: letters in lower case, and hyphens.
+  /// - Parameter prefix: lowercase letters and hyphens only.
   package func hasName(startingWith prefix: StaticString) -> Bool {
     let length = prefix.utf8CodeUnitCount
     for field in fields where field.name.count >= length {
@@ -79,7 +80,7 @@ package struct HTTPHeaders: Sendable {
     return false
   }
 
-  /// Is `token` a member of the comma-separated list in the fields of that name? Without regard to case.
+  /// Returns whether `token` is a member of the comma-separated list in any field called `name`, ignoring case.
   package func contains(_ name: String, token: String) -> Bool {
     var token = token
     return token.withUTF8 { token in
@@ -93,9 +94,9 @@ package struct HTTPHeaders: Sendable {
     }
   }
 
-  /// Adds a field behind those that are there. The bytes that the syntax does not allow (a line break in a value would
-  /// forge a field) become a space in a value and a hyphen in a name: check text from outside with `isName` and
-  /// `isValue` first, to refuse it instead.
+  /// Appends a field. To prevent header injection, each invalid byte (such as a line break) is replaced with a space in
+  /// the value and with a hyphen in the name. To reject untrusted input instead, check it first with `isName` and
+  /// `isValue`.
   package mutating func add(_ name: String, _ value: String) {
     let start = bytes.count
     if bytes.capacity == 0 { bytes.reserveCapacity(256) }
@@ -113,7 +114,7 @@ package struct HTTPHeaders: Sendable {
     fields.append(Field(name: start..<middle, value: middle..<bytes.count))
   }
 
-  /// The same for a value that may not be UTF-8.
+  /// Appends a field whose value need not be valid UTF-8. Invalid bytes are replaced as in `add(_:_:)`.
   package mutating func add(_ name: String, bytes value: ArraySlice<UInt8>) {
     add(name, "")
     let last = fields.removeLast()
@@ -126,21 +127,22 @@ package struct HTTPHeaders: Sendable {
     if kept.count < fields.count { fields = kept }
   }
 
-  /// Calls `body` for each field with the bytes of its name, as they were written, and of its value.
+  /// Calls `body` with the bytes of each field's name, in its original case, and value.
   package func forEach<Failure: Error>(
     _ body: (_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) throws(Failure) -> Void
   ) throws(Failure) {
     for field in fields { try body(bytes[field.name], bytes[field.value]) }
   }
 
-  /// The fields as Strings, in order.
+  /// The fields as strings, in order.
   package var all: [(name: String, value: String)] {
     fields.map { (String(decoding: bytes[$0.name], as: UTF8.self), String(decoding: bytes[$0.value], as: UTF8.self)) }
   }
 
-  // Not generic: other modules would call them unspecialized, for each field, at a tenth of a request's cost.
+  // The validators below are deliberately not generic. Other modules would call them unspecialized for each field,
+  // which costs a tenth of a request's processing time.
 
-  /// Is the text a field name (a token)?
+  /// Returns whether `text` is a valid field name (a token).
   package static func isName(_ text: String) -> Bool {
     var text = text
     return text.withUTF8 { isName($0) }
@@ -150,7 +152,7 @@ package struct HTTPHeaders: Sendable {
     !bytes.isEmpty && bytes.allSatisfy(Octet.isToken)
   }
 
-  /// Is the text a field value, which has no control character but the tab?
+  /// Returns whether `text` is a valid field value, which has no control characters other than tab.
   package static func isValue(_ text: String) -> Bool {
     var text = text
     return text.withUTF8 { $0.allSatisfy(Octet.isFieldText) }
@@ -165,7 +167,8 @@ extension HTTPHeaders: ExpressibleByDictionaryLiteral {
 }
 
 extension HTTPHeaders: Equatable {
-  /// The same fields in the same order; case counts in values alone.
+  /// Returns whether both have the same fields in the same order. Names are case-insensitive and values are
+  /// case-sensitive.
   package static func == (left: HTTPHeaders, right: HTTPHeaders) -> Bool {
     left.fields.elementsEqual(right.fields) { first, second in
       left.bytes[first.value].elementsEqual(right.bytes[second.value])
@@ -181,7 +184,7 @@ extension HTTPHeaders: CustomStringConvertible {
 }
 
 extension HTTPHeaders {
-  /// Without the blanks at both ends.
+  /// Returns `bytes` without leading and trailing spaces and tabs.
   static func trimmed(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     var bytes = bytes
     while let first = bytes.first, Octet.isBlank(first) { bytes = bytes.dropFirst() }

@@ -1,28 +1,29 @@
-/// How much of a message is read before it is refused, each with the status that says so.
+/// The size limits that the HTTP/1.1 parsers enforce. A request that exceeds a limit is rejected with the status code
+/// in parentheses.
 package struct HTTPLimits: Sendable, Equatable {
-  /// Bytes of a request line or status line without its line end. Beyond: 414.
+  /// The maximum length of a request line or status line, excluding the line terminator (414).
   package var startLineBytes = 8 * 1024
-  /// Bytes of all header lines of one message together. Beyond: 431.
+  /// The maximum total size of a message's header lines (431).
   package var headerBlockBytes = 64 * 1024
-  /// Header lines of one message. Beyond: 431.
+  /// The maximum number of header fields in a message (431).
   package var headerFields = 128
-  /// Bytes of a chunk's size and extensions. Beyond: 400.
+  /// The maximum length of a chunk-size line, including extensions (400).
   package var chunkLineBytes = 256
-  /// Bytes of all trailer lines together. Beyond: 431.
+  /// The maximum total size of a message's trailer lines (431).
   package var trailerBlockBytes = 8 * 1024
-  /// Trailer lines. Beyond: 431.
+  /// The maximum number of trailer fields (431).
   package var trailerFields = 32
-  /// Bytes of a body, however it is framed. Beyond: 413. Unlimited by default, because a stream may be as long as it
-  /// likes: who collects a body has a limit of its own.
+  /// The maximum size of a body in any framing (413). It is unlimited by default because a streamed body may have any
+  /// length; a caller that buffers a body enforces its own limit.
   package var bodyBytes = Int.max
-  /// Empty lines before a request line, which old clients send after a body. Beyond: 400.
+  /// The maximum number of empty lines before a request line (400). Old clients send them after a body.
   package var blankLines = 8
 
   package init() {}
 
   package static let standard = HTTPLimits()
 
-  /// The limits of a block of field lines.
+  /// The limits for one header or trailer section.
   struct Fields {
     let bytes: Int
     let count: Int

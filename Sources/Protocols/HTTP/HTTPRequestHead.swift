@@ -1,42 +1,44 @@
-/// A request's line and header fields, as one array of bytes and the places in it.
+/// The request line and header fields of an HTTP request, stored as one byte array and ranges into it.
 ///
-/// Strings are made when they are asked for; `methodIs` and the stored framing need none.
+/// Strings are created on demand; `methodIs` and `framing` do not need any.
 package struct HTTPRequestHead: Sendable {
   package let headers: HTTPHeaders
   package let version: HTTPVersion
-  /// Where the body ends; never `untilClose`.
+  /// How the body is delimited. It is never `untilClose`.
   package let framing: HTTPFraming
-  /// May another request follow on this connection? By the version and `Connection` (RFC 9112, section 9.3).
+  /// Whether another request may follow on this connection, according to the version and the `Connection` field (RFC
+  /// 9112, section 9.3).
   package let keepsAlive: Bool
-  /// The client waits for `100 Continue` before it sends the body.
+  /// Whether the client waits for `100 Continue` before it sends the body.
   package let expectsContinue: Bool
   let methodRange: ByteRange
   let targetRange: ByteRange
-  /// The target's path, without an absolute form's scheme and authority; empty for CONNECT and `OPTIONS *`.
+  /// The target's path, without the scheme and authority of the absolute form. It is empty for `CONNECT` and `OPTIONS
+  /// *`.
   let pathRange: ByteRange
-  /// Behind the question mark; empty when there is none.
+  /// The query after the question mark; empty if there is none.
   let queryRange: ByteRange
   let authorityRange: ByteRange?
 
   package var method: String { text(methodRange) }
 
   package func methodIs(_ method: StaticString) -> Bool {
-    // The program's own constant: it lives as long as the program.
+    // The pointer is valid because a `StaticString` lives as long as the process.
     let letters = UnsafeBufferPointer(start: method.utf8Start, count: method.utf8CodeUnitCount)
     return headers.bytes[methodRange.range].elementsEqual(letters)
   }
 
-  /// Whether it asks to change nothing: RFC 9110, section 9.2.1.
+  /// Whether the method is safe, that is, read-only (RFC 9110, section 9.2.1).
   package var isSafe: Bool { methodIs("GET") || methodIs("HEAD") || methodIs("OPTIONS") || methodIs("TRACE") }
 
-  /// As it was sent.
+  /// The request target exactly as it was sent.
   package var target: String { text(targetRange) }
 
   /// The path as it was sent, percent-encoding included.
   package var path: String { text(pathRange) }
 
-  /// The path between its slashes, each part percent-decoded: `/tasks/a%2Fb` is `["tasks", "a/b"]`, `/` is `[]`. A
-  /// trailing slash makes an empty last part.
+  /// The percent-decoded segments of the path: `/tasks/a%2Fb` yields `["tasks", "a/b"]` and `/` yields `[]`. A trailing
+  /// slash yields an empty last segment.
   package var pathSegments: [String] {
     let parts = headers.bytes[pathRange.range].split(separator: Octet.slash, omittingEmptySubsequences: false)
       .dropFirst()
@@ -44,8 +46,8 @@ package struct HTTPRequestHead: Sendable {
     return parts.map { String(decoding: PercentEncoding.decoded($0, plusIsSpace: false), as: UTF8.self) }
   }
 
-  /// Whom the request is for: an absolute target's host and port, otherwise what Host says. Nil for an HTTP/1.0 request
-  /// that does not say, empty for an empty Host.
+  /// The target host and port: from the request target if it has an authority, otherwise from the `Host` field. It is
+  /// nil for an HTTP/1.0 request with neither, and empty if `Host` is empty.
   package var authority: String? { authorityRange.map(text) }
 
   package var query: Query { Query(headers.bytes[queryRange.range]) }

@@ -1,20 +1,23 @@
-/// Reads requests out of a connection's bytes, in whatever pieces they come.
+/// An incremental parser of the HTTP/1.1 requests on one connection. The input may be split at any byte.
 ///
-///     var place = 0
-///     while let event = try parser.next(in: received.span, at: &place) { … }
-///     // All of `received` is used up: the next piece begins at 0 again.
+///     var offset = 0
+///     while let event = try parser.next(in: received.span, at: &offset) { … }
+///     // All of `received` has been consumed. The next buffer starts at offset 0 again.
 ///
-/// Give it each piece from `at: 0` until it answers nil; it keeps what it needs of an unfinished head, so the input
-/// need not be kept. The events depend on the bytes alone, not on the pieces, except that a body comes in as many parts
-/// as its pieces. After an error it throws that error for ever. After a request that ends the connection (`keepsAlive`
-/// false) it uses up all further input and answers nil. After `.end`, `at` is the first byte behind the request: of the
-/// next one, or of an upgraded protocol.
+/// Pass each buffer, starting at offset 0, until `next` returns nil. The parser copies an incomplete head, so the
+/// caller need not retain the buffer. The events do not depend on how the input is split, except that a body is
+/// reported in one event per buffer that it spans.
+///
+/// After an error, every call throws that same error. After a request that closes the connection (`keepsAlive` is
+/// false), the parser discards all further input and returns nil. After `.end`, the offset points to the first byte
+/// after the request: the start of the next request or of an upgraded protocol.
 package struct HTTPRequestParser: Sendable {
   package enum Event: Sendable {
     case head(HTTPRequestHead)
-    /// Bytes of the body: their place in the input.
+    /// The range of the input that holds the next body bytes.
     case body(Range<Int>)
-    /// The request is whole. Trailers are fields of a chunked body's end: never merge them into the head's.
+    /// The request is complete. `trailers` holds the trailer fields of a chunked body; never merge them into the header
+    /// fields.
     case end(trailers: HTTPHeaders)
   }
 
@@ -34,7 +37,8 @@ package struct HTTPRequestParser: Sendable {
     tools = BodyReader.Tools(limits: limits, isLenient: false)
   }
 
-  /// Between two requests, with no byte of the next one seen: the connection may be closed without an answer.
+  /// Whether the parser is between requests and has received no byte of the next one, so that the connection can be
+  /// closed without a response.
   package var isIdle: Bool {
     switch state {
     case .requestLine: tools.lines.pending == 0
@@ -43,7 +47,7 @@ package struct HTTPRequestParser: Sendable {
     }
   }
 
-  /// Nil: all input is used up and more is needed.
+  /// Returns the next event, or nil if the input is exhausted and more is needed.
   package mutating func next(in span: Span<UInt8>, at place: inout Int) throws(HTTPError) -> Event? {
     do {
       return try step(span, &place)
@@ -103,7 +107,8 @@ package struct HTTPRequestParser: Sendable {
     }
   }
 
-  /// What cannot begin a request is refused at once: a TLS greeting has no line end to wait for.
+  /// Fails immediately on a byte that cannot start a request, because a TLS ClientHello has no line terminator to wait
+  /// for.
   private func checkFirst(_ byte: UInt8) throws(HTTPError) {
     guard Octet.isToken(byte) || byte == Octet.carriageReturn || byte == Octet.lineFeed else {
       throw .malformed(

@@ -1,20 +1,21 @@
 /// A response's status line and header fields.
 package struct HTTPResponseHead: Sendable {
   package let status: Int
-  /// What the server called the status; often empty, and meaning nothing.
+  /// The reason phrase. It is often empty and has no protocol meaning.
   package let reason: String
   package let version: HTTPVersion
   package let headers: HTTPHeaders
   package let framing: HTTPFraming
-  /// May another request be sent on this connection once the body has ended?
+  /// Whether the connection can be reused for another request after the body ends.
   package let keepsAlive: Bool
 
-  /// The whole head as it came, status line and empty line included; folded lines alone are mended.
+  /// The raw head, including the status line and the final empty line. It is unchanged except that line folding and
+  /// control characters in field values are replaced with spaces.
   package var bytes: [UInt8] { headers.bytes }
 }
 
-/// `HTTP-version SP status-code SP [ reason-phrase ]`: RFC 9112, section 4. The last space may be missing, too, and
-/// any blanks stand for one.
+/// A parsed status line: `HTTP-version SP status-code SP [ reason-phrase ]` (RFC 9112, section 4). The last space may
+/// be missing, and any run of spaces and tabs is accepted as a separator.
 struct StatusLine: Sendable {
   let version: HTTPVersion
   let status: Int
@@ -24,7 +25,7 @@ struct StatusLine: Sendable {
 
   init(_ span: Span<UInt8>, _ line: Range<Int>) throws(HTTPError) {
     let start = line.lowerBound
-    // Servers of radio streams call HTTP/1.0 "ICY".
+    // SHOUTcast streaming servers send "ICY" instead of "HTTP/1.0".
     let isRadio = line.count > 3 && span.equals("ICY", in: start..<start + 3)
     let versionEnd = min(start + (isRadio ? 3 : 8), line.upperBound)
     var place = versionEnd
@@ -34,7 +35,8 @@ struct StatusLine: Sendable {
       throw .malformed("the status line is not of the form HTTP/1.1 200 OK")
     }
     version = isRadio ? .http10 : try HTTPVersion(span, start..<versionEnd)
-    // As libcurl has it, which reads the responses that are not plain.
+    // Rejecting later minor versions matches libcurl, which parses the responses that this client's own HTTP/1.1 engine
+    // does not handle.
     guard isRadio || span[start + 7] <= Octet.zero + 1 else { throw .malformed("the version is later than HTTP/1.1") }
     status = digits.reduce(0) { $0 * 10 + Int(span[$1] &- Octet.zero) }
     guard status >= 100 else { throw .malformed("the status is below 100") }
@@ -47,9 +49,10 @@ struct StatusLine: Sendable {
     }
   }
 
-  /// RFC 9112, section 6.3, for the response to a request of that method.
+  /// Builds the response head, with the framing that RFC 9112, section 6.3, prescribes for a response to
+  /// `requestMethod`.
   ///
-  /// - Parameter isMended: a field could not be read as it came.
+  /// - Parameter isMended: whether a malformed field line was repaired or dropped. The connection is then not reused.
   func head(_ headers: HTTPHeaders, requestMethod: String, isMended: Bool) throws(HTTPError) -> HTTPResponseHead {
     let fields = try FramingFields(headers, isResponse: true)
     let framing = try framing(fields, requestMethod)
@@ -69,16 +72,17 @@ struct StatusLine: Sendable {
     return length == 0 ? .none : .length(length)
   }
 
-  /// Others may see its end elsewhere: what comes behind it could be a forger's. (RFC 9112, section 6.3, says so of a
-  /// length beside a coding; section 6.1 of a coding in HTTP/1.0.)
+  /// Returns whether the framing is ambiguous. Other parsers may then end the message elsewhere, so the bytes after it
+  /// could be a forged response. RFC 9112 warns of this for `Content-Length` together with `Transfer-Encoding` (section
+  /// 6.3) and for `Transfer-Encoding` in HTTP/1.0 (section 6.1).
   fileprivate func isDoubtful(_ fields: FramingFields) -> Bool {
     fields.hasTransferEncoding && (fields.contentLength != nil || version == .http10 || !fields.isChunked)
   }
 }
 
 extension HTTPResponseHead {
-  /// Of a response that another parser has read: what this one would find wrong with its framing. Returns whether its
-  /// end is beyond doubt, so that another may follow on its connection.
+  /// Validates the framing of a response that another parser has read, and throws if this parser would reject it.
+  /// Returns whether the framing is unambiguous, so that the connection can be reused.
   package static func check(
     framing headers: HTTPHeaders, status: Int, version: HTTPVersion, requestMethod: String
   ) throws(HTTPError) -> Bool {

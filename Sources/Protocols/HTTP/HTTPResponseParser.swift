@@ -1,14 +1,15 @@
-/// Reads responses out of a connection's bytes; used as `HTTPRequestParser` is.
+/// An incremental parser of the HTTP/1.1 responses on one connection. It is used in the same way as
+/// `HTTPRequestParser`.
 ///
-/// Set `requestMethod` before the response to a request begins: it decides whether a body follows. What some servers
-/// send is read as browsers read it; where that leaves a doubt, no further response may come (`keepsAlive`). All its
-/// errors have the status 502.
+/// Set `requestMethod` before each response begins, because it determines whether a body follows. Malformed responses
+/// are tolerated as they are in browsers; if the result is ambiguous, `keepsAlive` is false and no further response is
+/// parsed. All errors have status 502.
 package struct HTTPResponseParser: Sendable {
   package enum Event: Sendable {
-    /// A 1xx response: another head follows. Not for 101, which is final.
+    /// An interim (1xx) response, after which another head follows. 101 is treated as final and reported as `head`.
     case informational(HTTPResponseHead)
     case head(HTTPResponseHead)
-    /// Bytes of the body: their place in the input.
+    /// The range of the input that holds the next body bytes.
     case body(Range<Int>)
     case end(trailers: HTTPHeaders)
   }
@@ -23,16 +24,16 @@ package struct HTTPResponseParser: Sendable {
 
   private var state = State.statusLine
   private var tools: BodyReader.Tools
-  /// Before the next head.
+  /// The number of CR and LF bytes skipped before the next status line.
   private var blankBytes = 0
-  /// The method of the request that the next response answers.
+  /// The method of the request that the next response belongs to.
   package var requestMethod = "GET"
 
   package init(limits: HTTPLimits = .standard) {
     tools = BodyReader.Tools(limits: limits, isLenient: true)
   }
 
-  /// Between two responses, with no byte of the next one seen.
+  /// Whether the parser is between responses and has received no byte of the next one.
   package var isIdle: Bool {
     switch state {
     case .statusLine: tools.lines.pending == 0
@@ -41,13 +42,14 @@ package struct HTTPResponseParser: Sendable {
     }
   }
 
-  /// No further response is read: the last one ended the connection, by its own word or by its framing.
+  /// Whether the last response ended the connection, through its header fields or its framing. Further input is
+  /// discarded.
   package var isClosed: Bool { if case .closed = state { true } else { false } }
 
-  /// The bytes of a head that is not complete, or not understood, as they came.
+  /// The raw bytes received so far of an incomplete or malformed head.
   package var unfinishedHead: [UInt8] { tools.lines.bytes }
 
-  /// Nil: all input is used up and more is needed.
+  /// Returns the next event, or nil if the input is exhausted and more is needed.
   package mutating func next(in span: Span<UInt8>, at place: inout Int) throws(HTTPError) -> Event? {
     do {
       return try step(span, &place)
@@ -56,8 +58,8 @@ package struct HTTPResponseParser: Sendable {
     }
   }
 
-  /// The peer closed its side. The end of a body that the connection's end ends; nil between two responses; throws when
-  /// it tears a response.
+  /// Handles EOF from the peer. Returns `.end` if that completes the body, or nil between responses. Throws if the
+  /// response is truncated.
   package mutating func endOfInput() throws(HTTPError) -> Event? {
     if case .body(let reader, _) = state, reader.endsWithConnection {
       state = .closed
@@ -118,7 +120,7 @@ package struct HTTPResponseParser: Sendable {
     }
   }
 
-  /// Line ends, which some servers send after a body or before a head.
+  /// Skips the CR and LF bytes that some servers send after a body or before a head.
   private mutating func skipBlankLines(_ span: Span<UInt8>, _ place: inout Int) throws(HTTPError) {
     while place < span.count, span[place] == Octet.lineFeed || span[place] == Octet.carriageReturn {
       blankBytes += 1
@@ -129,7 +131,7 @@ package struct HTTPResponseParser: Sendable {
     }
     guard place < span.count else { return }
     blankBytes = 0
-    // "HTTP/", or "ICY".
+    // A status line starts with "HTTP/" or, from a SHOUTcast server, "ICY".
     guard span[place] == UInt8(ascii: "H") || span[place] == UInt8(ascii: "I") else {
       throw .malformed("the response does not start with HTTP/")
     }

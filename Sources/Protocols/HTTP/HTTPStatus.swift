@@ -1,6 +1,6 @@
-/// Status codes' names.
+/// The reason phrases of HTTP status codes.
 package enum HTTPStatus {
-  /// The reason phrase that RFC 9110 or the registry has for a status; that of its class for an unknown one.
+  /// Returns the reason phrase from RFC 9110 or the IANA registry, or the name of the status class for an unknown code.
   package static func reason(of status: Int) -> StaticString {
     switch status {
     case 100..<200: informational(status)

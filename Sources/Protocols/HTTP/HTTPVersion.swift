@@ -1,8 +1,8 @@
-/// The versions that share HTTP/1's syntax; a minor version above 1 is spoken to as 1.1 (RFC 9112, section 2.3).
+/// An HTTP/1.x protocol version. A minor version above 1 is treated as 1.1 (RFC 9112, section 2.3).
 package enum HTTPVersion: Sendable, Equatable {
   case http10, http11
 
-  /// Takes `HTTP/1.x`; 400 for what is no version, 505 for another major one.
+  /// Parses `HTTP/1.x`. Throws 400 if the version is malformed and 505 if the major version is not 1.
   init(_ span: Span<UInt8>, _ range: Range<Int>) throws(HTTPError) {
     let start = range.lowerBound
     guard range.count == 8, Self.prefixMatches(span, start), Octet.isDigit(span[start + 5]),

@@ -1,22 +1,26 @@
-/// Messages as the bytes that are sent.
+/// Serializes HTTP/1.1 response heads and chunk framing.
 package enum HTTPWire {
-  /// The interim answer to `Expect: 100-continue`.
+  /// The interim response to `Expect: 100-continue`.
   package static let continueResponse = Array("HTTP/1.1 100 Continue\r\n\r\n".utf8)
 
-  /// Appends a response's head. The framing and `keepsAlive` make Content-Length, Transfer-Encoding and Connection:
-  /// such fields in `headers` are left out, except Connection, which takes the place of ours (an upgrade needs it).
-  /// `date` is `HTTPDate.bytes(…)`, remade once a second; a Date in `headers` takes its place.
+  /// Appends a response head to `bytes`.
   ///
-  /// For a 1xx, 204 or 304 status pass `.none`; for HEAD the framing that GET would have. `.none` with any other status
-  /// says `Content-Length: 0`. A 1.0 client is told when the connection stays open, a 1.1 client when it does not.
+  /// `Content-Length` and `Transfer-Encoding` are generated from `framing`, and any such fields in `headers` are
+  /// dropped. `Connection` is generated from `keepsAlive` (`close`, or `keep-alive` for an HTTP/1.0 client) unless
+  /// `headers` has that field, as it does for an upgrade.
   ///
-  /// - Parameter constant: further lines, each with its end.
+  /// - Parameters:
+  ///   - framing: `.none` for a 1xx, 204 or 304 status; with any other status, `.none` writes `Content-Length: 0`. For
+  ///     a HEAD request, pass the framing that GET would have.
+  ///   - date: the result of `HTTPDate.bytes(…)`, which the caller refreshes once a second. A `Date` field in `headers`
+  ///     overrides it.
+  ///   - constant: additional header lines, each terminated by CRLF.
   package static func appendResponseHead(
     status: Int, headers: HTTPHeaders, framing: HTTPFraming, keepsAlive: Bool, version: HTTPVersion = .http11,
     date: [UInt8]? = nil, constant: StaticString = "", to bytes: inout [UInt8]
   ) {
-    // Room for one head, and only where there is none yet: `bytes` may be a queue of many answers, all moved whenever
-    // just enough is asked for.
+    // Capacity is reserved only in an unallocated buffer. `bytes` may hold many queued responses, and reserving an
+    // exact size each time would copy all of them.
     if bytes.capacity == 0 { bytes.reserveCapacity(160 + headers.count * 48) }
     append("HTTP/1.1 ", to: &bytes)
     appendNumber(status, to: &bytes)
@@ -43,13 +47,15 @@ package enum HTTPWire {
 
   package static let chunkEnd = ArraySlice("\r\n".utf8)
 
-  /// - Parameter length: at least 1, since an empty chunk ends the body.
+  /// Appends a chunk-size line.
+  ///
+  /// - Parameter length: at least 1, because an empty chunk ends the body.
   package static func appendChunkHead(length: Int, to bytes: inout [UInt8]) {
     bytes.append(contentsOf: String(length, radix: 16).utf8)
     append("\r\n", to: &bytes)
   }
 
-  /// Appends the end of a chunked body.
+  /// Appends the last chunk and the trailer section, which end a chunked body.
   package static func appendLastChunk(trailers: HTTPHeaders = HTTPHeaders(), to bytes: inout [UInt8]) {
     append("0\r\n", to: &bytes)
     _ = appendFields(trailers, to: &bytes)
@@ -68,7 +74,8 @@ package enum HTTPWire {
     }
   }
 
-  /// All fields but those that the framing decides.
+  /// Appends all fields except `Content-Length` and `Transfer-Encoding`. Returns whether `Date` and `Connection` were
+  /// among them.
   private static func appendFields(
     _ headers: HTTPHeaders, to bytes: inout [UInt8]
   ) -> (date: Bool, connection: Bool) {
@@ -96,7 +103,7 @@ package enum HTTPWire {
 
   @inline(__always)
   private static func append(_ text: StaticString, to bytes: inout [UInt8]) {
-    // The program's own constant: it lives as long as the program.
+    // The pointer is valid because a `StaticString` lives as long as the process.
     bytes.append(contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
   }
 }

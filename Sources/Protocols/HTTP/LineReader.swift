@@ -1,23 +1,23 @@
-/// Gathers lines out of pieces of input, one array for all lines of a head.
+/// An incremental line splitter that accumulates all lines of a message head in one buffer.
 ///
-/// What it answers depends on the bytes alone, never on how they were cut into pieces.
+/// The results do not depend on how the input is split across calls.
 struct LineReader: Sendable {
   enum Line: Equatable {
     case needsMore
-    /// More bytes than allowed, and no end in sight.
+    /// The line exceeds the length limit.
     case tooLong
-    /// The line's place in `bytes`, without its line end.
+    /// The line's range in `bytes`, excluding the line terminator.
     case complete(Range<Int>, endsInBareLF: Bool)
   }
 
   private(set) var bytes: [UInt8] = []
   private var lineStart = 0
 
-  /// Bytes of the unfinished line.
+  /// The number of bytes buffered for the incomplete line.
   var pending: Int { bytes.count - lineStart }
 
-  /// Takes the rest of a line from `place` on and moves `place` behind it. `allowance` is how long the line may be
-  /// without its line end.
+  /// Consumes the rest of the current line, starting at `place`, and advances `place` past the consumed bytes.
+  /// `allowance` is the maximum line length, excluding the line terminator.
   mutating func next(_ span: Span<UInt8>, _ place: inout Int, allowance: Int) -> Line {
     let room = max(0, allowance + 2 - pending)
     let window = min(span.count - place, room)
@@ -35,7 +35,7 @@ struct LineReader: Sendable {
     return window == room ? .tooLong : .needsMore
   }
 
-  /// Gives the bytes away and begins anew.
+  /// Returns the buffer and starts over with an empty one.
   mutating func take() -> [UInt8] {
     let taken = bytes
     bytes = []
@@ -43,13 +43,13 @@ struct LineReader: Sendable {
     return taken
   }
 
-  /// Begins anew in the same memory.
+  /// Empties the buffer and keeps its capacity.
   mutating func reset() {
     bytes.removeAll(keepingCapacity: true)
     lineStart = 0
   }
 
-  /// Overwrites bytes that were read: the line end before a folded line.
+  /// Overwrites buffered bytes with spaces, to remove obsolete line folding or control characters from a field value.
   mutating func blank(_ range: Range<Int>) {
     for place in range { bytes[place] = Octet.space }
   }
@@ -59,7 +59,7 @@ struct LineReader: Sendable {
     span.extracting(range).withUnsafeBufferPointer { bytes.append(contentsOf: $0) }
   }
 
-  /// The first line feed, eight bytes at a time.
+  /// Returns the offset of the first LF in `range`, scanning eight bytes at a time.
   @inline(__always)
   private static func lineFeed(_ span: Span<UInt8>, _ range: Range<Int>) -> Int? {
     let ones: UInt64 = 0x0101_0101_0101_0101
@@ -67,7 +67,7 @@ struct LineReader: Sendable {
     while place &+ 8 <= range.upperBound {
       let word = UInt64(littleEndian: span.bytes.unsafeLoadUnaligned(fromByteOffset: place, as: UInt64.self))
       let zeroed = word ^ (ones &* UInt64(Octet.lineFeed))
-      // The lowest flagged byte is a true one; a borrow can only flag bytes above it.
+      // The lowest flagged byte is always a real match; a borrow can cause false positives only in higher bytes.
       let found = (zeroed &- ones) & ~zeroed & 0x8080_8080_8080_8080
       if found != 0 { return place &+ found.trailingZeroBitCount / 8 }
       place &+= 8

@@ -1,9 +1,9 @@
-/// What a body is: RFC 9110, section 8.3.1, `text/html; charset=utf-8`.
+/// A media type with its parameters, such as `text/html; charset=utf-8` (RFC 9110, section 8.3.1).
 package struct MediaType: Sendable, Equatable, CustomStringConvertible {
-  /// In lower case, as is the subtype.
+  /// The top-level type. Both it and `subtype` are lowercase.
   package let type: String
   package let subtype: String
-  /// Their names in lower case.
+  /// The parameters, with lowercase names.
   package let parameters: [Query.Item]
 
   package init(type: String, subtype: String, parameters: [Query.Item] = []) {
@@ -12,7 +12,7 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
     self.parameters = parameters
   }
 
-  /// Nil for what is no media type.
+  /// Parses a media type. Returns nil if `text` is malformed.
   package init?(_ text: some StringProtocol) {
     var parts = Self.split(Array(text.utf8), at: Octet.semicolon)[...]
     let names = parts.removeFirst().split(separator: Octet.slash, omittingEmptySubsequences: false)
@@ -27,7 +27,7 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
       parameters: parameters)
   }
 
-  /// Type and subtype alone.
+  /// The `type/subtype` string without parameters.
   package var essence: String { "\(type)/\(subtype)" }
 
   package subscript(parameter: String) -> String? { parameters.first { $0.name == parameter }?.value }
@@ -73,7 +73,7 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
     return text
   }
 
-  /// The parts between separators that stand in no quoted string, blanks around them left off.
+  /// Splits `bytes` at each `separator` outside a quoted string, and trims the whitespace around each part.
   static func split(_ bytes: [UInt8], at separator: UInt8) -> [ArraySlice<UInt8>] {
     var parts: [ArraySlice<UInt8>] = []
     var start = 0

@@ -1,4 +1,4 @@
-/// The bytes that HTTP's grammar names, and its classes of them (RFC 9110, section 5.6).
+/// The byte constants and character classes of the HTTP grammar (RFC 9110, section 5.6).
 enum Octet {
   static let tab: UInt8 = 0x09
   static let lineFeed: UInt8 = 0x0a
@@ -25,18 +25,20 @@ enum Octet {
   @inline(__always) static func isBlank(_ byte: UInt8) -> Bool { byte == space || byte == tab }
   @inline(__always) static func lowercased(_ byte: UInt8) -> UInt8 { byte &- 0x41 < 26 ? byte | 0x20 : byte }
 
-  /// `tchar`: what methods, field names and parameters are made of. One bit for each ASCII byte.
+  /// Returns whether `byte` is a `tchar`, which is valid in methods, field names and parameters. The masks have one bit
+  /// per ASCII code.
   @inline(__always)
   static func isToken(_ byte: UInt8) -> Bool {
     let mask: UInt64 = byte < 64 ? 0x03ff_6cfa_0000_0000 : 0x57ff_ffff_c7ff_fffe
     return byte < 128 && mask >> UInt64(byte & 63) & 1 == 1
   }
 
-  /// What a field value may hold: visible characters, blanks and bytes beyond ASCII.
+  /// Returns whether `byte` is valid in a field value: a visible character, space, tab or non-ASCII byte.
   @inline(__always)
   static func isFieldText(_ byte: UInt8) -> Bool { byte >= 0x20 && byte != 0x7f || byte == tab }
 
-  /// Eight bytes at a time while none of them is below a space or DEL.
+  /// Returns whether all bytes in `range` are valid in a field value. It tests eight bytes at a time, and checks them
+  /// individually only if one is DEL or below 0x20.
   static func areFieldText(_ span: Span<UInt8>, _ range: Range<Int>) -> Bool {
     let ones: UInt64 = 0x0101_0101_0101_0101
     var place = range.lowerBound

@@ -1,20 +1,23 @@
-/// Which web pages may act here: those that this server served itself.
+/// Protection against cross-site request forgery (CSRF) and DNS rebinding: only web pages that this server served may
+/// send requests to it.
 ///
-/// A browser lets any page send some requests to any host, `POST` with a body without a type among them, and open a
-/// WebSocket to it (RFC 6455, section 10.2), past the rule that keeps pages of other origins from reading answers. It
-/// says in `Origin` whose page it is (RFC 6454, section 7). A page that this server did not serve would act with all
-/// that its visitor may do here, on the visitor's own machine say. Programs send no Origin.
+/// The same-origin policy stops a page from reading cross-origin responses. However, a browser lets any page send some
+/// requests to any host, including a `POST` whose body has no content type, and open a WebSocket to it (RFC 6455,
+/// section 10.2). A third-party page would thus have all of its visitor's access to this server, which may run on the
+/// visitor's own machine. Browsers identify the page in the `Origin` field (RFC 6454, section 7); other clients do not
+/// send that field.
 ///
-/// That the page's host is the one that the request is for does not say that we served it: whoever owns a name can let
-/// it point to the visitor's machine once his page is loaded, and both are that name then (DNS rebinding). So a page's
-/// host must be one that no stranger can own: an address, `localhost` and what is below it (RFC 6761, section 6.3), or
-/// a name that this server knows to be its own.
+/// An origin that matches the request's host does not prove that this server served the page. The owner of a domain can
+/// point it at the visitor's machine after the page has loaded, and the two then match (DNS rebinding). The page's host
+/// must therefore be one that an attacker cannot control: an IP address, `localhost` or a subdomain of it (RFC 6761,
+/// section 6.3), or one of this server's known host names.
 package enum PageOrigin {
   private typealias Site = (authority: Authority, defaultPort: UInt16)
 
-  /// Throws 403 unless the request comes from no page, or from one of the host and port that it is for.
+  /// Throws 403 if the request has an `Origin` field, unless that origin matches the request's host and port and is an
+  /// allowed host.
   ///
-  /// - Parameter ownNames: in lower case.
+  /// - Parameter ownNames: this server's host names, in lowercase.
   package static func check(_ head: HTTPRequestHead, ownNames: Set<String>) throws(HTTPError) {
     let origins = head.headers.values("Origin")
     guard let origin = origins.first else { return }
@@ -34,12 +37,14 @@ package enum PageOrigin {
     }
   }
 
-  /// Throws 403 for a browser that asks for a host which is not known to be this server's: a page whose name points
-  /// here now is of one origin with us for it, and may read all that we answer. Over plain HTTP to a name, browsers are
-  /// mostly known by their `User-Agent` alone. Some let a page's script change that, but none the `Sec-Fetch-` fields,
-  /// which they send where they trust the connection (Fetch Metadata, W3C). Programs may ask by any name.
+  /// Throws 403 if a browser requests a host that is not known to be this server. After DNS rebinding, the browser
+  /// treats the attacker's page as same-origin and lets it read every response. Other clients may use any host name.
   ///
-  /// - Parameter ownNames: in lower case.
+  /// Over plain HTTP to a host name, a browser can usually be recognized only by its `User-Agent`. Some browsers let
+  /// scripts change that field, but none lets them change the `Sec-Fetch-` fields, which are sent only to potentially
+  /// trustworthy URLs (W3C Fetch Metadata).
+  ///
+  /// - Parameter ownNames: this server's host names, in lowercase.
   package static func checkHost(_ head: HTTPRequestHead, ownNames: Set<String>) throws(HTTPError) {
     guard isOfBrowser(head.headers), let own = head.authority, let target = Authority(own, defaultPort: 80),
       !isOwn(target, ownNames)
@@ -61,7 +66,7 @@ package enum PageOrigin {
   private static func isOwn(_ target: Authority, _ ownNames: Set<String>) -> Bool {
     var host = target.host.lowercased()
     if ownNames.contains(host) { return true }
-    // A name with its final full stop is the same name (RFC 1034, section 3.1).
+    // A trailing dot does not change a domain name (RFC 1034, section 3.1).
     if host.hasSuffix(".") { host.removeLast() }
     return target.hostIsAddress || host == "localhost" || host.hasSuffix(".localhost") || ownNames.contains(host)
   }
@@ -70,7 +75,8 @@ package enum PageOrigin {
     headers["User-Agent"]?.hasPrefix("Mozilla/") == true || headers.hasName(startingWith: "sec-fetch-")
   }
 
-  /// Nil for `null`, which a page without an origin of its own sends, and for what is no page of the web.
+  /// Parses an `Origin` value. Returns nil for `null`, which a page with an opaque origin sends, and for anything else
+  /// that is not a valid `http` or `https` origin.
   private static func site(ofOrigin origin: String) -> Site? {
     for (scheme, port) in [("http://", UInt16(80)), ("https://", 443)] where origin.lowercased().hasPrefix(scheme) {
       return Authority(origin.dropFirst(scheme.count), defaultPort: port).map { ($0, port) }

@@ -1,12 +1,12 @@
-/// RFC 3986, section 2.1.
+/// Percent-encoding and decoding of URI components (RFC 3986, section 2.1).
 package enum PercentEncoding {
-  /// A percent sign without two hexadecimal digits stands for itself. The result is what was meant, whatever it is: not
-  /// UTF-8, or control characters.
+  /// Decodes the `%XX` escapes in `bytes`. A percent sign that is not followed by two hexadecimal digits is kept as is.
+  /// The result is not validated, so it may contain invalid UTF-8 or control characters.
   package static func decoded(_ bytes: some Collection<UInt8>, plusIsSpace: Bool) -> [UInt8] {
     var decoded: [UInt8] = []
     decoded.reserveCapacity(bytes.count)
     var rest = bytes.makeIterator()
-    // A lookahead that turned out to be no escape is read again.
+    // Lookahead bytes that turn out not to be part of an escape are pushed back and read again.
     var pushedBack: [UInt8] = []
     while let byte = pushedBack.popLast() ?? rest.next() {
       guard byte == Octet.percent else {
@@ -26,7 +26,8 @@ package enum PercentEncoding {
     return decoded
   }
 
-  /// Everything but letters, digits and `-._~` becomes `%XX`: safe in a path segment and in a query.
+  /// Percent-encodes every byte except ASCII letters, digits and `-._~`. The result is safe in a path segment or a
+  /// query.
   package static func encoded(_ text: some StringProtocol) -> String {
     let text = String(text)
     if text.utf8.allSatisfy(isUnreserved) { return text }
@@ -46,8 +47,8 @@ package enum PercentEncoding {
       || byte == UInt8(ascii: "_") || byte == UInt8(ascii: "~")
   }
 
-  /// One spelling for equivalent texts (section 6.2.2): unreserved characters are decoded, other escapes are in upper
-  /// case, and what cannot appear in a URI is encoded.
+  /// Returns the normalized form of `text` (section 6.2.2): unreserved characters are decoded, other escapes use
+  /// uppercase hexadecimal digits, and bytes that are not allowed in a URI are encoded.
   package static func normalized(_ text: ArraySlice<UInt8>) -> [UInt8] {
     var normal: [UInt8] = []
     normal.reserveCapacity(text.count)
@@ -62,7 +63,8 @@ package enum PercentEncoding {
       index += 1
       switch Unicode.Scalar(byte) {
       case "a"..."z", "A"..."Z", "0"..."9", "-", ".", "_", "~": normal.append(byte)
-      // Browsers encode an apostrophe in a query, so its two spellings have to be equal.
+      // The apostrophe is left out so that it is always encoded: browsers encode it in a query, and both forms must
+      // compare equal.
       case ":", "/", "?", "[", "]", "@", "!", "$", "&", "(", ")", "*", "+", ",", ";", "=":
         if isEscaped { append(byte, to: &normal) } else { normal.append(byte) }
       default: append(byte, to: &normal)
@@ -71,7 +73,7 @@ package enum PercentEncoding {
     return normal
   }
 
-  /// A byte as `%XX`.
+  /// Appends `byte` as `%XX`.
   static func append(_ byte: UInt8, to bytes: inout [UInt8]) {
     func digit(_ value: UInt8) -> UInt8 { value < 10 ? Octet.zero + value : UInt8(ascii: "A") + value - 10 }
     bytes.append(Octet.percent)

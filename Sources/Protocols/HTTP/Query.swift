@@ -1,8 +1,9 @@
-/// The part of a target behind `?`, or a form's body: `name=value` pairs between `&`, percent-decoded, `+` for a space.
+/// A parsed query string or `application/x-www-form-urlencoded` body: `name=value` pairs separated by `&`. Names and
+/// values are percent-decoded, and `+` is decoded as a space.
 package struct Query: Sendable, Equatable {
   package struct Item: Sendable, Equatable {
     package let name: String
-    /// Empty for a name without `=`.
+    /// The value; empty if the pair has no `=`.
     package let value: String
 
     package init(name: String, value: String) {
@@ -22,13 +23,13 @@ package struct Query: Sendable, Equatable {
     }
   }
 
-  /// The first value of that name.
+  /// The value of the first item called `name`.
   package subscript(name: String) -> String? { items.first { $0.name == name }?.value }
 
-  /// All values of that name, in order.
+  /// Returns the values of all items called `name`, in order.
   package func values(_ name: String) -> [String] { items.filter { $0.name == name }.map(\.value) }
 
-  /// Percent-encoded, without the question mark.
+  /// The percent-encoded query string, without a leading question mark.
   package var encoded: String {
     items.map { "\(PercentEncoding.encoded($0.name))=\(PercentEncoding.encoded($0.value))" }.joined(separator: "&")
   }

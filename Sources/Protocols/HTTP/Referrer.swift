@@ -3,9 +3,10 @@ package enum Referrer {
   package static let field = "Referer"
   private static let longest = 4_096
 
-  /// Nil from `https` to `http`.
+  /// Returns the `Referer` value for a request from `source` to `target`. Returns nil if `source` is not an HTTP(S) URL
+  /// or the request is a downgrade from `https`.
   ///
-  /// - Parameter isPrivate: the source's path and query must not be shown even to its own origin.
+  /// - Parameter isPrivate: whether to omit the source's path and query even in a same-origin request.
   package static func value(from source: ParsedURL, to target: ParsedURL, isPrivate: Bool = false) -> String? {
     guard source.isHTTP else { return nil }
     guard source.hasSameOrigin(as: target) else {

@@ -1,4 +1,5 @@
-/// What a request's fields must be for its end to be beyond doubt: RFC 9112, sections 3.2, 6 and 9.3.
+/// Validates a request's header fields and derives its framing and connection persistence. A request with ambiguous
+/// framing is rejected (RFC 9112, sections 3.2, 6 and 9.3).
 enum RequestHeadRules {
   static func head(
     _ line: RequestLine, _ headers: HTTPHeaders, _ limits: HTTPLimits
@@ -33,7 +34,7 @@ enum RequestHeadRules {
       guard let length = fields.contentLength else { return .none }
       return length == 0 ? .none : .length(length)
     }
-    // Section 6.1: an HTTP/1.0 sender cannot have meant it, and a proxy in front may have read over it.
+    // HTTP/1.0 has no transfer codings, so a reverse proxy may have ignored the field (section 6.1).
     guard version == .http11 else { throw .malformed("Transfer-Encoding is not allowed in HTTP/1.0") }
     guard fields.contentLength == nil else { throw .lengthAndCoding }
     try fields.checkCodings()

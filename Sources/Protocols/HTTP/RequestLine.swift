@@ -1,11 +1,11 @@
-/// `method SP request-target SP HTTP-version`: RFC 9112, section 3.
+/// A parsed request line: `method SP request-target SP HTTP-version` (RFC 9112, section 3).
 struct RequestLine: Sendable {
   let method: ByteRange
   let target: ByteRange
   let version: HTTPVersion
   let path: ByteRange
   let query: ByteRange
-  /// An absolute form's authority, which counts instead of Host's.
+  /// The authority of an absolute-form or `CONNECT` target. It takes precedence over the `Host` field.
   let authority: ByteRange?
 
   init(_ span: Span<UInt8>, _ line: Range<Int>) throws(HTTPError) {
@@ -17,7 +17,7 @@ struct RequestLine: Sendable {
     let method = line.lowerBound..<place
     let targetStart = place + 1
     place = targetStart
-    // Visible ASCII alone, and no '#': a fragment is the client's own.
+    // The target may contain only visible ASCII characters other than '#', because clients must not send a fragment.
     while place < line.upperBound, span[place] > 0x20, span[place] < 0x7f, span[place] != UInt8(ascii: "#") {
       place += 1
     }
@@ -67,7 +67,7 @@ struct RequestLine: Sendable {
     return (range.lowerBound..<mark, min(mark + 1, range.upperBound)..<range.upperBound)
   }
 
-  /// Behind `http://` or `https://`.
+  /// Returns the offset after a leading `http://` or `https://`, or nil if the target has neither.
   private static func authorityStart(_ span: Span<UInt8>, _ target: Range<Int>) -> Int? {
     for scheme: StaticString in ["http://", "https://"] {
       let count = scheme.utf8CodeUnitCount
@@ -77,7 +77,8 @@ struct RequestLine: Sendable {
     return nil
   }
 
-  /// `host [ ":" port ]`, without user names: what Host may hold, except nothing.
+  /// Returns whether `range` matches `host [ ":" port ]`, without userinfo. This is the syntax of a non-empty `Host`
+  /// field.
   static func isAuthority(_ span: Span<UInt8>, _ range: Range<Int>) -> Bool {
     var place = range.lowerBound
     guard place < range.upperBound else { return false }
@@ -99,8 +100,8 @@ struct RequestLine: Sendable {
     return place == range.upperBound
   }
 
-  /// RFC 3986's reg-name: unreserved, percent-encoded, sub-delims; no comma, by which two hosts would pass as one.
-  /// One bit for each ASCII byte.
+  /// Returns whether `byte` is valid in an RFC 3986 `reg-name` (unreserved, percent-encoded or sub-delims). The comma
+  /// is excluded because it would let two hosts pass as one. The masks have one bit per ASCII code.
   private static func isNameByte(_ byte: UInt8) -> Bool {
     let mask: UInt64 = byte < 64 ? 0x2bff_6ff2_0000_0000 : 0x47ff_fffe_87ff_fffe
     return byte < 128 && mask >> UInt64(byte & 63) & 1 == 1

@@ -1,13 +1,13 @@
 package import Clockwork
 
-/// How long a server wants to be left alone (RFC 9110, section 10.2.3).
+/// A parser of the `Retry-After` response field (RFC 9110, section 10.2.3).
 package enum RetryAfter {
   private static let most: Int64 = 3600
 
-  /// Nil where it does not say, or says nothing that can be read. A date counts from the server's own, where that is
-  /// there: clocks differ.
+  /// Returns the delay that the server requests, capped at one hour, or nil if the field is missing or malformed. To
+  /// tolerate clock skew, a date is measured from the response's `Date` field if there is one.
   package static func pause(_ headers: HTTPHeaders, now: Timestamp) -> Duration? {
-    // OpenAI and Azure send this as well, or instead.
+    // OpenAI and Azure send `retry-after-ms` in addition to or instead of `Retry-After`.
     if let milliseconds = headers.firstValue("retry-after-ms").flatMap(decimal) {
       return Duration(secondsClamped: min(milliseconds / 1e3, Double(most)))
     }
@@ -16,7 +16,7 @@ package enum RetryAfter {
   }
 
   private static func seconds(_ value: ArraySlice<UInt8>, _ headers: HTTPHeaders, _ now: Timestamp) -> Int64? {
-    // HTTP has no fractions there, and servers write them all the same.
+    // The RFC allows only an integer, but some servers send fractional seconds.
     if let seconds = decimal(value) { return Int64(min(seconds.rounded(.up), Double(most))) }
     guard let until = date(value) else { return nil }
     let from = headers.firstValue("date").flatMap(date) ?? now
@@ -28,7 +28,7 @@ package enum RetryAfter {
     return Double(String(decoding: value, as: UTF8.self))
   }
 
-  /// In any of the three forms that HTTP has for it.
+  /// Parses a date in any of the three HTTP date formats.
   private static func date(_ value: ArraySlice<UInt8>) -> Timestamp? {
     let bytes = Array(value)
     return CookieDate.read(bytes.span, 0..<bytes.count)

@@ -1,12 +1,13 @@
-/// One of the ways in which a server that answers 401 wants to be told who asks: a member of `WWW-Authenticate`
-/// (RFC 9110, section 11.6.1).
+/// An authentication challenge from the `WWW-Authenticate` field of a 401 response: a scheme and its parameters (RFC
+/// 9110, section 11.6.1).
 package struct AskedScheme: Sendable {
-  /// In lower case: `basic`.
+  /// The scheme name in lowercase, such as `basic`.
   package let name: String
-  /// Names in lower case; values as they stand between their quotation marks.
+  /// The parameters by lowercase name. A quoted value is stored without its quotes but is not unescaped.
   package fileprivate(set) var parameters: [String: String] = [:]
 
-  /// One field may hold several, whose parameters are divided by commas, too.
+  /// Returns all challenges in `headers`. One field may hold several, and commas separate both challenges and their
+  /// parameters.
   package static func all(in headers: HTTPHeaders) -> [AskedScheme] {
     headers.all.filter { $0.name.lowercased() == "www-authenticate" }.flatMap { schemes(Array($0.value.utf8)) }
   }

@@ -1,10 +1,10 @@
 import Digests
 
-/// The `Basic` scheme of RFC 7617, for the user name and the password that stand in a URL.
+/// The `Basic` authentication scheme (RFC 7617), for the user name and password in a URL's userinfo.
 package enum BasicCredentials {
-  /// What an `Authorization` field says.
+  /// Returns the value of the `Authorization` field.
   ///
-  /// - Parameter userInfo: `user:password`, each percent-encoded.
+  /// - Parameter userInfo: `user:password`, with both parts percent-encoded.
   package static func field(userInfo: [UInt8]) -> String {
     let colon = userInfo.firstIndex(of: Octet.colon) ?? userInfo.endIndex
     let user = PercentEncoding.decoded(userInfo[..<colon], plusIsSpace: false)

@@ -1,5 +1,5 @@
-/// What a server asks who wants a password by `Digest` (RFC 7616): the password itself is never sent, but a hash of it
-/// and of the question.
+/// A server's challenge in the `Digest` authentication scheme (RFC 7616). The client responds with a hash of the
+/// password and the challenge, so the password itself is never sent.
 package struct DigestChallenge: Sendable, Equatable {
   package enum Hash: String, Sendable, CaseIterable {
     case md5 = "md5"
@@ -8,18 +8,21 @@ package struct DigestChallenge: Sendable, Equatable {
   }
 
   package let hash: Hash
-  /// The password was right, and the question too old: the answer to this one will do.
+  /// Whether the server rejected the previous request only because its nonce had expired. The credentials were valid,
+  /// so a retry with this challenge should succeed.
   package let isStale: Bool
-  /// Each as it came, between its quotation marks, and so sent back.
+  /// `realm`, `nonce`, `opaque` and `algorithm` are stored as received, without their quotes, and echoed back
+  /// unchanged.
   private let realm: String
   private let nonce: String
   private let opaque: String?
   private let algorithm: String?
-  /// Else it is one of before 1999.
+  /// Whether the challenge has a `qop` (quality of protection) parameter. Without one, the legacy RFC 2069 computation
+  /// is used.
   private let hasQuality: Bool
   private let hidesUser: Bool
 
-  /// The first question that can be answered; nil where there is none.
+  /// Selects the first supported `Digest` challenge in `headers`. Returns nil if there is none.
   package init?(_ headers: HTTPHeaders) {
     for challenge in AskedScheme.all(in: headers) where challenge.name == "digest" {
       guard let read = DigestChallenge(challenge.parameters) else { continue }
@@ -34,7 +37,7 @@ package struct DigestChallenge: Sendable, Equatable {
     algorithm = parameters["algorithm"]
     var name = (algorithm ?? "md5").lowercased()
     if name.hasSuffix(Self.session) { name.removeLast(Self.session.count) }
-    // `auth-int`, which covers the body, is asked for by nobody alone.
+    // Only `qop=auth` is supported. In practice no server offers only `auth-int`, which also covers the body.
     let qualities = parameters["qop"]?.lowercased().split { $0 == "," || $0 == " " }
     guard let hash = Hash(rawValue: name), qualities?.contains("auth") ?? true else { return nil }
     (self.hash, self.nonce, hasQuality) = (hash, nonce, qualities != nil)
@@ -45,12 +48,12 @@ package struct DigestChallenge: Sendable, Equatable {
 
   private static let session = "-sess"
 
-  /// What the `Authorization` field of the request says.
+  /// Returns the value of the `Authorization` field that responds to this challenge.
   ///
   /// - Parameters:
-  ///   - target: path and query, as the request line has them.
-  ///   - own: chosen by this side, new for each answer.
-  ///   - digest: the hash of some bytes.
+  ///   - target: the path and query, exactly as in the request line.
+  ///   - own: the client nonce, which must be new for each call.
+  ///   - digest: a function that hashes bytes with the given algorithm.
   package func answer(
     user: String, password: String, method: String, target: String, own: String, digest: (Hash, [UInt8]) -> [UInt8]
   ) -> String {
@@ -71,7 +74,7 @@ package struct DigestChallenge: Sendable, Equatable {
     return field
   }
 
-  /// Each question is answered once.
+  /// The nonce count (`nc`). It is always 1 because each challenge is used for only one request.
   private static let count = "00000001"
 
   private static func quotable(_ text: String) -> String {

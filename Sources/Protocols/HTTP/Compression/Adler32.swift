@@ -1,7 +1,7 @@
-/// The checksum of zlib's format: RFC 1950, section 8.
+/// The Adler-32 checksum of the zlib format (RFC 1950, section 8).
 struct Adler32 {
   private static let modulus: UInt32 = 65_521
-  /// So many bytes may be added up before a sum no longer fits 32 bits.
+  /// The maximum number of bytes that can be summed without overflowing 32 bits (`NMAX` in zlib).
   private static let run = 5_552
 
   private var (first, second): (UInt32, UInt32) = (1, 0)

@@ -1,23 +1,25 @@
-/// How an answer's body is packed, as its `Content-Encoding` has it (RFC 9110, section 8.4).
+/// The content codings of a response body, from its `Content-Encoding` field (RFC 9110, section 8.4).
 package enum AnswerCoding: Sendable, Equatable {
-  /// The body is as it is: no coding, `identity`, or a word that is none. Servers send "utf-8", "none", "binary" and
-  /// the like; browsers show such a page, and so must this.
+  /// The body is not encoded: the field is missing, is `identity`, or names no known coding. Servers send values such
+  /// as "utf-8", "none" and "binary"; browsers ignore them, and so does this client.
   case plain
-  /// What `ContentDecoder` unpacks.
+  /// The body has only codings that `ContentDecoder` can decompress.
   case packed(Layers)
-  /// `br` or `zstd` is among the codings, or there are too many: libcurl knows the one and refuses the other.
+  /// The codings include `br` or `zstd`, which only libcurl decodes, or there are too many of them, which libcurl
+  /// rejects.
   case foreign
 
-  /// Codings one over the other, each `gzip` or `deflate`.
+  /// A stack of content codings, each `gzip` or `deflate`.
   package struct Layers: Sendable, Equatable {
-    /// As many as browsers and libcurl take: each may make a thousand bytes of one.
+    /// The maximum number of codings, the same as in browsers and libcurl. Each layer can expand its input about a
+    /// thousandfold.
     static let most = 5
 
     private(set) var count = 0
-    /// A bit for each, the first applied lowest.
+    /// One bit per coding, set for `deflate`. The lowest bit is the coding that was applied first.
     private var deflates: UInt8 = 0
 
-    /// The outermost, which is unpacked first, is number 0.
+    /// Returns whether a layer is `deflate`. Layer 0 is the outermost one, which is decompressed first.
     func isDeflate(_ number: Int) -> Bool { deflates >> UInt8(count - 1 - number) & 1 == 1 }
 
     mutating func add(isDeflate: Bool) {

@@ -1,6 +1,7 @@
-/// A call's input as bits, the next one lowest (RFC 1951, section 3.1.1), behind those that the call before left over.
+/// Reads one input buffer as a DEFLATE bit stream, least significant bit first (RFC 1951, section 3.1.1). It starts
+/// with the bits left over from the previous buffer.
 struct BitReader {
-  /// Bits that were read and not yet used, from one call to the next.
+  /// The bits that were loaded but not consumed, carried over from one input buffer to the next.
   struct Queue {
     fileprivate(set) var bits: UInt64 = 0
     fileprivate(set) var count = 0
@@ -8,13 +9,14 @@ struct BitReader {
     var isEmpty: Bool { count == 0 }
   }
 
-  /// Those above the count are the input's next ones, or zero: they come again with the next byte.
+  /// The bit buffer. Bits above `count` are either zero or the next input bits, so the next refill can safely OR over
+  /// them.
   var bits: UInt64
-  /// At most 63.
+  /// The number of valid bits in `bits`, at most 63.
   var count: Int
-  /// The next byte of the input.
+  /// The offset of the next input byte to load.
   var place: Int
-  /// Guarded by: valid until the call that the reader is made for returns.
+  /// The input buffer. The caller owns it, and it is valid only during the call that created this reader.
   let input: UnsafeRawBufferPointer
 
   init(_ queue: Queue, _ input: UnsafeRawBufferPointer, from place: Int) {
@@ -23,11 +25,11 @@ struct BitReader {
 
   var queue: Queue { Queue(bits: bits & (1 << UInt64(count) - 1), count: count) }
 
-  /// Until there are 56 bits or more, or all there are. Eight bytes are read at once where they are there, and only
-  /// whole ones of them counted.
+  /// Loads input until at least 56 bits are buffered or the input is exhausted. If possible it loads eight bytes at
+  /// once and counts only those that fit completely.
   @inline(__always) mutating func refill() {
     if input.count &- place >= 8 {
-      // Within the input: eight bytes are left.
+      // The unwrap and the load are safe because at least eight bytes remain.
       refillFromEight(input.baseAddress.unsafelyUnwrapped)
     } else {
       while count < 56, place < input.count {
@@ -38,7 +40,7 @@ struct BitReader {
     }
   }
 
-  /// The caller has made sure that eight bytes are left.
+  /// Refills the bit buffer with one 64-bit load. The caller must ensure that at least eight input bytes remain.
   @inline(__always) mutating func refillFromEight(_ base: UnsafeRawPointer) {
     let word = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: place, as: UInt64.self))
     bits |= word &<< UInt64(truncatingIfNeeded: count)
@@ -51,7 +53,8 @@ struct BitReader {
     count &-= used
   }
 
-  /// The next bits, at most 32; nil when the input ends before, and then nothing is used.
+  /// Consumes and returns the next `wanted` bits, at most 32. Returns nil and consumes nothing if too few are
+  /// available.
   @inline(__always) mutating func take(_ wanted: Int) -> Int? {
     if count < wanted {
       refill()
@@ -62,14 +65,14 @@ struct BitReader {
     return value
   }
 
-  /// Goes to the next whole byte.
+  /// Skips to the next byte boundary.
   mutating func align() { drop(count & 7) }
 
-  /// Goes to the end of the input.
+  /// Discards the buffered bits and the rest of the input.
   mutating func skipAll() { (bits, count, place) = (0, 0, input.count) }
 
-  /// Copies whole bytes to where there is room for them, as many as there are; returns how many. To be called between
-  /// bytes.
+  /// Copies as many bytes as are available and fit into `room`, and returns their number. The reader must be at a byte
+  /// boundary.
   mutating func copy(to room: UnsafeMutableRawBufferPointer) -> Int {
     var copied = 0
     while copied < room.count, count > 0 {
@@ -79,7 +82,7 @@ struct BitReader {
     }
     let more = min(room.count - copied, input.count - place)
     guard more > 0 else { return copied }
-    // What stands above the count is the input from the place on, which is left behind now.
+    // The bits above `count` are lookahead for the bytes about to be copied, so they must be cleared.
     bits = 0
     UnsafeMutableRawBufferPointer(rebasing: room[copied...])
       .copyMemory(from: UnsafeRawBufferPointer(rebasing: input[place..<place + more]))

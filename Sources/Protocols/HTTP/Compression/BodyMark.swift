@@ -1,19 +1,25 @@
-/// What a body is by its first bytes, whatever its `Content-Encoding` says: servers name a coding and send another, or
-/// none.
+/// The actual format of a response body, sniffed from its first bytes. Some servers declare one coding in
+/// `Content-Encoding` and send another or none. These mismatches are tolerated:
 ///
-/// - `gzip` over a page that is not packed: Go, aiohttp, urllib3 and libcurl refuse it, and so the answer of a POST
-///   that took effect is lost. Taken as it is, nothing is.
-/// - `gzip` over zlib's format, which libcurl reads, and `deflate` over gzip.
-/// - `deflate` without the wrapping of zlib, as old servers send it and all browsers read it. This has no mark of its
-///   own: what begins like a text is one, since packed bytes do not look like a text for long.
+/// - `gzip` is declared but the body is not compressed. Go, aiohttp, urllib3 and libcurl reject this, which loses the
+///   response to a POST that has already taken effect. Passing the body through loses nothing.
+/// - `gzip` is declared but the body is in zlib format (libcurl accepts this too), or `deflate` is declared but the
+///   body is gzip.
+/// - `deflate` is declared but the body is raw DEFLATE without the zlib wrapper, which old servers send and all
+///   browsers accept. Raw DEFLATE has no magic number, so a body that starts like text is treated as uncompressed;
+///   compressed data does not resemble text for long.
 enum BodyMark: Equatable {
   case packed(Unpacker.Format)
   case plain
 
-  /// That many bytes always tell.
+  /// The number of leading bytes that is always enough to determine the format.
   static let mostBytes = 32
 
-  /// Nil where more bytes are needed, which `isAll` says will not come.
+  /// Returns the format of a body that starts with `head`, or nil if more bytes are needed.
+  ///
+  /// - Parameters:
+  ///   - isDeflate: whether the declared coding is `deflate` rather than `gzip`.
+  ///   - isAll: whether `head` is the entire body.
   static func of(_ head: UnsafeRawBufferPointer, isDeflate: Bool, isAll: Bool) -> BodyMark? {
     guard let first = head.first else { return nil }
     let mark = GzipHeader.mark
@@ -21,19 +27,21 @@ enum BodyMark: Equatable {
       return isAll || head.count >= mark.count ? .packed(.gzip) : nil
     }
     let mayBeZlib = first & 15 == 8 && (head.count < 2 || isZlibHeader(first, head[1]))
-    // Of gzip without its mark only what zlib's may be is worth a closer look.
+    // A body that is declared as gzip but lacks the magic number is either zlib or uncompressed.
     guard isDeflate || mayBeZlib else { return .plain }
     if isText(head) { return isAll || head.count >= mostBytes ? .plain : nil }
     if mayBeZlib, head.count >= 2 { return .packed(.zlib) }
     return mayBeZlib && !isAll ? nil : isDeflate ? .packed(.bare) : .plain
   }
 
-  /// RFC 1950, section 2.2: the method, the window, and a sum that is a multiple of 31.
+  /// Returns whether the bytes are a valid zlib header: method 8 (deflate), a window of at most 32 KiB, and a 16-bit
+  /// value that is a multiple of 31 (RFC 1950, section 2.2).
   private static func isZlibHeader(_ first: UInt8, _ second: UInt8) -> Bool {
     first & 15 == 8 && first >> 4 <= 7 && (Int(first) << 8 | Int(second)) % 31 == 0
   }
 
-  /// Text in UTF-8, which may be cut anywhere.
+  /// Returns whether `head` is UTF-8 without control characters other than whitespace. It may end in the middle of a
+  /// character.
   private static func isText(_ head: UnsafeRawBufferPointer) -> Bool {
     for byte in head where byte < 0x20 && !(9...13).contains(byte) || byte == 0x7f { return false }
     var check = UTF8Check()

@@ -1,6 +1,6 @@
 import Checksum
 
-/// The CRC-32 of RFC 1952, section 8.
+/// The CRC-32 checksum of the gzip format (RFC 1952, section 8).
 struct CRC32 {
   private(set) var value: UInt32 = 0
 

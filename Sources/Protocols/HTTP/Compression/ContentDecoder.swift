@@ -1,29 +1,30 @@
-/// Unpacks an answer's body as it comes: `gzip` and `deflate` as servers really send them (see `BodyMark`).
+/// A streaming decompressor for `gzip` and `deflate` response bodies. It tolerates mislabeled codings (see `BodyMark`).
 ///
-/// A decoder has 80 KiB of memory, of which a small page touches little, and serves one answer after the other: see
-/// `ContentDecoderPool`.
+/// A decoder allocates 80 KiB, of which a small body touches only a little. It is reused for successive responses
+/// through `ContentDecoderPool`.
 ///
-/// Guarded by: the loop's thread of the client that has it.
+/// Guarded by: the event loop thread of the client that owns it.
 package final class ContentDecoder {
-  /// How many pieces one call unpacks, those that one coding yields for another included: more would hold up the loop.
+  /// The maximum number of chunks decompressed per call, including those passed between layers. The limit keeps one
+  /// call from stalling the event loop.
   private static let piecesPerCall = 16
 
-  /// The outermost first. The first stays from one body to the next.
+  /// One layer per content coding, outermost first. The first layer is always reused for the next body.
   private var layers = [ContentLayer()]
-  /// Layers that have said that nothing is missing.
+  /// The number of layers that have finished successfully at the end of the body.
   private var ended = 0
-  /// What came and was not wanted yet, from a place on.
+  /// The input that was received but not consumed because decoding paused. Decoding resumes at `restPlace`.
   private var rest: [UInt8] = []
   private var restPlace = 0
   private var isStopped = false
-  /// Bytes that were handed out.
+  /// The number of decompressed bytes delivered so far.
   package private(set) var count = 0
-  /// Whether it is on the stack, and cannot begin another body.
+  /// Whether a call into this decoder is in progress, in which case it must not be reused for another body.
   private(set) var isBusy = false
 
   package init(_ coding: AnswerCoding.Layers) { begin(coding) }
 
-  /// Begins another body.
+  /// Resets the decoder for a new body.
   func begin(_ coding: AnswerCoding.Layers) {
     if layers.count > coding.count { layers.removeLast(layers.count - coding.count) }
     while layers.count < coding.count { layers.append(ContentLayer()) }
@@ -31,13 +32,14 @@ package final class ContentDecoder {
     (ended, rest, restPlace, isStopped, count) = (0, [], 0, false, 0)
   }
 
-  /// Hands out what the bytes hold, in pieces of at most 64 KiB, which are valid within the call.
+  /// Decompresses `bytes` and delivers the output in chunks of at most 64 KiB.
   ///
   /// - Parameters:
-  ///   - bytes: what has come of the body.
-  ///   - take: takes a piece, and returns whether it wants another now.
-  /// - Returns: whether all is used. If not, the rest waits here: call `goOn` when more is wanted, and before the
-  ///   body's end is told. After a mebibyte a call ends so by itself, and others should have a turn first.
+  ///   - bytes: the next bytes of the encoded body.
+  ///   - take: receives a chunk, which is valid only during the callback, and returns false to pause decoding.
+  /// - Returns: whether all input was consumed. If not, the decoder buffers the remainder; call `goOn` when ready for
+  ///   more output and before calling `end`. Decoding also pauses after at most 1 MiB of output, so that the caller can
+  ///   yield to other work on the event loop.
   package func decode(
     _ bytes: UnsafeRawBufferPointer, _ take: (UnsafeRawBufferPointer) -> Bool
   ) throws(ContentError) -> Bool {
@@ -51,7 +53,7 @@ package final class ContentDecoder {
     }
     if !bytes.isEmpty { rest += bytes }
     let (held, start) = (rest, restPlace)
-    // Guarded by: the array lives as long as the call.
+    // The pointer is valid because `held` keeps the array alive for the whole call.
     try held.span.withUnsafeBytes { held throws(ContentError) in
       var place = start
       isStopped = try !run(held, &place, take)
@@ -61,14 +63,16 @@ package final class ContentDecoder {
     return !isStopped
   }
 
-  /// Hands out what waits; returns as `decode` does.
+  /// Resumes decoding the buffered input. Returns whether all of it was consumed.
   package func goOn(_ take: (UnsafeRawBufferPointer) -> Bool) throws(ContentError) -> Bool {
     try decode(.nothing, take)
   }
 
-  /// Says that the body has ended. What waited for that is handed out; returns as `decode` does, but call it again.
+  /// Signals the end of the body and delivers the remaining output. Returns false if decoding paused, in which case the
+  /// caller must call this method again.
   ///
-  /// - Parameter withConnection: the end of the connection was the end of the body, which may be an accident.
+  /// - Parameter withConnection: whether the body ended because the connection closed, which may mean that it is
+  ///   truncated.
   package func end(
     withConnection: Bool = false, _ take: (UnsafeRawBufferPointer) -> Bool
   ) throws(ContentError) -> Bool {
@@ -96,7 +100,7 @@ package final class ContentDecoder {
     return take(piece)
   }
 
-  /// Whether all of the input is used.
+  /// Decodes up to `piecesPerCall` chunks. Returns whether all input was consumed.
   private func run(
     _ input: UnsafeRawBufferPointer, _ place: inout Int, _ take: (UnsafeRawBufferPointer) -> Bool
   ) throws(ContentError) -> Bool {
@@ -111,7 +115,8 @@ package final class ContentDecoder {
     } catch { throw ContentError(error, after: count) }
   }
 
-  /// One step of a layer: an empty piece says that one further out has moved, and that there may be more.
+  /// Returns the next output chunk of layer `number`, or nil if more input is needed. An empty chunk means that only an
+  /// outer layer made progress, and the caller should try again.
   private func next(
     _ number: Int, _ input: UnsafeRawBufferPointer, _ place: inout Int
   ) throws(GzipError) -> UnsafeRawBufferPointer? {

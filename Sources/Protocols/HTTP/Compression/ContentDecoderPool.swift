@@ -1,8 +1,9 @@
-/// Decoders between two answers, so that a small page costs neither their memory nor their tables anew.
+/// A pool of idle `ContentDecoder`s. Reusing them avoids allocating a buffer and Huffman tables for every small
+/// response.
 ///
-/// Guarded by: the loop's thread of the client that has it.
+/// Guarded by: the event loop thread of the client that owns it.
 package final class ContentDecoderPool {
-  /// Most pages come whole in one piece, so that few are in use at a time.
+  /// The maximum number of idle decoders. Most bodies arrive in a single read, so few decoders are in use at a time.
   private static let most = 8
 
   private var idle: [ContentDecoder] = []
@@ -15,9 +16,9 @@ package final class ContentDecoderPool {
     return decoder
   }
 
-  /// The answer is over, whether well or not.
+  /// Returns a decoder to the pool after its response has completed or failed.
   package func giveBack(_ decoder: ContentDecoder) {
-    // One that is on the stack ends with its call.
+    // A decoder that is returned from within its own callback cannot be reused. It is freed when that call returns.
     if !decoder.isBusy, idle.count < Self.most { idle.append(decoder) }
   }
 }

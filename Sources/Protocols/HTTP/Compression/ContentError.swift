@@ -1,13 +1,13 @@
-/// Why an answer's body can be unpacked no further.
+/// An error that stopped the decompression of a response body.
 package struct ContentError: Error, Equatable, Sendable, CustomStringConvertible {
-  /// Its offset counts the packed bytes.
+  /// The underlying error. Its offset refers to the compressed bytes.
   package let flaw: GzipError
-  /// So many bytes of the body were handed out before.
+  /// The number of decompressed bytes delivered before the error.
   package let count: Int
 
   init(_ flaw: GzipError, after count: Int) { (self.flaw, self.count) = (flaw, count) }
 
-  /// Whether it only ends too early. That is no fault of an answer that is a part of something (status 206).
+  /// Whether the data is merely truncated, which is expected in a 206 (Partial Content) response.
   package var isCutOff: Bool { flaw.cause == .torn }
 
   package var description: String {

@@ -1,7 +1,8 @@
-/// One coding of a body: gives what it holds, or the bytes themselves where they turn out not to be packed.
+/// The decoder for one content coding of a response body. It decompresses its input, or passes it through if it turns
+/// out not to be compressed.
 final class ContentLayer {
   private enum State {
-    /// It is not clear what the body is.
+    /// Too few bytes have arrived to determine the format.
     case unclear
     case plain
     case packed
@@ -9,24 +10,27 @@ final class ContentLayer {
 
   private var state = State.unclear
   private var isDeflate = false
-  // Unchecked: it calls nobody.
+  // Exclusivity checks are unnecessary because `unpacker` makes no callbacks, so accesses cannot overlap.
   @exclusivity(unchecked) private var unpacker = Unpacker(.gzip, isLenient: true)
-  /// The first bytes, where they came in so small pieces that they had to wait. Owned by this object, which frees it.
+  /// A buffer for the first bytes of the body, used when the first input is too short to determine the format. This
+  /// object owns and frees it.
   private let head = UnsafeMutableRawPointer.allocate(byteCount: BodyMark.mostBytes, alignment: 1)
   private var (headCount, headPlace) = (0, 0)
-  /// What the layer outside gave last, and how much of it is used. Valid until that layer is asked again.
+  /// The latest output of the next outer layer, consumed up to `sourcePlace`. It is valid until that layer is called
+  /// again.
   var source = UnsafeRawBufferPointer.nothing
   var sourcePlace = 0
 
   deinit { head.deallocate() }
 
-  /// Begins another body.
+  /// Resets the layer for a new body.
   func reset(isDeflate: Bool) {
     (state, self.isDeflate, headCount, headPlace) = (.unclear, isDeflate, 0, 0)
     (source, sourcePlace) = (.nothing, 0)
   }
 
-  /// The next piece, valid until the next call; nil when all of the input is used and more is needed.
+  /// Returns the next output chunk, which is valid until the next call, or nil if the input is exhausted and more is
+  /// needed.
   func next(_ input: UnsafeRawBufferPointer, at place: inout Int) throws(GzipError) -> UnsafeRawBufferPointer? {
     if case .unclear = state, !look(input, &place) { return nil }
     if headPlace < headCount, let piece = try piece(kept, &headPlace) { return piece }
@@ -43,7 +47,8 @@ final class ContentLayer {
     return UnsafeRawBufferPointer(rebasing: input[start..<place])
   }
 
-  /// Whether it is clear now what the body is. Bytes are taken out of the input only where there are too few.
+  /// Tries to determine the body's format and returns whether it succeeded. Input is consumed (copied to `head`) only
+  /// if the first input is too short to decide.
   private func look(_ input: UnsafeRawBufferPointer, _ place: inout Int) -> Bool {
     if headCount == 0, decide(input[place...].prefix(BodyMark.mostBytes), isAll: false) { return true }
     let count = min(BodyMark.mostBytes - headCount, input.count - place)
@@ -53,7 +58,7 @@ final class ContentLayer {
     return decide(kept[...], isAll: false)
   }
 
-  /// The bytes that had to wait. Valid as long as this object lives.
+  /// The bytes buffered in `head`. The pointer is valid for the lifetime of this object.
   private var kept: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: head, count: headCount) }
 
   private func decide(_ first: Slice<UnsafeRawBufferPointer>, isAll: Bool) -> Bool {
@@ -67,8 +72,8 @@ final class ContentLayer {
     return true
   }
 
-  /// Says that the input has ended, all of which is used. Gives what waited for that, piece by piece; nil when nothing
-  /// is left, and nothing is missing.
+  /// Signals the end of the input, all of which must have been consumed. Returns the remaining output one chunk per
+  /// call, then nil once the stream is complete. Throws if the stream is truncated or corrupt.
   func end(withConnection: Bool) throws(GzipError) -> UnsafeRawBufferPointer? {
     if case .unclear = state { _ = decide(kept[...], isAll: true) }
     var place = 0
@@ -79,6 +84,6 @@ final class ContentLayer {
 }
 
 extension UnsafeRawBufferPointer {
-  /// No bytes, which nobody owns.
+  /// An empty buffer. It has no memory to own or free.
   static var nothing: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: nil, count: 0) }
 }

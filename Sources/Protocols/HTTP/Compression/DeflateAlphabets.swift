@@ -1,10 +1,11 @@
-/// The alphabets of DEFLATE: RFC 1951, section 3.2.5.
+/// The literal/length, distance and code length alphabets of DEFLATE (RFC 1951, section 3.2.5).
 enum DeflateAlphabets {
-  /// The symbols that may have codes in a block; two more of each have one in the fixed code, and mean nothing.
+  /// The number of valid literal/length symbols, followed by that of distance symbols. The fixed Huffman codes assign
+  /// codes to two more symbols in each alphabet, but those are invalid.
   static let literalCount = 286
   static let distanceCount = 30
 
-  // Guarded by: never changed, and never freed.
+  // Guarded by: `literals` and `distances` are immutable and never freed.
   nonisolated(unsafe) static let literals = PrefixCode.Alphabet(
     (0..<256).map { PrefixCode.literal | $0 << 16 } + [PrefixCode.exception | PrefixCode.endOfBlock]
       + ranges(from: 3, extraBits: lengthExtraBits) + [258 << 16, PrefixCode.exception, PrefixCode.exception],
@@ -14,13 +15,15 @@ enum DeflateAlphabets {
       PrefixCode.exception, PrefixCode.exception,
     ],
     rootBits: 8)
-  /// Of the code in which a block's code lengths are written: RFC 1951, section 3.2.7.
+  /// The code length alphabet, in which a dynamic block encodes its code lengths (RFC 1951, section 3.2.7).
+  ///
+  /// Guarded by: it is immutable and never freed.
   nonisolated(unsafe) static let codeLengths = PrefixCode.Alphabet(
     (0..<19).map { PrefixCode.literal | $0 << 16 }, rootBits: 7)
 
-  /// The codes of a block with fixed ones: section 3.2.6.
+  /// The fixed Huffman codes (section 3.2.6).
   ///
-  /// Guarded by: never changed, and never freed.
+  /// Guarded by: the tables are immutable and never freed.
   nonisolated(unsafe) static let fixed: (literals: PrefixCode, distances: PrefixCode) = {
     let lengths: [UInt8] =
       Array(repeating: 8, count: 144) + Array(repeating: 9, count: 112) + Array(repeating: 7, count: 24)
@@ -39,10 +42,11 @@ enum DeflateAlphabets {
     }
   }
 
-  /// Of all lengths but the last, which stands for 258 alone.
+  /// The number of extra bits for each length symbol except the last, which always means 258.
   private static let lengthExtraBits: [UInt32] = (0..<28).map { $0 < 8 ? 0 : $0 / 4 - 1 }
 
-  /// Ranges one behind the other, each as large as its extra bits can tell.
+  /// Returns the table entries (base value and extra bit count) for consecutive ranges that start at `first`. A range
+  /// with n extra bits covers 2^n values.
   private static func ranges(from first: UInt32, extraBits: [UInt32]) -> [UInt32] {
     var base = first
     return extraBits.map { extra in

@@ -1,24 +1,24 @@
-/// Why bytes are no gzip, or no zlib, and where.
+/// An error in a gzip, zlib or raw DEFLATE stream, with the offset at which it was detected.
 package struct GzipError: Error, Equatable, Sendable, CustomStringConvertible {
   package enum Cause: Error, Equatable, Sendable {
-    /// Neither 1f 8b nor the end stands where a member begins.
+    /// The bytes where a gzip member should start are not the magic number 1f 8b.
     case noMember(isFirst: Bool)
     case method(UInt8)
     case reservedFlags
     case longHeader
     case headerChecksum
-    /// A text that both sides should know.
+    /// The zlib stream requires a preset dictionary.
     case dictionary
     case checksum
     case length
-    /// The input ends in the middle of a member.
+    /// The input ends in the middle of the stream.
     case torn
-    /// The compressed data itself is no such data.
+    /// The DEFLATE data is invalid.
     case data(InflateFlaw)
   }
 
   package let cause: Cause
-  /// Of the compressed bytes, from 0: at or shortly before it the fault was seen.
+  /// The zero-based offset in the compressed input at which, or shortly before which, the error was detected.
   package let offset: Int
 
   init(_ cause: Cause, at offset: Int) { (self.cause, self.offset) = (cause, offset) }
@@ -44,21 +44,21 @@ extension GzipError.Cause {
   }
 }
 
-/// What makes data no DEFLATE data.
+/// The ways in which DEFLATE data can be invalid.
 package enum InflateFlaw: Error, Equatable, Sendable {
   case blockType
-  /// A stored block's length and its complement differ.
+  /// A stored block's length (`LEN`) does not match its one's complement (`NLEN`).
   case storedLength
-  /// More codes than the alphabet has.
+  /// A dynamic block declares more codes than the alphabet has symbols.
   case tooManyCodes
-  /// More codes of some length than there is room for, or fewer than needed.
+  /// The code lengths are over-subscribed or incomplete.
   case badCode
-  /// A length is to be repeated before there is one, or beyond the last.
+  /// A code length repeat has no previous length to repeat, or runs past the last length.
   case badRepeat
-  /// A block that cannot end.
+  /// A dynamic block has no code for the end-of-block symbol.
   case noEnd
   case symbol
-  /// A copy of what lies before the beginning, or too far back.
+  /// A match distance reaches back before the start of the stream or of the window.
   case distance
 
   var text: String {

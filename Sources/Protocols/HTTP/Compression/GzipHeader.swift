@@ -1,12 +1,13 @@
-/// The head of a member, byte by byte: RFC 1952, section 2.3. What it says of time, system and names is read over.
+/// A byte-at-a-time parser of a gzip member header (RFC 1952, section 2.3). It skips the modification time, operating
+/// system, extra field, file name and comment.
 struct GzipHeader {
-  /// What every member begins with: two bytes of its own, and the one method that there is.
+  /// The first bytes of every member: the magic number and the only defined compression method, 8 (deflate).
   static let mark: [UInt8] = [0x1f, 0x8b, 8]
-  /// The most of it; its texts have no other end than their zero.
+  /// The maximum size of a header. The file name and comment are zero-terminated, so the format itself sets no limit.
   static let mostBytes = 128 << 10
 
   private enum Part {
-    /// The ten bytes that all have; so many have come.
+    /// The fixed ten-byte part, with the number of bytes read so far.
     case fixed(Int)
     case extraLength(low: UInt8?)
     case extra(remaining: Int)
@@ -29,12 +30,14 @@ struct GzipHeader {
   private var sum = CRC32()
   private var count = 0
 
-  /// Whether nothing of it has come.
+  /// Whether no byte of the header has been read.
   var isEmpty: Bool { count == 0 }
 
   var isWhole: Bool { if case .whole = part { true } else { false } }
 
-  /// - Parameter isFirst: no other member stands before it.
+  /// Consumes the next byte of the header.
+  ///
+  /// - Parameter isFirst: whether this is the first member of the stream.
   mutating func take(_ byte: UInt8, isFirst: Bool) throws(GzipError.Cause) {
     count += 1
     guard count <= Self.mostBytes else { throw .longHeader }
@@ -66,14 +69,14 @@ struct GzipHeader {
     }
   }
 
-  /// The lower half of the CRC-32 of all that stands before it.
+  /// Reads and verifies the header CRC16, which is the low 16 bits of the CRC-32 of the preceding header bytes.
   private mutating func check(_ low: UInt8?, _ byte: UInt8) throws(GzipError.Cause) {
     guard let low else { return part = .checksum(low: byte) }
     guard UInt32(low) | UInt32(byte) << 8 == sum.value & 0xffff else { throw .headerChecksum }
     part = .whole
   }
 
-  /// What follows, in the order of the standard.
+  /// Returns the next part that is present after the optional field for `flag`, in the order that the RFC specifies.
   private func part(behind flag: UInt8) -> Part {
     if flag < Flag.extra, flags & Flag.extra != 0 { return .extraLength(low: nil) }
     if flag < Flag.name, flags & Flag.name != 0 { return .name }

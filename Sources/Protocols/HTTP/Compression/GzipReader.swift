@@ -1,21 +1,23 @@
-/// Reads gzip, RFC 1952, as a file or a submission must be: whole, and with nothing behind it but further members.
+/// A strict streaming gzip decompressor (RFC 1952) for files and submitted request bodies. The input must be one or
+/// more complete members with no trailing data.
 package final class GzipReader {
-  /// The most that `next` gives at once.
+  /// The maximum size of a chunk that `next` returns.
   package static let pieceBytes = InflateMemory.textBytes
 
-  // Unchecked: it calls nobody.
+  // Exclusivity checks are unnecessary because `unpacker` makes no callbacks, so accesses cannot overlap.
   @exclusivity(unchecked) private var unpacker = Unpacker(.gzip, isLenient: false)
 
   package init() {}
 
-  /// The next piece of what the input holds; nil when all of it is used and more is needed.
+  /// Returns the next chunk of decompressed data, or nil if the input is exhausted and more is needed.
   ///
-  /// - Parameter place: where reading goes on. Hand the same input in until this gives nil.
+  /// - Parameter place: the read offset in `input`, which this call advances. Pass the same input until the result is
+  ///   nil.
   package func next(in input: Span<UInt8>, at place: inout Int) throws(GzipError) -> [UInt8]? {
-    // Guarded by: the piece is copied before the next call.
+    // The chunk is valid only until the next call, so it is copied.
     try input.withUnsafeBytes { input throws(GzipError) in try unpacker.next(input, at: &place).map { Array($0) } }
   }
 
-  /// Says that the input has ended.
+  /// Signals the end of the input. Throws if the stream is incomplete.
   package func end() throws(GzipError) { try unpacker.end() }
 }

@@ -1,22 +1,23 @@
-/// What an inflater works in: the text that it has decoded, the tables of the present block's codes, and what these are
-/// made from. One piece of memory, of which the system gives a small text only the first pages.
+/// The working memory of an `Inflater`: the output buffer, the current block's Huffman tables, and scratch space for
+/// building them. It is a single allocation, and a short stream touches only a few of its pages.
 ///
-/// It is not cleared from one stream to the next: no copy reaches further back than its own stream's beginning, and no
-/// code is looked up before its table is made.
+/// The memory is not cleared between streams. That is safe because no match can reach back before the start of its own
+/// stream, and no table is read before it is built.
 struct InflateMemory: ~Copyable {
   static let textBytes = 64 << 10
-  /// The furthest copy: RFC 1951, section 3.2.5.
+  /// The size of the sliding window, which is the maximum match distance (RFC 1951, section 3.2.5).
   static let historyBytes = 32 << 10
-  /// What one step of decoding may write: three literals, the longest copy, and what a copy by words writes too much.
+  /// The maximum number of bytes that one decoding step writes: three literals, the longest match, and the overrun from
+  /// copying whole words.
   static let stepBytes = 3 + 258 + 16
 
-  // All of them lie in one block of memory, which this value owns and frees at its end.
-  /// `textBytes` long.
+  // All these pointers point into one allocation, which this value owns and frees in `deinit`.
+  /// The output buffer of `textBytes` bytes, which also serves as the sliding window.
   let text: UnsafeMutableRawPointer
   let literals: UnsafeMutablePointer<UInt32>
   let distances: UnsafeMutablePointer<UInt32>
   let sorted: UnsafeMutablePointer<UInt16>
-  /// Of a block's codes, literals first.
+  /// The current block's code lengths: the literal/length codes first, then the distance codes.
   let lengths: UnsafeMutablePointer<UInt8>
 
   init() {

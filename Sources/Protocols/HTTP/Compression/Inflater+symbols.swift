@@ -1,6 +1,6 @@
-/// A block's literals and copies: where the time goes.
+/// The decoding of a block's literals and matches, which is the hot path of decompression.
 extension Inflater {
-  /// Decodes until the block ends, the text is full, or the input is too short for the next symbol.
+  /// Decodes symbols until the block ends, the output buffer is full, or the input is too short for the next symbol.
   static func decode(
     _ codes: Codes, _ text: UnsafeMutableRawPointer, from start: Int, _ end: inout Int, _ reader: inout BitReader
   ) throws(InflateFlaw) -> Stop {
@@ -11,8 +11,9 @@ extension Inflater {
     }
   }
 
-  /// The next symbol, with a look at whether all of it is there. A symbol with all that belongs to it has at most 48
-  /// bits: it is used as a whole or, where the input ends within it, not at all.
+  /// Decodes one symbol on the slow path, checking that all its bits are available. Returns nil if decoding can
+  /// continue. A match with its distance and extra bits takes at most 48 bits, and is consumed either completely or not
+  /// at all.
   private static func step(
     _ codes: Codes, _ text: UnsafeMutableRawPointer, from start: Int, _ end: inout Int, _ reader: inout BitReader
   ) throws(InflateFlaw) -> Stop? {
@@ -45,12 +46,12 @@ extension Inflater {
     return nil
   }
 
-  /// Decodes while there are eight bytes of input and room for a step, and stops before what needs a closer look: the
-  /// end of the block, and what is no symbol.
+  /// The fast path, like zlib's `inflate_fast`. Decodes while at least 16 input bytes (two refills) remain and the
+  /// output buffer has space for a step. It stops before an end-of-block symbol or invalid data, which `step` handles.
   ///
-  /// Nothing is checked byte by byte, because nothing can lie outside: the tables have an entry for whatever bits find
-  /// one; a turn writes at most `InflateMemory.stepBytes`, for which there is room behind `fullBytes`; and a copy
-  /// begins within the stream's own text.
+  /// No per-byte bounds checks are needed: the tables have an entry for every bit pattern; one iteration writes at most
+  /// `InflateMemory.stepBytes`, which are reserved after `fullBytes`; and a match always starts within the current
+  /// stream's output.
   private static func run(
     _ codes: Codes, _ text: UnsafeMutableRawPointer, from start: Int, _ outerEnd: inout Int, _ outer: inout BitReader
   ) {
@@ -64,7 +65,7 @@ extension Inflater {
       reader.refillFromEight(input)
       var entry = literals[Int(truncatingIfNeeded: reader.bits & literalMask)]
       if entry & PrefixCode.literal != 0 {
-        // Three codes that the root's table knows have 33 bits, of 56.
+        // Three root table codes take at most 33 of the 56 buffered bits, so no refill is needed between them.
         write(entry, text, &end, &reader)
         entry = literals[Int(truncatingIfNeeded: reader.bits & literalMask)]
         if entry & PrefixCode.literal != 0 {
@@ -110,12 +111,13 @@ extension Inflater {
     reader.drop(Int(truncatingIfNeeded: literal & 0xff))
   }
 
-  /// Copies what was decoded before; the copy may run into itself. Writes up to 15 bytes more than it says.
+  /// Copies a match from earlier output to `end`. The source and destination may overlap. It may write up to 15 bytes
+  /// beyond `length`.
   @inline(__always) private static func copy(_ length: Int, from distance: Int, _ end: UnsafeMutableRawPointer) {
     var (from, to) = (UnsafeRawPointer(end - distance), end)
     let stop = end + length
     if distance >= 8 {
-      // Most copies are short: two words without a look at the length.
+      // Most matches are short, so the first two words are copied without checking the length.
       to.storeBytes(of: from.loadUnaligned(as: UInt64.self), as: UInt64.self)
       (to + 8).storeBytes(of: (from + 8).loadUnaligned(as: UInt64.self), as: UInt64.self)
       while to + 16 < stop {
@@ -130,7 +132,7 @@ extension Inflater {
         to += 8
       }
     } else {
-      // Of each word as many bytes are right as it is moved by.
+      // Only the first `distance` bytes of each word are correct, so the copy advances by that much.
       while to < stop {
         to.storeBytes(of: from.loadUnaligned(as: UInt64.self), as: UInt64.self)
         (from, to) = (from + distance, to + distance)

@@ -1,8 +1,8 @@
-/// The machine of DEFLATE, RFC 1951: takes the input in any pieces and stops where it ends, where there is no more room
-/// for output, and behind the last block.
+/// A streaming DEFLATE decompressor (RFC 1951). The input may be split at any byte. It stops when the input is
+/// exhausted, when the output buffer is full, or after the final block.
 struct Inflater: ~Copyable {
   enum Stop {
-    /// All input is used; what is left of it waits in the reader's queue.
+    /// The input is exhausted. Any unconsumed bits remain in the reader's bit buffer.
     case needsInput
     case textIsFull
     case ended
@@ -13,21 +13,22 @@ struct Inflater: ~Copyable {
     case storedLength
     case stored(remaining: Int)
     case counts
-    /// The lengths of the code in which the code lengths are written; so many have come.
+    /// Reading the code lengths for the code length alphabet, of which `read` have been read.
     case lengthCode(Counts, read: Int)
     case lengths(Counts, read: Int)
     case symbols
     case ended
   }
 
-  /// How many codes of each kind a block has.
+  /// The number of codes in each alphabet of a dynamic block, decoded from `HLIT`, `HDIST` and `HCLEN`.
   private struct Counts {
     let literals: Int
     let distances: Int
     let lengths: Int
   }
 
-  /// Guarded by: the tables lie in the memory, or are the fixed ones.
+  /// The Huffman codes of the current block. Their tables are either owned by `memory` or are the fixed tables, which
+  /// are never freed.
   struct Codes {
     var literals: PrefixCode
     var distances: PrefixCode
@@ -37,38 +38,40 @@ struct Inflater: ~Copyable {
   private var state = State.blockHead
   private var isLast = false
   private var codes: Codes
-  /// Where the stream begins in the memory's text, as far as it is still there.
+  /// The offset in the output buffer where the current stream starts, or 0 if its start has left the window.
   private var start = 0
-  /// Where its text ends.
+  /// The offset in the output buffer where the output ends.
   private(set) var end = 0
-  /// The last block was a stored one of no length: the sender has flushed all that it had.
+  /// Whether the most recent block was an empty stored block, the marker of a sync flush: the sender has flushed all
+  /// its pending data.
   private(set) var isFlushed = false
 
   init() {
     codes = Codes(literals: DeflateAlphabets.fixed.literals, distances: DeflateAlphabets.fixed.distances)
   }
 
-  /// In which order the lengths of the length code come: section 3.2.7.
+  /// The order in which the code lengths for the code length alphabet are transmitted (section 3.2.7).
   private static let lengthOrder: InlineArray<19, UInt8> = [
     16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15,
   ]
 
-  /// Begins a stream behind the text of the one before, from which nothing can be copied.
+  /// Starts a new stream whose output follows that of the previous stream. Its matches cannot refer to the earlier
+  /// output.
   mutating func begin() { (state, start, isFlushed) = (.blockHead, end, false) }
 
-  /// Forgets all text.
+  /// Discards all output and starts a new stream.
   mutating func reset() {
     end = 0
     begin()
   }
 
-  /// What it decoded from that place on. Valid until the next call that changes the inflater.
+  /// Returns the output from offset `place` to the end. It is valid until the next mutating call.
   func text(from place: Int) -> UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(start: memory.text + place, count: end - place)
   }
 
-  /// Makes room behind the text where there is none, and keeps of it what may still be copied. Returns by how much the
-  /// text has moved.
+  /// If the output buffer is full, slides the last 32 KiB (the window) to its start. Returns the number of bytes by
+  /// which the output moved.
   mutating func makeRoom() -> Int {
     guard isFull else { return 0 }
     let shift = end - InflateMemory.historyBytes
@@ -78,7 +81,7 @@ struct Inflater: ~Copyable {
   }
 
   private var isFull: Bool { end >= Self.fullBytes }
-  /// From here on there may be no room for a step.
+  /// The offset at which the output buffer counts as full, because another decoding step might not fit.
   static let fullBytes = InflateMemory.textBytes - InflateMemory.stepBytes
 
   mutating func run(_ reader: inout BitReader) throws(InflateFlaw) -> Stop {
@@ -109,7 +112,7 @@ struct Inflater: ~Copyable {
 
   private mutating func endBlock() { state = isLast ? .ended : .blockHead }
 
-  // Each of these says whether it had input enough.
+  // Each of the following state handlers returns false if it ran out of input.
 
   private mutating func beginBlock(_ reader: inout BitReader) throws(InflateFlaw) -> Bool {
     guard let head = reader.take(3) else { return false }
@@ -140,7 +143,7 @@ struct Inflater: ~Copyable {
   }
 
   private mutating func copyStored(_ remaining: Int, _ reader: inout BitReader) -> Bool {
-    // Guarded by: the text has this room, and a step more.
+    // The destination is valid: it ends at or before `fullBytes`, which is within the output buffer.
     let room = UnsafeMutableRawBufferPointer(start: memory.text + end, count: min(remaining, Self.fullBytes - end))
     let copied = reader.copy(to: room)
     end += copied
@@ -172,7 +175,7 @@ struct Inflater: ~Copyable {
       memory.lengths[Int(Self.lengthOrder[read])] = UInt8(length)
       read += 1
     }
-    // Its table lies where that of the distances will.
+    // The table for the code length code temporarily uses the memory of the distance table.
     codes.distances = try PrefixCode(
       memory.lengths, Self.lengthOrder.count, DeflateAlphabets.codeLengths, in: memory.distances, sorted: memory.sorted)
     state = .lengths(counts, read: 0)
@@ -198,7 +201,7 @@ struct Inflater: ~Copyable {
     return true
   }
 
-  /// Returns how many lengths there are now: fewer than the total where the input ends before.
+  /// Decodes code lengths and returns how many have been read in all, which is less than `total` if the input ran out.
   private static func readLengths(
     _ lengths: UnsafeMutablePointer<UInt8>, _ before: Int, _ total: Int, _ code: PrefixCode, _ outer: inout BitReader
   ) throws(InflateFlaw) -> Int {
@@ -217,7 +220,7 @@ struct Inflater: ~Copyable {
         read += 1
         continue
       }
-      // Repeats have a base and so many extra bits.
+      // Symbols 16 to 18 are repeats, whose count is a base value plus extra bits.
       let (base, extra) = symbol == 16 ? (3, 2) : symbol == 17 ? (3, 3) : (11, 7)
       guard used + extra <= reader.count else { return read }
       let count = base + Int(reader.bits >> UInt64(used) & (1 << UInt64(extra) - 1))

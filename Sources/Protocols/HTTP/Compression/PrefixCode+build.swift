@@ -1,8 +1,8 @@
 extension PrefixCode {
-  /// The symbols of a code, and how large a table of it may be.
+  /// The symbols of a Huffman code and the size parameters of its lookup table.
   struct Alphabet {
-    /// The entry of each symbol without its code: the extra bits are counted in bits 0-7.
-    /// Guarded by: it lives as long as the process.
+    /// The table entry for each symbol before its code length is added: bits 0-7 hold only the number of extra bits.
+    /// The array lives as long as the process.
     let symbols: UnsafePointer<UInt32>
     let count: Int
     let rootBits: Int
@@ -13,19 +13,21 @@ extension PrefixCode {
       (self.symbols, count, self.rootBits) = (UnsafePointer(copy), symbols.count, rootBits)
     }
 
-    /// Entries of the largest table. A further table of n bits holds more than n codes, since it is full: no more than
-    /// 2^n / (n + 1) entries go with each, and n is largest for the longest codes.
+    /// An upper bound on the number of table entries, including subtables. A subtable of n bits is complete and thus
+    /// holds at least n + 1 codes, so each code accounts for at most 2^n / (n + 1) entries. That ratio is largest for
+    /// the longest codes.
     var capacity: Int {
       let further = PrefixCode.mostBits - rootBits
       return 1 << rootBits + count * (1 << further) / (further + 1)
     }
   }
 
-  /// Makes the code of these lengths, 0 for a symbol without one.
+  /// Builds the lookup table for the canonical Huffman code with the given code lengths. A length of 0 marks an unused
+  /// symbol.
   ///
   /// - Parameters:
-  ///   - table: with room for the alphabet's capacity.
-  ///   - sorted: with room for as many symbols as there are lengths.
+  ///   - table: the storage for the table, with at least `alphabet.capacity` entries.
+  ///   - sorted: scratch space for `count` symbols.
   init(
     _ lengths: UnsafePointer<UInt8>, _ count: Int, _ alphabet: Alphabet, in table: UnsafeMutablePointer<UInt32>,
     sorted: UnsafeMutablePointer<UInt16>
@@ -36,7 +38,7 @@ extension PrefixCode {
     var longest = Self.mostBits
     while longest > 0, counts[longest] == 0 { longest -= 1 }
     let isFull = try Self.isFull(counts)
-    // A code of one symbol alone may have one bit and leave the other unused, and there may be no code at all.
+    // An incomplete code is allowed only if it is a single one-bit code or has no codes at all.
     guard isFull || longest <= 1 else { throw .badCode }
     rootBits = max(1, min(alphabet.rootBits, longest))
     entries = UnsafePointer(table)
@@ -48,7 +50,8 @@ extension PrefixCode {
     if longest > rootBits { builder.fillFurtherTables() }
   }
 
-  /// Most texts use few of the symbols, and their codes stand together.
+  /// Calls `body` for each symbol that has a code. It skips unused symbols eight at a time, because most data uses few
+  /// symbols and those are clustered.
   @inline(__always) private static func forEachCode(
     _ lengths: UnsafePointer<UInt8>, _ count: Int, _ body: (_ symbol: Int, _ length: Int) -> Void
   ) {
@@ -63,6 +66,7 @@ extension PrefixCode {
     }
   }
 
+  /// Returns whether the code with these counts per length is complete. Throws if it is over-subscribed.
   private static func isFull(_ counts: InlineArray<16, Int>) throws(InflateFlaw) -> Bool {
     var room = 1
     for length in 1...mostBits {
@@ -72,10 +76,11 @@ extension PrefixCode {
     return room == 0
   }
 
-  /// Fills a table in the order of the codes, which are counted up with their first bit lowest.
+  /// Fills a lookup table in canonical code order. The current code is kept bit-reversed, because DEFLATE input is read
+  /// least significant bit first.
   ///
-  /// Guarded by: the pointers are the caller's, and valid until its call returns. Each code's place lies within the
-  /// table, since the lengths were found to make a prefix code.
+  /// The caller owns the pointers, which are valid until its call returns. Every code's index is within the table,
+  /// because the lengths have been verified to form a prefix code.
   private struct Builder {
     private let table: UnsafeMutablePointer<UInt32>
     private let symbols: UnsafePointer<UInt32>
@@ -85,7 +90,7 @@ extension PrefixCode {
     private let rootBits: Int
     private let counts: InlineArray<16, Int>
     private var code = 0
-    /// The next symbol among the sorted ones.
+    /// The index in `sorted` of the next symbol.
     private var next = 0
 
     init(
@@ -96,7 +101,7 @@ extension PrefixCode {
       (self.counts, self.longest, self.rootBits) = (counts, longest, rootBits)
     }
 
-    /// The symbols that have codes, by the length of these.
+    /// Writes the symbols that have codes to `sorted`, ordered by code length (a counting sort).
     func sort(_ lengths: UnsafePointer<UInt8>, _ count: Int) {
       var places = InlineArray<16, Int>(repeating: 0)
       for length in 2...PrefixCode.mostBits { places[length] = places[length - 1] + counts[length - 1] }
@@ -112,7 +117,7 @@ extension PrefixCode {
       return symbol &+ UInt32(truncatingIfNeeded: length &<< 8 | length)
     }
 
-    /// To the next code among those of `size` places.
+    /// Increments the bit-reversed `code`. `size` is 2^n for a code length of n bits.
     @inline(__always) private mutating func countUp(_ size: Int) {
       let free = ~code & (size &- 1)
       guard free != 0 else { return }
@@ -120,7 +125,8 @@ extension PrefixCode {
       code = code & (bit &- 1) | bit
     }
 
-    /// A table for codes of up to n bits is that for n - 1 bits twice, with the codes of n bits where none was yet.
+    /// Fills the root table by repeated doubling. The table for codes of up to n bits is two copies of the table for n
+    /// - 1 bits, with the n-bit codes in the slots that are still unused.
     mutating func fillRoot() {
       var size = 2
       for length in 1...rootBits {
@@ -134,7 +140,8 @@ extension PrefixCode {
       }
     }
 
-    /// Codes that begin alike stand one behind the other, and fill their table.
+    /// Fills the subtables for codes longer than `rootBits`. Codes with the same root prefix are consecutive and fill
+    /// one subtable completely.
     mutating func fillFurtherTables() {
       let rootSize = 1 << rootBits
       var (prefix, start, bits, end) = (-1, 0, 0, rootSize)
@@ -160,7 +167,8 @@ extension PrefixCode {
       }
     }
 
-    /// How many bits the table needs that begins with a code of this length, of which so many are left.
+    /// Returns the number of index bits for a subtable whose first code has `length` bits, when `left` codes of that
+    /// length remain.
     private func furtherBits(_ length: Int, left: Int) -> Int {
       var (bits, room) = (length - rootBits, 1 << (length - rootBits) - left)
       while room > 0, bits + rootBits < longest {

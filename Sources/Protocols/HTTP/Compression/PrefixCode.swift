@@ -1,31 +1,32 @@
-/// A prefix code as a table: the next bits of the input are the place of an entry (RFC 1951, section 3.2.2).
+/// A Huffman code (RFC 1951, section 3.2.2) as a two-level lookup table that is indexed by the next input bits.
 ///
-/// The first bits, `rootBits` of them, find a code that is no longer, or a further table for the bits behind them. An
-/// entry is a word:
+/// The first `rootBits` bits index the root table. The entry there either decodes a code of at most that length or
+/// points to a subtable, which the following bits index. Each entry is a 32-bit word:
 ///
-///     bits 0-7    how many bits the code has together with the extra bits that follow it; of a further table, how many
-///                 bits lead to it
-///     bits 8-11   how many bits the code has alone; of a further table, how many bits find an entry there
-///     bits 12-15  what it is
-///     bits 16-31  the literal, the length's or the distance's base, the further table's place
+///     bits 0-7    the code length plus the number of extra bits; for a subtable pointer, the root table's index bits
+///     bits 8-11   the code length alone; for a subtable pointer, the subtable's index bits
+///     bits 12-15  flags for the kind of entry; none is set for a length or distance
+///     bits 16-31  the literal, the base length or distance, or the subtable's offset
 struct PrefixCode {
   static let furtherTable: UInt32 = 1 << 12
   static let endOfBlock: UInt32 = 1 << 13
-  /// No length and no distance: the end of a block, a further table, or a code that means nothing, which has this bit
-  /// alone.
+  /// The flag for an entry that is not a literal, length or distance: the end of a block, a subtable pointer, or an
+  /// invalid code. An invalid code has no other flag.
   static let exception: UInt32 = 1 << 14
   static let literal: UInt32 = 1 << 15
   static let kinds: UInt32 = 0xf000
-  /// The longest code.
+  /// The maximum code length in bits.
   static let mostBits = 15
 
-  /// Guarded by: the memory of the inflater that uses it, or what lives as long as the process.
+  /// The table. It is either owned by the inflater that uses this code or, for the fixed codes, lives as long as the
+  /// process.
   let entries: UnsafePointer<UInt32>
   let rootBits: Int
 
   @inline(__always) var rootMask: UInt64 { 1 &<< UInt64(truncatingIfNeeded: rootBits) &- 1 }
 
-  /// The entry for the next bits, which may be fewer than its code has.
+  /// Returns the entry for the code at the start of `bits`. The caller must check that as many bits were available as
+  /// the entry consumes.
   @inline(__always) func entry(_ bits: UInt64) -> UInt32 {
     let entry = entries[Int(truncatingIfNeeded: bits & rootMask)]
     return entry & Self.furtherTable == 0 ? entry : Self.further(entry, entries, bits)
@@ -36,7 +37,7 @@ struct PrefixCode {
     return entries[Int(entry &>> 16) &+ Int(truncatingIfNeeded: place)]
   }
 
-  /// The base of a length or a distance and what its extra bits add.
+  /// Returns the length or distance that `entry` decodes to: its base value plus the extra bits.
   @inline(__always) static func value(_ entry: UInt32, _ bits: UInt64) -> Int {
     let extra = (bits & (1 &<< UInt64(entry & 0xff) &- 1)) &>> UInt64(entry &>> 8 & 15)
     return Int(entry &>> 16) &+ Int(truncatingIfNeeded: extra)

@@ -1,14 +1,15 @@
-/// Unpacks one stream of DEFLATE in whatever it is wrapped: bytes go in, in any pieces; what they hold comes out, at
-/// most 64 KiB at a time.
+/// A streaming decompressor for the gzip, zlib and raw DEFLATE formats. The input may be split at any byte, and the
+/// output is returned in chunks of at most 64 KiB.
 ///
-/// It unpacks no further than to the next piece, so that a small input which holds a thousand times as much costs its
-/// reader no memory.
+/// Each call decompresses only one chunk, so memory use stays constant even for a decompression bomb, which can expand
+/// a thousandfold.
 struct Unpacker: ~Copyable {
   enum Format {
-    /// Members one behind the other are one text: RFC 1952, section 2.2.
+    /// The gzip format. Concatenated members form a single output stream (RFC 1952, section 2.2).
     case gzip
-    /// RFC 1950.
+    /// The zlib format (RFC 1950).
     case zlib
+    /// Raw DEFLATE data without a header or trailer (RFC 1951).
     case bare
   }
 
@@ -16,28 +17,28 @@ struct Unpacker: ~Copyable {
     case gzipHeader(GzipHeader)
     case zlibHeader
     case data
-    /// The bytes that have come of it, the first lowest.
+    /// Reading the trailer, with the bytes received so far in little-endian order.
     case trailer(UInt64, count: Int)
-    /// Behind a member: another one may follow, and whatever else does is skipped.
+    /// After a gzip member, in lenient mode. Another member may follow; any other data is ignored.
     case behind
-    /// All that still comes is skipped.
+    /// The stream has ended, and all further input is ignored.
     case over
     case failed(GzipError)
   }
 
   private var format: Format
-  /// Whether a stream is good as soon as all of its text has come: see `end`.
+  /// Whether to ignore trailing garbage and to accept a truncated stream whose output is complete (see `end`).
   private let isLenient: Bool
   private var state: State
   private var inflater = Inflater()
   private var queue = BitReader.Queue()
   private var (crc, adler) = (CRC32(), Adler32())
-  /// Of the member, modulo 2^32.
+  /// The uncompressed size of the current member, modulo 2^32.
   private var length: UInt32 = 0
-  /// Up to here the text is in the checksum.
+  /// The offset in the inflater's output up to which the checksum has been computed.
   private var summed = 0
   private var members = 0
-  /// Bytes of the input that were read.
+  /// The total number of input bytes read.
   private var taken = 0
 
   init(_ format: Format, isLenient: Bool) {
@@ -45,7 +46,7 @@ struct Unpacker: ~Copyable {
     state = Self.beginning(format)
   }
 
-  /// Begins another stream in the same memory.
+  /// Starts a new stream, reusing the allocated memory.
   mutating func reset(_ format: Format) {
     self.format = format
     state = Self.beginning(format)
@@ -61,9 +62,10 @@ struct Unpacker: ~Copyable {
     }
   }
 
-  /// The next piece of what the input holds, valid until the next call; nil when all of it is used and more is needed.
+  /// Returns the next chunk of output, which is valid until the next call, or nil if the input is exhausted and more is
+  /// needed.
   ///
-  /// What stands before a fault is handed out first, whatever pieces the input comes in.
+  /// All output that precedes an error is returned before the error is thrown, regardless of how the input is split.
   mutating func next(
     _ input: UnsafeRawBufferPointer, at place: inout Int
   ) throws(GzipError) -> UnsafeRawBufferPointer? {
@@ -109,7 +111,7 @@ struct Unpacker: ~Copyable {
     }
   }
 
-  /// The low byte comes first.
+  /// Validates a zlib header. `word` holds `CMF` in its low byte and `FLG` in its high byte.
   private static func check(zlibHeader word: Int) throws(GzipError.Cause) {
     guard word & 15 == 8 else { throw .method(UInt8(word & 15)) }
     guard (word << 8 | word >> 8) & 0xffff % 31 == 0 else { throw .headerChecksum }
@@ -122,7 +124,7 @@ struct Unpacker: ~Copyable {
     state = .data
   }
 
-  /// Whether the data has ended.
+  /// Runs the inflater and returns whether it reached the end of the DEFLATE data.
   private mutating func inflate(_ reader: inout BitReader) throws(GzipError.Cause) -> Bool {
     do throws(InflateFlaw) { guard try inflater.run(&reader) == .ended else { return false } } catch {
       throw .data(error)
@@ -160,14 +162,15 @@ struct Unpacker: ~Copyable {
     state = format == .zlib ? .over : isLenient ? .behind : .gzipHeader(GzipHeader())
   }
 
-  /// What is wrong with so many bytes of it.
+  /// Compares the first `count` bytes of the trailer with the expected checksum and length. Returns nil if they match.
   private func flaw(ofTrailer word: UInt64, count: Int) -> GzipError.Cause? {
     let expected = format == .zlib ? UInt64(adler.value.byteSwapped) : UInt64(length) << 32 | UInt64(crc.value)
     let wrong = (word ^ expected) & (count == 8 ? .max : 1 << UInt64(8 * count) - 1)
     return wrong == 0 ? nil : wrong & 0xffff_ffff == 0 ? .length : .checksum
   }
 
-  /// Whether what follows is another member; nil while that is open. Zeros may fill the room up to it.
+  /// Returns whether another gzip member follows, or nil if more input is needed to decide. Zero padding before the
+  /// member is skipped.
   private static func memberBegins(_ reader: inout BitReader) -> Bool? {
     while true {
       reader.refill()
@@ -180,10 +183,11 @@ struct Unpacker: ~Copyable {
     return count == GzipHeader.mark.count ? true : nil
   }
 
-  /// Says that the input has ended. A lenient unpacker takes it for whole where nothing of the text can be missing:
-  /// - The data has ended, but its checksum is cut off or was never written.
-  /// - The sender has flushed all that it had and never ended the data. Only the end of the connection leaves open
-  ///   whether more was to come.
+  /// Signals the end of the input and throws if the stream is incomplete. In lenient mode, a stream counts as complete
+  /// if no output can be missing:
+  /// - The DEFLATE data has ended, but the trailer is truncated or absent.
+  /// - The data ends with a sync flush instead of a final block. This is not accepted if the input ended because the
+  ///   connection closed (`withConnection`), since more data might have followed.
   mutating func end(withConnection: Bool = false) throws(GzipError) {
     switch state {
     case .failed(let error): throw error
