@@ -1,10 +1,12 @@
-/// A call that blocks, on a thread of its own: for what is rare, such as a small file that is written once a minute.
-/// What is frequent wants a thread that stays.
+/// Runs one blocking call on a new thread. Use it for infrequent work, such as writing a small file once a minute;
+/// frequent work belongs on a long-lived `SideThread`.
 package enum BlockingCall {
+  /// Runs `body` on a new thread and returns its result.
+  ///
   /// - Parameters:
-  ///   - name: the thread's, 15 bytes at most.
-  ///   - loop: where the caller goes on.
-  /// - Throws: `exhausted` where no thread is to be had; then nothing was called.
+  ///   - name: the thread name, at most 15 bytes.
+  ///   - loop: the event loop on which the caller resumes.
+  /// - Throws: `exhausted` if the thread cannot be created; `body` has not run in that case.
   package static func run<Value: Sendable>(
     _ name: String, on loop: EventLoop, _ body: @escaping @Sendable () -> Value
   ) async throws(LoopError) -> Value {

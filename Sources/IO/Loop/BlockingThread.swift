@@ -1,24 +1,24 @@
 import CLinux
 import Glibc
 
-/// A thread for calls that block, which ends with its body.
+/// A detached POSIX thread for blocking calls. It exits when its body returns.
 final class BlockingThread: Sendable {
   private let name: String
   private let body: @Sendable () -> Void
 
-  /// - Parameter name: 15 bytes at most.
+  /// - Parameter name: the thread name, at most 15 bytes.
   init(_ name: String, _ body: @escaping @Sendable () -> Void) { (self.name, self.body) = (name, body) }
 
-  /// - Returns: 0, or why there is no thread.
+  /// Starts the thread. Returns 0 on success, or the error number from `pthread_create`.
   func start() -> Int32 {
-    // The thread inherits the mask. A store starts its threads before the role blocks these signals, and the kernel
-    // would end the whole process by delivering one to them.
+    // The new thread inherits this signal mask. A store starts its threads before the process blocks these signals at
+    // startup, and delivering one to such a thread would terminate the whole process.
     var mask = sigset_t()
     pthread_sigmask(SIG_BLOCK, nil, &mask)
     Signals.block([SIGTERM, SIGINT, SIGHUP])
     defer { pthread_sigmask(SIG_SETMASK, &mask, nil) }
     var handle = pthread_t()
-    let argument = Unmanaged.passRetained(self).toOpaque()  // Guarded by: handed to the new thread alone.
+    let argument = Unmanaged.passRetained(self).toOpaque()  // Guarded by: only the new thread receives it.
     let failure = pthread_create(
       &handle, nil,
       { argument in

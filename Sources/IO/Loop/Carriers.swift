@@ -1,47 +1,49 @@
 import Clockwork
 
-/// A Swift task of `Carriers`.
+/// A reusable Swift task that belongs to `Carriers` and runs one job at a time.
 package typealias Carrier = Task<Void, Never>
 
-/// Something with a story to tell that a Swift task of `Carriers` carries from its beginning to its end.
+/// An asynchronous job that runs from start to finish on one pooled Swift task of `Carriers`.
 package protocol Carried: AnyObject, Sendable {
-  /// `run` follows, on that Swift task: to cancel it is to cancel this, until `wasCarried`.
+  /// Called just before `run`, with the Swift task that will run the job. Until `wasCarried`, canceling that task
+  /// cancels the job.
   func isCarried(by carrier: Carrier)
   func run(_ isolation: isolated LoopIsolation) async
+  /// Called after `run` has returned. The Swift task may now be reused for another job.
   func wasCarried()
 }
 
-/// The Swift tasks that carry other things on one loop.
+/// A per-event-loop pool of reusable Swift tasks that run asynchronous jobs.
 ///
-/// A Swift task costs 1.5 µs and 1.4 KB to make, several times what something short needs. So one that is through with
-/// what it carried takes up what is ready next, and a new one is made only while all others are suspended; a few that
-/// find nothing to do wait for more. One that was cancelled carries nothing else: a Swift task stays cancelled.
-/// Task-local values are not handed on to what is carried.
+/// Creating a Swift task costs 1.5 µs and 1.4 KB, several times the cost of a short job. A pooled task therefore takes
+/// the next queued job when it finishes one, and a new task is created only while all others are suspended in a job. A
+/// bounded number of idle tasks is kept. A canceled task is never reused, because cancellation is permanent. Jobs do
+/// not inherit the submitter's task-local values.
 ///
-/// Guarded by: the loop's thread; each entry asserts it.
+/// Guarded by: the event loop's thread; `start` asserts it.
 package final class Carriers: @unchecked Sendable {
-  /// Owns this object.
+  /// The event loop owns this pool and outlives it.
   private unowned(unsafe) let loop: EventLoop
   @exclusivity(unchecked) private var ready = FIFO<any Carried>()
   private var idle: [UnsafeContinuation<Void, Never>] = []
-  /// Those that were made and have not begun. They begin in the order in which they were made.
+  /// The tasks that were created but have not started yet. They start in creation order.
   private var newborn = FIFO<Carrier>()
   private var pumpIsDue = false
   private var isClosed = false
-  /// What has begun in the turn of that moment.
+  /// The start time of the event loop iteration that `beganThisTurn` counts jobs for.
   private var turn = Instant.zero
   private var beganThisTurn = 0
 
   init(loop: EventLoop) { self.loop = loop }
 
-  /// Begins it soon, behind all that is ready already.
+  /// Queues a job. It starts soon, after the jobs that are already queued.
   package func start(_ carried: any Carried) {
     loop.assertCurrent()
     ready.append(carried)
     pumpSoon()
   }
 
-  /// Lets the idle ones end; what runs goes on.
+  /// Lets the idle tasks exit. Running jobs continue.
   func close() {
     isClosed = true
     let idle = self.idle
@@ -55,8 +57,8 @@ package final class Carriers: @unchecked Sendable {
     loop.execute { [self] in pump() }
   }
 
-  /// Gets one more carrier to work. Its job stands before the next pumping: what is still ready then has nobody,
-  /// because every carrier is suspended in what it carries.
+  /// Wakes or creates one pooled task. That task is enqueued on the event loop before the next `pump`, so if jobs are
+  /// still queued by then, every task is suspended in a job and another one is needed.
   private func pump() {
     pumpIsDue = false
     guard !ready.isEmpty else { return }
@@ -65,7 +67,7 @@ package final class Carriers: @unchecked Sendable {
     pumpSoon()
   }
 
-  /// Not when enough has begun in this turn: the loop has other work, too.
+  /// Whether another job may start in this iteration. The limit leaves time for the event loop's other work.
   private var mayBegin: Bool {
     if turn != loop.now { (turn, beganThisTurn) = (loop.now, 0) }
     return beganThisTurn < LoopLimits.startsPerTurn
@@ -76,7 +78,7 @@ package final class Carriers: @unchecked Sendable {
     loop.schedule(at: loop.now) { [self] in pump() }
   }
 
-  // MARK: For a carrier
+  // MARK: Called by pooled tasks
 
   fileprivate func begin() -> Carrier {
     guard let me = newborn.popFirst() else { preconditionFailure("a carrier begins that nobody has made") }
@@ -97,9 +99,9 @@ package final class Carriers: @unchecked Sendable {
 }
 
 extension LoopIsolation {
-  /// A carrier's life. Cut so that little of it stays on the task's stack while something is carried: a hundred
-  /// thousand of them may be suspended, and each shall fit, with what it carries, into a Swift task's first piece of
-  /// memory.
+  /// The main loop of a pooled task. It is split into non-inlined functions to keep its async frame small: 100,000
+  /// tasks may be suspended at once, and each should fit, together with its job, in the first slab of its task
+  /// allocator.
   func carry() async {
     let me = loop.carriers.begin()
     repeat {
@@ -116,7 +118,7 @@ extension LoopIsolation {
     loop.carriers.takeReady(by: carrier)
   }
 
-  /// Waits for something to carry; false when there is no need to.
+  /// Suspends until the pool has another job. Returns false if the task should exit instead.
   @inline(never)
   private func rest() async -> Bool {
     guard loop.carriers.mayRest else { return false }

@@ -1,7 +1,7 @@
 package import Clockwork
 import Glibc
 
-/// The clock that deadlines are counted on.
+/// The monotonic clock (`CLOCK_MONOTONIC`), used for deadlines and timeouts.
 package enum MonotonicClock {
   package static var now: Instant {
     var time = timespec()
@@ -10,7 +10,7 @@ package enum MonotonicClock {
   }
 }
 
-/// The calendar's clock, for what people read: it may jump, so nothing waits on it.
+/// The wall clock (`CLOCK_REALTIME`), used for human-readable timestamps. It may jump, so no timer uses it.
 package enum WallClock {
   package static var now: Timestamp {
     var time = timespec()
@@ -18,14 +18,14 @@ package enum WallClock {
     return Timestamp(milliseconds: Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec) / 1_000_000)
   }
 
-  /// Since 1970; tells apart what happens within a millisecond.
+  /// Microseconds since the Unix epoch, to distinguish events within one millisecond.
   package static var microseconds: Int64 {
     var time = timespec()
     clock_gettime(CLOCK_REALTIME, &time)
     return Int64(time.tv_sec) * 1_000_000 + Int64(time.tv_nsec) / 1000
   }
 
-  /// A new identifier from this clock and the kernel's randomness.
+  /// Returns a new UUIDv7 from the current time and the system random number generator.
   package static func newIdentifier() -> UUIDv7 {
     var generator = SystemRandomNumberGenerator()
     return UUIDv7(at: now, using: &generator)

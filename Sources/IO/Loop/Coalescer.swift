@@ -1,11 +1,12 @@
 package import Clockwork
 
-/// Decides how long output may wait for more, so that a steady trickle costs one flush per interval.
+/// A write coalescing policy: decides how long output may be buffered, so that a steady trickle of small writes costs
+/// one flush per interval.
 package struct CoalescingRule {
-  /// Output waits for at most this fraction of the time that its work has taken. A caller who sends new work only when
-  /// it has a result loses no more throughput than that.
+  /// Output is delayed by at most 1/`ageDivisor` of the time it took to produce. A client that sends new work only
+  /// after it receives a result loses no more than that fraction of its throughput.
   private static let ageDivisor = 16
-  /// The resolution of the loop's timers.
+  /// The resolution of the event loop's timers.
   private static let shortestWait = Duration.milliseconds(1)
 
   private let interval: Duration
@@ -13,8 +14,10 @@ package struct CoalescingRule {
 
   package init(interval: Duration) { self.interval = interval }
 
-  /// - Parameter start: when the work arrived that produced the output.
-  /// - Returns: nil if it is due now, as it is after a quiet interval.
+  /// Returns the time by which the output must be flushed.
+  ///
+  /// - Parameter start: the arrival time of the work that produced the output.
+  /// - Returns: nil if the output should be flushed now, as is the case after an idle interval.
   package func deadline(forWorkSince start: Instant, at now: Instant) -> Instant? {
     guard let lastFlush else { return nil }
     let share = Instant(nanoseconds: now.nanoseconds + (now.nanoseconds - start.nanoseconds) / Int64(Self.ageDivisor))
@@ -25,9 +28,9 @@ package struct CoalescingRule {
   package mutating func flushed(at now: Instant) { lastFlush = now }
 }
 
-/// Runs the flushes of several writers on one timer, by a `CoalescingRule`.
+/// Coalesces the flushes of several writers onto one timer, according to a `CoalescingRule`.
 ///
-/// Guarded by: the loop's thread.
+/// Guarded by: the event loop's thread.
 package final class Coalescer {
   private let loop: EventLoop
   private var rule: CoalescingRule
@@ -38,9 +41,9 @@ package final class Coalescer {
     (rule, self.loop) = (CoalescingRule(interval: interval), loop)
   }
 
-  /// Calls `flush` later, once for each writer.
+  /// Schedules `flush`, replacing any flush that is pending for the same writer.
   ///
-  /// - Returns: false if the output is due now: the caller flushes it.
+  /// - Returns: false if the output is due now. Nothing is scheduled, and the caller must flush it.
   package func postpone(for writer: AnyObject, workSince start: Instant, flush: @escaping () -> Void) -> Bool {
     guard let deadline = rule.deadline(forWorkSince: start, at: loop.now) else {
       rule.flushed(at: loop.now)

@@ -1,6 +1,6 @@
 /// The resource limits of this process's cgroup and its ancestors, in cgroup v1 and v2 (cgroups(7)).
 enum ControlGroup {
-  /// Nil if there is no limit.
+  /// The memory limit in bytes; nil if there is none.
   static var memoryBytes: Int? {
     let v2 = directories(of: "").flatMap { numbers(in: "\($0)/memory.max") }
     let v1 = directories(of: "memory").flatMap { numbers(in: "\($0)/memory.limit_in_bytes") }
@@ -13,18 +13,19 @@ enum ControlGroup {
     let v1 = directories(of: "cpu").map {
       numbers(in: "\($0)/cpu.cfs_quota_us") + numbers(in: "\($0)/cpu.cfs_period_us")
     }
-    // Each is a quota and its period.
+    // Each pair is a quota and its period.
     return (v2 + v1).filter { $0.count == 2 }.map { Double($0[0]) / Double($0[1]) }.min()
   }
 
-  /// Omits `max` and `-1`, which mean "unlimited".
+  /// Returns the positive integers in a file. Omits `max` and `-1`, which mean "unlimited".
   private static func numbers(in path: String) -> [Int] {
     File.text(at: path).split(whereSeparator: \.isWhitespace).compactMap { Int($0) }.filter { $0 > 0 }
   }
 
-  /// Includes the mount point, which in a container is the container's own cgroup, whatever its path on the host.
+  /// Returns the directories of this process's cgroup and its ancestors. Includes the mount point, which in a container
+  /// is the container's own cgroup, whatever its path on the host.
   ///
-  /// - Parameter controller: empty for cgroup v2.
+  /// - Parameter controller: the cgroup v1 controller, or empty for cgroup v2.
   private static func directories(of controller: String) -> [String] {
     File.text(at: "/proc/self/cgroup").split(separator: "\n").flatMap { line -> [String] in
       let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)

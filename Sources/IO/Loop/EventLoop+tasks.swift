@@ -1,6 +1,6 @@
 import Clockwork
 
-/// An actor whose isolation is a loop: its own calls on the loop's thread cost no hop.
+/// An actor whose serial executor is an event loop, so that calling it from the loop's thread needs no executor hop.
 package protocol LoopActor: Actor {
   nonisolated var loop: EventLoop { get }
 }
@@ -9,12 +9,13 @@ extension LoopActor {
   nonisolated package var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 }
 
-/// The isolation that every task of a loop lives in.
+/// The actor that isolates every Swift task of an event loop.
 ///
-/// A task without one would return to the generic executor after each `await`: two enqueues more each time, as the jobs
-/// run under the loop's serial identity. `nonisolated(nonsending)` callees inherit it, so that a whole story stays put.
+/// A nonisolated task would hop to the generic executor after each `await`. That costs two extra enqueues each time,
+/// because jobs run with the loop as their serial executor. `nonisolated(nonsending)` callees inherit this isolation,
+/// so a whole async call chain stays on the loop.
 package actor LoopIsolation: LoopActor {
-  /// Owns this object.
+  /// The event loop owns this actor and outlives it.
   nonisolated package unowned(unsafe) let loop: EventLoop
 
   init(_ loop: EventLoop) { self.loop = loop }
@@ -25,8 +26,8 @@ package actor LoopIsolation: LoopActor {
 }
 
 extension EventLoop {
-  /// Starts a task that is born with the loop as its executor. The only place where tasks are made: one born elsewhere
-  /// resumes through the global pool, 25 times as slow.
+  /// Starts a Swift task with this event loop as its executor. All tasks are created in this file, because a task
+  /// created without the executor preference resumes through the global thread pool, which is 25 times slower.
   @discardableResult
   package func spawn<Value: Sendable>(
     _ body: @escaping @Sendable () async -> Value
@@ -41,28 +42,29 @@ extension EventLoop {
     Task(executorPreference: self) { [isolation] in try await isolation.run(body) }
   }
 
-  /// The same for a closure that is made outside of any task: one without the isolation as its parameter has none then,
-  /// and what it awaits leaves the loop's isolation and comes back, two enqueues more each time.
+  /// Like `spawn`, for a closure that is created outside any task. Such a closure inherits no isolation, so it takes
+  /// the isolation as a parameter; otherwise each `await` would hop off the loop's actor and back, at two extra
+  /// enqueues.
   @discardableResult
   package func start(_ body: @escaping @Sendable (isolated LoopIsolation) async -> Void) -> Task<Void, Never> {
     Task(executorPreference: self) { [isolation] in await isolation.start(body) }
   }
 
-  /// Starts a task of `Carriers`, of which there may be very many: its closure holds one reference.
+  /// Starts a pooled task for `Carriers`. There may be very many of them, so the closure captures only one reference.
   func makeCarrier() -> Task<Void, Never> {
-    // Captured by itself: a closure that has to look the isolation up begins on the generic executor, which costs two
-    // enqueues more.
+    // The isolation is captured directly: a closure that had to load it would start on the generic executor, which
+    // costs two extra enqueues.
     Task(executorPreference: self) { [isolation] in await isolation.carry() }
   }
 
-  /// Suspends for `duration` on the loop's own timers: `Task.sleep` would wake on a foreign thread.
+  /// Suspends for `duration` on the event loop's own timers. `Task.sleep` would wake the task from another thread.
   ///
-  /// - Throws: `CancellationError` as soon as the task is cancelled.
+  /// - Throws: `CancellationError` as soon as the task is canceled.
   package func sleep(for duration: Duration, isolation: isolated (any Actor)? = #isolation) async throws {
     let timer = SleepTimer()
     let deadline = MonotonicClock.now + duration
     try await withTaskCancellationHandler {
-      _ = isolation  // Mentioned, so that the closure is isolated like its caller: else it costs two enqueues.
+      _ = isolation  // Capturing it gives the closure the caller's isolation, which saves two enqueues.
       try await withUnsafeThrowingContinuation { (continuation: UnsafeContinuation<Void, any Error>) in
         onLoop { timer.start(continuation, until: deadline, on: $0) }
       }
@@ -71,12 +73,12 @@ extension EventLoop {
     }
   }
 
-  /// At once when already there, so that it costs no extra turn.
+  /// Runs `work` on the event loop: inline if already on its thread, which saves an iteration.
   private func onLoop(_ work: @escaping @Sendable (EventLoop) -> Void) {
     if isCurrent { work(self) } else { execute { [self] in work(self) } }
   }
 
-  /// Lets every other job that is due run first.
+  /// Suspends the caller until the jobs that are already queued on the event loop have run.
   package func yield() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       execute { continuation.resume() }
@@ -85,7 +87,7 @@ extension EventLoop {
 }
 
 extension Task {
-  /// Waits for the task's result, and cancels the task if the caller is cancelled.
+  /// Waits for the task's result, and cancels the task if the caller is canceled.
   package func join() async -> Result<Success, Failure> {
     await withTaskCancellationHandler(operation: { await result }, onCancel: cancel)
   }

@@ -4,17 +4,21 @@ import Glibc
 import Synchronization
 import TLS
 
-/// One thread, one epoll, one Swift executor.
+/// A single-threaded, epoll-based event loop that is also a Swift concurrency executor.
 ///
-/// The loop is both the serial executor of the actors pinned to it and the task executor of the tasks born on it, and
-/// runs each job with both identities: a continuation that a loop callback resumes then costs one enqueue on this loop,
-/// where either identity alone costs two or a trip through the global pool (`HopBudgetTests` counts them).
-/// The data plane is plain callbacks on the loop's thread; async is for what has a story to tell.
+/// The loop is both the serial executor of the actors pinned to it and the task executor of the tasks spawned on it,
+/// and it runs each job as both. Resuming a continuation from a loop callback then costs one enqueue on this loop; with
+/// only one of the two it would cost two, or a hop through the global thread pool (`HopBudgetTests` counts them). The
+/// data plane uses plain callbacks on the loop's thread; async functions are for multi-step control flow.
 ///
-/// A turn: wait for descriptors; for each few that are ready run their handlers, the jobs that these have made, and the
-/// flush of what was written; run the timers that are due, the jobs of these and of other threads, and flush again.
-/// `UrgentWatches` may interrupt a long turn.
-/// `now` is read once a turn. Guarded by: the inbox and other atomics, and for all else the loop's thread.
+/// Each iteration:
+/// 1. Waits in `epoll_wait` for ready file descriptors or the next timer.
+/// 2. Calls their handlers. After each batch of events, runs the jobs they enqueued and flushes pending writes.
+/// 3. Fires expired timers, runs the remaining jobs, including those from other threads, and flushes again.
+///
+/// `UrgentWatches` are also polled during a long iteration. `now` is updated once per iteration.
+///
+/// Guarded by: atomics for the cross-thread state, including `inbox`; the loop's thread for everything else.
 package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable {
   enum Work {
     case job(UnownedJob)
@@ -22,27 +26,27 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   }
 
   package let name: String
-  /// Made with the loop, which it refers back to.
+  /// The actor that isolates this loop's tasks. Lazy only because it refers back to the loop; `init` creates it.
   private(set) lazy var isolation = LoopIsolation(self)
-  /// For tasks of which there are many.
+  /// The pool of reusable Swift tasks, for jobs that run in large numbers.
   package private(set) lazy var carriers = Carriers(loop: self)
-  /// Made at the first lookup. Guarded by: the loop's thread.
+  /// The DNS resolver, created at the first lookup. Guarded by: the loop's thread.
   package lazy var resolver = Resolver(loop: self, files: .system)
   private let inbox = Inbox()
   private let isStopping = Atomic<Bool>(false)
-  /// The thread inside `run()`, 0 before. Written once by that thread, read by all.
+  /// The `pthread_t` of the thread in `run()`: 0 before it runs, `.max` after. Only that thread writes it.
   private let thread = Atomic<UInt>(0)
   private let enqueues = Atomic<Int>(0)
   private let foreignEnqueues = Atomic<Int>(0)
 
-  // Guarded by: the loop's thread.
-  // Unchecked where nothing that runs meanwhile can come back to the same variable: the check costs more than the work.
+  // Guarded by: the loop's thread. Exclusivity checks are disabled for variables that cannot be accessed reentrantly,
+  // because the check costs more than the access.
   @exclusivity(unchecked) private var local: [Work] = []
   private var localStart = 0
   private var spent: [Work] = []
   private var jobsLeft = 0
   @exclusivity(unchecked) private var timers = TimerHeap()
-  /// Taken out, and to be fired in this turn.
+  /// The expired timers that were removed from the heap and fire in this iteration.
   @exclusivity(unchecked) private var dueTimers: [HeapTimer] = []
   @exclusivity(unchecked) private var flushes: [TCPConnection] = []
   private var flushing: [TCPConnection] = []
@@ -50,10 +54,11 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   private var turnEnd = Instant.zero
   private var lagMeter = LagMeter()
   let poller: Poller
-  /// The receive buffer that every connection of this loop reads into; its bytes live until the handler returns.
+  /// The receive buffer shared by all sockets of this loop, which owns it. Its contents are valid until the read
+  /// handler returns.
   let scratch = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: LoopLimits.receiveBytes)
 
-  /// - Throws: `exhausted` when the process has no descriptor left for the epoll or its wake-up.
+  /// - Throws: `exhausted` if the process has no file descriptor left for the epoll instance or its eventfd.
   package init(name: String) throws(LoopError) {
     self.name = name
     poller = try Poller()
@@ -62,7 +67,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     _ = carriers
   }
 
-  /// What came under TLS, for as long; made when there is such a connection.
+  /// The shared buffer for decrypted TLS data, allocated on first use. Like `scratch`, the loop owns it, and its
+  /// contents are valid until the read handler returns.
   private(set) lazy var clearText: UnsafeMutableRawBufferPointer = {
     hasClearText = true
     return .allocate(byteCount: LoopLimits.receiveBytes + TLSStream.recordBytes, alignment: 16)
@@ -74,32 +80,32 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     if hasClearText { clearText.deallocate() }
   }
 
-  /// Starts a loop on a thread of its own.
+  /// Creates an event loop and runs it on a new thread.
   package static func start(name: String) throws(LoopError) -> EventLoop {
     let loop = try EventLoop(name: name)
     try loop.startThread()
     return loop
   }
 
-  // MARK: Any thread
+  // MARK: Callable from any thread
 
   package var isCurrent: Bool { thread.load(ordering: .relaxed) == UInt(pthread_self()) }
 
-  /// Traps off the loop's thread: what such a call touches has no other guard.
+  /// Traps unless called on the loop's thread. Thread confinement is the only guard of the state that callers access.
   package func assertCurrent(_ function: StaticString = #function) {
     precondition(isCurrent, "\(function) was called off the thread of loop '\(name)'")
   }
 
-  /// Runs `work` on the loop, in the order of the calls from one thread.
+  /// Enqueues `work` on the loop. Calls from the same thread run in submission order.
   package func execute(_ work: @escaping @Sendable () -> Void) { submit(.call(work)) }
 
-  /// Ends `run()` soon: jobs that are due still run, within a bound.
+  /// Makes `run()` return soon. Queued jobs still run, for at most `LoopLimits.turnsToStop` iterations.
   package func stop() {
     isStopping.store(true, ordering: .releasing)
     poller.wakeUp()
   }
 
-  /// How many jobs were ever enqueued here, and how many of them by another thread.
+  /// The total number of executor jobs enqueued on this loop, and the number enqueued from other threads.
   package var enqueueCounts: (all: Int, foreign: Int) {
     (enqueues.load(ordering: .relaxed), foreignEnqueues.load(ordering: .relaxed))
   }
@@ -125,18 +131,18 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     if inbox.push(work) { poller.wakeUp() }
   }
 
-  // MARK: The loop's thread
+  // MARK: Event loop thread only
 
-  /// The moment at which this turn began.
+  /// The cached monotonic time at which this iteration's `epoll_wait` returned.
   package var now: Instant { turnClock }
 
-  /// The longest that the loop was away from its descriptors within the last second or two.
+  /// The event loop lag: the longest time between two `epoll_wait` calls within the last one to two seconds.
   package var lag: Duration {
     assertCurrent()
     return lagMeter.peak(at: MonotonicClock.now)
   }
 
-  /// Turns until `stop()`. The calling thread becomes the loop's.
+  /// Runs the event loop on the calling thread until `stop()` is called.
   package func run() {
     let (_, previous) = thread.compareExchange(
       expected: 0, desired: UInt(pthread_self()), ordering: .sequentiallyConsistent)
@@ -144,9 +150,9 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     while !isStopping.load(ordering: .acquiring) { turn(mayWait: true) }
     carriers.close()
     for _ in 0..<LoopLimits.turnsToStop where hasWork { turn(mayWait: false) }
-    // Nothing fires any more, and what the timers hold (connections, say) would live as long as the loop.
+    // Drop the pending timers. They will never fire, and would keep what they capture, such as connections, alive.
     while timers.popDue(at: .distantFuture) != nil {}
-    // The system gives a later thread the same identity: it must not pass for this loop's.
+    // A later thread may reuse this `pthread_t`, and must not be mistaken for the loop's thread.
     thread.store(.max, ordering: .sequentiallyConsistent)
     poller.close()
   }
@@ -155,13 +161,14 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
 
   private func turn(mayWait: Bool) {
     takeInbox()
-    // What a drained connection's owner wrote during the last flush is still to be sent: no event tells of that.
+    // Do not block if a delegate wrote from `connectionDrained` during the last flush: no epoll event reports that
+    // data.
     let isBusy = localStart < local.count || !flushes.isEmpty
     poller.wait(until: !mayWait || isBusy ? .zero : timers.earliest ?? .distantFuture, now: turnEnd)
     turnClock = MonotonicClock.now
     jobsLeft = LoopLimits.jobsPerTurn
-    // What an event sets off is run and sent before the next event is looked at, while it is all in the processor's
-    // caches; and the peer gets on with it meanwhile.
+    // Run the jobs and flush the writes of each batch of events before dispatching the next batch. The data is then
+    // still in the CPU caches, and the peer can process it in the meantime.
     poller.dispatch(afterEach: serveUrgent) {
       if localStart < local.count { runJobs() }
       if !flushes.isEmpty { flush() }
@@ -177,8 +184,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   @inline(__always)
   private func serveUrgent() { poller.urgent.serveIfDue(turnStart: turnClock) { flush() } }
 
-  /// All that are due, and none that they set: who sets a timer for this moment from within a timer means the next
-  /// turn, and would else keep the loop from everything else.
+  /// Fires the timers that have expired. A timer that one of them schedules waits for the next iteration, even if it is
+  /// already due; otherwise a timer that reschedules itself could starve the loop.
   private func fireTimers() {
     while let timer = timers.popDue(at: turnClock) { dueTimers.append(timer) }
     guard !dueTimers.isEmpty else { return }
@@ -189,8 +196,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     dueTimers.removeAll(keepingCapacity: dueTimers.count < LoopLimits.jobsPerTurn)
   }
 
-  /// Moves what other threads left into the loop's own queue. Who finds the inbox empty wakes the loop, and the wake-up
-  /// lasts until the next wait: none is lost.
+  /// Moves work submitted by other threads to the local queue. No wakeup is lost: a thread that pushes onto an empty
+  /// inbox signals the eventfd, and that event stays pending until the next `epoll_wait`.
   private func takeInbox() {
     guard !inbox.isEmpty else { return }
     local.append(contentsOf: inbox.take())
@@ -216,8 +223,9 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     }
   }
 
-  /// What has run is destroyed out of the queue's way: a closure may hold the last reference to something whose end
-  /// enqueues here. Two arrays take turns, so that none is allocated.
+  /// Removes the completed work from the queue. It is released only after it has been swapped out of `local`, because a
+  /// closure may hold the last reference to an object whose `deinit` enqueues more work. Swapping two arrays avoids
+  /// allocation.
   private func dropSpent(keeping rest: ArraySlice<Work>) {
     spent.append(contentsOf: rest)
     swap(&local, &spent)
@@ -225,7 +233,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     spent.removeAll(keepingCapacity: spent.capacity <= 4 * LoopLimits.jobsPerTurn)
   }
 
-  /// Runs `work` on the loop once `delay` has passed; never early, late by a turn at most. Loop thread only.
+  /// Runs `work` on the loop after `delay`: never early, and at most one iteration late. Event loop thread only.
   @discardableResult
   package func schedule(after delay: Duration, _ work: @escaping () -> Void) -> LoopTimer {
     schedule(at: MonotonicClock.now + delay, work)
@@ -248,12 +256,12 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     timers.remove(timer)
   }
 
-  /// Notes a connection that has bytes to send: one `send` a turn, whatever was written in pieces.
+  /// Registers a connection with pending output for the next flush, which coalesces its writes into one `send`.
   func flushAtTurnEnd(_ connection: TCPConnection) { flushes.append(connection) }
 
   private func flush() {
     guard !flushes.isEmpty else { return }
-    // What is written meanwhile is another flush's. Two arrays take turns, so that none is allocated.
+    // Writes made during this flush go to the next one. Swapping two arrays avoids allocation.
     swap(&flushes, &flushing)
     for connection in flushing { connection.flush() }
     flushing.removeAll(keepingCapacity: flushing.count < LoopLimits.jobsPerTurn)
@@ -261,11 +269,11 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
 }
 
 extension EventLoop {
-  /// The thread keeps the loop alive for good: executors are unowned, and a task that resumes after `stop()` must find
-  /// its loop's inbox, not freed memory.
+  /// Starts the loop's thread, which retains the loop forever. References to executors are unowned, and a task that
+  /// resumes after `stop()` must find its loop's inbox instead of freed memory.
   private func startThread() throws(LoopError) {
     var handle = pthread_t()
-    let argument = Unmanaged.passRetained(self).toOpaque()  // Guarded by: handed to the new thread alone.
+    let argument = Unmanaged.passRetained(self).toOpaque()  // Guarded by: only the new thread receives it.
     let failure = pthread_create(
       &handle, nil,
       { argument in

@@ -1,6 +1,6 @@
-/// A closure that runs at its first call only.
+/// A callback that runs at most once; later calls do nothing.
 package final class FirstCall: @unchecked Sendable {
-  // Guarded by: the loop's thread of whoever made it.
+  // Guarded by: the thread of the event loop on which it was created.
   private var body: (() -> Void)?
 
   package init(_ body: @escaping () -> Void) { self.body = body }

@@ -1,8 +1,8 @@
 import Glibc
 
-/// What the kernel calls this machine.
+/// The host name of this machine (gethostname(2)).
 package enum HostName {
-  /// Nil where it has no name.
+  /// The host name, or nil if it is empty or cannot be read.
   package static var own: String? {
     var buffer = [CChar](repeating: 0, count: 256)
     guard gethostname(&buffer, buffer.count) == 0 else { return nil }

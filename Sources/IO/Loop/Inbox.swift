@@ -1,11 +1,13 @@
 import Synchronization
 
-/// What other threads leave for a loop, in the order of each thread's calls: a stack that is pushed with one
-/// compare-and-swap and taken as a whole, so that no task waits for a lock on its way to another loop.
+/// A lock-free multi-producer, single-consumer queue for work that other threads submit to an event loop. It preserves
+/// each thread's submission order.
 ///
-/// (Treiber, "Systems Programming: Coping with Parallelism", 1986. Nodes are never popped one by one, hence no ABA.)
+/// It is a Treiber stack ("Systems Programming: Coping with Parallelism", 1986): producers push with compare-and-swap,
+/// and the loop takes the whole stack at once. Nodes are never popped individually, so there is no ABA problem.
 final class Inbox: @unchecked Sendable {
-  // Guarded by: whoever took or made it owns a node; a node that is pushed is not written to any more.
+  // Guarded by: atomic operations on `top`. The thread that allocated or removed a node owns it, and a node is
+  // immutable once pushed.
   private struct Node {
     let work: EventLoop.Work
     var next: UnsafeMutablePointer<Node>?
@@ -17,7 +19,7 @@ final class Inbox: @unchecked Sendable {
 
   var isEmpty: Bool { top.load(ordering: .relaxed) == nil }
 
-  /// Returns whether the loop must be woken: it has taken everything that came before.
+  /// Adds `work`. Returns true if the queue was empty, in which case the caller must wake the event loop.
   func push(_ work: EventLoop.Work) -> Bool {
     let node = UnsafeMutablePointer<Node>.allocate(capacity: 1)  // Owned by: the stack, then by `take()`.
     node.initialize(to: Node(work: work, next: top.load(ordering: .relaxed)))
@@ -30,7 +32,7 @@ final class Inbox: @unchecked Sendable {
     }
   }
 
-  /// Everything, the oldest first.
+  /// Removes and returns all queued work, oldest first.
   func take() -> [EventLoop.Work] {
     guard !isEmpty else { return [] }
     var work: [EventLoop.Work] = []

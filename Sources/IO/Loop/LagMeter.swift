@@ -1,6 +1,6 @@
 import Clockwork
 
-/// How long a loop was away from its descriptors: the longest turn of this second and of the one before.
+/// Measures event loop lag: the duration of the longest iteration in the current and the previous one-second window.
 struct LagMeter {
   private static let window: Duration = .seconds(1)
   private var windowStart = Instant.zero

@@ -1,74 +1,80 @@
-/// Every bound of the loop in one place.
+/// The limits, buffer sizes and timeouts of the event loop, its sockets, its pipes and its resolver.
 package enum LoopLimits {
-  /// A loop parses a document of so many bytes; a longer one is parsed beside it.
+  /// The size in bytes of the largest document that is parsed or serialized on the event loop. Larger ones are
+  /// offloaded to a thread.
   static let parsedAtOnce = 64 << 10
-  /// What begins in one turn on the tasks of `Carriers`, so that many at once do not keep a loop from its other work.
+  /// The maximum number of `Carriers` jobs started per iteration, so that a burst does not starve other work.
   package static let startsPerTurn = 256
-  /// Swift tasks that wait on a loop for something to carry; each holds 1.4 KB.
+  /// The maximum number of idle pooled Swift tasks per event loop; each holds 1.4 KB.
   static let idleCarriers = 256
-  /// Ready descriptors taken from the kernel in one turn.
+  /// The maximum number of events returned by one `epoll_wait`.
   static let eventsPerTurn = 512
-  /// Events that are handled before what they have set off is run and sent.
+  /// The number of events dispatched before the jobs they enqueued are run and their writes are flushed.
   static let eventsPerBatch = 32
-  /// A long turn serves its `UrgentWatches` at this interval, so many of them in a round.
+  /// The interval at which a long iteration polls its `UrgentWatches`, and the maximum number of events per poll.
   static let urgentInterval: Duration = .milliseconds(5)
   static let urgentEvents = 8
-  /// Jobs run before the descriptors get their turn again, so that a storm of jobs starves no socket.
+  /// The maximum number of jobs run per iteration, so that a flood of jobs cannot starve I/O.
   static let jobsPerTurn = 4096
-  /// Turns that a stopping loop grants to the jobs it still holds.
+  /// The maximum number of extra iterations that a stopping event loop runs to drain its queued jobs.
   static let turnsToStop = 1000
-  /// Bytes read from one socket at a time; one buffer serves a loop's every connection.
+  /// The size of the receive buffer, and so of one read. All sockets of an event loop share one buffer.
   static let receiveBytes = 65_536
-  /// Reads from one connection before the next one gets its turn.
+  /// The maximum number of reads from a connection per readiness event, for fairness between connections.
   static let readsPerEvent = 1
-  /// Connections accepted before the next descriptor gets its turn.
+  /// The maximum number of connections accepted per readiness event.
   static let acceptsPerEvent = 64
-  /// Datagrams read before the next descriptor gets its turn.
+  /// The maximum number of datagrams read per readiness event.
   static let datagramsPerEvent = 64
-  /// Asked of the kernel for datagrams that wait to be read; it grants what `net.core.rmem_max` allows.
+  /// The `SO_RCVBUF` requested for UDP sockets. The kernel caps it at `net.core.rmem_max`.
   static let datagramBufferBytes: Int32 = 4 << 20
-  /// What a connection seals at a time under TLS: a large answer is not held in memory twice.
+  /// The maximum number of bytes that a TLS connection encrypts at a time, so that a large response is not held in
+  /// memory twice.
   static let sealedBytes = 65_536
-  /// Room for sealed bytes that an idle connection keeps.
+  /// The largest ciphertext buffer capacity that an idle TLS connection retains.
   static let keptSealBytes = 2048
-  /// From this size on, copying bytes into a connection's queue costs more than a system call of their own.
+  /// The write size from which copying into the send queue costs more than a separate system call.
   static let unqueuedBytes = 32_768
-  /// Queued bytes above which a connection calls itself congested, and below which it asks for more.
+  /// The high and low watermarks of a connection's send queue. Above the first it is congested; at or below the second
+  /// it calls `connectionDrained`.
   package static let congestedBytes = 262_144
   package static let drainedBytes = 65_536
-  /// The same for a pipe: as much as the kernel's own buffer holds, so that a reader who keeps up never waits.
+  /// The high and low watermarks for a pipe. The high one equals the kernel's pipe capacity, so that a reader that
+  /// keeps up never waits.
   package static let congestedPipeBytes = 65_536
   static let drainedPipeBytes = 16_384
-  /// Reads from one pipe before the next descriptor gets its turn: who writes there may say much in many small lines.
+  /// The maximum number of reads from a pipe per readiness event. One read may hold many short lines to process.
   static let pipeReadsPerEvent = 1
-  /// Reads from a pipe whose writer has ended: all that a pipe can hold, though not all that others write meanwhile.
+  /// The maximum number of reads that drain a pipe after its writer has exited. That is enough to empty a full pipe,
+  /// but bounded in case another process keeps writing to it.
   static let readsAtEnd = 64
-  /// Process 1 looks so often for others' children that have ended.
+  /// The interval at which this process, when it runs as PID 1, checks for orphaned zombies to reap.
   static let orphanLook: Duration = .seconds(2)
-  /// How often a process is looked after that cannot be watched.
+  /// The interval at which a child process is polled for exit if its exit cannot be watched with epoll.
   static let exitLook: Duration = .milliseconds(20)
-  /// Threads that wait in the C library's resolver, each for half a minute when a name server is silent, and names that
-  /// may wait for one of them.
+  /// The maximum number of threads that call `getaddrinfo`, and of lookups queued for them. A call can block for 30
+  /// seconds if a name server does not respond.
   package static let resolverThreads = 32
   static let resolverQueue = 200_000
-  /// How long a name may wait for a thread.
+  /// The maximum time that a lookup waits in the queue for a resolver thread.
   static let resolverWait: Duration = .seconds(60)
   package static let systemLookupTimeout: Duration = .seconds(10)
   /// How long a result of `getaddrinfo`, which reports no TTL, is cached.
   static let systemLookupTTL: Duration = .seconds(30)
-  /// How long lookups wait for resolv.conf and hosts to be read before they use the previous configuration.
+  /// How long lookups wait for resolv.conf and hosts to be reloaded before they use the previous configuration.
   static let resolverFilesWait: Duration = .seconds(2)
   static let resolverFilesRetry: Duration = .milliseconds(100)
-  /// DNS responses read from one socket in a turn: a full window, so that a busy loop loses none.
+  /// The maximum number of DNS responses read per readiness event: a full window of in-flight queries, so that a busy
+  /// event loop drops none.
   static let responsesPerEvent = 512
-  /// How long a dial waits for one address before it tries the next beside it: RFC 8305, section 8.
+  /// The Happy Eyeballs Connection Attempt Delay: the wait before also trying the next address (RFC 8305, section 8).
   static let attemptDelay: Duration = .milliseconds(250)
-  /// Pending connections that the kernel holds for a listener.
+  /// The backlog passed to listen(2).
   package static let listenBacklog: Int32 = 4096
-  /// How long a peer may take nothing of what is queued for it while its connection closes.
+  /// How long a closing connection may make no progress sending its queued data before it is closed anyway.
   static let closingStall: Duration = .seconds(30)
-  /// How long a closing connection waits for its peer to have read the end.
+  /// How long a lingering close waits for the peer to close its side after `shutdown(SHUT_WR)`.
   static let linger: Duration = .seconds(2)
-  /// How long a listener pauses when descriptors are used up: accepting at once again would spin.
+  /// How long a listener stops accepting when file descriptors are exhausted. Retrying at once would busy-loop.
   static let acceptPause: Duration = .milliseconds(100)
 }

@@ -1,7 +1,7 @@
-/// How many connections that have ended may wait for their peers at once; a further one is closed without waiting. Each
-/// still has its descriptor.
+/// Limits the number of connections in a lingering close, since each still holds a file descriptor while it waits for
+/// its peer to close. A connection that gets no slot is closed immediately.
 ///
-/// Guarded by: the thread of the connections' loop.
+/// Guarded by: the thread of the connections' event loop.
 package final class LingerPlaces {
   private let limit: Int
   package private(set) var taken = 0

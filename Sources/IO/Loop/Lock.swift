@@ -1,15 +1,15 @@
 import CLinux
 import Glibc
 
-/// A value behind a lock.
+/// A value protected by a pthread mutex.
 ///
-/// Not Synchronization's Mutex: when two threads meet there, the kernel hands the lock over (a priority-inheriting
-/// futex), the thread sanitizer sees neither its end nor its beginning, and reports races that are none. It knows
-/// pthread's.
+/// `Synchronization.Mutex` is avoided because it uses a priority-inheritance futex: under contention the kernel
+/// transfers ownership, Thread Sanitizer sees neither the unlock nor the lock, and it reports false data races. Thread
+/// Sanitizer does intercept pthread mutexes.
 @usableFromInline package final class Lock<Value>: @unchecked Sendable {
   /// Guarded by: `mutex`.
   @exclusivity(unchecked) @usableFromInline var value: Value
-  /// Owned by this object and freed with it; a mutex must not move.
+  /// Heap-allocated because a mutex must not move. Owned by this object and freed with it.
   private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
 
   package init(_ value: Value) {
@@ -24,7 +24,7 @@ import Glibc
     mutex.deallocate()
   }
 
-  /// `body` runs alone and must not come back here: that would wait for ever.
+  /// Calls `body` with the lock held. The lock is not recursive: locking it again from `body` deadlocks.
   @inlinable
   package func withLock<Result, Failure: Error>(
     _ body: (inout Value) throws(Failure) -> Result

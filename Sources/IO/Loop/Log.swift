@@ -2,10 +2,10 @@ import Clockwork
 import Glibc
 import Synchronization
 
-/// What a process says to its operator: an event's name and fields, one line each on standard error.
+/// A structured logger that writes one line per event to standard error: the event name, then its fields.
 ///
-/// As text `2026-01-31T12:00:00.000Z info member_joined name=n2 address=127.0.0.1:7947`, or the same as a JSON object,
-/// in which a field whose name ends in `_s`, `_ms` or `_bytes` is a number.
+/// The text format is `2026-01-31T12:00:00.000Z info member_joined name=n2 address=127.0.0.1:7947`. The JSON format has
+/// the same content as one object, in which a field whose name ends in `_s`, `_ms` or `_bytes` is a number.
 package struct Log: Sendable {
   package enum Level: Int, Comparable, CaseIterable, Sendable {
     case debug, info, warning, error
@@ -24,17 +24,17 @@ package struct Log: Sendable {
   private let sink: @Sendable ([UInt8]) -> Void
 
   /// - Parameters:
-  ///   - process: the first field of every line, so that lines of several processes on one terminal can be told apart.
-  ///   - sink: takes one whole line; standard error where none is given.
+  ///   - process: the first field of every line, which distinguishes processes that share a terminal.
+  ///   - sink: receives each complete line. Defaults to standard error.
   package init(level: Level, format: Format, process: String? = nil, sink: (@Sendable ([UInt8]) -> Void)? = nil) {
     (self.level, self.format, self.process) = (level, format, process)
     self.sink = sink ?? { StandardError.shared.write($0) }
   }
 
-  /// Says nothing: for tests, and for client commands that speak for themselves.
+  /// A logger that discards everything, for tests and for client commands that print their own output.
   package static let silent = Log(level: .error, format: .text, sink: { _ in })
 
-  // Fields are put into words only where they are said.
+  // The fields are evaluated only if the level is enabled.
   package func debug(_ event: StaticString, _ fields: @autoclosure () -> Fields = [:]) { log(.debug, event, fields) }
   package func info(_ event: StaticString, _ fields: @autoclosure () -> Fields = [:]) { log(.info, event, fields) }
   package func warning(_ event: StaticString, _ fields: @autoclosure () -> Fields = [:]) {
@@ -42,7 +42,8 @@ package struct Log: Sendable {
   }
   package func error(_ event: StaticString, _ fields: @autoclosure () -> Fields = [:]) { log(.error, event, fields) }
 
-  /// What a person's own program says: how talkative this one is to be has nothing to do with it.
+  /// Logs output forwarded from a user's worker process. It is logged as `info`, but also appears at log level
+  /// `warning`, because that level is meant to quiet this process and not the user's program.
   package func relay(_ event: StaticString, _ fields: @autoclosure () -> Fields = [:]) {
     if level <= .warning { log(.info, event, fields, isRelayed: true) }
   }
@@ -66,7 +67,7 @@ package struct Log: Sendable {
     ["_s", "_ms", "_bytes"].contains { key.hasSuffix($0) } && isNumber(text) ? text : quoted(text)
   }
 
-  /// Digits, perhaps with a fraction, as JSON writes them.
+  /// Returns whether `text` is a JSON number without a sign or an exponent.
   private static func isNumber(_ text: String) -> Bool {
     let parts = text.split(separator: ".", omittingEmptySubsequences: false)
     guard parts.count <= 2, parts.allSatisfy({ !$0.isEmpty && $0.utf8.allSatisfy { (0x30...0x39).contains($0) } })
@@ -78,7 +79,7 @@ package struct Log: Sendable {
     !text.isEmpty && text.unicodeScalars.allSatisfy { $0 != " " && $0 != "\"" && !$0.isObeyedByTerminals }
   }
 
-  /// A JSON string: also what keeps a value with a line break in it from forging a log line.
+  /// Returns `text` as a JSON string. The escaping also prevents log injection through line breaks in a value.
   private static func quoted(_ text: String) -> String {
     var result = "\""
     for scalar in text.unicodeScalars {

@@ -1,35 +1,35 @@
 import Glibc
 package import TLS
 
-/// What went wrong between the loop and the kernel: which call, on what, and the kernel's own reason.
+/// An I/O error from the event loop or its sockets: the failed operation, an error category and the `errno` value.
 package struct LoopError: Error, Sendable, CustomStringConvertible {
   package enum Code: String, Sendable {
-    /// A kernel object could not be made (descriptors or memory are used up).
+    /// A resource such as file descriptors, memory, threads or local ports is exhausted.
     case exhausted
-    /// The address is taken by another process.
+    /// The address is already in use (`EADDRINUSE`).
     case addressInUse = "address_in_use"
-    /// The address is not one of this machine, or its text is none.
+    /// The address is malformed, is not local to this machine, or may not be used.
     case badAddress = "bad_address"
-    /// The name has no address, or no name server answered.
+    /// The host name has no address, or no name server responded.
     case unresolved
-    /// Nobody answers at the address, or the way there is cut.
+    /// The connection was refused, or there is no route to the host.
     case unreachable
-    /// The deadline passed first.
+    /// The operation timed out.
     case timeout
-    /// The peer broke the connection off, or this side had closed it.
+    /// The peer reset the connection, or it was already closed locally.
     case closed
-    /// The two sides did not agree on TLS, or one of them broke its rules.
+    /// The TLS handshake failed, or a TLS protocol error occurred.
     case tls
-    /// Anything else that the kernel said.
+    /// Any other system call error.
     case system
   }
 
   package let code: Code
-  /// What was being done, and to what: `bind 127.0.0.1:80`.
+  /// The operation that failed and its target, such as `bind 127.0.0.1:80`.
   package let context: String
-  /// The kernel's number, 0 where it had no part.
+  /// The `errno` value, or 0 if the error did not come from a system call.
   package let errno: Int32
-  /// Why, where the code is `tls`.
+  /// The TLS failure, if `code` is `tls`.
   package let tls: TLSFailure?
 
   package init(_ code: Code, _ context: String, errno: Int32 = 0) {
@@ -38,7 +38,7 @@ package struct LoopError: Error, Sendable, CustomStringConvertible {
 
   init(_ failure: TLSFailure) { (code, context, errno, tls) = (.tls, failure.text, 0, failure) }
 
-  /// Sorts the kernel's numbers into the few kinds that callers act on.
+  /// Maps an `errno` value to one of the few categories that callers act on.
   package init(errno: Int32, _ context: String) {
     let code: Code =
       switch errno {
@@ -57,8 +57,8 @@ package struct LoopError: Error, Sendable, CustomStringConvertible {
     tls?.text ?? (errno == 0 ? "\(context): \(code.rawValue)" : "\(context): \(Self.text(of: errno))")
   }
 
-  /// The kernel's words for a number, to stand within a sentence: `connection refused`, but `RPC struct is bad`.
-  /// glibc's `strerror` is safe on any thread since 2.32.
+  /// Returns the `strerror` message for use mid-sentence: the first word is lowercased (`connection refused`) unless it
+  /// is an acronym (`RPC struct is bad`). glibc's `strerror` is thread-safe since 2.32.
   package static func text(of errno: Int32) -> String {
     guard let words = strerror(errno) else { return "error \(errno)" }
     let text = String(cString: words)

@@ -1,6 +1,6 @@
 import Glibc
 
-/// How much memory this process may use: the machine's, or that of the container that it runs in.
+/// The memory available to this process: the physical memory, or the cgroup's limit if that is lower.
 package enum MachineMemory {
   package static let bytes: Int = min(physical, ControlGroup.memoryBytes ?? .max)
 

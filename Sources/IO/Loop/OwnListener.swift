@@ -1,19 +1,22 @@
 import CLinux
 import Glibc
 
-/// Accepts one connection that this process makes to itself: for a library that insists on dialling what it talks to.
+/// A listener that accepts a single connection from this same process. It is used to feed data to libcurl, which only
+/// reads from sockets that it has connected.
 ///
-/// A local socket under a name that the kernel makes up (unix(7), "autobind"); connections of other processes are shut
-/// at once. Guarded by: the loop's thread; each entry asserts it.
+/// It listens on a Unix domain socket with a kernel-assigned abstract address (unix(7), "autobind"). Connections from
+/// other processes are closed immediately.
+///
+/// Guarded by: the event loop's thread; each entry point asserts it.
 package final class OwnListener: @unchecked Sendable {
   private let loop: EventLoop
   private let descriptor: Int32
   private var watch: Watch?
   private let accepted: (Result<TCPConnection, LoopError>) -> Void
-  /// In the kernel's form, to dial with a local stream socket.
+  /// The bytes of the `sockaddr_un` to connect to.
   package let address: [UInt8]
 
-  /// - Throws: `exhausted`.
+  /// - Throws: `exhausted` if no socket can be created.
   package init(
     on loop: EventLoop, accepted: @escaping (Result<TCPConnection, LoopError>) -> Void
   ) throws(LoopError) {
@@ -29,12 +32,12 @@ package final class OwnListener: @unchecked Sendable {
     }
   }
 
-  /// A local stream socket to dial with; -1 with `errno` where there is none to be had.
+  /// Opens a non-blocking Unix stream socket to connect with. Returns -1 and sets `errno` on failure.
   package static func openDialler() -> Int32 {
     socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue), 0)
   }
 
-  /// Nothing is accepted any more.
+  /// Stops listening and closes the socket.
   package func close() {
     loop.assertCurrent()
     guard let watch else { return }
@@ -52,7 +55,7 @@ package final class OwnListener: @unchecked Sendable {
   private static func bind(_ descriptor: Int32) throws(LoopError) -> [UInt8] {
     var family = sa_family_t(AF_UNIX)
     let isBound = withUnsafePointer(to: &family) {
-      // The family alone asks for a name of the kernel's choice.
+      // Binding with only the address family makes the kernel assign an abstract address.
       $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
         Glibc.bind(descriptor, $0, socklen_t(MemoryLayout<sa_family_t>.size)) == 0 && listen(descriptor, 1) == 0
       }
@@ -79,7 +82,7 @@ package final class OwnListener: @unchecked Sendable {
       return
     }
     do throws(LoopError) {
-      // A local peer has no address of the kind.
+      // A Unix socket peer has no IP address, so use a placeholder.
       let nowhere = SocketAddress(ipBytes: [0, 0, 0, 0], port: 0)!
       finish(.success(try TCPConnection(loop: loop, descriptor: connected, peer: nowhere)))
     } catch {

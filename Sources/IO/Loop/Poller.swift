@@ -2,22 +2,23 @@ import CLinux
 import Clockwork
 import Glibc
 
-/// Which way a descriptor is ready, or wanted to be.
+/// A set of epoll events: either the interest set of a file descriptor, or the events that are ready on it.
 package struct Readiness: OptionSet, Sendable {
   package let rawValue: UInt32
   package init(rawValue: UInt32) { self.rawValue = rawValue }
 
   package static let read = Readiness(rawValue: UInt32(EPOLLIN.rawValue))
   package static let write = Readiness(rawValue: UInt32(EPOLLOUT.rawValue))
-  /// The peer will send no more; wanted together with `read`, or on its own by who has stopped reading.
+  /// The peer has shut down its sending side. Requested together with `read`, or alone while reading is paused.
   package static let peerClosed = Readiness(rawValue: UInt32(EPOLLRDHUP.rawValue))
-  /// An error or a hang-up; reported whether wanted or not.
+  /// An error or a hangup. epoll always reports these, even if they are not in the interest set.
   package static let failed = Readiness(rawValue: UInt32(EPOLLERR.rawValue) | UInt32(EPOLLHUP.rawValue))
 }
 
-/// A descriptor's registration with a loop, level-triggered. The descriptor is its owner's to close, after `cancel()`.
+/// A level-triggered epoll registration of a file descriptor with an event loop. It does not own the file descriptor:
+/// the caller closes it after `cancel()`.
 package final class Watch: @unchecked Sendable {
-  // Guarded by: the loop's thread; each entry asserts it.
+  // Guarded by: the event loop's thread; each entry point asserts it.
   package let descriptor: Int32
   private let loop: EventLoop
   fileprivate var key: UInt64
@@ -30,7 +31,7 @@ package final class Watch: @unchecked Sendable {
     (self.descriptor, self.interest, self.loop, self.key, self.handler) = (descriptor, interest, loop, key, handler)
   }
 
-  /// No system call when nothing changes.
+  /// Replaces the interest set. Makes no system call if it is unchanged.
   package func update(_ interest: Readiness) {
     loop.assertCurrent()
     guard handler != nil, interest != self.interest else { return }
@@ -38,8 +39,8 @@ package final class Watch: @unchecked Sendable {
     loop.poller.modify(self, interest)
   }
 
-  /// Lets the handler run in the middle of a long turn; see `UrgentWatches`. It may then be called once more for the
-  /// same event.
+  /// Lets the handler also run in the middle of a long iteration; see `UrgentWatches`. The handler must then tolerate a
+  /// second, spurious call for the same event.
   package func makeUrgent() {
     loop.assertCurrent()
     if handler != nil { loop.poller.urgent.add(self) }
@@ -47,7 +48,8 @@ package final class Watch: @unchecked Sendable {
 
   func deliver(_ readiness: Readiness) { handler?(readiness) }
 
-  /// From here on the handler is not called again, not even for an event that the kernel has already reported.
+  /// Deregisters the file descriptor. The handler is never called again, even for an event that `epoll_wait` has
+  /// already returned.
   package func cancel() {
     loop.assertCurrent()
     guard handler != nil else { return }
@@ -57,7 +59,7 @@ package final class Watch: @unchecked Sendable {
 }
 
 extension EventLoop {
-  /// Calls `handler` on the loop whenever `descriptor` is ready as `interest` says. Loop thread only.
+  /// Registers `descriptor` and calls `handler` whenever an event in `interest` is ready. Event loop thread only.
   package func watch(
     _ descriptor: Int32, _ interest: Readiness, handler: @escaping (Readiness) -> Void
   ) throws(LoopError) -> Watch {
@@ -66,15 +68,15 @@ extension EventLoop {
   }
 }
 
-/// The epoll instance and its registrations.
+/// An event loop's epoll instance, its registrations, and the eventfd that wakes it.
 ///
-/// An event carries a slot and that slot's generation: one that was reported for a descriptor closed since, whose
-/// number and slot another one has taken, finds a newer generation and is dropped.
+/// Each event carries a slot index and that slot's generation. A stale event, for a file descriptor that has been
+/// closed and whose number and slot have been reused, has an old generation and is dropped.
 final class Poller: @unchecked Sendable {
-  // Guarded by: the loop's thread; what other threads call is guarded by the lock of `isOpen`.
+  // Guarded by: the event loop's thread, except for `wakeUp()`, which the `isOpen` lock guards.
   private let epoll: Int32
   private let wakeUpDescriptor: Int32
-  /// Whether the wake-up's descriptor is the poller's still: its number may be another file's afterwards.
+  /// Whether the eventfd is still open. Once it is closed, its number may be reused and must not be written to.
   private let isOpen = Lock(true)
 
   private var watches: [Watch?] = []
@@ -98,7 +100,7 @@ final class Poller: @unchecked Sendable {
     }
   }
 
-  /// Any thread.
+  /// Interrupts `epoll_wait`. Callable from any thread.
   func wakeUp() {
     isOpen.withLock { isOpen in
       var one: UInt64 = 1
@@ -136,21 +138,22 @@ final class Poller: @unchecked Sendable {
     urgent.remove(watch)
     generations[slot] &+= 1
     freeSlots.append(slot)
-    _ = epoll_ctl(epoll, EPOLL_CTL_DEL, watch.descriptor, nil)  // fails harmlessly where the owner closed it first
+    _ = epoll_ctl(epoll, EPOLL_CTL_DEL, watch.descriptor, nil)  // Fails harmlessly if it is already closed.
   }
 
-  /// Blocks until something is ready or `deadline` has come, as seen from `now`. Named and never inlined, so that a
-  /// profile can tell sleeping from work.
+  /// Blocks in `epoll_wait` until an event is ready or `deadline` passes; the timeout is computed from `now`. Never
+  /// inlined, so that a profile distinguishes idle time from work.
   @inline(never)
   func wait(until deadline: Instant, now: Instant) {
-    // Rounded up: waking early would find no timer due and spin.
+    // Round up: waking early would find no expired timer and busy-loop.
     let milliseconds: Int32 =
       deadline == .distantFuture
       ? -1 : deadline <= now ? 0 : Int32(clamping: (deadline.nanoseconds - now.nanoseconds + 999_999) / 1_000_000)
-    readyCount = max(0, Int(epoll_wait(epoll, &events, Int32(events.count), milliseconds)))  // EINTR: just a turn
+    readyCount = max(0, Int(epoll_wait(epoll, &events, Int32(events.count), milliseconds)))  // EINTR: no events.
   }
 
-  /// Calls the handlers of all that is ready, `afterEach` after each, and `afterSome` after so many of them.
+  /// Calls the handler of each ready event. Calls `afterEach` after every handler, and `afterSome` after every
+  /// `LoopLimits.eventsPerBatch` events.
   @inline(__always)
   func dispatch(afterEach: () -> Void, afterSome: () -> Void) {
     for index in 0..<readyCount {
@@ -165,8 +168,8 @@ final class Poller: @unchecked Sendable {
     readyCount = 0
   }
 
-  /// Lets go of all that is registered, and of the kernel's objects: a loop that has stopped lives on, for tasks that
-  /// resume later, and must not hold two descriptors for that.
+  /// Drops all registrations and closes the epoll instance and the eventfd. A stopped event loop stays allocated for
+  /// tasks that resume later, and must not leak these two file descriptors.
   func close() {
     watches = []
     urgent.removeAll()
@@ -178,6 +181,6 @@ final class Poller: @unchecked Sendable {
     }
   }
 
-  /// A loop that never ran.
+  /// Closes the file descriptors of an event loop that never ran.
   deinit { close() }
 }

@@ -1,10 +1,12 @@
-/// Who has a TCP port of this machine, as the kernel tells: proc(5), `/proc/net/tcp`.
+/// Reports which local ports are listening or reserved, from `/proc/net/tcp` and related files (proc(5)).
 package enum PortUse {
-  /// The states of a socket that takes connections, and of one that takes datagrams from anybody.
+  /// The socket states of a listening TCP socket (`0A`) and of an unconnected UDP socket (`07`).
   private static let listening = ["0A", "07"]
 
-  /// Whether a process listens on the port, for connections or datagrams, and not only an outgoing connection has it.
-  /// True also where the kernel does not say. Blocks: a busy machine has ever so many connections.
+  /// Returns whether a socket listens on the port, as opposed to an outgoing connection using it as its source port.
+  /// UDP sockets count if `datagrams` is set. Also returns true if the socket tables cannot be read.
+  ///
+  /// This call blocks: the tables of a busy machine are large.
   package static func hasListener(_ port: UInt16, datagrams: Bool = false) -> Bool {
     let tables = (["tcp", "tcp6"] + (datagrams ? ["udp", "udp6"] : [])).compactMap {
       (try? File.contents(at: "/proc/self/net/\($0)", limit: 64 << 20)).map { String(decoding: $0, as: UTF8.self) }
@@ -12,8 +14,10 @@ package enum PortUse {
     return tables.isEmpty || tables.contains { listens($0, on: port) }
   }
 
-  /// - Parameter table: a heading, then lines such as `0: 0100007F:1F0A 00000000:0000 0A …`: the own address and port,
-  ///   the peer's, the state.
+  /// Returns whether a socket table has a listening socket on `port`.
+  ///
+  /// - Parameter table: a header line, then lines such as `0: 0100007F:1F0A 00000000:0000 0A …`, with the local address
+  ///   and port, the remote address and port, and the state.
   static func listens(_ table: String, on port: UInt16) -> Bool {
     let digits = String(port, radix: 16, uppercase: true)
     let ending = ":" + String(repeating: "0", count: 4 - digits.count) + digits
@@ -23,13 +27,13 @@ package enum PortUse {
     }
   }
 
-  /// The command that keeps outgoing connections away from these ports, and from those that are reserved already: it
-  /// replaces the list.
+  /// Returns the `sysctl` command that excludes `ports` from ephemeral port allocation. It repeats the ports that are
+  /// already `reserved`, because the command replaces the whole list.
   package static func reservation(of ports: [Int], beside reserved: String) -> String {
     let all = reserved.split(whereSeparator: \.isWhitespace).map(String.init) + ports.map(String.init)
     return "sysctl -w net.ipv4.ip_local_reserved_ports=\(all.joined(separator: ","))"
   }
 
-  /// Such as `7946-7947,55555`. Blocks.
+  /// The value of `ip_local_reserved_ports`, such as `7946-7947,55555`. Reading it blocks.
   package static var reserved: String { File.text(at: "/proc/sys/net/ipv4/ip_local_reserved_ports") }
 }

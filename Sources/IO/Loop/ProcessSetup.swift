@@ -1,12 +1,13 @@
 import CLinux
 import Glibc
 
-/// What the system allows this process, and what every server process of ours asks of it before it starts.
+/// Process-wide startup settings: resource limits, standard streams, signal dispositions and malloc tuning.
 package enum ProcessSetup {
-  /// How many descriptors it may have open at once.
+  /// The maximum number of open file descriptors (the soft `RLIMIT_NOFILE`).
   package static var openFileLimit: Int { Int(clamping: openFiles.rlim_cur) }
 
-  /// One connection is one descriptor: the usual soft limit of 1,024 would be the first thing to run out.
+  /// Raises the soft `RLIMIT_NOFILE` to the hard limit. Each connection needs a file descriptor, so the usual soft
+  /// limit of 1,024 would be the first resource to run out.
   package static func raiseOpenFileLimit() {
     var limit = openFiles
     guard limit.rlim_cur < limit.rlim_max else { return }
@@ -14,23 +15,25 @@ package enum ProcessSetup {
     setrlimit(resource, &limit)
   }
 
-  /// Gives the three standard streams a place where whoever started the process left it none: else the first socket
-  /// would take its number, and get what is written for people.
-  /// The numbers of those that were closed: the first who asks opens them.
+  /// The standard file descriptors (0 to 2) that were closed when the process started.
+  ///
+  /// The first access opens `/dev/null` on each of them. Otherwise the first socket would reuse such a number and
+  /// receive output meant for the terminal.
   package static let closedStandardStreams: [Int32] = {
     (STDIN_FILENO...STDERR_FILENO).filter { number in
       guard fcntl(number, F_GETFD) < 0, errno == EBADF else { return false }
-      // The lowest number that is free is this one.
+      // `open` returns the lowest unused file descriptor, which is this one.
       _ = open("/dev/null", number == STDIN_FILENO ? O_RDONLY : O_WRONLY)
       return true
     }
   }()
 
-  /// A write to a connection that the peer has closed must be an error of that write, not the end of the process.
+  /// Ignores SIGPIPE, so that writing to a closed connection fails with `EPIPE` instead of terminating the process.
   package static func ignoreBrokenPipes() { signal(SIGPIPE, SIG_IGN) }
 
-  /// Undoes what the parent process left: a blocked SIGTERM would never end a command, and with SIGCHLD ignored the
-  /// kernel discards the exit status of children. An ignored SIGINT or SIGHUP stays, as for `&` and `nohup`.
+  /// Resets the signal state inherited from the parent process: a blocked SIGTERM would never terminate a command, and
+  /// with SIGCHLD ignored the kernel discards the exit status of children. An ignored SIGINT or SIGHUP stays ignored,
+  /// as `&` and `nohup` require.
   package static func resetInheritedSignals() {
     signal(SIGCHLD, SIG_DFL)
     var none = sigset_t()
@@ -38,18 +41,21 @@ package enum ProcessSetup {
     pthread_sigmask(SIG_SETMASK, &none, nil)
   }
 
-  /// By default glibc returns memory to the kernel as soon as 128 KiB are free, so that every buffer for a web page
-  /// would be faulted in and zeroed again. It also grows a thread's heap by a system call for each page.
+  /// Tunes malloc to retain freed memory. By default glibc returns memory to the kernel as soon as 128 KiB are free, so
+  /// every buffer for a web page would be faulted in and zeroed again. It also grows a thread's arena with one system
+  /// call per page.
   package static func retainFreedPages() {
     mallopt(M_MMAP_THRESHOLD, 1 << 20)
     mallopt(M_TRIM_THRESHOLD, 4 << 20)
     mallopt(M_TOP_PAD, 1 << 20)
   }
 
-  /// Returns the free pages of all heaps. Each thread has its own, so another one could not reuse them.
+  /// Returns the free pages of all malloc arenas to the kernel. Each thread has its own arena, so other threads could
+  /// not reuse them.
   package static func releaseFreedPages() { malloc_trim(0) }
 
-  /// A short process spends much of its time growing its heaps, by default a page at a time.
+  /// Makes malloc grow its arenas in 4 MiB steps. By default they grow a page at a time, which takes much of a
+  /// short-lived process's run time.
   package static func growHeapsInLargeSteps() { mallopt(M_TOP_PAD, 4 << 20) }
 
   private static let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)

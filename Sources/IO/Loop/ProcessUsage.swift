@@ -1,12 +1,12 @@
 import Glibc
 
-/// What this process has taken of its machine so far: proc(5).
+/// A snapshot of this process's resource usage: CPU time, resident memory and file descriptors (proc(5)).
 package struct ProcessUsage: Sendable {
   package let cpuSeconds: Double
   package let residentBytes: Int
   package let openDescriptors: Int
   package let descriptorLimit: Int
-  /// By the calendar, in seconds since 1970; zero when the kernel does not say.
+  /// The process start time in seconds since the Unix epoch; 0 if it is unavailable.
   package let startedAt: Double
 
   package init() {
@@ -21,24 +21,25 @@ package struct ProcessUsage: Sendable {
 
   private static func seconds(_ time: timespec) -> Double { Double(time.tv_sec) + Double(time.tv_nsec) / 1e9 }
 
-  // MARK: Descriptors
+  // MARK: File descriptors
 
-  /// The folder's size is their number since Linux 6.2; before, it is zero and they are counted one by one.
+  /// Returns the number of open file descriptors. Since Linux 6.2 that is the size of `/proc/self/fd`; older kernels
+  /// report a size of 0, so the entries are counted instead.
   private static func countDescriptors() -> Int {
     if let size = try? FileStatus(at: "/proc/self/fd").size, size > 0 { return size }
-    // One entry is the descriptor that reads the directory.
+    // Exclude the file descriptor that is used to read the directory.
     return max(0, ((try? Directory.names(in: "/proc/self/fd").count) ?? 0) - 1)
   }
 
-  // MARK: The start
+  // MARK: Start time
 
-  /// It does not change, while what it is computed from drifts with every correction of the calendar's clock.
+  /// The start time, computed once because the result would shift with every adjustment of the wall clock.
   private static let start = readStart() ?? 0
 
-  /// The kernel tells it in ticks since the machine was started.
+  /// Reads the start time, which the kernel reports in clock ticks since boot, and converts it to Unix time.
   private static func readStart() -> Double? {
     let status = (try? File.contents(at: "/proc/self/stat", limit: 1_024)) ?? []
-    // The second field, the program's name in brackets, may hold anything; the start is the 22nd.
+    // Field 2, the parenthesized command name, may contain any character. `starttime` is field 22.
     guard let bracket = status.lastIndex(of: UInt8(ascii: ")")) else { return nil }
     let fields = status[(bracket + 1)...].split(separator: UInt8(ascii: " "))
     guard fields.count > 19, let ticks = Double(String(decoding: fields[19], as: UTF8.self)) else { return nil }

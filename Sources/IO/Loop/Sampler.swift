@@ -1,15 +1,16 @@
 import Clockwork
 import Glibc
 
-/// Repeats a measurement that may block, on a thread of its own, and keeps the latest value. It never wakes a loop.
+/// Periodically takes a measurement that may block, on a dedicated thread, and keeps the latest value. It never wakes
+/// an event loop.
 ///
-/// The thread ends within a period after the last owner has released the sampler.
+/// The thread exits within one period after the sampler is deallocated.
 package final class Sampler<Value: Sendable>: Sendable {
   private let sample = Lock<(value: Value, at: Instant)?>(nil)
   private let lifetime: Duration
 
   /// - Parameters:
-  ///   - name: the thread's, 15 bytes at most. If no thread can be started, there is never a value.
+  ///   - name: the thread name, at most 15 bytes. If the thread cannot be started, `latest` is always nil.
   ///   - state: passed from each measurement to the next.
   package init<State: Sendable>(
     _ name: String, every period: Duration, state: State, _ measure: @escaping @Sendable (inout State) -> Value?
@@ -25,7 +26,8 @@ package final class Sampler<Value: Sendable>: Sendable {
     }.start()
   }
 
-  /// Nil once a measurement has hung for two periods, because an old value would pass for a current one.
+  /// The most recent value. Nil once a measurement has hung for two periods, so that a stale value is not mistaken for
+  /// a current one.
   package var latest: Value? {
     sample.withLock { $0 }.flatMap { MonotonicClock.now - $0.at < lifetime ? $0.value : nil }
   }

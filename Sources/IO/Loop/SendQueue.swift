@@ -1,19 +1,19 @@
-/// The send buffer of a connection: bytes that are not yet written to the socket, or encrypted.
+/// A connection's send buffer: the bytes that are waiting to be written to the socket or, with TLS, to be encrypted.
 struct SendQueue {
   var bytes: [UInt8] = []
-  /// The bytes before this offset have left.
+  /// The offset of the first unsent byte.
   private(set) var start = 0
-  /// The bytes that were sent without being queued since the last `compact()`.
+  /// The number of bytes sent without being queued since the last `compact()`.
   private(set) var bypassedBytes = 0
 
   var count: Int { bytes.count - start }
 
   mutating func removeFirst(_ count: Int) { start += count }
 
-  /// Sends the queue and then `more` in one call, and copies only the part that the kernel has no room for. A failure
-  /// is left to the next flush, which meets it again.
+  /// Sends the queued bytes and then `more` in one `sendmsg`, and queues only the part of `more` that does not fit in
+  /// the socket buffer. Errors are ignored here, because the next flush encounters them again.
   ///
-  /// - Returns: how many bytes the kernel has taken.
+  /// - Returns: the number of bytes written to the socket.
   mutating func send(followedBy more: [ArraySlice<UInt8>], to descriptor: Int32) -> Int {
     let sent = max(0, Socket.send([bytes[start...]] + more, to: descriptor))
     var bypassed = max(0, sent - count)
@@ -25,7 +25,8 @@ struct SendQueue {
     return sent
   }
 
-  /// Frees the room of what has left. A burst's buffer is given back; that of a usual response is kept.
+  /// Reclaims the space of the bytes already sent. An empty buffer keeps its capacity for the next response, unless a
+  /// burst has made it large.
   mutating func compact() {
     bypassedBytes = 0
     if count == 0 {

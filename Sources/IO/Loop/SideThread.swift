@@ -1,20 +1,20 @@
 import CLinux
 import Glibc
 
-/// A thread for what no loop may do: calls that wait for a disk, or compute for long, one after the other in the order
-/// in which they were handed over.
+/// A background thread for work that must not run on an event loop, such as disk I/O or long computations. It runs the
+/// work serially, in submission order.
 ///
-/// Ends when its last owner lets go of it and everything handed over is done.
+/// The thread exits once this object is deallocated and all submitted work is done.
 package final class SideThread: Sendable {
   private let queue = SideQueue()
 
-  /// - Parameter name: 15 bytes at most.
-  /// - Throws: `exhausted` where no thread is to be had.
+  /// - Parameter name: the thread name, at most 15 bytes.
+  /// - Throws: `exhausted` if the thread cannot be created.
   package init(_ name: String) throws(LoopError) {
     let failure = BlockingThread(name) { [queue] in
       while var work = queue.take() {
         for place in work.indices {
-          // Let go of each as it is done: it may hold megabytes.
+          // Release each closure as soon as it has run: it may capture megabytes.
           let call = exchange(&work[place], with: {})
           call()
         }
@@ -25,7 +25,7 @@ package final class SideThread: Sendable {
 
   deinit { queue.close() }
 
-  /// Calls `body` on the thread, then `then` on the loop, which must live until then.
+  /// Runs `body` on the thread, then calls `then` with the result on `loop`, which must still be running.
   package func run<Value: Sendable>(
     on loop: EventLoop, _ body: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void
   ) {
@@ -36,18 +36,18 @@ package final class SideThread: Sendable {
     }
   }
 
-  /// Calls `body` on the thread; the caller goes on on the loop.
+  /// Runs `body` on the thread and resumes the caller on `loop`.
   package func run<Value: Sendable>(on loop: EventLoop, _ body: @escaping @Sendable () -> Value) async -> Value {
     await withUnsafeContinuation { continuation in
       run(on: loop, body) { continuation.resume(returning: $0) }
     }
   }
 
-  /// Nil where the process gets no further thread: then the loops must do it.
+  /// The shared thread for `compute`. Nil if it cannot be created, in which case the work runs on the event loop.
   private static let documents = try? SideThread("documents")
 
-  /// Calls `body`, which reads or writes so many bytes: few of them at once, many beside the loop, which others need
-  /// meanwhile.
+  /// Runs `body`, which parses or serializes about `bytes` bytes, and passes its result to `then`. Small inputs run
+  /// inline; large ones run on a shared background thread, so that they do not block the event loop.
   package static func compute<Value: Sendable>(
     _ bytes: Int, on loop: EventLoop, _ body: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void
   ) {
@@ -55,22 +55,24 @@ package final class SideThread: Sendable {
     documents.run(on: loop, body, then: then)
   }
 
-  /// Calls `body` on the thread and tells nobody.
+  /// Runs `body` on the thread, without a completion callback.
   package func run(_ body: @escaping @Sendable () -> Void) { queue.append(body) }
 }
 
-/// Guarded by: handed through the disk's thread back to the loop that made it, and called there alone.
+/// A completion callback that crosses threads. Guarded by: the background thread only passes it back to the event loop
+/// that created it, and it is called only there.
 private struct LoopCompletion<Value>: @unchecked Sendable {
   let call: (Value) -> Void
 }
 
-/// Guarded by: `mutex`; who takes waits at `filled`.
+/// A blocking work queue with a single consumer. Guarded by: `mutex`; the consumer waits on the condition variable
+/// `filled`.
 private final class SideQueue: @unchecked Sendable {
   typealias Work = @Sendable () -> Void
 
   private var waiting: [Work] = []
   private var isClosed = false
-  // Owned by this object and freed with it; neither may move.
+  // Heap-allocated because neither may move. Owned by this object and freed with it.
   private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
   private let filled = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
 
@@ -92,7 +94,7 @@ private final class SideQueue: @unchecked Sendable {
     pthread_mutex_lock(mutex)
     waiting.append(work)
     pthread_mutex_unlock(mutex)
-    // After the unlock, or the woken thread would block on the mutex at once.
+    // Signal after unlocking, or the woken thread would immediately block on the mutex.
     pthread_cond_signal(filled)
   }
 
@@ -103,7 +105,7 @@ private final class SideQueue: @unchecked Sendable {
     pthread_mutex_unlock(mutex)
   }
 
-  /// Waits for work; nil when there is none and never will be.
+  /// Blocks until there is work, then removes and returns all of it. Returns nil once the queue is closed and empty.
   func take() -> [Work]? {
     pthread_mutex_lock(mutex)
     defer { pthread_mutex_unlock(mutex) }

@@ -1,19 +1,21 @@
 import CLinux
 import Glibc
 
-/// Receives signals as descriptors on a loop instead of in a handler, where nothing may be called.
+/// Delivers signals on an event loop through signalfd(2), which avoids the async-signal-safety restrictions of a signal
+/// handler.
 package final class Signals: @unchecked Sendable {
-  // Guarded by: the loop's thread.
+  // Guarded by: the event loop's thread.
   private let descriptor: Int32
   private var watch: Watch?
 
-  /// Keeps `signals` from their default action on every thread that is started later. Call it first in `main`.
+  /// Blocks `signals` in the calling thread and in every thread that it starts later, which prevents their default
+  /// action. Call it first in `main`.
   package static func block(_ signals: [Int32]) {
     var set = Self.set(of: signals)
     pthread_sigmask(SIG_BLOCK, &set, nil)
   }
 
-  /// Calls `received` on the loop for each signal. They must have been blocked before.
+  /// Calls `received` on the event loop for each signal that arrives. The signals must already be blocked.
   package init(_ signals: [Int32], on loop: EventLoop, received: @escaping (Int32) -> Void) throws(LoopError) {
     loop.assertCurrent()
     var set = Self.set(of: signals)

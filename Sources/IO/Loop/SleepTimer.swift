@@ -1,8 +1,9 @@
 package import Clockwork
 
-/// One sleep: whichever of its deadline and a cancellation comes first ends it, once.
+/// The timer for one cancellable sleep. It resumes the continuation exactly once: at the deadline or on cancellation,
+/// whichever comes first.
 ///
-/// Guarded by: the loop's thread.
+/// Guarded by: the event loop's thread.
 package final class SleepTimer: HeapTimer, @unchecked Sendable {
   private enum State {
     case idle
@@ -20,7 +21,7 @@ package final class SleepTimer: HeapTimer, @unchecked Sendable {
     loop.insert(self, at: deadline)
   }
 
-  /// Ends the sleep with `CancellationError`, also one that has yet to start.
+  /// Makes the sleep throw `CancellationError`, even if it has not started yet.
   package func cancel(on loop: EventLoop) {
     let before = state
     state = .over

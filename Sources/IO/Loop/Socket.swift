@@ -1,7 +1,7 @@
 import CLinux
 import Glibc
 
-/// Opens and prepares kernel sockets: non-blocking, closed on exec.
+/// Thin wrappers around the socket system calls. All sockets are opened non-blocking and close-on-exec.
 enum Socket {
   static func open(_ address: SocketAddress, stream: Bool) throws(LoopError) -> Int32 {
     let kind = Int32(stream ? SOCK_STREAM.rawValue : SOCK_DGRAM.rawValue)
@@ -11,7 +11,7 @@ enum Socket {
     return descriptor
   }
 
-  /// Binds, and closes the descriptor again where that fails.
+  /// Binds the socket. Closes the file descriptor on failure.
   static func bind(_ descriptor: Int32, to address: SocketAddress) throws(LoopError) {
     if address.isIPv6 { set(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, 1) }
     guard address.withSockAddr({ Glibc.bind(descriptor, $0, $1) }) == 0 else {
@@ -26,7 +26,8 @@ enum Socket {
     setsockopt(descriptor, level, option, &value, socklen_t(MemoryLayout<Int32>.size))
   }
 
-  /// The kernel's count for a socket of what its full buffer dropped (`SO_MEMINFO`, Linux 4.12); 0 where it has none.
+  /// Returns the number of datagrams dropped because the socket's receive buffer was full (`SO_MEMINFO`, Linux 4.12),
+  /// or 0 if the kernel does not report it.
   static func droppedDatagrams(_ descriptor: Int32) -> Int {
     let (option, place): (Int32, Int) = (55, 8)
     var figures = [UInt32](repeating: 0, count: place + 1)
@@ -35,8 +36,9 @@ enum Socket {
     return isKnown ? Int(figures[place]) : 0
   }
 
-  /// Sends what stands behind `start`, as far as the kernel takes it. Returns how much that is; -1 with `errno` where
-  /// the socket is broken and it took nothing.
+  /// Sends the bytes from offset `start` until the socket would block.
+  ///
+  /// - Returns: the number of bytes sent, or -1 with `errno` set if an error occurred before any were sent.
   static func send(_ bytes: [UInt8], from start: Int, to descriptor: Int32) -> Int {
     bytes.withUnsafeBytes { bytes in
       var place = start
@@ -45,7 +47,7 @@ enum Socket {
         if count >= 0 {
           place += count
         } else if errno != EINTR {
-          // A break behind the first bytes is met again by the next call.
+          // After a partial write, return the count: the next call encounters the error again.
           return errno == EAGAIN || place > start ? place - start : -1
         }
       }
@@ -53,9 +55,9 @@ enum Socket {
     }
   }
 
-  /// One gathering write of a few parts.
+  /// Sends a few buffers in one gathering write (`sendmsg`).
   ///
-  /// - Returns: how many bytes the kernel has taken; -1 with `errno` for none.
+  /// - Returns: the number of bytes sent, or -1 with `errno` set.
   static func send(_ parts: [ArraySlice<UInt8>], to descriptor: Int32) -> Int {
     var vectors: [iovec] = []
     vectors.reserveCapacity(parts.count)
@@ -76,7 +78,7 @@ enum Socket {
     return gather()
   }
 
-  /// Asks the peer's machine after a minute of silence whether it is still there, and gives up after another.
+  /// Enables TCP keepalive: probes start after 60 idle seconds, and the connection fails after 60 more without a reply.
   static func keepAlive(_ descriptor: Int32) {
     set(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1)
     set(descriptor, Int32(IPPROTO_TCP), TCP_KEEPIDLE, 60)
@@ -84,7 +86,7 @@ enum Socket {
     set(descriptor, Int32(IPPROTO_TCP), TCP_KEEPCNT, 4)
   }
 
-  /// Whether this machine has a source address for the destination. Connecting a UDP socket sends nothing.
+  /// Returns whether this machine has a source address for the destination. Connecting a UDP socket sends nothing.
   static func hasSourceAddress(for destination: SocketAddress) -> Bool {
     guard let descriptor = try? open(destination, stream: false) else { return true }
     defer { close(descriptor) }
@@ -98,15 +100,16 @@ enum Socket {
     return address
   }
 
-  /// Whether the peer of a Unix socket is this process.
+  /// Returns whether the peer of a Unix domain socket is this process.
   static func isOwnPeer(_ descriptor: Int32) -> Bool {
-    // `struct ucred`, which glibc declares only for GNU programs: process, user and group.
+    // This is `struct ucred` (pid, uid, gid), which glibc declares only with `_GNU_SOURCE`.
     var credentials: (pid_t, uid_t, gid_t) = (0, 0, 0)
     var length = socklen_t(MemoryLayout.size(ofValue: credentials))
     return getsockopt(descriptor, SOL_SOCKET, SO_PEERCRED, &credentials, &length) == 0 && credentials.0 == getpid()
   }
 
-  /// The error that the kernel keeps for an asynchronous `connect`; 0 when it succeeded.
+  /// Returns the socket's pending error (`SO_ERROR`), such as the result of a non-blocking `connect`; 0 if there is
+  /// none.
   static func pendingError(_ descriptor: Int32) -> Int32 {
     var error: Int32 = 0
     var length = socklen_t(MemoryLayout<Int32>.size)

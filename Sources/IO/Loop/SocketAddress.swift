@@ -1,25 +1,25 @@
 import CLinux
 import Glibc
 
-/// An IPv4 or IPv6 address with a port: where a socket is bound, or what it talks to.
+/// An IPv4 or IPv6 address and a port.
 package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
-  /// 4 bytes for IPv4, 16 for IPv6, in network order. IPv4 is never written in its mapped 16-byte form.
+  /// The address in network byte order: 4 bytes for IPv4, 16 for IPv6. IPv4 is never stored in IPv4-mapped form.
   package let ipBytes: [UInt8]
   package let port: UInt16
   private(set) var isInProcess = false
 
-  /// An address that no other process can connect to, whoever runs it. It looks like 127.0.0.1, but is an abstract
-  /// Unix socket whose listener checks each peer's process id. The port only tells such listeners apart.
+  /// Returns an address that no other process can connect to, whichever user runs it. It prints as 127.0.0.1, but is an
+  /// abstract Unix domain socket whose listener checks each peer's PID. The port only distinguishes such listeners.
   package static func inProcess(port: UInt16) -> SocketAddress {
     var address = SocketAddress(ipBytes: [127, 0, 0, 1], port: port)!
     address.isInProcess = true
     return address
   }
 
-  /// Random, so that no other process can bind the names first.
+  /// The prefix of the abstract socket names. It is random, so that no other process can bind them first.
   private static let inProcessName = "\0ignareo-" + String(UInt64.random(in: .min ... .max), radix: 36)
 
-  /// - Parameter ipBytes: 4 or 16; a mapped IPv4 address (`::ffff:a.b.c.d`) is taken as the 4 bytes it stands for.
+  /// - Parameter ipBytes: 4 or 16 bytes. An IPv4-mapped address (`::ffff:a.b.c.d`) is converted to IPv4.
   package init?(ipBytes: [UInt8], port: UInt16) {
     guard ipBytes.count == 4 || ipBytes.count == 16 else { return nil }
     let isMapped =
@@ -28,7 +28,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     self.port = port
   }
 
-  /// Reads a numeric address; names are the resolver's business.
+  /// Parses an IP address literal. Does not resolve host names.
   package init?(ip: String, port: UInt16) {
     var v4 = in_addr()
     var v6 = in6_addr()
@@ -42,7 +42,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
   }
 
   package var isIPv6: Bool { ipBytes.count == 16 }
-  /// Whether it stands for every address of the machine (`0.0.0.0`, `::`), which nobody can dial.
+  /// Whether this is the wildcard address (`0.0.0.0` or `::`), which can be bound but is not a valid destination.
   package var isUnspecified: Bool { ipBytes.allSatisfy { $0 == 0 } }
 
   package var isLoopback: Bool {
@@ -51,23 +51,23 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
 
   package func with(port: UInt16) -> SocketAddress { SocketAddress(ipBytes: ipBytes, port: port)! }
 
-  /// The address without its port, IPv6 without brackets.
+  /// The IP address as text, without the port and without brackets for IPv6.
   package var ip: String {
     var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
     _ = ipBytes.withUnsafeBytes {
       inet_ntop(isIPv6 ? AF_INET6 : AF_INET, $0.baseAddress, &text, socklen_t(text.count))
     }
-    return text.withUnsafeBufferPointer { String(cString: $0.baseAddress!) }  // Guarded by: ends in inet_ntop's zero.
+    return text.withUnsafeBufferPointer { String(cString: $0.baseAddress!) }  // Guarded by: inet_ntop's trailing NUL.
   }
 
   /// `127.0.0.1:80` or `[::1]:80`.
   package var description: String { isIPv6 ? "[\(ip)]:\(port)" : "\(ip):\(port)" }
 
-  // MARK: The kernel's form
+  // MARK: Conversion to and from sockaddr
 
   var family: Int32 { isInProcess ? AF_UNIX : isIPv6 ? AF_INET6 : AF_INET }
 
-  /// Lends the kernel's form of the address; the pointer lives as long as the call.
+  /// Calls `body` with this address as a `sockaddr`. The pointer is valid only during the call.
   func withSockAddr<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
     if isInProcess {
       var address = sockaddr_un()
@@ -97,7 +97,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// - Parameter bytes: a `sockaddr` of its family's length.
+  /// - Parameter bytes: a `sockaddr_in` or `sockaddr_in6`.
   package init?(kernelForm bytes: UnsafeRawBufferPointer) {
     var storage = sockaddr_storage()
     withUnsafeMutableBytes(of: &storage) { space in
@@ -122,7 +122,8 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     self.init(ipBytes: address.bytes, port: address.port)
   }
 
-  /// Asks the kernel for an address of a socket: `getsockname`, `getpeername`, or `accept`'s own answer.
+  /// Makes a system call that fills in a `sockaddr`, such as `getsockname`, `accept` or `recvfrom`, and returns its
+  /// result and the address.
   static func read(
     _ call: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Int32
   ) -> (result: Int32, address: SocketAddress?) {

@@ -1,28 +1,29 @@
 import Glibc
 
-/// Where log lines go: a descriptor whose reader may stall for a moment, but cannot stop who writes there.
+/// Writes log lines to standard error, dropping them instead of blocking indefinitely if the reader stalls.
 ///
-/// A loop that waited for a terminal that is paused, or for a log collector that hangs, would answer nobody meanwhile,
-/// and its cluster would take it for dead. What finds no room within `patience` is dropped, and the next line that does
-/// says how many there were. The descriptor may be shared with other processes, so it is not made non-blocking.
+/// An event loop that blocked on a paused terminal or a hung log collector would stop responding, and the cluster would
+/// declare this member dead. A line is dropped if the file descriptor is not writable within `patience`, and the number
+/// of dropped lines is reported before the next line that is written. `O_NONBLOCK` is not set, because the open file
+/// description may be shared with other processes.
 package final class StandardError: Sendable {
   package static let shared = StandardError(STDERR_FILENO)
 
-  /// A pipe that is ready has room for as much (`PIPE_BUF`): a write of no more does not block.
+  /// `PIPE_BUF`: a write of at most this size to a writable pipe does not block.
   private static let pieceBytes = 4096
   private static let patience: Duration = .milliseconds(50)
 
   private let descriptor: Int32
-  /// Lines dropped since the last one that was written. The lock is held while a line is written, so that none is torn
-  /// and no other thread takes the room that this one has found.
+  /// The number of lines dropped since the last successful write. The lock is held while a line is written, so that
+  /// lines do not interleave and no other thread fills the pipe between `poll` and `write`.
   private let dropped = Lock(0)
 
   package init(_ descriptor: Int32) { self.descriptor = descriptor }
 
-  /// Any thread. One whole line.
+  /// Writes one complete line. Callable from any thread.
   package func write(_ line: [UInt8]) {
     dropped.withLock { dropped in
-      // Who has waited in vain once does not wait again before there is room.
+      // After one timeout, do not wait again until the file descriptor has become writable.
       guard hasRoom(within: dropped == 0 ? Self.patience : .zero) else {
         dropped += 1
         return
@@ -35,7 +36,7 @@ package final class StandardError: Sendable {
     }
   }
 
-  /// What finds no room in the middle of a line ends it there.
+  /// Writes the bytes in chunks. If the reader stalls partway through, the rest of the line is dropped.
   private func put(_ bytes: ArraySlice<UInt8>) {
     var rest = bytes
     while !rest.isEmpty, hasRoom(within: Self.patience) {

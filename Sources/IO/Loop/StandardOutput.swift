@@ -1,14 +1,14 @@
 import Glibc
 
-/// Standard output for a server's few words there, whoever reads them or does not.
+/// Writes a server's occasional messages to standard output without blocking, even if nothing reads them.
 package enum StandardOutput {
-  /// A pipe that is ready takes as much without blocking (`PIPE_BUF`).
+  /// `PIPE_BUF`: a write of at most this size to a writable pipe does not block.
   private static let roomBytes = 4_096
 
-  /// Writes all of it. Where nobody empties the pipe, a thread of its own waits for that, and the caller goes on; a
-  /// closed output is no reason to stop serving.
+  /// Writes all the bytes. If the write could block, a background thread performs it and this call returns at once.
+  /// Errors are ignored, because a closed standard output is no reason to stop serving.
   ///
-  /// - Parameter unread: called where it waits.
+  /// - Parameter unread: called if the write is deferred to the background thread.
   package static func write(_ bytes: [UInt8], unread: () -> Void) {
     let writeAll: @Sendable () -> Void = { try? File.standardOutput.write(bytes[...]) }
     guard !hasRoom || bytes.count > roomBytes else { return writeAll() }

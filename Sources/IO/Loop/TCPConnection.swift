@@ -2,27 +2,31 @@ import CLinux
 import Glibc
 package import TLS
 
-/// What a connection tells its owner, on the loop's thread.
+/// Receives the events of a `TCPConnection`, on the event loop's thread.
 package protocol TCPConnectionDelegate: AnyObject {
-  /// Bytes arrived. They live in the loop's receive buffer until the call returns: keep a copy of what is left over.
+  /// Called when data arrives. `bytes` points into the event loop's shared receive buffer and is valid only during the
+  /// call, so copy whatever is not consumed.
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>)
-  /// What was queued has gone below the low mark after `isCongested`.
+  /// Called when the send queue of a congested connection has drained to the low watermark.
   func connectionDrained(_ connection: TCPConnection)
-  /// The peer sends no more (`error` nil), or the connection broke. Called at most once. After a plain end the other
-  /// direction still works until `close()`.
+  /// Called at most once, at EOF (`error` is nil) or when the connection fails. After EOF the connection is
+  /// half-closed: writing still works until `close()`.
   func connection(_ connection: TCPConnection, endedWith error: LoopError?)
 }
 
-/// A TCP stream on a loop, plain or under TLS: reads are pushed to the delegate, writes are queued and sent once a
-/// turn.
+/// A non-blocking TCP connection on an event loop, with optional TLS. Received data is pushed to the delegate; writes
+/// are buffered until the event loop's next flush.
 ///
-/// The loop keeps it alive until it is closed, and it its delegate: an owner that lets go of one must close it. (Weak
-/// references would make every retain of either take the slow path, several times a message.)
-/// Guarded by: the loop's thread; each entry asserts it.
+/// Until it is closed, the event loop retains the connection and the connection retains its delegate, so the owner must
+/// close it explicitly. (Weak references would put every retain of either object on the slow path, several times per
+/// message.)
+///
+/// Guarded by: the event loop's thread; each entry point asserts it.
 package final class TCPConnection: @unchecked Sendable {
   private enum State {
     case open
-    /// The queue is still to be sent; then this side says so and waits a moment for the peer to close.
+    /// The send queue is being flushed. Next comes `lingering`: FIN is sent, and the connection briefly waits for the
+    /// peer to close.
     case closing
     case lingering
     case closed
@@ -30,49 +34,52 @@ package final class TCPConnection: @unchecked Sendable {
 
   package let loop: EventLoop
   package let peer: SocketAddress
-  /// Its owner, kept alive until the connection is closed.
+  /// The connection's owner, retained until the connection is closed.
   @exclusivity(unchecked) package var delegate: (any TCPConnectionDelegate)?
   let descriptor: Int32
   private var state = State.open
   private(set) var watch: Watch?
   private var interest: Readiness = []
-  /// Since `stopReading()`.
+  /// Whether EOF and hangups are ignored. Set by `stopReading()` and cleared by `startReading()`.
   private var ignoresEnd = false
   private var hasEnded = false
-  // Unchecked: what fills it is handed nothing that could come back here.
+  // Exclusivity is unchecked: the closure passed to `write` receives only the buffer, so access is not reentrant.
   @exclusivity(unchecked) private var output = SendQueue()
   private var flushIsDue = false
   private var wasCongested = false
-  /// Of a connection that closes; it also keeps it alive, whose owner may have let go.
+  /// The timeout of a graceful close. It also retains the connection, which its owner may have released.
   private var closingTimer: LoopTimer?
   private var flushed: (() -> Void)?
-  /// Where it may linger, and whence it has its place while it does; nil asks nobody.
+  /// Limits the number of lingering connections; this one holds a slot while it lingers. Nil means no limit.
   private var lingerPlaces: LingerPlaces?
-  /// Bytes that the kernel has taken so far, as they go over the wire.
+  /// The total number of bytes written to the socket, including TLS overhead.
   package private(set) var sentBytes = 0
-  /// Stands between the queue and the wire; nil: nothing does.
+  /// The TLS layer between the send queue and the socket; nil for a plaintext connection.
   private var seal: TLSSeal?
-  /// Whether every end but a completed `closeAfterFlush` is a TCP reset, so that the peer can detect truncation.
+  /// Whether any close other than a completed `closeAfterFlush` sends a TCP RST, so that the peer can detect
+  /// truncation.
   package var resetsUnlessFlushed = false { didSet { if state != .closed { setResetOnClose(resetsUnlessFlushed) } } }
 
-  /// Takes over a connected descriptor. Nothing is read before `startReading()`.
+  /// Takes ownership of a connected socket. Nothing is read until `startReading()` is called.
   init(loop: EventLoop, descriptor: Int32, peer: SocketAddress) throws(LoopError) {
     (self.loop, self.descriptor, self.peer) = (loop, descriptor, peer)
-    // Answers are written whole, once a turn: waiting for more to fill a segment only costs the peer time.
+    // Writes are already coalesced until the next flush, so Nagle's algorithm would only add latency.
     Socket.set(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, 1)
-    // A machine that vanishes says nothing: without these an answer that waits would hold its connection for ever.
+    // A host that vanishes sends no FIN or RST. Without keepalive, a pending response would hold its connection
+    // forever.
     Socket.keepAlive(descriptor)
     do throws(LoopError) {
       watch = try loop.watch(descriptor, []) { [self] in handle($0) }
     } catch {
-      state = .closed  // The descriptor stays the caller's, to close once.
+      state = .closed  // The caller still owns the file descriptor and closes it.
       throw error
     }
   }
 
   deinit {
     guard state != .closed else { return }
-    // In this order and on the loop: a number that is closed first may be another's when it is taken out of the epoll.
+    // Deregister before closing, and on the event loop: once closed, the file descriptor number may be reused, and the
+    // wrong socket would be removed from epoll.
     let end = { @Sendable [descriptor, watch] in
       watch?.cancel()
       Glibc.close(descriptor)
@@ -80,7 +87,7 @@ package final class TCPConnection: @unchecked Sendable {
     if loop.isCurrent { end() } else { loop.execute { _ = end() } }
   }
 
-  /// Connects on `loop`; `completion` is called once, within `timeout`.
+  /// Connects to `address` on `loop`. Calls `completion` once, within `timeout`.
   package static func connect(
     to address: SocketAddress, on loop: EventLoop, timeout: Duration,
     completion: @escaping (Result<TCPConnection, LoopError>) -> Void
@@ -95,15 +102,16 @@ package final class TCPConnection: @unchecked Sendable {
   package func startReading() {
     ignoresEnd = false
     setInterest([.read, .peerClosed], true)
-    // Held back while nobody read. Not from within the owner's call.
+    // Report a `close_notify` that arrived while reading was paused. Defer it, to avoid reentering the delegate.
     if endIsUntold { loop.execute { [self] in tellPeersEnd() } }
   }
 
-  /// Back-pressure: the kernel's buffer fills and the peer is slowed down. Its going away is still noticed.
+  /// Applies backpressure: the socket's receive buffer fills, and TCP flow control slows the peer. A close by the peer
+  /// is still reported.
   package func pauseReading() { setInterest(.read, false) }
 
-  /// As `pauseReading()`, and the peer's going away is not noticed either, unless something is still to be written: for
-  /// an owner who wants all that it has sent before, at some later time.
+  /// Like `pauseReading()`, but a close by the peer is not reported either, unless output is pending. Use it to read
+  /// everything that the peer sent before closing at a later time.
   package func stopReading() {
     ignoresEnd = true
     setInterest([.read, .peerClosed], false)
@@ -111,7 +119,7 @@ package final class TCPConnection: @unchecked Sendable {
 
   private func handle(_ readiness: Readiness) {
     if ignoresEnd, interest.isEmpty, state == .open {
-      // An end cannot be masked: it would wake the loop for ever.
+      // `EPOLLHUP` and `EPOLLERR` cannot be masked, so deregister; they would wake the event loop forever.
       watch?.cancel()
       watch = nil
       return
@@ -127,7 +135,7 @@ package final class TCPConnection: @unchecked Sendable {
     } else if !readiness.isDisjoint(with: .failed) {
       end(with: LoopError(errno: Socket.pendingError(descriptor), "connection with \(peer)"))
     } else if readiness.contains(.peerClosed), !interest.contains(.read) {
-      // Unread bytes may still wait in the kernel; who has paused reading learns only that no more will come.
+      // Reading is paused, so report only the EOF. Unread data may remain in the socket's receive buffer.
       setInterest(.peerClosed, false)
       end(with: nil)
     }
@@ -161,10 +169,10 @@ package final class TCPConnection: @unchecked Sendable {
 
   // MARK: TLS
 
-  /// Speaks TLS from here on, as its first words or the peer's. What is written before both sides agree waits for that.
+  /// Starts TLS, as the client or the server. Data written before the handshake completes is buffered until it does.
   ///
-  /// - Parameter agreed: called once, before anything that the peer says then. Where they do not agree the delegate is
-  ///   told of an end with the code `tls`.
+  /// - Parameter agreed: called once when the handshake completes, before any application data is delivered. If the
+  ///   handshake fails, the delegate receives an error with the code `tls` instead.
   package func secure(by stream: TLSStream, agreed: @escaping () -> Void = {}) {
     seal = TLSSeal(stream, agreed: agreed)
     flushSoon()
@@ -172,10 +180,11 @@ package final class TCPConnection: @unchecked Sendable {
 
   package var tls: TLSStream? { seal?.stream }
 
-  /// Whether the peer has said itself that no more comes. Under TLS an end without that may be anybody's.
+  /// Whether an EOF can be trusted to come from the peer. With TLS that requires `close_notify`, because a bare FIN may
+  /// be a truncation attack. Always true without TLS.
   package var endIsPeers: Bool { seal?.stream.peerHasEnded ?? true }
 
-  /// Reads what has come under the seal, `count` bytes of the receive buffer.
+  /// Decrypts the first `count` bytes of the receive buffer and delivers the plaintext to the delegate.
   private func open(_ seal: TLSSeal, _ count: Int) {
     let clear = loop.clearText
     let readable: Int
@@ -183,7 +192,7 @@ package final class TCPConnection: @unchecked Sendable {
       readable = try seal.stream.receive(
         UnsafeRawBufferPointer(start: loop.scratch.baseAddress, count: count), into: clear)
     } catch {
-      // The peer is told why, as far as that can still be sent.
+      // Send the TLS alert or error response, on a best-effort basis.
       _ = try? send(seal)
       return end(with: LoopError(error), isTold: error.cause == .notTLS && seal.stream.answersOthers)
     }
@@ -194,14 +203,14 @@ package final class TCPConnection: @unchecked Sendable {
     seal.tellAgreed()
     guard state == .open else { return }
     if readable > 0 {
-      // Guarded by: the loop's own buffer, until the call returns.
+      // Guarded by: the event loop owns the buffer, which is valid until the delegate returns.
       let bytes = UnsafeRawBufferPointer(clear)[..<readable]
       delegate?.connection(self, received: Span(_unsafeBytes: bytes))
     }
     tellPeersEnd()
   }
 
-  /// The peer has ended its TLS, and the owner has not heard of it.
+  /// Whether the peer has sent `close_notify` and the delegate has not been notified yet.
   private var endIsUntold: Bool { seal?.stream.peerHasEnded == true && !hasEnded && state == .open }
 
   private func tellPeersEnd() {
@@ -210,7 +219,7 @@ package final class TCPConnection: @unchecked Sendable {
     end(with: nil)
   }
 
-  /// Sends what is sealed, and seals no more of the queue at a time than is sent soon.
+  /// Sends pending ciphertext. Encrypts the next chunk of the send queue only once the previous one is fully sent.
   private func send(_ seal: TLSSeal) throws(LoopError) {
     repeat {
       seal.sent(try send(seal.stream.sealed, from: seal.start))
@@ -222,18 +231,20 @@ package final class TCPConnection: @unchecked Sendable {
 
   // MARK: Writing
 
-  /// Bytes written but not yet taken by the kernel.
+  /// The number of buffered bytes that have not yet been written to the socket.
   package var queuedBytes: Int { output.count + (seal?.pendingBytes ?? 0) }
-  /// Whether the owner should wait for `connectionDrained` before it writes more. What has bypassed the queue counts
-  /// until the next flush, or a fast reader would keep the turn from ending.
+  /// Whether the send queue is above the high watermark, so that the owner should wait for `connectionDrained` before
+  /// it writes more. Bytes that bypassed the queue count until the next flush; otherwise writing to a fast peer could
+  /// keep the iteration from ever ending.
   package var isCongested: Bool { queuedBytes + output.bypassedBytes > LoopLimits.congestedBytes }
 
-  /// Has a flush call `connectionDrained` as if the connection had been congested.
+  /// Requests a `connectionDrained` callback from a later flush, as if the connection had been congested.
   package func requestDrainNotice() { wasCongested = true }
 
   package func write(_ bytes: [UInt8]) { write { $0.append(contentsOf: bytes) } }
 
-  /// Like `write` for a few parts. If one is long, they leave at once and without a copy, as far as they fit.
+  /// Writes a few buffers. If one is large, a plaintext connection sends them immediately with a gathering write, and
+  /// copies only what does not fit in the socket buffer.
   package func write(slices: [ArraySlice<UInt8>]) {
     loop.assertCurrent()
     let hasLong = slices.contains { $0.count >= LoopLimits.unqueuedBytes }
@@ -244,7 +255,8 @@ package final class TCPConnection: @unchecked Sendable {
     flushSoon()
   }
 
-  /// Writes straight into the queue, which is sent when this turn ends. Ignored once the connection closes.
+  /// Lets `body` append directly to the send queue, which is flushed by the end of this iteration. Does nothing if the
+  /// connection is closing or closed.
   package func write(_ body: (inout [UInt8]) -> Void) {
     loop.assertCurrent()
     guard state == .open else { return }
@@ -268,7 +280,7 @@ package final class TCPConnection: @unchecked Sendable {
     afterFlush()
   }
 
-  /// Returns how many of the bytes behind `start` the kernel has taken.
+  /// Sends the bytes from offset `start`, and returns the number written to the socket.
   private func send(_ bytes: [UInt8], from start: Int) throws(LoopError) -> Int {
     let count = Socket.send(bytes, from: start, to: descriptor)
     guard count >= 0 else { throw LoopError(errno: errno, "write to \(peer)") }
@@ -276,7 +288,8 @@ package final class TCPConnection: @unchecked Sendable {
     return count
   }
 
-  /// A peer that takes no more may have said why: what it sent before is read first.
+  /// Fails the connection after a write error. Reads first, because the peer may have sent an error response before it
+  /// closed.
   private func writeFailed(_ error: LoopError) {
     if state == .open, interest.contains(.read) { read() }
     if state != .closed { end(with: error) }
@@ -284,7 +297,7 @@ package final class TCPConnection: @unchecked Sendable {
 
   private func afterFlush() {
     output.compact()
-    // What waits for both sides to agree on TLS does not wait for the kernel.
+    // Data that is waiting for the TLS handshake does not need `EPOLLOUT`.
     setInterest(.write, queuedBytes > 0 && (seal?.hasOutput ?? true))
     if queuedBytes == 0, case .closing = state { return waitForPeer() }
     if wasCongested, queuedBytes <= LoopLimits.drainedBytes, state == .open {
@@ -293,15 +306,18 @@ package final class TCPConnection: @unchecked Sendable {
     }
   }
 
-  // MARK: Ending
+  // MARK: Closing
 
-  /// Sends what is queued, then closes; a peer that takes nothing of it for a while is cut off. The delegate is told
-  /// nothing more. What the peer still sends is read and dropped for a moment, because closing on unread bytes is a
-  /// reset, which can destroy the answer before the peer has read it.
+  /// Closes gracefully: flushes the send queue, sends FIN, and lingers. A peer that accepts no data for
+  /// `LoopLimits.closingStall` is disconnected. The delegate receives no further callbacks.
+  ///
+  /// While lingering, the connection briefly reads and discards input, because closing a socket with unread data sends
+  /// RST, which can destroy the response before the peer has read it.
   ///
   /// - Parameters:
-  ///   - places: where it takes a place for that moment; without one it closes at once.
-  ///   - flushed: called once, when the kernel has taken everything or the connection broke first.
+  ///   - places: limits the number of lingering connections. If no slot is free, the connection closes right after the
+  ///     flush.
+  ///   - flushed: called once, when all data has been written to the socket or the connection has failed.
   package func closeAfterFlush(lingeringIn places: LingerPlaces? = nil, flushed: (() -> Void)? = nil) {
     loop.assertCurrent()
     guard state == .open else {
@@ -346,13 +362,13 @@ package final class TCPConnection: @unchecked Sendable {
     }
   }
 
-  /// Closes at once; what is queued is lost. The delegate is not told.
+  /// Closes immediately and discards queued data. The delegate is not notified.
   package func close() {
     guard state != .closed else { return }
     loop.assertCurrent()
     if state == .lingering { lingerPlaces?.giveBack() }
     if state == .open, let seal, seal.stream.isOpen, queuedBytes == 0, !resetsUnlessFlushed {
-      // So that the peer knows that nobody else has cut it off.
+      // Send `close_notify`, so that the peer can distinguish this close from truncation.
       seal.stream.end()
       _ = try? send(seal.stream.sealed, from: 0)
     }
@@ -369,7 +385,10 @@ package final class TCPConnection: @unchecked Sendable {
 
   package var isOpen: Bool { state == .open }
 
-  /// - Parameter isTold: the peer has got an answer, which a reset would take from it.
+  /// Reports EOF or an error to the delegate, at most once. An error also closes the connection.
+  ///
+  /// - Parameter isTold: whether the peer was sent an error response. The close is then graceful, because RST could
+  ///   destroy that response.
   private func end(with error: LoopError?, isTold: Bool = false) {
     let delegate = self.delegate
     if isTold { closeAfterFlush() } else if error != nil { close() }
@@ -392,7 +411,7 @@ package final class TCPConnection: @unchecked Sendable {
     do throws(LoopError) {
       watch = try loop.watch(descriptor, interest) { [self] in handle($0) }
     } catch {
-      // Not from within the owner's call.
+      // Defer the error, to avoid reentering the delegate.
       loop.execute { [self] in end(with: error) }
     }
   }

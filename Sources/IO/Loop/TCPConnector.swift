@@ -1,8 +1,8 @@
 import Glibc
 
-/// One connect in flight.
+/// A single non-blocking connection attempt to one address, with a timeout.
 final class TCPConnector: @unchecked Sendable {
-  // Guarded by: the loop's thread. Its watch and its timer keep it alive until it is over.
+  // Guarded by: the event loop's thread. The closures of `watch` and `timer` retain it until the attempt finishes.
   private let address: SocketAddress
   private let loop: EventLoop
   private var completion: ((Result<TCPConnection, LoopError>) -> Void)?
@@ -28,7 +28,7 @@ final class TCPConnector: @unchecked Sendable {
       let reason = errno
       guard result == 0 || reason == EINPROGRESS else {
         Glibc.close(descriptor)
-        // The kernel reports used-up local ports and a missing source address, as without IPv6, alike.
+        // `EADDRNOTAVAIL` means either ephemeral port exhaustion or no source address, as on a host without IPv6.
         if reason == EADDRNOTAVAIL, Socket.hasSourceAddress(for: address) {
           throw LoopError(.exhausted, "connect to \(address)", errno: reason)
         }
@@ -47,13 +47,13 @@ final class TCPConnector: @unchecked Sendable {
         connector.finish(.failure(LoopError(.timeout, "connect to \(address) within \(timeout)")))
       }
     } catch {
-      // Not from within the call: callers set up their state behind it.
+      // Defer the completion: callers set up their state after this call returns.
       loop.execute { connector.finish(.failure(error)) }
     }
     return connector
   }
 
-  /// The completion is not called any more.
+  /// Aborts the attempt. The completion handler is not called.
   func cancel() {
     completion = nil
     guard let watch else { return }

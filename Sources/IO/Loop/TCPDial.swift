@@ -1,11 +1,11 @@
 import Clockwork
 
-/// Dials a host by all of its addresses: RFC 8305 ("Happy Eyeballs"), sections 4 and 5.
+/// Connects to a host by racing its addresses with Happy Eyeballs (RFC 8305, sections 4 and 5).
 ///
-/// The families take turns, the one of the first address before the other. An attempt begins when the one before it has
-/// failed, or has been quiet for a moment; the first that succeeds ends all others.
+/// Address families are interleaved, starting with the family of the first address. The next attempt starts when the
+/// previous one fails or after `LoopLimits.attemptDelay`. The first to succeed cancels all others.
 package final class TCPDial: @unchecked Sendable {
-  // Guarded by: the loop's thread; each entry asserts it.
+  // Guarded by: the event loop's thread; each entry point asserts it.
   private let loop: EventLoop
   private let deadline: Instant
   private let timeout: Duration
@@ -16,10 +16,10 @@ package final class TCPDial: @unchecked Sendable {
   private var completion: ((Result<TCPConnection, LoopError>) -> Void)?
 
   /// - Parameters:
-  ///   - addresses: one at least, in the resolver's order of preference.
-  ///   - timeout: for all attempts together.
-  ///   - completion: called once, and not before this returns, unless `cancel()` comes first. The error is that of the
-  ///     attempt that failed last.
+  ///   - addresses: at least one address, in the resolver's order of preference.
+  ///   - timeout: the total timeout for all attempts.
+  ///   - completion: called once, after this initializer has returned, unless `cancel()` is called first. On failure it
+  ///     receives the error of the last attempt to fail.
   package init(
     _ addresses: [SocketAddress], on loop: EventLoop, timeout: Duration,
     completion: @escaping (Result<TCPConnection, LoopError>) -> Void
@@ -32,7 +32,7 @@ package final class TCPDial: @unchecked Sendable {
     begin()
   }
 
-  /// The completion is not called any more, and no descriptor stays open.
+  /// Aborts all attempts and closes their sockets. The completion handler is not called.
   package func cancel() {
     loop.assertCurrent()
     completion = nil
@@ -44,7 +44,7 @@ package final class TCPDial: @unchecked Sendable {
     attemptCount += 1
     let number = attemptCount
     let left = max(.milliseconds(1), deadline - MonotonicClock.now)
-    // The attempts keep this object alive, until the last of them is over.
+    // The attempts retain this object until the last one finishes.
     attempts[number] = TCPConnector.start(address, loop, left) { [self] in ended(number, $0) }
     nextAttempt = rest.isEmpty ? nil : loop.schedule(after: LoopLimits.attemptDelay) { [self] in begin() }
   }
@@ -54,7 +54,7 @@ package final class TCPDial: @unchecked Sendable {
     switch result {
     case .success: finish(result)
     case .failure(let error):
-      // Another address cannot help when time is up or the process has no descriptor left.
+      // Another address cannot help after the timeout, or if file descriptors or local ports are exhausted.
       if rest.isEmpty || error.code == .timeout || error.code == .exhausted {
         if attempts.isEmpty || error.code == .exhausted { finish(result) }
       } else {
@@ -80,7 +80,7 @@ package final class TCPDial: @unchecked Sendable {
     for attempt in others { attempt.cancel() }
   }
 
-  /// `a6 b6 c4 d4` becomes `a6 c4 b6 d4`.
+  /// Interleaves the address families: `a6 b6 c4 d4` becomes `a6 c4 b6 d4`.
   static func inTurns(_ addresses: [SocketAddress]) -> [SocketAddress] {
     let isFirst = { (address: SocketAddress) in address.isIPv6 == addresses[0].isIPv6 }
     let (first, second) = (addresses.filter(isFirst), addresses.filter { !isFirst($0) })

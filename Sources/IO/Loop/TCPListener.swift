@@ -1,20 +1,20 @@
 import CLinux
 import Glibc
 
-/// Accepts connections on one address and hands each to a closure on the loop.
+/// A listening TCP socket that passes each accepted connection to a callback on the event loop.
 package final class TCPListener: @unchecked Sendable {
-  // Guarded by: the loop's thread; each entry asserts it.
+  // Guarded by: the event loop's thread, which `init` and `watch` assert.
   package let loop: EventLoop
-  /// With the port that the kernel picked where 0 was asked for.
+  /// The bound address. If port 0 was requested, it has the port that the kernel assigned.
   package let localAddress: SocketAddress
   private let descriptor: Int32
   private var watch: Watch?
   private var pause: LoopTimer?
-  /// Whether others may wait in the kernel's queue.
+  /// Whether accepting is paused by `rest`. New connections wait in the listen backlog meanwhile.
   package private(set) var isResting = false
   private var isUrgent = false
   private let accepted: (TCPConnection) -> Void
-  /// Somebody waits, and the process has no descriptor for him. Told again as long as that is so.
+  /// Called each time `accept` fails because file descriptors or memory are exhausted.
   package var onExhausted: () -> Void = {}
 
   /// - Throws: `addressInUse`, `badAddress`, `exhausted`.
@@ -23,7 +23,7 @@ package final class TCPListener: @unchecked Sendable {
   ) throws(LoopError) {
     loop.assertCurrent()
     let descriptor = try Socket.open(address, stream: true)
-    // A restarted process must get its port back while old connections linger in TIME_WAIT.
+    // Let a restarted process rebind its port while old connections are in TIME_WAIT.
     Socket.set(descriptor, SOL_SOCKET, SO_REUSEADDR, 1)
     try Socket.bind(descriptor, to: address)
     guard listen(descriptor, LoopLimits.listenBacklog) == 0 else {
@@ -41,13 +41,14 @@ package final class TCPListener: @unchecked Sendable {
     }
   }
 
-  /// Serves it, and the connections that it accepts from now on, in the middle of long turns.
+  /// Adds the listener, and every connection it accepts from now on, to the `UrgentWatches`, which are also served in
+  /// the middle of long iterations.
   package func makeUrgent() {
     isUrgent = true
     watch?.makeUrgent()
   }
 
-  /// Frees the port; connections already accepted live on.
+  /// Closes the listening socket. Connections that were already accepted stay open.
   package func close() {
     guard let watch else { return }
     watch.cancel()
@@ -56,7 +57,9 @@ package final class TCPListener: @unchecked Sendable {
     Glibc.close(descriptor)
   }
 
-  /// Accepts nobody until `resume()`, or for so long: who comes waits in the kernel's queue.
+  /// Stops accepting until `resume()` is called or `duration` elapses. New connections wait in the listen backlog.
+  ///
+  /// - Parameter isOver: called if `duration` elapses, just before accepting resumes.
   package func rest(for duration: Duration, _ isOver: @escaping () -> Void) {
     guard let watch else { return }
     isResting = true
@@ -76,7 +79,7 @@ package final class TCPListener: @unchecked Sendable {
   }
 
   private func accept() {
-    // The event may be older than the pause.
+    // epoll may have returned this event before the listener was paused.
     guard !isResting else { return }
     for _ in 0..<LoopLimits.acceptsPerEvent {
       let (connected, remote) = SocketAddress.read { shim_accept(descriptor, $0, $1) }
@@ -99,7 +102,8 @@ package final class TCPListener: @unchecked Sendable {
     }
   }
 
-  /// Out of descriptors: the waiting connection stays in the kernel's queue, and the loop is not kept spinning on it.
+  /// Backs off when file descriptors are exhausted. The pending connection stays in the backlog, so the level-triggered
+  /// event would otherwise make the event loop spin.
   private func pauseAccepting() {
     onExhausted()
     guard !isResting else { return }

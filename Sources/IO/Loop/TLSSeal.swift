@@ -1,11 +1,11 @@
 import TLS
 
-/// A connection's TLS, and how much of what it made the kernel has taken.
+/// The TLS state of a `TCPConnection`: its `TLSStream`, and how much of the ciphertext has been written to the socket.
 ///
-/// Guarded by: the connection that holds it.
+/// Guarded by: the event loop thread of the connection that owns it.
 final class TLSSeal {
   let stream: TLSStream
-  /// Where the unsent part of the stream's output begins.
+  /// The offset of the first unsent byte of the stream's ciphertext.
   private(set) var start = 0
   private var agreed: (() -> Void)?
 
@@ -14,7 +14,8 @@ final class TLSSeal {
   var pendingBytes: Int { stream.sealed.count - start }
   var hasOutput: Bool { pendingBytes > 0 }
 
-  /// Seals what is queued behind `start`, or a piece of it: returns how much; nothing while TLS begins anew.
+  /// Encrypts up to `LoopLimits.sealedBytes` of `queue` from offset `start`. Returns the number of bytes consumed,
+  /// which is 0 during a renegotiation.
   func close(over queue: [UInt8], from start: Int) throws(LoopError) -> Int {
     let count = min(queue.count - start, LoopLimits.sealedBytes)
     guard count > 0 else { return 0 }
@@ -26,12 +27,12 @@ final class TLSSeal {
   func sent(_ count: Int) {
     start += count
     guard start == stream.sealed.count else { return }
-    // A burst's buffer is given back; a usual request's is kept for the next one.
+    // Keep the capacity for the next request, unless a burst has made the buffer large.
     stream.sealed.removeAll(keepingCapacity: stream.sealed.capacity <= LoopLimits.keptSealBytes)
     start = 0
   }
 
-  /// The callback usually captures the connection, which holds this seal.
+  /// Releases the handshake callback to break a retain cycle: it usually captures the connection that owns this object.
   func forgetCallback() { agreed = nil }
 
   func tellAgreed() {

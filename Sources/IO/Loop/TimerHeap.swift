@@ -1,13 +1,13 @@
 import Clockwork
 
-/// What fires when its time has come. Small, since a hundred thousand may sleep: it knows neither its deadline nor its
-/// loop.
+/// The base class of the timers in a `TimerHeap`; subclasses override `fire()`. It stores neither its deadline nor its
+/// event loop, to stay small when 100,000 tasks are sleeping.
 ///
-/// Guarded by: the loop's thread.
+/// Guarded by: the event loop's thread.
 package class HeapTimer: @unchecked Sendable {
-  /// Its place in the heap.
+  /// The timer's index in the heap, or `outside` if it is not scheduled.
   fileprivate var index: Int32 = HeapTimer.outside
-  /// Counts insertions, and goes round.
+  /// The insertion sequence number, which breaks ties between equal deadlines. It wraps around.
   fileprivate var order: UInt32 = 0
 
   fileprivate static let outside: Int32 = -1
@@ -17,14 +17,15 @@ package class HeapTimer: @unchecked Sendable {
   func fire() { preconditionFailure("a timer that does nothing") }
 }
 
-/// A piece of work with a deadline on a loop. Guarded by: the loop's thread; each entry asserts it.
+/// A cancellable callback that is scheduled on an event loop. Guarded by: the event loop's thread, which asserts it
+/// when the timer is inserted or removed.
 package final class LoopTimer: HeapTimer, @unchecked Sendable {
   private unowned let loop: EventLoop
   @exclusivity(unchecked) private var work: (() -> Void)?
 
   init(loop: EventLoop, work: @escaping () -> Void) { (self.loop, self.work) = (loop, work) }
 
-  /// Nothing happens when the timer has fired or was cancelled before.
+  /// Cancels the timer. Does nothing if it has already fired or been canceled.
   package func cancel() {
     if isPending { loop.remove(self) }
     work = nil
@@ -37,8 +38,8 @@ package final class LoopTimer: HeapTimer, @unchecked Sendable {
   }
 }
 
-/// A binary heap of timers by deadline; equal deadlines fire in the order of their insertion. Each timer knows its
-/// place, so that cancelling takes O(log n) and leaves nothing behind.
+/// A binary min-heap of timers, ordered by deadline. Timers with equal deadlines fire in insertion order. Each timer
+/// stores its index, so canceling removes it in O(log n) and leaves no tombstone.
 struct TimerHeap {
   private struct Entry {
     let deadline: Instant
@@ -77,7 +78,7 @@ struct TimerHeap {
     if index < entries.count { settle(index) }
   }
 
-  /// Moves an entry up or down to its place. It swaps, because copying an entry would retain its timer.
+  /// Sifts an entry up or down to restore the heap order. It swaps entries, because copying one would retain its timer.
   private mutating func settle(_ start: Int) {
     entries.withUnsafeMutableBufferPointer { entries in
       var index = start
@@ -90,7 +91,7 @@ struct TimerHeap {
     }
   }
 
-  /// The parent or child with which an entry is out of order.
+  /// Returns the index of the parent or child to swap the entry with, or nil if the entry is in heap order.
   @inline(__always)
   private static func nextPlace(of index: Int, in entries: UnsafeMutableBufferPointer<Entry>) -> Int? {
     var (parent, child) = ((index - 1) / 2, 2 * index + 1)

@@ -1,23 +1,24 @@
 import CLinux
 import Glibc
 
-/// A bound datagram socket on a loop.
+/// A bound, non-blocking UDP socket on an event loop.
 package final class UDPSocket: @unchecked Sendable {
-  // Guarded by: the loop's thread; each entry asserts it.
+  // Guarded by: the event loop's thread; each entry point asserts it.
   package let loop: EventLoop
   package let localAddress: SocketAddress
   private let descriptor: Int32
   private var watch: Watch?
-  /// Datagrams that the kernel would not take: its buffer was full, or the way was cut. Gossip repeats itself.
+  /// The number of datagrams that `sendto` rejected, for example because the send buffer was full or there was no
+  /// route. They are not retried, since gossip tolerates packet loss.
   package private(set) var unsent = 0
 
-  /// - Parameter received: called on the loop for each datagram; the bytes live until the call returns.
+  /// - Parameter received: called on the event loop for each datagram. The bytes are valid only during the call.
   package init(
     loop: EventLoop, address: SocketAddress, received: @escaping (Span<UInt8>, SocketAddress) -> Void
   ) throws(LoopError) {
     loop.assertCurrent()
     let descriptor = try Socket.open(address, stream: false)
-    // As much as the kernel grants: a burst shall wait here rather than push out what comes with it.
+    // Request a large receive buffer, so that a burst is queued instead of causing other datagrams to be dropped.
     Socket.set(descriptor, SOL_SOCKET, SO_RCVBUF, LoopLimits.datagramBufferBytes)
     try Socket.bind(descriptor, to: address)
     (self.loop, self.descriptor) = (loop, descriptor)
@@ -39,7 +40,7 @@ package final class UDPSocket: @unchecked Sendable {
     if count < 0 { unsent += 1 }
   }
 
-  /// Datagrams that the kernel dropped because its buffer was full; 0 where it does not say.
+  /// The number of incoming datagrams dropped because the receive buffer was full; 0 if the kernel does not report it.
   package var overflow: Int {
     loop.assertCurrent()
     return watch == nil ? 0 : Socket.droppedDatagrams(descriptor)
@@ -58,7 +59,7 @@ package final class UDPSocket: @unchecked Sendable {
       let (count, source) = SocketAddress.read {
         Int32(recvfrom(descriptor, buffer.baseAddress, buffer.count, 0, $0, $1))
       }
-      // ECONNREFUSED and its kin report an earlier send's fate; the socket itself is well.
+      // Errors such as `ECONNREFUSED` refer to an earlier send; the socket is still usable.
       if count < 0 { if errno == EAGAIN { return } else { continue } }
       guard let source else { continue }
       received(Span(_unsafeElements: UnsafeBufferPointer(buffer)[..<Int(count)]), source)

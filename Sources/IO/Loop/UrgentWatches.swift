@@ -1,15 +1,17 @@
 import Clockwork
 import Glibc
 
-/// The descriptors that do not wait for the end of a long turn, such as a coordinator's API while a thousand nodes send
-/// results. epoll reports in the order of arrival, so they are also polled between the turn's callbacks.
+/// The high-priority epoll registrations of an event loop, which do not wait for a long iteration to end. An example is
+/// the coordinator's API while a thousand nodes send results. epoll reports events in arrival order, so these file
+/// descriptors are also checked with poll(2) between the iteration's callbacks.
 ///
-/// A pass begins no sooner than the previous one has lasted, so they get half of a long turn at most.
-/// Guarded by: the loop's thread.
+/// The pause after a pass is at least as long as the pass took, so they use at most half of a long iteration.
+///
+/// Guarded by: the event loop's thread.
 final class UrgentWatches {
   @exclusivity(unchecked) private var watches: [ObjectIdentifier: Watch] = [:]
   private var nextPass = Instant.zero
-  /// Where the next pass begins among the ready watches, so that all get their turn.
+  /// The round-robin position among the ready file descriptors, so that none is starved.
   private var rotation = 0
 
   func add(_ watch: Watch) { watches[ObjectIdentifier(watch)] = watch }
@@ -18,7 +20,8 @@ final class UrgentWatches {
 
   func removeAll() { watches = [:] }
 
-  /// Calls the handlers of those that are ready, if the turn has lasted long enough.
+  /// Calls the handlers of the ready file descriptors, if the iteration has run for `LoopLimits.urgentInterval` and the
+  /// next pass is due.
   ///
   /// - Parameter flush: sends what the handlers have written.
   @inline(__always)
@@ -26,7 +29,7 @@ final class UrgentWatches {
     guard !watches.isEmpty, case let start = MonotonicClock.now, start >= nextPass,
       start >= turnStart + LoopLimits.urgentInterval
     else { return }
-    // The second round reads the request of a connection that the first has accepted.
+    // The second poll reads the request of a connection that the first one accepted.
     if serveReady() { _ = serveReady() }
     flush()
     let end = MonotonicClock.now

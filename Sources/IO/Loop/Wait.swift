@@ -1,6 +1,6 @@
-/// One suspension that a callback on the loop ends, or the end of the task.
+/// Suspends a task until a callback fires on the event loop or the task is canceled.
 ///
-/// Guarded by: the loop's thread.
+/// Guarded by: the event loop's thread.
 package final class Wait: @unchecked Sendable {
   private enum State {
     case idle
@@ -11,8 +11,11 @@ package final class Wait: @unchecked Sendable {
   private var state = State.idle
   private var isCancelled = false
 
-  /// - Parameter begin: gets what ends the wait, may call it at once, and returns what takes the callback away again.
-  /// - Returns: false if the task was cancelled instead.
+  /// Registers a callback through `begin` and suspends until it is called.
+  ///
+  /// - Parameter begin: receives the callback that ends the wait, and may call it immediately. Returns a closure that
+  ///   unregisters the callback.
+  /// - Returns: false if the task was canceled.
   package static func until(on loop: EventLoop, _ begin: (_ end: @escaping () -> Void) -> () -> Void) async -> Bool {
     let wait = Wait()
     let takeAway = begin { wait.end() }
