@@ -1,8 +1,8 @@
-/// The counters of a histogram. Its owner decides which values belong in which bucket.
+/// The bucket counts of a histogram. The caller maps values to buckets.
 ///
-/// Counts of parts add up to exactly the counts of the whole.
+/// Merging is exact: the merged counts equal those of recording all values in one histogram.
 package struct BucketCounts: Sendable, Equatable {
-  /// Up to the highest bucket in use.
+  /// The count of each bucket, up to the highest one in use.
   private var counts: [UInt64] = []
   package private(set) var total: UInt64 = 0
 
@@ -10,7 +10,7 @@ package struct BucketCounts: Sendable, Equatable {
 
   package subscript(bucket: Int) -> UInt64 { bucket < counts.count ? counts[bucket] : 0 }
 
-  /// The buckets that are not empty, ascending.
+  /// The non-empty buckets, in ascending order.
   package var filled: [(bucket: Int, count: UInt64)] {
     counts.enumerated().compactMap { $0.element == 0 ? nil : ($0.offset, $0.element) }
   }
@@ -23,16 +23,16 @@ package struct BucketCounts: Sendable, Equatable {
   }
 
   package mutating func merge(_ other: BucketCounts) {
-    // Highest first, so that the array grows once.
+    // Start with the highest bucket, so that the array grows only once.
     for bucket in other.counts.indices.reversed() { add(other.counts[bucket], to: bucket) }
   }
 
-  /// The position, from 1, of the value that at least `part` (0 to 1) of all values do not exceed.
+  /// Returns the 1-based rank of the quantile `part` (0 to 1), by the nearest-rank method.
   package func rank(of part: Double) -> UInt64 {
     max(1, UInt64(exactly: (min(1, max(0, part)) * Double(total)).rounded(.up)) ?? total)
   }
 
-  /// Nil if there are fewer values.
+  /// Returns the bucket of the value with the given 1-based rank, or nil if there are fewer values.
   package func bucket(atRank rank: UInt64) -> Int? {
     var seen: UInt64 = 0
     return counts.firstIndex { count in

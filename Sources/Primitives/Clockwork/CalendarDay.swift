@@ -1,15 +1,15 @@
-/// A day of the proleptic Gregorian calendar.
+/// A date in the proleptic Gregorian calendar.
 package struct CalendarDay: Sendable {
   package let year: Int64
-  /// 1 to 12.
+  /// The month, 1 to 12.
   package let month: Int64
-  /// 1 to 31.
+  /// The day of the month, 1 to 31.
   package let day: Int64
-  /// 0 for Sunday to 6.
+  /// The day of the week, from 0 (Sunday) to 6 (Saturday).
   package let weekday: Int64
 
-  /// A day counted from 1970-01-01, by Howard Hinnant's `civil_from_days`: years begin in March, so that the leap day
-  /// is the last one of its year.
+  /// Converts days since 1970-01-01 to a date with Howard Hinnant's `civil_from_days`. The algorithm's years start in
+  /// March, so that the leap day is the last day of its year.
   package init(daysSince1970 days: Int64) {
     let (era, dayOfEra) = Self.divide(days + 719_468, by: 146_097)
     let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
@@ -21,14 +21,15 @@ package struct CalendarDay: Sendable {
     weekday = Self.divide(days + 4, by: 7).remainder
   }
 
-  /// The inverse, by Hinnant's `days_from_civil`, for years from 1. A day beyond its month's end runs into the next.
+  /// Converts a date to days since 1970-01-01 with Hinnant's `days_from_civil`. The year must be at least 1. A day past
+  /// the end of its month rolls over into the next month.
   package static func daysSince1970(year: Int64, month: Int64, day: Int64) -> Int64 {
     let (years, months) = month <= 2 ? (year - 1, month + 9) : (year, month - 3)
     let daysBeforeYear: Int64 = 365 * years + years / 4 - years / 100 + years / 400
     return daysBeforeYear + (153 * months + 2) / 5 + day - 719_469
   }
 
-  /// The quotient rounded down, so that the remainder is never negative.
+  /// Divides with the quotient rounded down (floor division), so that the remainder is never negative.
   static func divide(_ value: Int64, by divisor: Int64) -> (quotient: Int64, remainder: Int64) {
     let remainder = value % divisor
     return remainder < 0 ? (value / divisor - 1, remainder + divisor) : (value / divisor, remainder)

@@ -1,6 +1,7 @@
-/// A queue with amortized constant cost at both ends, which releases an element as soon as it is removed.
+/// A first-in, first-out queue with amortized O(1) `append` and `popFirst`. It releases an element as soon as it is
+/// removed.
 ///
-/// Public, though no product exports it, so that other modules can specialize it.
+/// It is public only so that other modules can specialize it; no product exports it.
 public struct FIFO<Element> {
   /// The oldest elements, in reverse order.
   @usableFromInline var front: [Element] = []
@@ -23,7 +24,7 @@ public struct FIFO<Element> {
       front.reverse()
     }
     let element = front.removeLast()
-    // A burst must not pin its memory.
+    // Free a large buffer, so that a burst does not hold memory forever.
     if front.isEmpty, front.capacity > 128 { front = [] }
     return element
   }

@@ -1,20 +1,20 @@
-/// A moment on a monotonic clock whose zero means nothing: only differences count.
+/// A point in time on a monotonic clock. The origin is arbitrary, so only differences are meaningful.
 ///
-/// Machines are handed one as `now`; they own no clock. The loop takes it from CLOCK_MONOTONIC, a simulator from its
-/// virtual time.
+/// State machines never read a clock; they receive an `Instant` as `now`. The event loop takes it from
+/// `CLOCK_MONOTONIC`, and a simulator from its virtual time.
 @usableFromInline package struct Instant: Comparable, Hashable, Sendable {
   @usableFromInline package var nanoseconds: Int64
 
   @inlinable package init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
   @inlinable package static var zero: Instant { Instant(nanoseconds: 0) }
-  /// Later than every other moment: "never".
+  /// The latest possible instant, used as a deadline that never expires.
   @inlinable package static var distantFuture: Instant { Instant(nanoseconds: .max) }
 
   @inlinable package static func == (left: Instant, right: Instant) -> Bool { left.nanoseconds == right.nanoseconds }
   @inlinable package static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
-  /// Saturates at `distantFuture`, so that a deadline of "never" stays never.
+  /// Adds a duration, saturating at `distantFuture` so that an infinite deadline stays infinite.
   package static func + (left: Instant, right: Duration) -> Instant {
     let (sum, overflow) = left.nanoseconds.addingReportingOverflow(right.inNanoseconds)
     return overflow ? .distantFuture : Instant(nanoseconds: sum)
@@ -28,10 +28,10 @@
 }
 
 extension Duration {
-  /// Whole nanoseconds, saturating at 292 years.
+  /// The duration in nanoseconds, truncated, and saturating at 292 years.
   @usableFromInline
   package var inNanoseconds: Int64 {
-    // What is below nine seconds needs no division of 128 bits.
+    // Fast path: below about 9 seconds the attoseconds fit in 64 bits, which avoids a 128-bit division.
     if let few = Int64(exactly: attoseconds) { return few / 1_000_000_000 }
     return Int64(clamping: attoseconds / 1_000_000_000)
   }
@@ -39,8 +39,8 @@ extension Duration {
   package var inSeconds: Double { Double(inNanoseconds) / 1e9 }
   package var inMilliseconds: Double { Double(inNanoseconds) / 1e6 }
 
-  /// A duration from a user's number of seconds; what is negative or no number counts as zero, what is too large as
-  /// 292 years.
+  /// Creates a duration from a user-supplied number of seconds. Negative values and NaN become zero; values that are
+  /// too large become 292 years.
   package init(secondsClamped seconds: Double) {
     guard seconds > 0 else {
       self = .zero

@@ -1,6 +1,7 @@
-/// A binary heap with the least element first.
+/// A binary min-heap.
 @usableFromInline package struct MinHeap<Element: Comparable & Sendable>: Sendable {
-  /// In heap order. Only the heap writes it; a restricted setter could not be inlined.
+  /// The elements in heap order. Only the heap may modify them; the setter is not private because that would prevent
+  /// inlining.
   @usableFromInline package var elements: [Element] = []
 
   @inlinable package init() {}

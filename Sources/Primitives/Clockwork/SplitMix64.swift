@@ -1,6 +1,7 @@
-/// A seeded generator that fits in a machine's state: the same seed gives the same run.
+/// A seeded pseudorandom number generator, small enough to store in a state machine. The same seed reproduces the same
+/// run.
 ///
-/// Steele, Lea, Flood: "Fast splittable pseudorandom number generators" (OOPSLA 2014). Not for secrets.
+/// Steele, Lea, Flood: "Fast splittable pseudorandom number generators" (OOPSLA 2014). Not cryptographically secure.
 package struct SplitMix64: RandomNumberGenerator, Sendable {
   private var state: UInt64
 
@@ -16,7 +17,7 @@ package struct SplitMix64: RandomNumberGenerator, Sendable {
 }
 
 extension RandomNumberGenerator {
-  /// A duration between zero and `limit`, evenly spread: "full jitter".
+  /// Returns a uniformly distributed duration between zero and `limit` ("full jitter").
   @inlinable
   package mutating func jitter(upTo limit: Duration) -> Duration {
     let nanoseconds = limit.inNanoseconds

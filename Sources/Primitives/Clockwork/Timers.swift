@@ -1,5 +1,7 @@
-/// Moments that a machine waits for, each with what is to happen then, and the one at which its shell was asked to wake
-/// it.
+/// The pending timers of a state machine, each a deadline and a `Kind` that identifies it.
+///
+/// A state machine does no I/O, so its shell (the code that drives it) keeps one real timer for it. This type also
+/// tracks the wakeup time that was last requested from the shell.
 @usableFromInline package struct Timers<Kind: Sendable>: Sendable {
   @usableFromInline struct Timer: Comparable, Sendable {
     @usableFromInline let due: Instant
@@ -12,27 +14,27 @@
   }
 
   @usableFromInline var heap = MinHeap<Timer>()
-  /// What was asked of the shell.
+  /// The pending wakeup time that was requested from the shell, if any.
   @usableFromInline var wakesAt: Instant?
 
   @inlinable package init() {}
 
-  /// What is still to happen, in no order.
+  /// The kinds of all pending timers, in no particular order.
   @inlinable package var kinds: [Kind] { heap.elements.map(\.kind) }
 
   @inlinable package mutating func set(_ due: Instant, _ kind: Kind) { heap.insert(Timer(due: due, kind: kind)) }
 
-  /// What is due, one after another, until nothing more is.
+  /// Removes and returns the earliest expired timer, or nil if none has expired. Call it until it returns nil.
   @inlinable package mutating func next(at now: Instant) -> Kind? {
     if let wakesAt, wakesAt <= now { self.wakesAt = nil }
     guard let first = heap.first, first.due <= now else { return nil }
     return heap.removeFirst()?.kind
   }
 
-  /// When the shell is to wake the machine; nil where it will by then. Only what is earlier is asked for: a wake that
-  /// comes too early does no harm.
+  /// Returns the wakeup time to request from the shell, or nil if there is no deadline or a wakeup is already pending
+  /// by then. A wakeup is only ever moved earlier, because waking too early is harmless.
   ///
-  /// - Parameter other: another moment that the machine waits for.
+  /// - Parameter other: an additional deadline that is not stored here.
   @inlinable package mutating func wake(or other: Instant? = nil) -> Instant? {
     guard let due = heap.first.map({ min($0.due, other ?? $0.due) }) ?? other else { return nil }
     if let wakesAt, wakesAt <= due { return nil }

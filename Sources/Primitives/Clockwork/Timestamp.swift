@@ -1,4 +1,4 @@
-/// A moment of the calendar in milliseconds since 1970-01-01T00:00:00Z, leap seconds not counted.
+/// A wall-clock time in milliseconds since the Unix epoch (1970-01-01T00:00:00Z), excluding leap seconds.
 package struct Timestamp: Comparable, Hashable, Sendable {
   package var milliseconds: Int64
 
@@ -6,12 +6,12 @@ package struct Timestamp: Comparable, Hashable, Sendable {
 
   package static func < (left: Timestamp, right: Timestamp) -> Bool { left.milliseconds < right.milliseconds }
 
-  /// RFC 3339 in UTC with milliseconds: `2026-01-31T23:59:59.125Z`.
+  /// The time in RFC 3339 format, in UTC with milliseconds: `2026-01-31T23:59:59.125Z`.
   package var rfc3339: String {
     let (days, rest) = CalendarDay.divide(milliseconds, by: 86_400_000)
     let date = CalendarDay(daysSince1970: days)
     let (seconds, fraction) = (rest / 1000, rest % 1000)
-    // Each result has one: at once into its place, for a string made of pieces takes ten times as long.
+    // Every task result has a timestamp, so the digits are written in place: concatenating strings is ten times slower.
     guard (0...9_999).contains(date.year) else { return "\(date.year)-\(date.month)-\(date.day)" }
     return String(unsafeUninitializedCapacity: 24) { text in
       var end = 0
@@ -37,7 +37,8 @@ package struct Timestamp: Comparable, Hashable, Sendable {
 }
 
 extension Timestamp {
-  /// Reads `2026-01-31T23:59:59.125+01:00`. A fraction of a millisecond rounds up, so that the time is never earlier.
+  /// Parses an RFC 3339 time such as `2026-01-31T23:59:59.125+01:00`. A fraction of a millisecond is rounded up, so
+  /// that the result is never earlier than the input.
   package init?(rfc3339 text: some StringProtocol) {
     var rest = Array(text.utf8.prefix(64))[...]
     func number(_ digits: Int, in range: ClosedRange<Int64>, before separators: String? = nil) -> Int64? {
@@ -74,7 +75,7 @@ extension Timestamp {
     milliseconds = (minutes * 60 + second) * 1_000 + fraction
   }
 
-  /// From this time to another one, within about 140 years either way.
+  /// Returns the duration from this time to `other`, clamped to about 140 years in either direction.
   package func duration(to other: Timestamp) -> Duration {
     .milliseconds(min(max(other.milliseconds &- milliseconds, -(1 << 42)), 1 << 42))
   }

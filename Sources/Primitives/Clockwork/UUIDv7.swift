@@ -1,4 +1,5 @@
-/// An identifier that sorts by its time of birth. RFC 9562, section 5.7: 48 bits of Unix milliseconds, 74 random bits.
+/// A version 7 UUID, which sorts by creation time: 48 bits of Unix milliseconds and 74 random bits (RFC 9562, section
+/// 5.7).
 package struct UUIDv7: Hashable, Comparable, Sendable {
   package let high: UInt64
   package let low: UInt64
@@ -8,7 +9,8 @@ package struct UUIDv7: Hashable, Comparable, Sendable {
     self.init(at: time, random: generator.next(), generator.next())
   }
 
-  /// Apart, so that each task on a node costs no look for its generator's type.
+  /// Separate from the generic initializer, so that the per-task path on a node avoids a runtime lookup of the
+  /// generator's type metadata.
   @usableFromInline
   package init(at time: Timestamp, random first: UInt64, _ second: UInt64) {
     let milliseconds = UInt64(truncatingIfNeeded: time.milliseconds) & 0xffff_ffff_ffff
@@ -16,13 +18,14 @@ package struct UUIDv7: Hashable, Comparable, Sendable {
     low = 0x8000_0000_0000_0000 | (second >> 2)
   }
 
-  /// From its two halves as they were kept; nil where they are no identifier of this version.
+  /// Restores a UUID from its two stored halves. Returns nil if the version or variant bits are wrong.
   package init?(high: UInt64, low: UInt64) {
     guard high >> 12 & 0xf == 7, low >> 62 == 2 else { return nil }
     (self.high, self.low) = (high, low)
   }
 
-  /// Reads the 36 characters `xxxxxxxx-xxxx-7xxx-yxxx-xxxxxxxxxxxx`; nil for anything else, another version included.
+  /// Parses the 36-character form `xxxxxxxx-xxxx-7xxx-yxxx-xxxxxxxxxxxx`. Returns nil for anything else, including
+  /// other UUID versions.
   package init?(_ text: some StringProtocol) { self.init(utf8: String(text).utf8) }
 
   /// Not generic, because another module would run the loop unspecialized.
@@ -44,10 +47,10 @@ package struct UUIDv7: Hashable, Comparable, Sendable {
 
   package static func < (left: UUIDv7, right: UUIDv7) -> Bool { (left.high, left.low) < (right.high, right.low) }
 
-  /// When it was made, by its maker's clock.
+  /// The creation time, by the clock of the machine that generated the UUID.
   package var time: Timestamp { Timestamp(milliseconds: Int64(high >> 16)) }
 
-  /// Lower-case text with four hyphens.
+  /// The canonical form: lowercase hexadecimal with four hyphens.
   package var text: String {
     String(unsafeUninitializedCapacity: 36) { buffer in
       var place = 0

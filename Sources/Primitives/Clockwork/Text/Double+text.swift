@@ -1,5 +1,5 @@
 extension Double {
-  /// With up to three decimals: `1,200`, `0.25`. A dash if it is too large or not a number.
+  /// The number with thousands separators and up to three decimals: `1,200`, `0.25`. A dash if it is too large or NaN.
   package var toThousandths: String {
     guard isFinite, magnitude < 1e12 else { return "-" }
     let thousandths = Int((magnitude * 1000).rounded())

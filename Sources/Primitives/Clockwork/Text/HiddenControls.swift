@@ -1,6 +1,7 @@
-/// Text of others on its way to a person: what a terminal would obey is shown as JSON escapes it.
+/// Escapes control characters in untrusted text before it is shown on a terminal, to prevent escape sequence injection.
 package enum HiddenControls {
-  /// The same bytes but for that; line breaks, of either kind, and tabs are part of our own forms and stay.
+  /// Returns the text with each terminal control character replaced by its JSON escape (`\uXXXX`). Line breaks (LF or
+  /// CRLF) and tabs are kept, because this program's own output formats use them.
   package static func shown(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     guard bytes.contains(where: { $0 < 0x20 && $0 != 0x0a || $0 >= 0x7f }) else { return bytes }
     var result: [UInt8] = []
@@ -10,7 +11,7 @@ package enum HiddenControls {
     while place < text.endIndex {
       let scalar = text[place]
       place = text.index(after: place)
-      // Alone, a carriage return lets what follows cover the line's beginning.
+      // A bare carriage return is escaped, because the text after it would overwrite the start of the line.
       let isBreak = scalar == "\n" || scalar == "\r" && place < text.endIndex && text[place] == "\n"
       if isBreak || scalar == "\t" || !scalar.isObeyedByTerminals {
         result += UTF8.encode(scalar)!

@@ -1,5 +1,5 @@
 extension Int {
-  /// With thousands separators: `12,345`.
+  /// The number with thousands separators: `12,345`.
   package var grouped: String {
     let digits = String(magnitude)
     var text = self < 0 ? "-" : ""
@@ -10,6 +10,6 @@ extension Int {
     return text
   }
 
-  /// With a noun: `1 task`, `2,000 tasks`.
+  /// Returns the number followed by `noun`, pluralized as needed: `1 task`, `2,000 tasks`.
   package func counted(_ noun: String) -> String { "\(grouped) \(noun)\(self == 1 ? "" : "s")" }
 }

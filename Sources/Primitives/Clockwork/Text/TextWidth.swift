@@ -1,10 +1,10 @@
-/// How many columns of a terminal a text takes: letters of Chinese, Japanese and Korean and most pictures take two.
+/// Measures the display width of text in terminal columns. CJK characters and most emoji take two columns.
 package enum TextWidth {
   package static func of(_ text: String) -> Int {
     text.utf8.allSatisfy { $0 < 0x80 } ? text.utf8.count : text.reduce(0) { $0 + width(of: $1) }
   }
 
-  /// The text itself where it fits, else its beginning with `…` behind it.
+  /// Returns `text` if it fits in `width` columns, or else truncates it and appends `…`.
   package static func cut(_ text: String, to width: Int) -> String {
     guard of(text) > width else { return text }
     var (room, end) = (width - 1, text.startIndex)
@@ -20,7 +20,7 @@ package enum TextWidth {
     return scalar.properties.isEmojiPresentation || isWide(scalar.value) ? 2 : 1
   }
 
-  /// Unicode's East Asian Width, W and F, in large strokes.
+  /// Approximates the Wide and Fullwidth classes of Unicode's East Asian Width property.
   private static func isWide(_ scalar: UInt32) -> Bool {
     switch scalar {
     case 0x1100...0x115f, 0x2e80...0x303e, 0x3041...0xa4cf, 0xa960...0xa97f, 0xac00...0xd7a3, 0xf900...0xfaff,

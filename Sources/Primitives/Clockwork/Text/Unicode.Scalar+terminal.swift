@@ -1,7 +1,7 @@
 extension Unicode.Scalar {
-  /// Whether terminals obey it instead of showing it: control characters, an escape sequence's first one among them,
-  /// and those that break lines or turn the direction of text. Text of others is shown without them, or one who wrote
-  /// it could repaint the window.
+  /// Whether a terminal interprets this scalar instead of displaying it: C0 and C1 control characters (including ESC),
+  /// DEL, line and paragraph separators, and bidirectional controls. Untrusted text must be shown without them, or its
+  /// author could redraw the screen.
   package var isObeyedByTerminals: Bool {
     switch value {
     case ..<0x20, 0x7f...0x9f, 0x2028, 0x2029: true
@@ -12,7 +12,8 @@ extension Unicode.Scalar {
 }
 
 extension String {
-  /// With blanks for what terminals obey: then it can neither move the cursor nor break its line.
+  /// The string with each terminal control character replaced by a space, so that it can neither move the cursor nor
+  /// start a new line.
   package var printable: String {
     guard unicodeScalars.contains(where: \.isObeyedByTerminals) else { return self }
     return String(UnicodeScalarView(unicodeScalars.map { $0.isObeyedByTerminals ? " " : $0 }))
