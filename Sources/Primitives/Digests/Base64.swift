@@ -1,8 +1,9 @@
 import COpenSSL
 
-/// The standard alphabet with padding. RFC 4648, section 4.
+/// Base64 encoding and decoding with the standard alphabet and padding (RFC 4648, section 4).
 package enum Base64 {
-  /// OpenSSL counts in 32 bits. A multiple of both 3 and 4, so that no piece but the last is padded.
+  /// The input size per OpenSSL call, because OpenSSL takes 32-bit lengths. It is a multiple of both 3 and 4, so that
+  /// only the last chunk is padded.
   private static let pieceBytes = 12 << 16
 
   package static func encode(_ bytes: [UInt8]) -> String {
@@ -12,7 +13,8 @@ package enum Base64 {
     }
   }
 
-  /// Nil unless the text is exactly what `encode` produces: no whitespace, no missing padding, no stray bits.
+  /// Decodes strictly. Returns nil unless the text is exactly what `encode` produces: no whitespace, no missing padding
+  /// and no nonzero trailing bits.
   package static func decode(_ text: some StringProtocol) -> [UInt8]? {
     let characters = Array(text.utf8)
     guard characters.count % 4 == 0 else { return nil }
@@ -23,10 +25,12 @@ package enum Base64 {
     }
     guard count != nil else { return nil }
     bytes.removeLast(padding)
-    // OpenSSL is more lenient, and by how much depends on its version.
+    // Re-encode to reject non-canonical input: OpenSSL accepts some, and how much depends on its version.
     return Array(encode(bytes).utf8) == characters ? bytes : nil
   }
 
+  /// Passes `input` through the OpenSSL function `block` in chunks.
+  ///
   /// - Returns: the number of bytes written, or nil if `block` rejects the input.
   private static func convert(
     _ input: UnsafeBufferPointer<UInt8>, into output: UnsafeMutableBufferPointer<UInt8>,

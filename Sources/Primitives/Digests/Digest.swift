@@ -1,9 +1,9 @@
 import COpenSSL
 
-/// A running SHA-256, and OpenSSL's one-shot hashes.
+/// An incremental SHA-256 hash, plus one-shot hash and HMAC functions, all backed by OpenSSL.
 package final class Digest {
-  /// Fetched once, because OpenSSL otherwise looks the algorithm up under a lock for every hash.
-  /// Guarded by: nothing changes it, and it is never freed.
+  /// The SHA-256 implementation, fetched once because OpenSSL otherwise looks it up under a lock for every hash.
+  /// Guarded by: it is immutable and never freed.
   private nonisolated(unsafe) static let algorithm = EVP_MD_fetch(nil, "SHA256", nil)
 
   private let context = EVP_MD_CTX_new()
@@ -16,25 +16,25 @@ package final class Digest {
     bytes.withUnsafeBytes { _ = EVP_DigestUpdate(context, $0.baseAddress, $0.count) }
   }
 
-  /// Call it once.
+  /// Returns the digest in hexadecimal. Call it only once.
   package func finish() -> String {
     var digest = [UInt8](repeating: 0, count: 32)
     EVP_DigestFinal_ex(context, &digest, nil)
     return Self.hex(digest)
   }
 
-  /// In hexadecimal.
+  /// Returns the SHA-256 digest in hexadecimal.
   package static func sha256(_ bytes: [UInt8]) -> String { hex(rawSHA256(bytes)) }
 
-  /// A 128-bit name for a list of texts, in hexadecimal.
+  /// Returns a 128-bit identifier derived from `parts`: their truncated SHA-256 digest, in hexadecimal.
   package static func identifier(_ parts: String...) -> String {
     String(decoding: sha256(Array(parts.joined(separator: "\0").utf8)).utf8.prefix(32), as: UTF8.self)
   }
 
-  /// Nil where OpenSSL is restricted to FIPS algorithms.
+  /// Returns the MD5 digest, or nil if OpenSSL is restricted to FIPS algorithms.
   package static func md5(_ bytes: [UInt8]) -> [UInt8]? { hash(bytes, EVP_md5()) }
 
-  /// For protocols that prescribe it; it protects nothing.
+  /// Returns the SHA-1 digest. Use it only where a protocol requires it; SHA-1 is not secure.
   package static func sha1(_ bytes: [UInt8]) -> [UInt8] {
     guard let digest = hash(bytes, EVP_sha1()) else { preconditionFailure("OpenSSL has no SHA-1") }
     return digest
@@ -55,6 +55,7 @@ package final class Digest {
 
   package static func hmac(_ message: String, key: [UInt8]) -> [UInt8] { hmac(Array(message.utf8), key: key) }
 
+  /// Returns the HMAC-SHA256 of `bytes`.
   package static func hmac(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
     var digest = [UInt8](repeating: 0, count: 32)
     let result = HMAC(algorithm, key, Int32(key.count), bytes, bytes.count, &digest, nil)
