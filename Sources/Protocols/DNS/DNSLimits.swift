@@ -1,50 +1,56 @@
-/// The bounds of one resolver. Each event loop has its own.
+/// The limits and timeouts of the DNS resolver. They apply per resolver, and each event loop has its own resolver.
 package enum DNSLimits {
-  /// Callers that wait for a name.
+  /// The maximum number of callers waiting for a lookup.
   package static let waiters = 200_000
-  /// Names with queries in flight. Times two families and `idsPerQuery`, they leave most query ids free.
+  /// The maximum number of host names with queries in flight. Multiplied by two address families and `idsPerQuery`, it
+  /// still leaves most 16-bit query IDs unused.
   static let activeLookups = 4096
-  /// Transmissions of one query whose responses are still accepted.
+  /// The maximum number of transmissions of one query, each with its own ID, for which a response is still accepted.
   static let idsPerQuery = 3
-  /// Concurrent calls of `getaddrinfo`.
+  /// The maximum number of concurrent `getaddrinfo` calls.
   package static let systemLookups = 32
   package static let tcpConnections = 2
-  /// As glibc's `MAXNS`.
+  /// The maximum number of name servers, the same as glibc's `MAXNS`.
   package static let nameServers = 3
   static let searchDomains = 32
   static let addressesPerFamily = 64
   static let recordsPerResponse = 256
+  /// The maximum length of a CNAME chain.
   static let aliases = 16
 
   static let cacheEntries = 16_384
+  /// The range that the TTL of a cached result is clamped to.
   static let ttl: ClosedRange<Duration> = .seconds(1)...(.seconds(3600))
-  /// Short, because users create a missing record and try again.
+  /// The maximum TTL of a negative response. It is short because users often create the missing record and retry.
   static let longestNegativeTTL: Duration = .seconds(30)
-  /// For a negative response without an SOA record.
+  /// The TTL of a negative response that has no SOA record.
   static let defaultNegativeTTL: Duration = .seconds(5)
-  /// For timeouts, SERVFAIL and REFUSED.
+  /// How long a temporary failure, such as a timeout, SERVFAIL or REFUSED, is cached.
   static let failureTTL: Duration = .seconds(2)
-  /// How long the files in /etc are assumed to be unchanged.
+  /// How long the configuration files in /etc are cached before they are checked for changes.
   package static let configurationTTL: Duration = .seconds(5)
 
-  /// Queries that the name servers are given at a time.
+  /// The minimum and maximum size of the congestion window (`QueryWindow`), in concurrent UDP queries.
   static let window = 4.0...512.0
   static let initialWindow = 64.0
-  /// An unanswered query gives up its slot in the window after this, so that silent names block no others.
+  /// How long a query without a response holds its slot in the window. The limit keeps names that never get a response
+  /// from blocking other queries.
   static let slotTime: Duration = .milliseconds(250)
-  /// Doubles with each retransmission to the same server.
+  /// The initial retransmission timeout. It doubles with each retransmission to the same server.
   static let retransmission: Duration = .seconds(1)
   static let longestQuery: Duration = .seconds(30)
-  /// The wait for one address family once the other has addresses: enough for one retransmission.
+  /// The timeout for the other address family's query once one family has returned addresses. It allows one
+  /// retransmission.
   static let secondFamily: Duration = .milliseconds(1500)
-  /// A search that meets a timeout later than this ends there.
+  /// The time after which a search that has had a timeout tries no further candidate names.
   static let searchTime: Duration = .seconds(10)
-  /// The pause after all servers have rejected a query, doubling from the lower bound.
+  /// The backoff after all servers have rejected a query. It starts at the lower bound and doubles each round.
   static let backoff: ClosedRange<Duration> = .milliseconds(50)...(.seconds(1))
-  /// Rounds for a refused query. Under load a refusal probably means overload; otherwise it is the server's policy.
+  /// The maximum number of rounds through all servers for a query that gets REFUSED. Under load, a refusal probably
+  /// means that the server is overloaded; otherwise it is the server's policy.
   static let refusals = (idle: 3, loaded: 12)
-  /// So many concurrent queries count as load, for so long.
+  /// The resolver counts as loaded for `time` after it last had at least `queries` concurrent queries.
   static let load = (queries: 8, time: Duration.seconds(5))
-  /// How long a name server that responds to nothing is asked last.
+  /// How long new queries avoid a name server that has stopped responding.
   static let demotion: Duration = .seconds(30)
 }

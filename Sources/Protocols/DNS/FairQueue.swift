@@ -1,6 +1,6 @@
 import Clockwork
 
-/// Waiters by group. Groups take turns, and each is first in, first out. All operations take constant time.
+/// A queue of waiters that is round-robin between groups and FIFO within each group. All operations take constant time.
 struct FairQueue {
   private struct Entry {
     let group: UInt64
@@ -8,9 +8,10 @@ struct FairQueue {
     var next: WaiterID?
   }
 
-  /// A doubly linked list for each group.
+  /// The nodes of the doubly linked lists, one list per group.
   private var entries: [WaiterID: Entry] = [:]
-  /// Has exactly the groups in `turns`. An empty group is dropped at its turn.
+  /// The head and tail of each group's list. The keys are exactly the groups in `turns`. An empty group is removed when
+  /// its turn comes.
   private var ends: [UInt64: (first: WaiterID?, last: WaiterID?)] = [:]
   private var turns = FIFO<UInt64>()
 

@@ -1,12 +1,14 @@
 import Clockwork
 
+/// Identifies a query across all of its transmissions. It is not the 16-bit ID in the DNS header.
 struct QueryID: Hashable {
   let number: Int
 }
 
-/// Gets single questions answered: pacing, retransmission, failover between name servers, and TCP after truncation.
+/// The state machine for individual DNS queries. It handles pacing, retransmission, failover between name servers, and
+/// the fallback to TCP after a truncated response.
 ///
-/// A query's timeout counts only the time that it waits for a server, never the time that it is queued here.
+/// Only time spent waiting for a server counts toward a query's timeout. Time spent in the local queue does not.
 struct QueryMachine {
   struct Completion {
     let query: QueryID
@@ -16,7 +18,7 @@ struct QueryMachine {
 
   private enum Phase {
     case queued
-    /// Waits for a response, for so long.
+    /// The query is waiting for a response. The value is the timeout of its latest transmission.
     case sent(Duration)
     case backingOff
     case abandoned
@@ -28,7 +30,7 @@ struct QueryMachine {
     let id: QueryID
     let host: String
     let question: Question
-    /// An index into the configured servers.
+    /// The index of the current name server in the configured list.
     var server: Int
     var timeout: Duration
     var phase = Phase.queued
@@ -36,7 +38,8 @@ struct QueryMachine {
     var slot: Slot?
     var slotEnd = Instant.distantFuture
     var usesTCP = false
-    /// Oldest first. Each has its own id, which distinguishes a lost query from a slow response.
+    /// The outstanding transmissions, oldest first. Each has its own ID, which distinguishes a lost query from a slow
+    /// response.
     var transmissions: [(id: UInt16, server: Int, mark: QueryWindow.Mark?)] = []
     var waited = Duration.zero
     var waitedForServer = Duration.zero
@@ -72,7 +75,7 @@ struct QueryMachine {
 
   // MARK: Inputs
 
-  /// Queries in flight start over with the new servers.
+  /// Applies new resolv.conf settings. Queries in flight restart with the new servers.
   mutating func configure(_ settings: ResolvConf, into effects: inout [ResolverEffect]) {
     guard settings != self.settings else { return }
     (self.settings, order, udpQueue, tcpQueue) = (settings, ServerOrder(settings), FIFO(), FIFO())
@@ -84,6 +87,7 @@ struct QueryMachine {
     window = QueryWindow()
   }
 
+  /// Queues a query for `question`. A later call to `send` transmits it.
   mutating func ask(_ question: Question, for host: String, at now: Instant) -> QueryID {
     if queries.isEmpty { timers = QueryTimers() }
     lastNumber += 1
@@ -103,8 +107,8 @@ struct QueryMachine {
     forgetTransmissions(of: &query, into: &effects)
   }
 
-  /// Cancels a query that the server may still be working on. Its slot stays taken until it expires: otherwise
-  /// cancelling a batch, lookup by lookup, would send all of its queued queries at once.
+  /// Cancels a query that the server may still be working on. Its window slot stays occupied until the slot expires.
+  /// Otherwise, canceling a batch one lookup at a time would send all of its queued queries at once.
   mutating func abandon(_ id: QueryID, into effects: inout [ResolverEffect]) {
     guard var query = queries[id], query.slot == .udp else { return cancel(id, into: &effects) }
     forgetTransmissions(of: &query, into: &effects)
@@ -136,7 +140,7 @@ struct QueryMachine {
     }
   }
 
-  /// One transmission was rejected or could not be delivered.
+  /// Handles a transmission that the server rejected or that could not be delivered.
   mutating func fail(_ id: UInt16, _ failure: LookupFailure, at now: Instant, into effects: inout [ResolverEffect]) {
     guard var query = byWireID.removeValue(forKey: id).flatMap({ queries[$0] }) else { return }
     let isLatest = query.transmissions.last?.id == id
@@ -169,11 +173,11 @@ struct QueryMachine {
     }
   }
 
-  /// Sends queued queries while there are slots.
+  /// Sends queued queries while slots are available.
   mutating func send(at now: Instant, into effects: inout [ResolverEffect]) {
     if queries.count >= DNSLimits.load.queries { loadedUntil = now + DNSLimits.load.time }
     while window.hasSlot, let id = udpQueue.popFirst() {
-      // A late, truncated response may have moved it to the other queue.
+      // A late, truncated response may have moved the query to the TCP queue.
       if let query = queries[id], !query.usesTCP { transmit(query, at: now, into: &effects) }
     }
     while tcpConnections < DNSLimits.tcpConnections, let id = tcpQueue.popFirst() {
@@ -196,13 +200,14 @@ struct QueryMachine {
     var id: UInt16
     repeat { id = UInt16(truncatingIfNeeded: random.next()) } while byWireID[id] != nil
     if query.transmissions.count == DNSLimits.idsPerQuery {
-      // The first stays, because a slow server responds to it first.
+      // Keep the oldest transmission, because a slow server responds to it first.
       forget(query.transmissions.remove(at: 1).id, into: &effects)
     }
     byWireID[id] = query.id
     query.transmissions.append((id, query.server, query.usesTCP ? nil : window.acquire(at: now)))
     var wait = query.usesTCP ? settings.timeout : query.waitedForServer + DNSLimits.retransmission
-    // While the server drops queries, four tries would fail healthy names. The window paces the additional ones.
+    // While the server is dropping queries, the four attempts that exponential backoff allows would make valid names
+    // fail. Retransmit at a fixed interval instead; the window paces the extra attempts.
     if now < lossyUntil, !query.usesTCP { wait = DNSLimits.retransmission + random.jitter(upTo: DNSLimits.slotTime) }
     if settings.servers.count > 1 { wait = min(wait, settings.timeout - query.waitedForServer) }
     wait = max(min(wait, query.timeout - query.waited), DNSLimits.slotTime)
@@ -224,7 +229,8 @@ struct QueryMachine {
     guard case .sent(let wait) = query.phase else { return enqueue(query) }
     query.waited += wait
     query.waitedForServer += wait
-    // Only after the full timeout: a secondary server is often a public one that lacks the internal names.
+    // Fail over only after the full timeout: a secondary server is often a public one that cannot resolve internal
+    // names.
     if query.waitedForServer >= settings.timeout {
       order.timedOut(query.server, after: settings.timeout, at: now)
       moveToNextServer(&query)
@@ -234,7 +240,8 @@ struct QueryMachine {
     enqueue(query)
   }
 
-  /// Every server has rejected the query once more.
+  /// Handles a round in which every server rejected the query. Schedules a retry, or fails the query if it has no
+  /// rounds left.
   private mutating func backOff(
     _ query: Query, after failure: LookupFailure, at now: Instant, into effects: inout [ResolverEffect]
   ) {
@@ -248,7 +255,8 @@ struct QueryMachine {
     if query.wasRefused, rounds == 1 { query.hasShrunkWindow = window.shrink(at: now) }
     let pause = min(DNSLimits.backoff.lowerBound * (1 << (rounds - 1)), DNSLimits.backoff.upperBound)
     (query.phase, query.phaseEnd) = (.backingOff, now + pause + random.jitter(upTo: pause / 2))
-    // Refusals arrive at once. Freeing their slots at once would run the whole queue into the overloaded server.
+    // Refusals arrive immediately. Freeing their slots right away would flood the overloaded server with the whole
+    // queue.
     if query.wasRefused, rounds == 1 {
       query.slotEnd = now + DNSLimits.backoff.lowerBound
     } else {

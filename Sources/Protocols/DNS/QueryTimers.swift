@@ -1,11 +1,11 @@
 import Clockwork
 
-/// Deadlines of queries, rounded up to ticks so that many share one wake-up. Entries are never cancelled: the owner
-/// ignores those that are stale.
+/// The deadlines of DNS queries, rounded up to 25 ms ticks so that many queries share one wakeup. Entries are never
+/// canceled; `QueryMachine` ignores stale ones.
 struct QueryTimers {
   private static let tick: Int64 = 25_000_000
 
-  /// Sorted by time.
+  /// One bucket per tick, sorted by time.
   private var buckets: [(due: Instant, queries: [QueryID])] = []
 
   var next: Instant? { buckets.first?.due }
@@ -17,7 +17,7 @@ struct QueryTimers {
     buckets[index].queries.append(query)
   }
 
-  /// The earliest tick's queries, if it is due.
+  /// Removes and returns the queries in the earliest bucket, if that bucket is due.
   mutating func popDue(at now: Instant) -> [QueryID] {
     guard let next, next <= now else { return [] }
     return buckets.removeFirst().queries

@@ -1,28 +1,31 @@
 import Clockwork
 
-/// Congestion control for the name servers: how many recent queries may be unanswered.
+/// A congestion window that limits how many recently sent DNS queries may be awaiting a response.
 ///
-/// Each refused or lost query costs one slot, and responses win slots back. Halving, as in TCP, would let a few broken
-/// names in a list slow down all the others. A loss shows only a second later, so the window also stays near the
-/// concurrency that the servers have been seen to handle.
+/// Each refused or lost query shrinks the window by one slot, and responses grow it again. Halving it, as TCP does,
+/// would let a few broken names in a list slow down all the others. A loss is detected only after a second, so the
+/// window also stays close to the concurrency that the servers have been observed to handle.
 struct QueryWindow {
-  /// The moment at which a query took its slot.
+  /// The time and the response count at the moment a query acquired its slot.
   struct Mark {
     fileprivate let time: Instant
     fileprivate let responses: Int
   }
 
-  /// The window settles where about one query in this many is refused or lost.
+  /// The number of responses that grow the window by one slot once it has been shrunk. The window therefore settles
+  /// where about one query in this many is refused or lost.
   private static let responsesPerSlot = 32.0
-  /// The window keeps this share of the highest concurrency served, for so long.
+  /// The window does not shrink below `share` of the peak concurrency that the servers handled. A peak is remembered
+  /// for `time`.
   private static let floor = (share: 0.75, time: Duration.seconds(3))
 
   private var size = DNSLimits.initialWindow
   private var used = 0
-  /// Refusals and losses that are not known to be the name's fault. Without any, each response adds a whole slot.
+  /// The number of refusals and losses that are not known to be specific to the queried name. While it is 0, each
+  /// response adds a whole slot.
   private var penalties = 0
   private var responses = 0
-  /// A moving average of the slots whose queries get a response.
+  /// A moving average of the concurrency that the servers handle: the number of slots whose queries get a response.
   private var served = 0.0
   private var peak = (served: 0.0, until: Instant.zero)
 
@@ -35,9 +38,10 @@ struct QueryWindow {
 
   mutating func release() { used -= 1 }
 
+  /// Records a response to the query that acquired its slot at `mark`, and may grow the window.
   mutating func responded(to mark: Mark, at now: Instant) {
     responses += 1
-    // Little's law: the responses that arrive while one query holds its slot are the concurrency.
+    // By Little's law, the concurrency equals the number of responses that arrive while one query holds its slot.
     let shareInSlot = DNSLimits.slotTime.inSeconds / max(now - mark.time, DNSLimits.slotTime).inSeconds
     served += (Double(responses - mark.responses) * shareInSlot - served) / Self.responsesPerSlot
     if served >= peak.served || now >= peak.until { peak = (served, now + Self.floor.time) }
@@ -45,7 +49,7 @@ struct QueryWindow {
     resize(by: penalties == 0 ? 1 : 1 / Self.responsesPerSlot)
   }
 
-  /// Returns false if the window is at its floor.
+  /// Shrinks the window by one slot. Returns false, and changes nothing, if the window is at its floor.
   @discardableResult
   mutating func shrink(at now: Instant) -> Bool {
     let floor = max(now < peak.until ? peak.served * Self.floor.share : 0, DNSLimits.window.lowerBound)
@@ -55,7 +59,7 @@ struct QueryWindow {
     return true
   }
 
-  /// Undoes `shrink` for a name that the server refuses at any load.
+  /// Undoes `shrink` when it turns out that the server refuses the name regardless of load.
   mutating func restore() {
     penalties -= 1
     resize(by: 1)

@@ -1,6 +1,6 @@
-/// The outcome of a lookup, and how long it may be reused.
+/// The result of a host name lookup, and how long it may be cached.
 package struct Resolution: Equatable, Sendable {
-  /// At least one address, in order of preference.
+  /// The addresses in order of preference, or the failure. A success has at least one address.
   package let result: Result<[IPBytes], LookupFailure>
   package let ttl: Duration
 
@@ -9,11 +9,12 @@ package struct Resolution: Equatable, Sendable {
   package init(_ failure: LookupFailure) { self.init(.failure(failure), ttl: DNSLimits.failureTTL) }
 }
 
+/// The reason that a host name lookup failed.
 package enum LookupFailure: Error, Equatable, Sendable, CustomStringConvertible {
   case invalidName, noSuchName, noAddress, serverFailure, refused, malformed, unreachable, timeout
-  /// `getaddrinfo` failed, for this reason.
+  /// `getaddrinfo` failed with this message.
   case system(String)
-  /// This process lacks a resource. It says nothing about the name, and is never cached.
+  /// This process ran out of a resource. The failure is unrelated to the name, so it is never cached.
   case exhausted(String)
 
   package var description: String {
@@ -30,6 +31,6 @@ package enum LookupFailure: Error, Equatable, Sendable, CustomStringConvertible 
     }
   }
 
-  /// Whether a name server has stated that there is no address.
+  /// Whether a name server has stated that the name has no address (NXDOMAIN or NODATA).
   var isDefinite: Bool { self == .noSuchName || self == .noAddress }
 }

@@ -1,6 +1,7 @@
 import Clockwork
 
-/// Addresses and failures by host, until their TTL ends. When it is full, the older half is evicted.
+/// A cache of lookup results, positive and negative, keyed by host name. Entries expire with their TTL. When the cache
+/// is full, the older half is evicted.
 struct ResolutionCache {
   private struct Entry {
     let result: Result<[IPBytes], LookupFailure>
@@ -10,7 +11,7 @@ struct ResolutionCache {
   private var recent: [String: Entry] = [:]
   private var older: [String: Entry] = [:]
 
-  /// With the TTL that remains.
+  /// Returns the cached result with its remaining TTL, or nil if there is none or it has expired.
   func resolution(of host: String, at now: Instant) -> Resolution? {
     guard let entry = recent[host] ?? older[host], now < entry.expiry else { return nil }
     return Resolution(entry.result, ttl: entry.expiry - now)

@@ -1,27 +1,29 @@
-/// One caller's wait for one name. The shell numbers them.
+/// Identifies one caller's pending lookup of one host name. The I/O layer assigns the numbers.
 package struct WaiterID: Hashable, Sendable {
   package let number: Int
 
   package init(_ number: Int) { self.number = number }
 }
 
+/// An event that the I/O layer passes to `ResolverMachine`.
 package enum ResolverInput: Sendable {
-  /// Groups take turns when lookups are queued.
+  /// Requests a lookup. Queued lookups start in round-robin order by `group`.
   case lookUp(WaiterID, host: String, group: UInt64)
   case cancel(WaiterID)
-  /// A message with this id arrived on the socket that the query was sent from.
+  /// A message with this query ID arrived on the socket that the query was sent from.
   case received([UInt8], id: UInt16)
   case undeliverable(id: UInt16, LookupFailure)
-  /// Follows each `askSystem` exactly once.
+  /// `getaddrinfo` returned. This input follows each `askSystem` effect exactly once.
   case systemResponded(host: String, Resolution)
   case configure(ResolverConfiguration)
-  /// `nextDeadline` has come.
+  /// `nextDeadline` has been reached.
   case tick
 }
 
+/// An action that `ResolverMachine` needs the I/O layer to perform.
 package enum ResolverEffect: Equatable, Sendable {
   case send([UInt8], id: UInt16, to: NameServer, overTCP: Bool)
-  /// No response with this id is expected any more. Follows each `send` exactly once.
+  /// Stop waiting for a response with this ID. This effect follows each `send` exactly once.
   case forget(id: UInt16)
   /// Call `getaddrinfo`.
   case askSystem(host: String)

@@ -1,7 +1,8 @@
 package import Clockwork
 
-/// A caching stub resolver. Callers that want the same host share one lookup, and queued lookups start in turns by
-/// group. A lookup goes to /etc/hosts, to the name servers or to `getaddrinfo`, as the configuration decides.
+/// The state machine of a caching stub resolver. Concurrent requests for the same host share one lookup, and queued
+/// lookups start in round-robin order by group. Depending on the configuration, a lookup uses /etc/hosts, the name
+/// servers or `getaddrinfo`.
 package struct ResolverMachine {
   private enum Stage {
     case queuedForDNS([DomainName])
@@ -21,13 +22,14 @@ package struct ResolverMachine {
   private var cache = ResolutionCache()
   private var lookups: [String: Lookup] = [:]
   private var waiters: [WaiterID: (host: String, group: UInt64)] = [:]
-  /// These hold every waiter of a queued lookup, so that it starts at the earliest turn of any of their groups.
+  /// The two queues hold every waiter of a queued lookup, so the lookup starts as soon as any of its waiters' groups
+  /// has a turn.
   private var dnsQueue = FairQueue()
   private var systemQueue = FairQueue()
   private var searches = 0
   private var systemLookups = 0
 
-  /// - Parameter random: the source of query ids, which must be unpredictable outside tests.
+  /// - Parameter random: the source of query IDs, which must be unpredictable outside tests.
   package init(_ configuration: ResolverConfiguration, random: any RandomNumberGenerator) {
     (self.configuration, queries) = (configuration, QueryMachine(configuration.resolvConf, random: random))
   }
@@ -59,7 +61,8 @@ package struct ResolverMachine {
     startQueued(at: now, into: &effects)
   }
 
-  /// Returns the resolution if it needs no lookup.
+  /// Adds a waiter to the lookup for `host` and returns nil. If the result is known without a lookup, returns it
+  /// instead.
   private mutating func add(_ waiter: WaiterID, _ host: String, _ group: UInt64, at now: Instant) -> Resolution? {
     if let cached = cache.resolution(of: host, at: now) { return cached }
     guard waiters.count < DNSLimits.waiters else {
@@ -98,7 +101,7 @@ package struct ResolverMachine {
     lookups[host] = nil
   }
 
-  /// Returns the host that it waited for.
+  /// Removes a waiter from the queues and returns the host that it was waiting for.
   @discardableResult
   private mutating func remove(_ waiter: WaiterID) -> String? {
     dnsQueue.remove(waiter)
@@ -135,7 +138,7 @@ package struct ResolverMachine {
     case .done(let resolution):
       searches -= 1
       for query in open { queries.cancel(query, into: &effects) }
-      // After a timeout, `getaddrinfo` would block a thread on the same silent server, and time out too.
+      // After a timeout, `getaddrinfo` would block a thread on the same unresponsive server and time out too.
       guard case .failure(let failure) = resolution.result, failure != .timeout, let lookup = lookups[host],
         lookup.thenSystem
       else {

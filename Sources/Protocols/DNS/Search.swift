@@ -1,10 +1,11 @@
 import Clockwork
 
-/// One host's way through its candidate names and address families, in the order of glibc's `res_search`.
+/// The state of one host's DNS search, which queries each candidate name from the search list for A and AAAA records,
+/// in the same order as glibc's `res_search`.
 struct Search {
   enum Step {
     case ask([Question])
-    /// The other family's query is still in flight.
+    /// The query for the other address family is still in flight.
     case wait
     case done(Resolution)
   }
@@ -14,7 +15,7 @@ struct Search {
   private let skipsIPv6: Bool
   private let asksInParallel: Bool
   private let deadline: Instant
-  /// The first one is being queried.
+  /// The remaining candidate names. The first is the one being queried.
   private var candidates: ArraySlice<DomainName>
   private var pending = 0
   private var hasAskedIPv6 = false
@@ -24,7 +25,7 @@ struct Search {
   private var failure = LookupFailure.noSuchName
   private var negativeTTL = DNSLimits.longestNegativeTTL
 
-  /// - Parameter candidates: at least one.
+  /// - Parameter candidates: the names to try, in order. Must not be empty.
   init(_ host: String, candidates: [DomainName], _ configuration: ResolverConfiguration, at now: Instant) {
     (self.host, self.candidates, preference) = (host, candidates[...], configuration.preference)
     skipsIPv6 = configuration.resolvConf.skipsIPv6
@@ -41,7 +42,7 @@ struct Search {
     return .ask(asksInParallel ? [first, Question(name: name, family: .ipv6)] : [first])
   }
 
-  /// Takes the outcome of one question.
+  /// Handles the result of one query and returns the next step.
   mutating func take(_ resolution: Resolution, at now: Instant) -> Step {
     pending -= 1
     var wantsIPv6 = preference != .ipv4Only
@@ -52,7 +53,7 @@ struct Search {
     case .failure(.exhausted): return .done(resolution)
     case .failure(let reason):
       if reason == .timeout || (failure.isDefinite && reason != .noSuchName) { failure = reason }
-      // Addresses found despite a temporary failure may be incomplete.
+      // After a temporary failure the address list may be incomplete, so it is cached only briefly.
       if !reason.isDefinite { ttl = min(ttl, DNSLimits.longestNegativeTTL) }
       negativeTTL = min(negativeTTL, resolution.ttl)
       wantsIPv6 = reason == .noAddress
@@ -64,7 +65,7 @@ struct Search {
     }
     guard addresses.isEmpty else { return .done(Resolution(.success(preference.sorted(addresses)), ttl: ttl)) }
     candidates.removeFirst()
-    // Each further search domain could cost another timeout, so only the name as written is still tried.
+    // Each remaining search domain could cost another timeout, so try only the name as given.
     if failure == .timeout { candidates = now < deadline ? candidates.filter { $0 == DomainName(host) }[...] : [] }
     return start()
   }

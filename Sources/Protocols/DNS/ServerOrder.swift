@@ -1,6 +1,7 @@
 import Clockwork
 
-/// Which name server a query starts with: the first that is not down, or each in turn with `options rotate`.
+/// Chooses the name server that a query is sent to first: the first one that is not down or, with `options rotate`,
+/// each one in turn.
 struct ServerOrder {
   private var lastResponse: [Instant]
   private var demotedUntil: [Instant]
@@ -15,7 +16,8 @@ struct ServerOrder {
   mutating func first(at now: Instant) -> Int {
     let count = demotedUntil.count
     if rotates { turn = (turn + 1) % count }
-    // A server that is as silent as the demoted one is no better: the name may be at fault.
+    // Switch only to a server that has responded more recently than the demoted one. If none has, the timeout may have
+    // been caused by the name rather than the server.
     guard now < demotedUntil[turn] else { return turn }
     return (0..<count).first { demotedUntil[$0] <= now && lastResponse[$0] > lastResponse[turn] } ?? turn
   }
@@ -24,7 +26,8 @@ struct ServerOrder {
     (lastResponse[server], demotedUntil[server]) = (now, .zero)
   }
 
-  /// A query got no response for `timeout`. The server is down only if no other query got one either.
+  /// Records that a query got no response within `timeout`. The server is demoted only if it responded to no other
+  /// query in that time either.
   mutating func timedOut(_ server: Int, after timeout: Duration, at now: Instant) {
     if now - lastResponse[server] >= timeout { demotedUntil[server] = now + DNSLimits.demotion }
   }

@@ -1,11 +1,11 @@
 import HTTP
 
-/// The parts of a connection URL under libpq's keywords, percent-decoded. The query overrides the rest of the URL, and
-/// the URL overrides the environment.
+/// The parameters of a connection URL, percent-decoded and keyed by libpq's keywords. The query string overrides the
+/// rest of the URL, and the URL overrides the environment.
 struct ConnectionKeywords {
   static let encodingAdvice = "percent-encode any of @ / ? & % in the user name and password"
 
-  /// Each supported keyword with its environment variable.
+  /// The supported keywords, each with its environment variable.
   static let variables = [
     "host": "PGHOST", "port": "PGPORT", "user": "PGUSER", "password": "PGPASSWORD", "dbname": "PGDATABASE",
     "sslmode": "PGSSLMODE", "sslrootcert": "PGSSLROOTCERT", "channel_binding": "PGCHANNELBINDING",
@@ -13,7 +13,8 @@ struct ConnectionKeywords {
     "options": "PGOPTIONS", "passfile": "PGPASSFILE",
   ]
 
-  /// libpq's other keywords. In a URL they are errors. Their variables may be meant for other programs.
+  /// The libpq keywords that are not supported. In a URL they are errors. Their environment variables are ignored,
+  /// because they may be intended for other programs.
   static let unsupported = [
     "hostaddr": "PGHOSTADDR", "service": "PGSERVICE", "servicefile": "PGSERVICEFILE", "require_auth": "PGREQUIREAUTH",
     "requirepeer": "PGREQUIREPEER", "requiressl": "PGREQUIRESSL", "sslcert": "PGSSLCERT", "sslkey": "PGSSLKEY",
@@ -32,7 +33,7 @@ struct ConnectionKeywords {
 
   private var values: [String: [UInt8]] = [:]
 
-  /// Nil if missing or empty.
+  /// The value for `keyword`, or nil if it is missing or empty.
   subscript(keyword: String) -> String? { values[keyword].map { String(decoding: $0, as: UTF8.self) } }
 
   func bytes(_ keyword: String) -> [UInt8] { values[keyword] ?? [] }
@@ -53,7 +54,8 @@ struct ConnectionKeywords {
     }
     let (location, query) = Self.cut(rest, at: "?")
     let (authority, database) = Self.cut(location, at: "/")
-    // Otherwise the password's pieces would be taken for the host and the database, which are logged.
+    // Without this check, parts of a password with unescaped characters would be parsed as the host and database, which
+    // are logged.
     guard !location.contains(UInt8(ascii: "@")) else {
       throw PostgresURL.Invalid(text: "the URL has a stray @; \(Self.encodingAdvice)")
     }
@@ -64,7 +66,7 @@ struct ConnectionKeywords {
       let keyword = String(decoding: name, as: UTF8.self)
       guard Self.variables.keys.contains(keyword), name.count < pair.count else {
         let supported = Self.variables.keys.sorted().joined(separator: ", ")
-        // An unknown name may be a piece of the password.
+        // Quote only known keywords, because an unknown name may be part of the password.
         let named = Self.unsupported.keys.contains(keyword) ? ", \(keyword)" : ""
         throw PostgresURL.Invalid(
           text: "the URL has an unsupported parameter\(named); use NAME=VALUE with any of \(supported)")
@@ -94,12 +96,12 @@ struct ConnectionKeywords {
 
   private mutating func set(_ keyword: String, _ encoded: ArraySlice<UInt8>) throws(PostgresURL.Invalid) {
     let value = PercentEncoding.decoded(encoded, plusIsSpace: false)
-    // A NUL would end the value in the startup message and begin another parameter.
+    // A NUL would terminate the value in the startup message and inject another parameter.
     guard !value.contains(0) else { throw PostgresURL.Invalid(text: "the URL contains a NUL character (%00)") }
     if !value.isEmpty { values[keyword] = value }
   }
 
-  /// At the first separator; without one, everything is `before`.
+  /// Splits `bytes` at the first `separator`. If there is none, all bytes are returned in `before`.
   private static func cut(
     _ bytes: ArraySlice<UInt8>, at separator: Unicode.Scalar
   ) -> (before: ArraySlice<UInt8>, after: ArraySlice<UInt8>) {

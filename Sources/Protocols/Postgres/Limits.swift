@@ -1,23 +1,25 @@
-/// Every bound of the PostgreSQL client in one place.
+/// The limits of the PostgreSQL client.
 package enum PostgresLimits {
-  /// A backend message other than a row. It is also all that an unauthenticated server can make the client buffer.
+  /// The maximum size of a backend message other than DataRow. It is also the most that an unauthenticated server can
+  /// make the client buffer.
   static let messageBytes = 1 << 20
-  /// All rows of one result, and all parameters of one request.
+  /// The maximum total size of the rows of one result, and of the statements and parameters of one request.
   static let payloadBytes = 256 << 20
-  /// Charged against `payloadBytes` for each row and each column, so that empty ones are bounded too.
+  /// The overhead counted against `payloadBytes` for each row and each column, so that empty ones are limited too.
   static let rowOverheadBytes = 96
   static let columnOverheadBytes = 24
-  /// The protocol counts a statement's parameters in 16 bits.
+  /// The maximum number of parameters per statement. The protocol encodes the count in 16 bits.
   static let parameters = 65_535
-  /// Later warnings of a request are dropped.
+  /// The maximum number of warnings kept per request. Further warnings are dropped.
   static let warnings = 16
-  /// Characters kept of each field of an error or notice.
+  /// The number of characters that each field of an error or notice is truncated to.
   static let noticeCharacters = 1000
-  /// PostgreSQL's default is 4,096. A million take about a third of a second.
+  /// The maximum SCRAM iteration count. PostgreSQL's default is 4,096; a million take about a third of a second.
   static let scramIterations = 1_000_000
   static let hosts = 16
-  /// Requests that wait for one connection.
+  /// The maximum number of requests queued for one connection.
   package static let queuedRequests = 4096
-  /// The least share of a request's timeout that each host gets to connect; libpq has the same minimum.
+  /// The minimum connect timeout per host when a request's timeout is divided among the hosts. libpq has the same
+  /// minimum.
   package static let leastConnectTime = Duration.seconds(2)
 }

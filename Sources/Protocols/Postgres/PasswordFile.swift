@@ -1,6 +1,7 @@
-/// libpq's password file: lines of `host:port:database:user:password`, in which `*` matches any value.
+/// A parser for libpq's password file (`~/.pgpass`): lines of `host:port:database:user:password`, in which `*` matches
+/// any value.
 enum PasswordFile {
-  /// The password of the first line that matches the four values.
+  /// Returns the password from the first line that matches `values`: the host, port, database and user.
   static func password(in file: [UInt8], for values: [String]) -> [UInt8]? {
     for line in file.split(whereSeparator: "\r\n".utf8.contains) where line.first != UInt8(ascii: "#") {
       let fields = line.split(atUnescaped: [UInt8(ascii: ":")])
@@ -12,7 +13,7 @@ enum PasswordFile {
 }
 
 extension Sequence<UInt8> {
-  /// A backslash makes the next byte literal, as in libpq's password file and `options`.
+  /// Splits at each unescaped separator. A backslash escapes the next byte, as in libpq's password file and `options`.
   func split(atUnescaped separators: [UInt8]) -> [[UInt8]] {
     var (fields, bytes): ([[UInt8]], Iterator) = ([[]], makeIterator())
     while let byte = bytes.next() {

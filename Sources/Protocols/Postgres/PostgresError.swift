@@ -1,13 +1,14 @@
-/// Why a request failed.
+/// The error from a failed PostgreSQL request.
 ///
-/// The transaction may have committed all the same if `sqlState` is nil, or of class 08 (a pooler lost the server) or
-/// 57P (the server shut down).
+/// The transaction may still have committed if `sqlState` is nil, or is in class 08 (a connection pooler lost its
+/// server connection) or 57P (the server shut down).
 package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertible {
-  /// The server's error code. Nil for a failure of the transport, TLS or the protocol, and for a timeout.
+  /// The server's SQLSTATE code. It is nil for a transport, TLS or protocol error, and for a timeout.
   package var sqlState: String?
-  /// The cause, the host, and the fix where one is known.
+  /// A message with the cause, the host and, if known, the fix.
   package var message: String
-  /// Retrying cannot help until the credentials or the server's authentication rules change.
+  /// Whether authentication failed. Retrying cannot help until the credentials or the server's authentication rules
+  /// change.
   package var isAuthentication: Bool
 
   package init(sqlState: String? = nil, message: String, isAuthentication: Bool = false) {
@@ -17,22 +18,22 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
   package var description: String { message }
 
   static let readOnlyState = "25006"
-  /// The host is a replica, or its transactions are read-only by default.
+  /// Whether the host is a replica or has `default_transaction_read_only` on.
   package var isReadOnly: Bool { sqlState == Self.readOnlyState }
 
-  /// Names the host that the error came from.
+  /// Returns the error with its message prefixed by the host that it came from.
   package func at(_ host: PostgresURL.Host) -> PostgresError {
     PostgresError(sqlState: sqlState, message: "PostgreSQL at \(host): \(message)", isAuthentication: isAuthentication)
   }
 
-  /// Lists the failures of all hosts under the code of the one that the operator should look at first. The result is
-  /// read-only only if every host is.
+  /// Combines the errors from all hosts into one, with the SQLSTATE of the error that the operator should look at
+  /// first. The result is a read-only error only if every host is read-only.
   package init(combining errors: [PostgresError]) {
     let others = errors.filter { !$0.isReadOnly }
     let main = others.first(where: \.isAuthentication) ?? others.first { $0.sqlState != nil } ?? others.first
     var messages: [String] = []
     for error in errors {
-      // The errors may be combinations themselves.
+      // An error may itself be a combined one, so strip the advice to avoid repeating it.
       let advice = "; \(Self.promotionAdvice)"
       let message = String(error.message.dropLast(error.message.hasSuffix(advice) ? advice.count : 0))
       if !messages.contains(message) { messages.append(message) }

@@ -1,21 +1,22 @@
 /// The outcome of a committed transaction.
 package struct PostgresResult: Sendable, Equatable {
-  /// Of the last statement.
+  /// The rows returned by the last statement.
   package var rows: [PostgresRow]
-  /// Notices of severity WARNING, from all statements and the commit.
+  /// The notices of severity WARNING from all statements and the commit.
   package var warnings: [String]
 
   package init(rows: [PostgresRow] = [], warnings: [String] = []) { (self.rows, self.warnings) = (rows, warnings) }
 }
 
-/// A row in binary format. The caller knows each column's type; accessors return nil for NULL and a missing column.
+/// A result row in binary format. The caller must know each column's type. Accessors return nil for NULL and for a
+/// missing column.
 package struct PostgresRow: Sendable, Equatable {
   private let body: [UInt8]
   private let columns: [Range<Int>?]
 
   init(body: [UInt8], columns: [Range<Int>?]) { (self.body, self.columns) = (body, columns) }
 
-  /// Of `int2`, `int4` or `int8`. `sum` returns `numeric`, which needs a cast.
+  /// Returns the value of an `int2`, `int4` or `int8` column. SQL's `sum` can return `numeric`, which needs a cast.
   package func integer(_ column: Int) -> Int? {
     guard let bytes = bytes(column), [2, 4, 8].contains(bytes.count) else { return nil }
     return bytes.reduce(bytes[bytes.startIndex] < 0x80 ? 0 : -1) { $0 << 8 | Int($1) }
@@ -23,7 +24,7 @@ package struct PostgresRow: Sendable, Equatable {
 
   package func text(_ column: Int) -> String? { bytes(column).map { String(decoding: $0, as: UTF8.self) } }
 
-  /// Shares the row's storage, so its indices do not start at 0.
+  /// Returns the column's raw bytes. The slice shares the row's storage, so its indices do not start at 0.
   package func bytes(_ column: Int) -> ArraySlice<UInt8>? {
     guard columns.indices.contains(column), let range = columns[column] else { return nil }
     return body[range]

@@ -1,5 +1,5 @@
-/// The protocol state of one connection: TLS negotiation, authentication, the check that the server is writable, and
-/// then one transaction at a time. The shell owns the socket and all deadlines.
+/// The protocol state machine of one PostgreSQL connection. It negotiates TLS, authenticates, checks that the server is
+/// writable, and then runs one transaction at a time. The I/O layer owns the socket and all timeouts.
 package struct PostgresSession {
   package enum Encryption: Sendable, Equatable { case none, ifOffered, required }
 
@@ -8,7 +8,7 @@ package struct PostgresSession {
     case received([UInt8])
     case tlsEstablished(certificateHash: [UInt8]?)
     case keyDerived([UInt8])
-    /// Only after `ready` or `completed`.
+    /// Runs the statements as one transaction. This input is valid only after a `ready` or `completed` effect.
     case execute([PostgresStatement])
   }
 
@@ -18,9 +18,10 @@ package struct PostgresSession {
     case deriveKey(KeyDerivation)
     /// The server is a writable primary and awaits the first transaction.
     case ready
-    /// The transaction committed or rolled back, and the connection can take the next.
+    /// The transaction committed or rolled back, and the connection is ready for the next one.
     case completed(Result<PostgresResult, PostgresError>)
-    /// The last effect: the shell closes the connection and fails whatever was under way.
+    /// The session has failed and emits no more effects. The I/O layer closes the connection and fails any request in
+    /// progress.
     case failed(PostgresError)
   }
 
@@ -42,7 +43,8 @@ package struct PostgresSession {
   private let nonce: [UInt8]
   private var state = State.connecting
   private var decoder = BackendDecoder()
-  /// Outside `state`, where appending a row would copy all the others.
+  /// The results of the current transaction. They are stored outside `state`, where appending a row would copy all
+  /// previous rows.
   private var transaction = TransactionOutcome(statements: 0)
 
   /// - Parameter nonce: random bytes for SCRAM, new for each connection.
@@ -87,7 +89,8 @@ package struct PostgresSession {
   // MARK: Startup
 
   private mutating func receiveTLSReply(_ bytes: [UInt8], into effects: inout [Effect]) throws(PostgresError) {
-    // Anyone on the path could have written further bytes (CVE-2021-23222) or an error's text (CVE-2024-10977).
+    // Accept only a single `S` or `N`. A man in the middle could have injected extra bytes (CVE-2021-23222) or an error
+    // message (CVE-2024-10977).
     switch bytes {
     case []: break
     case [UInt8(ascii: "S")]:
@@ -131,7 +134,7 @@ package struct PostgresSession {
     case (.authenticating(var authenticator), .authentication(let request)):
       advance(try authenticator.respond(to: request), of: authenticator, into: &effects)
     case (.awaitingReady, .readyForQuery):
-      // A query, because PostgreSQL 13 and poolers do not report this setting at startup.
+      // This needs a query, because PostgreSQL 13 and connection poolers do not report the setting at startup.
       execute([PostgresStatement("SHOW transaction_read_only")], as: .checkingWritable, into: &effects)
     default: throw .protocolViolation("a message is out of order")
     }
@@ -156,7 +159,7 @@ package struct PostgresSession {
   private mutating func finish(isLeftOpen: Bool, into effects: inout [Effect]) throws(PostgresError) {
     let result = try transaction.result()
     transaction = TransactionOutcome(statements: 0)
-    // After a failover, the next request must look for the new primary.
+    // A read-only error fails the session, so that after a failover the next request looks for the new primary.
     if case .failure(let error) = result, error.isReadOnly || isLeftOpen { throw error }
     if isLeftOpen { throw PostgresError(message: "the statements left a transaction open") }
     if case .checkingWritable = state {

@@ -1,9 +1,9 @@
-/// A parameter. Its type is left to the server to infer, so the SQL casts where that is ambiguous.
+/// The value of a statement parameter. The server infers its type, so the SQL needs a cast where the type is ambiguous.
 package enum PostgresValue: Sendable {
   case null
   case text(String)
   case integer(Int)
-  /// Sent in binary format, concatenated.
+  /// A value in binary format. The slices are concatenated.
   case bytes([ArraySlice<UInt8>])
 }
 

@@ -1,14 +1,14 @@
 import HTTP
 
-/// A connection URL as libpq reads it: `postgres://user:password@host:port,host:port/database?name=value`.
+/// A PostgreSQL connection URL in libpq's format: `postgres://user:password@host:port,host:port/database?name=value`.
 package struct PostgresURL: Sendable, CustomStringConvertible {
   package struct Invalid: Error, Sendable, Equatable {
-    /// Quotes no part of the URL, since any part of a malformed one may be the password.
+    /// The error message. It never quotes the URL, because any part of a malformed URL may be the password.
     package let text: String
   }
 
   package struct Host: Sendable, Hashable, CustomStringConvertible {
-    /// A name or an IP address, without brackets.
+    /// The host name or IP address, without brackets.
     package let name: String
     package let port: UInt16
 
@@ -29,27 +29,27 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     case file(String)
   }
 
-  /// At least one.
+  /// The hosts to try. The list is never empty.
   package private(set) var hosts: [Host]
   package let user: String
   package let database: String
   package let sslMode: SSLMode
-  /// Nil if the certificate is not verified.
+  /// The trusted CAs, or nil if the server's certificate is not verified.
   package let rootCertificates: RootCertificates?
   package let channelBinding: ChannelBinding
-  /// For each host.
+  /// The connect timeout per host.
   package let connectTimeout: Duration?
   let applicationName: String
-  /// Need not be UTF-8. Empty if none was given.
+  /// The password, which need not be UTF-8. It is empty if none was given.
   private(set) var password: [UInt8]
-  /// In the format of `~/.pgpass`. Nil if a password was given.
+  /// The path of a password file in the format of `~/.pgpass`, or nil if a password was given.
   package let passwordFile: String?
   /// Command-line options for the server, such as `-c search_path=jobs`.
   package var options: String?
-  /// libpq's variables that are set and have no effect.
+  /// The libpq environment variables that are set but that this client ignores.
   package let ignoredVariables: [String]
 
-  /// Never includes the password.
+  /// The URL without its password and query parameters.
   package var description: String {
     let hosts = hosts.map(\.description).joined(separator: ",")
     return "postgres://\(PercentEncoding.encoded(user))@\(hosts)/\(PercentEncoding.encoded(database))"
@@ -60,7 +60,8 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     ConnectionKeywords.variables.values.compactMap(\.self) + ConnectionKeywords.ignoredVariables + ["USER", "HOME"]
   }
 
-  /// - Parameter environment: libpq's variables, such as `PGPASSWORD`, supply what the URL leaves out.
+  /// - Parameter environment: the environment variables. libpq's variables, such as `PGPASSWORD`, supply defaults for
+  ///   parameters that the URL omits.
   package init(_ text: String, environment: [String: String]) throws(Invalid) {
     let keywords = try ConnectionKeywords(url: text, environment: environment)
     hosts = try Self.hosts(keywords["host"] ?? "", ports: keywords["port"] ?? "")
@@ -94,7 +95,9 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     return url
   }
 
-  /// - Parameter file: the content of `passwordFile`.
+  /// Returns a copy with the password that the password file lists for `host`.
+  ///
+  /// - Parameter file: the contents of `passwordFile`.
   package func withPassword(for host: Host, from file: [UInt8]) -> PostgresURL {
     var url = self
     url.password = PasswordFile.password(in: file, for: [host.name, "\(host.port)", database, user]) ?? []
@@ -131,7 +134,7 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     throw Invalid(text: "\(name) must be one of \(Choice.allCases.map(\.rawValue).joined(separator: ", "))")
   }
 
-  /// Both are comma-separated lists. A single port applies to all hosts.
+  /// Parses comma-separated lists of host names and ports. A single port applies to all hosts.
   private static func hosts(_ names: String, ports: String) throws(Invalid) -> [Host] {
     let names = names.split(separator: ",", omittingEmptySubsequences: false)
     let ports = ports.split(separator: ",", omittingEmptySubsequences: false)

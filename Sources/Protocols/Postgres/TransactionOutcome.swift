@@ -1,4 +1,4 @@
-/// Collects the server's messages between a request and its ReadyForQuery.
+/// Accumulates the result of one transaction from the backend messages that precede ReadyForQuery.
 struct TransactionOutcome {
   private var remainingStatements: Int
   private var collected = PostgresResult()
@@ -26,7 +26,8 @@ struct TransactionOutcome {
     }
   }
 
-  /// At ReadyForQuery. Throws if that came too early.
+  /// Returns the result once ReadyForQuery has arrived. Throws if a statement has not completed and no error was
+  /// reported.
   func result() throws(PostgresError) -> Result<PostgresResult, PostgresError> {
     if let error { return .failure(error) }
     guard remainingStatements == 0 else { throw .protocolViolation("a statement got no response") }

@@ -1,12 +1,13 @@
-/// Which address families this machine can use, and which comes first. Dialing falls back to the other family.
+/// The address families that this machine can use, and their order. A connection attempt falls back to the other
+/// family.
 package enum AddressPreference: Sendable {
   /// AAAA is queried only for names without an A record.
   case ipv4Only
   case ipv4First, ipv6First
 
   /// - Parameters:
-  ///   - interfaces: this machine's own addresses.
-  ///   - gaiConf: the text of gai.conf(5), where operators give IPv4 precedence.
+  ///   - interfaces: the addresses of this machine's network interfaces.
+  ///   - gaiConf: the contents of gai.conf(5), in which an operator can give IPv4 precedence.
   package init(interfaces: [IPBytes], gaiConf: String) {
     let prefixes = interfaces.filter { $0.count == 16 }.map { $0[0] }
     let (hasGlobal, hasUniqueLocal) = (prefixes.contains { $0 & 0xe0 == 0x20 }, prefixes.contains { $0 & 0xfe == 0xfc })
@@ -17,7 +18,8 @@ package enum AddressPreference: Sendable {
     self = hasGlobal && !favorsIPv4 ? .ipv6First : hasGlobal || hasUniqueLocal ? .ipv4First : .ipv4Only
   }
 
-  /// With `ipv4Only`, both families occur only in /etc/hosts. There `::1` comes first, as with the C library.
+  /// Returns the addresses with the preferred family first. With `ipv4Only`, only /etc/hosts can yield both families,
+  /// and then IPv6 (such as `::1`) comes first, as it does with the C library.
   func sorted(_ addresses: [IPBytes]) -> [IPBytes] {
     guard addresses.count > 1 else { return addresses }
     let length = self == .ipv4First ? 4 : 16

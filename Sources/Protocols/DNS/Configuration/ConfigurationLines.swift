@@ -1,6 +1,6 @@
-/// The syntax that resolv.conf, hosts, nsswitch.conf and gai.conf share.
+/// A tokenizer for the line syntax that resolv.conf, hosts, nsswitch.conf and gai.conf share.
 enum ConfigurationLines {
-  /// The whitespace-separated words of each line that has any, in lower case and without comments.
+  /// Returns the whitespace-separated words of each line, lowercased. Comments and empty lines are skipped.
   static func words(in text: String) -> [[String]] {
     text.utf8.split(separator: UInt8(ascii: "\n")).compactMap { line in
       let words = line.prefix { $0 != UInt8(ascii: "#") && $0 != UInt8(ascii: ";") }.split { $0 <= 32 }

@@ -1,4 +1,4 @@
-/// The table of hosts(5).
+/// A parsed hosts(5) file, which maps host names to addresses.
 package struct HostsFile: Equatable, Sendable {
   private var table: [String: [IPBytes]] = [:]
 
@@ -15,6 +15,6 @@ package struct HostsFile: Equatable, Sendable {
     }
   }
 
-  /// - Parameter host: in lower case.
+  /// - Parameter host: a lowercase host name.
   subscript(host: String) -> [IPBytes]? { table[host] }
 }

@@ -1,14 +1,14 @@
-/// The `hosts` line of nsswitch.conf(5): the NSS modules that the C library would ask, in order.
+/// The `hosts` line of nsswitch.conf(5): the NSS modules that the C library would query, in order.
 package struct NameSources: Equatable, Sendable {
   enum Source {
     case files, dns
     /// systemd-resolved.
     case resolved
-    /// Knows only names in `.local`.
+    /// Multicast DNS, which resolves only names in `.local`.
     case multicast
-    /// Knows only this machine's names.
+    /// nss-myhostname, which resolves only this machine's own names.
     case ownNames
-    /// Containers, virtual machines and NetBIOS names, which rarely have a dot.
+    /// Modules for container, virtual machine and NetBIOS names, which rarely contain a dot.
     case neighbors
     /// Any other module, or a known one with unusual actions.
     case other
@@ -16,10 +16,10 @@ package struct NameSources: Equatable, Sendable {
 
   let sources: [Source]
 
-  /// Leaves every name to the C library.
+  /// A source list that delegates every lookup to the C library.
   package static let system = NameSources("hosts: other")
 
-  /// - Parameter resolvedIsRunning: if systemd-resolved is not, the C library skips its module.
+  /// - Parameter resolvedIsRunning: whether systemd-resolved is running. If it is not, the C library skips its module.
   package init(_ text: String, resolvedIsRunning: Bool = false) {
     let lines = ConfigurationLines.words(in: text).map { $0.joined(separator: " ") }
     let line = lines.last { $0.hasPrefix("hosts:") || $0.hasPrefix("hosts :") } ?? "hosts: files dns"

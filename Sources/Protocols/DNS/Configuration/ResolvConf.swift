@@ -1,3 +1,4 @@
+/// The IP address and port of a DNS server.
 package struct NameServer: Hashable, Sendable {
   package let address: IPBytes
   package let port: UInt16
@@ -5,17 +6,17 @@ package struct NameServer: Hashable, Sendable {
   package init(address: IPBytes, port: UInt16 = 53) { (self.address, self.port) = (address, port) }
 }
 
-/// The settings of resolv.conf(5), with glibc's defaults and bounds.
+/// The settings of resolv.conf(5), with glibc's defaults and limits.
 package struct ResolvConf: Equatable, Sendable {
-  /// Never empty.
+  /// The name servers, in order. The list is never empty.
   private(set) var servers = [NameServer(address: [127, 0, 0, 1])]
   private(set) var timeout = Duration.seconds(5)
   private(set) var attempts = 2
   private(set) var rotates = false
-  /// The AAAA query waits for the response to the A query.
+  /// Whether the AAAA query is sent only after the A query has completed (`options single-request`).
   private(set) var isSequential = false
   private(set) var skipsIPv6 = false
-  /// The file asks for something that only the C library does.
+  /// Whether the file uses a feature that only the C library supports, such as `options use-vc`.
   private(set) var needsSystem = false
   private var search: [String] = []
   private var ndots = 1
@@ -26,7 +27,7 @@ package struct ResolvConf: Equatable, Sendable {
   }
 
   /// - Parameters:
-  ///   - hostName: this machine's; its domain is the default search list.
+  ///   - hostName: this machine's host name. Its domain is the default search list.
   ///   - address: parses a numeric address.
   package init(_ text: String, hostName: String, address: (String) -> IPBytes?) {
     search = hostName.split(separator: ".", maxSplits: 1).dropFirst().map(String.init)
@@ -60,7 +61,7 @@ package struct ResolvConf: Equatable, Sendable {
     }
   }
 
-  /// The absolute names to try for `host`, in order. Empty if it is not a valid name.
+  /// Returns the fully qualified names to try for `host`, in order, or an empty array if `host` is not a valid name.
   func candidates(for host: String) -> [DomainName] {
     guard let plain = DomainName(host) else { return [] }
     guard !search.isEmpty, host.utf8.last != UInt8(ascii: ".") else { return [plain] }

@@ -1,8 +1,9 @@
-/// How this machine resolves names. It decides which names can bypass `getaddrinfo` and get the same result.
+/// This machine's name resolution configuration. It determines which names can be resolved without `getaddrinfo` and
+/// still get the same result.
 package struct ResolverConfiguration: Equatable, Sendable {
   enum Route: Equatable {
     case listed([IPBytes])
-    /// `thenSystem`: another NSS module may know the name if DNS does not.
+    /// Query DNS for these names. If `thenSystem` is set, another NSS module may resolve the name when DNS does not.
     case dns([DomainName], thenSystem: Bool)
     case system
   }
@@ -11,15 +12,15 @@ package struct ResolverConfiguration: Equatable, Sendable {
   package var hosts = HostsFile()
   package var sources = NameSources.system
   package var preference = AddressPreference.ipv4Only
-  /// This machine's, in lower case.
+  /// This machine's host name, in lowercase.
   package var hostName = ""
 
   private static let resolvedStub = [NameServer(address: [127, 0, 0, 53])]
 
-  /// Leaves every name to the C library.
+  /// Creates a configuration that delegates every lookup to the C library.
   package init() {}
 
-  /// - Parameter host: in lower case.
+  /// Returns how to resolve `host`, which must be lowercase.
   func route(_ host: String) -> Route {
     let name = host.utf8.last == UInt8(ascii: ".") ? String(host.dropLast()) : host
     guard Self.isOrdinary(name) else { return .system }
@@ -31,7 +32,7 @@ package struct ResolverConfiguration: Equatable, Sendable {
         if source == .resolved, mayKnow(source, name) { return .system }
         let thenSystem =
           sources.sources.contains(.neighbors) || sources.sources[(index + 1)...].contains { mayKnow($0, name) }
-        // systemd-resolved applies search domains to single labels only.
+        // systemd-resolved applies search domains only to single-label names.
         return .dns(resolvConf.candidates(for: source == .dns ? host : name + "."), thenSystem: thenSystem)
       default: if mayKnow(source, name) { return .system }
       }
@@ -39,7 +40,7 @@ package struct ResolverConfiguration: Equatable, Sendable {
     return .system
   }
 
-  /// Whether `source` may know more about `name` than the name servers do.
+  /// Returns whether `source` may resolve `name` differently from a direct DNS query.
   private func mayKnow(_ source: NameSources.Source, _ name: String) -> Bool {
     switch source {
     case .dns: false
@@ -54,7 +55,8 @@ package struct ResolverConfiguration: Equatable, Sendable {
     }
   }
 
-  /// False for unusual characters, and for what `getaddrinfo` may read as a number: `127.1`, `0x7f000001`.
+  /// Returns false if the name has unusual characters, or if `getaddrinfo` may parse it as a numeric address, such as
+  /// `127.1` or `0x7f000001`.
   private static func isOrdinary(_ name: String) -> Bool {
     var (startsLabel, lastLabelIsNumeric) = (true, false)
     for byte in name.utf8 {

@@ -1,4 +1,4 @@
-/// An absolute name in wire format (RFC 1035, section 3.1): uncompressed and in lower case.
+/// A fully qualified domain name in wire format (RFC 1035, section 3.1), uncompressed and in lowercase.
 struct DomainName: Hashable, Sendable {
   static let longest = 255
 
@@ -6,7 +6,8 @@ struct DomainName: Hashable, Sendable {
 
   init(wire bytes: [UInt8]) { self.bytes = bytes }
 
-  /// Nil if a label is empty, or if a label or the name is too long. A trailing dot is optional.
+  /// Parses a dotted name; a trailing dot is optional. Returns nil if a label is empty, or if a label or the name is
+  /// too long.
   init?(_ text: String) {
     var (bytes, lengthOffset) = ([UInt8](), 0)
     bytes.reserveCapacity(text.utf8.count + 2)

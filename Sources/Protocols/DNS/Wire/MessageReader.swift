@@ -1,11 +1,11 @@
-/// Reads the fields of a DNS message in order. Each call returns nil if the message is malformed there.
+/// Reads the fields of a DNS message in order. Each method returns nil if its field is malformed or truncated.
 struct MessageReader {
   struct Record {
     let owner: DomainName
     let type: Int
     let isInternet: Bool
     let ttl: Int
-    /// Offsets into the message.
+    /// The byte range of RDATA in the message.
     let data: Range<Int>
   }
 
@@ -14,7 +14,7 @@ struct MessageReader {
 
   init(_ bytes: [UInt8], at offset: Int) { (self.bytes, self.offset) = (bytes, offset) }
 
-  /// A big-endian integer of `length` bytes.
+  /// Reads a big-endian integer of `length` bytes.
   mutating func integer(_ length: Int) -> Int? {
     guard offset + length <= bytes.count else { return nil }
     var value = 0
@@ -27,7 +27,8 @@ struct MessageReader {
     var (name, position) = ([UInt8](), offset)
     name.reserveCapacity(64)
     var end: Int?
-    // Enough steps for the most labels that a name can have, each after a pointer. Pointer loops run out of them.
+    // The iteration limit stops compression pointer loops. It still allows the maximum number of labels, each preceded
+    // by a pointer.
     for _ in 0...DomainName.longest {
       guard position < bytes.count else { return nil }
       let length = Int(bytes[position])

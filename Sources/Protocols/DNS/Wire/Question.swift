@@ -1,9 +1,9 @@
-/// An IP address in network order: 4 bytes or 16.
+/// An IP address in network byte order: 4 bytes for IPv4, 16 for IPv6.
 package typealias IPBytes = [UInt8]
 
-/// A request for the addresses of one name in one family.
+/// A DNS question for the A or AAAA records of one name.
 struct Question: Equatable, Sendable {
-  /// The raw value is the record type: A or AAAA.
+  /// The address family. The raw value is the record type, A or AAAA.
   enum Family: Int {
     case ipv4 = 1
     case ipv6 = 28
@@ -14,8 +14,8 @@ struct Question: Equatable, Sendable {
   let name: DomainName
   let family: Family
 
-  /// A standard query with recursion desired (RFC 1035, section 4.1). It has no EDNS record: some home routers reject
-  /// one, and addresses rarely need more than 512 bytes.
+  /// Encodes a standard query with recursion desired (RFC 1035, section 4.1). It has no EDNS record, because some home
+  /// routers reject one and an address response rarely needs more than 512 bytes.
   func query(id: UInt16) -> [UInt8] {
     var bytes = [UInt8](repeating: 0, count: 12 + name.bytes.count + 4)
     (bytes[0], bytes[1], bytes[2], bytes[5]) = (UInt8(id >> 8), UInt8(id & 255), 1, 1)

@@ -1,9 +1,9 @@
-/// What a name server's message says about a question.
+/// A parsed DNS response to one question.
 enum Response: Equatable {
-  /// Addresses, NXDOMAIN or NODATA.
+  /// A conclusive result: addresses, NXDOMAIN or NODATA.
   case final(Resolution)
   case truncated
-  /// This server cannot help, but another server or a later attempt may.
+  /// This server failed to resolve the name, but another server or a later attempt may succeed.
   case rejected(LookupFailure)
 
   private enum Flag {
@@ -17,7 +17,7 @@ enum Response: Equatable {
   private static let codes = (noError: 0, noSuchName: 3, refused: 5)
   private static let types = (cname: 5, soa: 6)
 
-  /// Nil if `bytes` is not a response to `question`. The caller checks the id and the sender.
+  /// Returns nil if `bytes` is not a response to `question`. The caller checks the ID and the source address.
   init?(_ bytes: [UInt8], to question: Question) {
     var reader = MessageReader(bytes, at: 2)
     guard let flags = reader.integer(2), flags & (Flag.response | Flag.opcode) == Flag.response,
@@ -26,7 +26,7 @@ enum Response: Equatable {
     else { return nil }
     let code = flags & 15
     let isRejection = code != Self.codes.noError && code != Self.codes.noSuchName
-    // Some servers reject a query with a bare header.
+    // Some servers reject a query with only a header and no question section.
     if questions > 0 || !isRejection {
       guard questions == 1, reader.name() == question.name, reader.integer(2) == question.family.rawValue,
         reader.integer(2) == 1
@@ -37,7 +37,7 @@ enum Response: Equatable {
     } else if flags & Flag.truncated != 0 {
       self = .truncated
     } else if code == Self.codes.noError, answers == 0, flags & (Flag.authoritative | Flag.recursionAvailable) == 0 {
-      // A referral from a server that does not recurse says nothing about the name.
+      // A referral from a non-recursive server does not show whether the name exists.
       self = .rejected(.serverFailure)
     } else if let records = Self.records(answers, from: &reader) {
       if code == Self.codes.noError, let found = Self.addresses(for: question, in: records, of: bytes) {
@@ -60,7 +60,8 @@ enum Response: Equatable {
     return records
   }
 
-  /// Follows CNAME records, in whatever order they come. Addresses of names outside that chain are ignored.
+  /// Returns the addresses in the answer section, following CNAME records in any order. Addresses of names outside the
+  /// CNAME chain are ignored.
   private static func addresses(
     for question: Question, in records: [MessageReader.Record], of bytes: [UInt8]
   ) -> Resolution? {
@@ -81,7 +82,8 @@ enum Response: Equatable {
     return nil
   }
 
-  /// RFC 2308, section 5: the lesser of the SOA record's TTL and its last field.
+  /// Returns the TTL of a negative response: the lesser of the SOA record's TTL and its MINIMUM field (RFC 2308,
+  /// section 5).
   private static func negativeTTL(in records: [MessageReader.Record], of bytes: [UInt8]) -> Duration {
     guard let soa = records.first(where: { $0.type == types.soa && $0.data.count >= 22 }) else {
       return DNSLimits.defaultNegativeTTL

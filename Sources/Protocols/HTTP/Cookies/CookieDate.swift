@@ -1,9 +1,10 @@
 import Clockwork
 
-/// When a cookie expires, in any of the forms that servers have for it: RFC 6265, section 5.1.1, takes what looks like
-/// a time, a day, a month and a year, in any order, and leaves the rest aside, zones and weekdays too.
+/// A parser for the date in a cookie's `Expires` attribute (RFC 6265, section 5.1.1). Servers use many formats, so it
+/// accepts tokens for the time, day, month and year in any order, and ignores the rest, including time zones and
+/// weekdays.
 enum CookieDate {
-  /// Nil where one of the four is missing, or where there is no such day.
+  /// Parses the date in `range`. Returns nil if the time, day, month or year is missing, or if the date does not exist.
   static func read(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Timestamp? {
     var parts = Parts()
     var place = range.lowerBound
@@ -43,7 +44,7 @@ enum CookieDate {
 
     var timestamp: Timestamp? {
       guard let time, let day, let month, let year, year >= 1601 else { return nil }
-      // Howard Hinnant's `days_from_civil`: years begin in March.
+      // This is Howard Hinnant's `days_from_civil` algorithm, in which years begin in March.
       let (years, months) = (month < 3 ? year - 1 : year, month < 3 ? month + 9 : month - 3)
       let days = 365 * years + years / 4 - years / 100 + years / 400 + (153 * months + 2) / 5 + day - 719_469
       let date = CalendarDay(daysSince1970: days)
@@ -51,7 +52,7 @@ enum CookieDate {
       return Timestamp(milliseconds: (days * 86_400 + time) * 1000)
     }
 
-    /// `8:49:37`, whatever follows.
+    /// Parses a time such as `8:49:37` into seconds since midnight, ignoring trailing characters.
     private static func time(_ bytes: Span<UInt8>, _ token: Range<Int>) -> Int64? {
       var seconds: Int64 = 0
       var start = token.lowerBound
@@ -66,7 +67,7 @@ enum CookieDate {
       return seconds
     }
 
-    /// As many digits, and then anything but another one.
+    /// Parses the leading digits of the token. Returns nil if their count is not in `digits`.
     private static func number(_ bytes: Span<UInt8>, _ token: Range<Int>, digits: ClosedRange<Int>) -> Int64? {
       var (number, place): (Int64, Int) = (0, token.lowerBound)
       while place < token.upperBound, Octet.isDigit(bytes[place]) {

@@ -1,11 +1,11 @@
 import Clockwork
 
-/// The cookies of one domain, in the order of sending: the longest path first, then the oldest.
+/// The cookies of one domain, in the order in which they are sent: longest path first, then oldest first.
 ///
-/// Their text lies in one array, so that a request counts no references to read them.
+/// The bytes of all cookies share one array, so building a request's header needs no reference counting per cookie.
 struct CookieDomain: Sendable {
   struct Entry {
-    /// In the domain's text: name, equals sign and value, then the path.
+    /// The offset in the domain's `text` of the cookie's `name=value` pair, which is followed by its path.
     fileprivate(set) var start: Int
     fileprivate let nameCount: UInt16
     fileprivate let pairCount: UInt16
@@ -13,9 +13,9 @@ struct CookieDomain: Sendable {
     fileprivate let includesSubdomains: Bool
     let isSecure: Bool
     fileprivate let isHTTPOnly: Bool
-    /// The end of time for one that ends with its jar.
+    /// The expiry time, or `endOfTime` for a session cookie.
     let expiresAt: Timestamp
-    /// Moments of the store: when it was first set, and when it was last set or sent.
+    /// The creation time and the last-access time (last set or sent), on the store's logical clock.
     let created: UInt64
     fileprivate(set) var used: UInt64
 
@@ -24,7 +24,7 @@ struct CookieDomain: Sendable {
     var path: Range<Int> { pair.upperBound..<pair.upperBound + Int(pathCount) }
   }
 
-  /// Cookies that go out with a request.
+  /// The cookies selected for one request.
   struct Choice {
     struct Cookie {
       let domain: Int
@@ -34,12 +34,12 @@ struct CookieDomain: Sendable {
     }
 
     fileprivate(set) var cookies: [Cookie] = []
-    /// When the first of them, or of those left out, expires.
+    /// The earliest expiry among the selected cookies and those excluded only by their path.
     fileprivate(set) var expiresAt = Timestamp.endOfTime
-    /// Whether another path would have made another choice.
+    /// Whether a different request path could select different cookies.
     fileprivate(set) var dependsOnPath = false
 
-    /// The longest path first, then the oldest: what comes from several domains is not in order yet.
+    /// Sorts by longest path, then by oldest. This is needed only when the cookies come from several domains.
     mutating func sort() {
       cookies.sort { $0.pathCount == $1.pathCount ? $0.created < $1.created : $0.pathCount > $1.pathCount }
     }
@@ -47,14 +47,15 @@ struct CookieDomain: Sendable {
 
   let name: [UInt8]
   private(set) var entries: [Entry] = []
-  /// That of cookies that are gone, too, until it is most of it.
+  /// The pairs and paths of all cookies. The bytes of removed cookies remain until they make up most of the buffer.
   private var text: [UInt8] = []
 
   init(_ name: [UInt8]) { self.name = name }
 
   var byteCount: Int { name.count + text.count + entries.count * MemoryLayout<Entry>.stride }
 
-  /// Below zero where it stands before the other: the shortest name is the first one.
+  /// Compares this domain's name with `other`, by length and then bytewise. The result is negative if this name sorts
+  /// first.
   func order(to other: Span<UInt8>) -> Int {
     if name.count != other.count { return name.count - other.count }
     for place in 0..<other.count where name[place] != other[place] { return Int(name[place]) - Int(other[place]) }
@@ -70,10 +71,10 @@ struct CookieDomain: Sendable {
     }
   }
 
-  // MARK: Setting
+  // MARK: Storing cookies
 
-  /// One of the same name and path makes room for it and hands its place on. One for the host alone stands beside one
-  /// for the whole domain, as browsers and libcurl have it.
+  /// Stores a cookie. It replaces one with the same name and path, and inherits that cookie's position and creation
+  /// time. A host-only cookie and a domain cookie are distinct, as in browsers and libcurl.
   mutating func set(_ cookie: StoredCookie, at now: Timestamp, _ moment: UInt64) {
     entries.removeAll { $0.expiresAt <= now }
     let known = place(of: cookie)
@@ -92,7 +93,7 @@ struct CookieDomain: Sendable {
     dropOldText()
   }
 
-  /// Returns whether it was there.
+  /// Removes the stored cookie that `cookie` would replace, and returns whether there was one.
   mutating func remove(_ cookie: StoredCookie) -> Bool {
     guard let known = place(of: cookie) else { return false }
     entries.remove(at: known)
@@ -128,11 +129,11 @@ struct CookieDomain: Sendable {
     }
   }
 
-  // MARK: Sending
+  // MARK: Selecting cookies
 
-  /// Adds those that go out with a request, and notes that they do.
+  /// Adds the cookies that match a request to `choice`, and updates their last-access time.
   ///
-  /// - Parameter index: the domain's own in its store.
+  /// - Parameter index: this domain's index in the store.
   mutating func choose(
     for place: CookiePlace, isHost: Bool, isSecure: Bool, at now: Timestamp, _ moment: UInt64, _ index: Int,
     into choice: inout Choice
@@ -154,7 +155,7 @@ struct CookieDomain: Sendable {
     }
   }
 
-  /// Is there a cookie for TLS only that would be sent to the same places as that one, by that name?
+  /// Returns whether an unexpired Secure cookie has the same name as `cookie` and a path that covers `cookie`'s path.
   func hasSecureOne(like cookie: StoredCookie, at now: Timestamp) -> Bool {
     for entry in entries
     where entry.isSecure && entry.expiresAt > now && Int(entry.nameCount) == cookie.nameCount
@@ -165,7 +166,8 @@ struct CookieDomain: Sendable {
 
   func append(_ cookie: Choice.Cookie, to field: inout [UInt8]) { field += text[cookie.pair] }
 
-  /// Is the path the cookie's, or one below it (RFC 6265, section 5.1.4)?
+  /// Returns whether `path` path-matches the cookie's path: it is the same path or one below it (RFC 6265, section
+  /// 5.1.4).
   private func covers(_ path: Span<UInt8>, _ entry: Entry) -> Bool {
     let count = Int(entry.pathCount)
     if count <= 1 { return true }
@@ -179,13 +181,13 @@ extension Timestamp {
 }
 
 extension Span<UInt8> {
-  /// Is the host that domain, or one below it?
+  /// Returns whether this host name is `domain` or one of its subdomains.
   func isIn(_ domain: Span<UInt8>) -> Bool {
     let start = count - domain.count
     return holds(domain, at: start) && (start == 0 || self[start - 1] == Octet.dot)
   }
 
-  /// Do those bytes stand there?
+  /// Returns whether the bytes at offset `start` equal `other`.
   func holds(_ other: Span<UInt8>, at start: Int) -> Bool {
     guard start >= 0, count - start >= other.count else { return false }
     for place in 0..<other.count where self[start + place] != other[place] { return false }

@@ -1,17 +1,18 @@
-/// The `Cookie` field of a request that brings cookies of its own besides those of a jar: servers read one field.
+/// Merges a request's own cookies with those from a cookie jar into one `Cookie` header, because servers read only one.
 package enum CookieField {
-  /// The value to send; nil: none.
+  /// Returns the value of the `Cookie` header, or nil if there are no cookies.
   ///
-  /// The jar's come first, as without the others. A name that the request itself brings is not sent twice: its value
-  /// is the request's.
+  /// The jar's cookies come first, in their usual order. If the request and the jar have a cookie with the same name,
+  /// only the request's is sent.
   ///
-  /// - Parameter headers: the request's; its `Cookie` fields are not to be sent besides.
+  /// - Parameter headers: the request's headers. The result replaces their `Cookie` fields, which must not also be
+  ///   sent.
   package static func value(_ headers: HTTPHeaders, jar: [UInt8]?) -> [UInt8]? { value(pairs(in: headers), jar: jar) }
 
-  /// The same for the fields of two jars.
+  /// Merges two `Cookie` header values. A cookie in `own` overrides one with the same name in `jar`.
   package static func value(_ own: [UInt8], jar: [UInt8]?) -> [UInt8]? { value(pairs(in: own[...]), jar: jar) }
 
-  /// Divides the `Set-Cookie` fields of a response by their cookies' names and values.
+  /// Partitions the `Set-Cookie` fields of a response by a predicate on each cookie's name and value.
   package static func partition(
     _ response: HTTPHeaders, by isChosen: (_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) -> Bool
   ) -> (chosen: HTTPHeaders, others: HTTPHeaders) {
@@ -40,8 +41,9 @@ package enum CookieField {
     return field
   }
 
-  /// Takes out of a request, which is sent on to where an answer points, those of its own cookies that the answer sets:
-  /// from here on they are the jar's. A page that waits for its cookie to change would send it in circles otherwise.
+  /// Removes from a redirected request those of its own cookies that the redirect response sets, so that the jar's
+  /// values are sent from then on. Otherwise, a page that redirects until its cookie changes would cause a redirect
+  /// loop.
   package static func yield(_ request: inout HTTPHeaders, to answer: HTTPHeaders) {
     let bytes = answer.bytes.span
     var names: Set<ArraySlice<UInt8>> = []

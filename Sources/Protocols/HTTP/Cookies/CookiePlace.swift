@@ -1,15 +1,18 @@
-/// Where an answer with cookies came from, or where a request with cookies goes (RFC 6265, section 5.1).
+/// The request URL that cookies are matched against, both to store a response's cookies and to select a request's (RFC
+/// 6265, section 5.1).
 package struct CookiePlace: Sendable {
   let url: String
   let host: String
   private let isTLS: Bool
 
   /// - Parameters:
-  ///   - url: a whole one; its path is read when a cookie asks for it.
-  ///   - host: as it is dialled: in lower case, an international name in its ASCII form, IPv6 without brackets.
+  ///   - url: an absolute URL. Its path is parsed only when a cookie needs it.
+  ///   - host: the canonical host: lowercase, an internationalized name in its ASCII form, an IPv6 address without
+  ///     brackets.
   package init(url: String, host: String, isTLS: Bool) { (self.url, self.host, self.isTLS) = (url, host, isTLS) }
 
-  /// Where the path stands in the URL's bytes, without query and fragment: from its slash on, or nowhere.
+  /// The byte range of the path in `url`, from its leading slash up to the query or fragment. It is empty if the URL
+  /// has no path.
   var path: Range<Int> {
     let url = url.utf8.span
     var start = 0
@@ -25,23 +28,24 @@ package struct CookiePlace: Sendable {
     byte == Octet.question || byte == UInt8(ascii: "#")
   }
 
-  /// Where a cookie counts that names no path: the request's folder, without its last slash.
+  /// The default path for a cookie without a `Path` attribute: the directory of the request path, without the trailing
+  /// slash.
   var defaultPath: [UInt8] {
     let path = Array(url.utf8)[path]
     let folder = path.lastIndex(of: Octet.slash).map { path[..<$0] } ?? []
     return folder.isEmpty ? [Octet.slash] : Array(folder)
   }
 
-  /// An address has no domains above it.
+  /// Whether the host is an IP address, which has no parent domains.
   var hostIsAddress: Bool {
     if host.utf8.contains(Octet.colon) { return true }
-    // No top-level domain is a number, so this is the last one of an IPv4 address.
+    // No top-level domain is numeric, so a numeric last label means an IPv4 address.
     let last = host.utf8.reversed().prefix { $0 != Octet.dot }
     return !last.isEmpty && last.allSatisfy(Octet.isDigit)
   }
 
-  /// Whether cookies may be had that are for TLS only. What does not leave this machine needs no TLS: browsers and
-  /// libcurl see it so, and developers count on it.
+  /// Whether Secure cookies may be set and sent. Loopback hosts count as secure without TLS, as in browsers and
+  /// libcurl, and developers rely on that.
   var isSecure: Bool {
     isTLS || host == "localhost" || host == "::1" || host.hasSuffix(".localhost")
       || host.hasPrefix("127.") && hostIsAddress

@@ -1,8 +1,9 @@
 import Clockwork
 
-/// How much a store holds, and what goes first: the figures are those of browsers.
+/// The size limits and eviction policy of the cookie store. The limits on the number of cookies are those of browsers.
 extension CookieStore {
-  /// Where there are more than `most`, `kept` are left: the next ones cost nothing then.
+  /// A limit on the number of cookies. Exceeding `most` evicts down to `kept`, so that the next insertions need no
+  /// eviction.
   private struct Limit {
     let most: Int
     let kept: Int
@@ -11,20 +12,20 @@ extension CookieStore {
     static let ofAll = Limit(most: 3300, kept: 3000)
   }
 
-  /// Of a `Cookie` field. Servers take 8 to 16 KiB; one that sets more wants more, and none wants this much. What does
-  /// not fit is left out, from the shortest path on.
+  /// The maximum size of a `Cookie` header. Servers typically accept 8 to 16 KiB; one that sets more cookies expects
+  /// more back, but not this much. Cookies that do not fit are omitted, those with the shortest paths first.
   static let fieldBytes = 64 * 1024
 
-  /// After a cookie was added there.
+  /// Enforces the limits after a cookie was added to the domain at index `place`.
   mutating func keepLimits(at place: Int, _ now: Timestamp) {
     if domains[place].entries.count > Limit.ofDomain.most {
-      // Cookies that are for TLS only stay longest: nobody on the line can push them out.
+      // Secure cookies are evicted last, so that a network attacker cannot push them out.
       trim(place..<place + 1, to: .ofDomain, sparesSecure: true, now)
     }
     if count > Limit.ofAll.most { trim(0..<domains.count, to: .ofAll, sparesSecure: false, now) }
   }
 
-  /// Who was not used for longest has the lowest.
+  /// A cookie's position in the eviction order. The least recently used cookie ranks lowest and is evicted first.
   private struct Rank: Comparable {
     let isSpared: Bool
     let used: UInt64
@@ -40,7 +41,7 @@ extension CookieStore {
     }
   }
 
-  /// Takes out what has expired and, where that is not enough, what was not used for longest.
+  /// Removes expired cookies and then, if the limit is still exceeded, the least recently used ones.
   private mutating func trim(_ places: Range<Int>, to limit: Limit, sparesSecure: Bool, _ now: Timestamp) {
     var ranks: [Rank] = []
     for place in places {

@@ -1,19 +1,20 @@
 package import Clockwork
 
-/// The cookies of one visitor: takes what servers set, and says what a request sends (RFC 6265, with what browsers and
-/// libcurl have agreed on since).
+/// The cookie store of one user agent. It stores the cookies that responses set and builds the `Cookie` header for
+/// requests. It implements RFC 6265 and the later changes that browsers and libcurl share.
 ///
-/// It is bounded as browsers are: see `CookieStore+limits.swift`.
+/// Its size is limited as in browsers; see `CookieStore+limits.swift`.
 package struct CookieStore: Sendable {
-  /// The shortest name first, names of one length by their bytes; none is without cookies.
+  /// The domains that have cookies, sorted by name length and then bytewise.
   var domains: [CookieDomain] = []
   var count = 0
-  /// Goes up with each cookie that is set and each request.
+  /// A logical clock that advances whenever a cookie is set or cookies are selected for a request.
   private var moment: UInt64 = 0
-  /// Whether there was ever a cookie for TLS only.
+  /// Whether a Secure cookie has ever been stored.
   private var hasSecureOnes = false
 
-  /// What the last request was given, where its path did not matter: most requests are like the one before.
+  /// The `Cookie` header of the previous request, cached if it did not depend on the path. Most requests go to the same
+  /// host as the previous one.
   private struct Answer {
     let host: String
     let isSecure: Bool
@@ -21,7 +22,7 @@ package struct CookieStore: Sendable {
     let field: [UInt8]?
   }
 
-  /// Nil once a cookie was set.
+  /// The cached header. Setting a cookie invalidates it.
   private var latest: Answer?
 
   package init() {}
@@ -30,17 +31,17 @@ package struct CookieStore: Sendable {
 
   package var byteCount: Int { domains.reduce(0) { $0 + $1.byteCount } }
 
-  // MARK: Setting
+  // MARK: Storing cookies
 
-  /// Takes in what an answer sets.
+  /// Stores the cookies from a response's `Set-Cookie` headers.
   ///
-  /// - Parameter suffixes: asked for where a cookie names a domain.
+  /// - Parameter suffixes: the public suffix list, evaluated only if a cookie has a `Domain` attribute.
   package mutating func take(
     _ headers: HTTPHeaders, from place: CookiePlace, at now: Timestamp, suffixes: @autoclosure () -> PublicSuffixes
   ) {
     let bytes = headers.bytes.span
     for field in headers.fields where field.name.count == 10 && bytes.equals("set-cookie", in: field.name) {
-      // With a control character in it, a cookie could not be sent.
+      // A cookie that contains a control character could not be sent in a header.
       guard Octet.areFieldText(bytes, field.value) else { continue }
       let said = SetCookieField(bytes, field.value)
       guard let scope = Self.scope(of: headers.bytes[said.domain], at: place, suffixes) else { continue }
@@ -55,7 +56,7 @@ package struct CookieStore: Sendable {
     }
   }
 
-  /// Takes a cookie in, or out where it has expired. One with a flaw is left aside.
+  /// Stores a cookie or, if it has expired, removes the cookie that it replaces. An invalid cookie is ignored.
   package mutating func set(_ cookie: StoredCookie, at now: Timestamp) {
     guard cookie.flaw == nil else { return }
     moment += 1
@@ -75,7 +76,8 @@ package struct CookieStore: Sendable {
     keepLimits(at: place, now)
   }
 
-  /// Which hosts a cookie is for; nil where a server names a domain that is not its own.
+  /// Returns the hosts that a cookie applies to, given its `Domain` attribute, or nil if the server may not set cookies
+  /// for that domain.
   private static func scope(
     of domain: ArraySlice<UInt8>, at place: CookiePlace, _ suffixes: () -> PublicSuffixes
   ) -> (domain: [UInt8], includesSubdomains: Bool)? {
@@ -84,13 +86,13 @@ package struct CookieStore: Sendable {
     let domain = domain.map(Octet.lowercased)
     guard host.span.isIn(domain.span) else { return nil }
     let start = host.count - domain.count
-    // Of an address there is no part that would be a domain.
+    // An IP address has no parent domain to share cookies with.
     let isShared = !place.hostIsAddress && suffixes().allow(domainFrom: start, of: host.span)
     return isShared || start == 0 ? (domain, isShared) : nil
   }
 
-  /// What came without TLS may not take the place of a cookie that is for TLS only, nor be sent beside it: whoever sits
-  /// on the line could forge a login that way.
+  /// Returns whether `cookie` would overwrite or shadow a Secure cookie. An insecure origin may do neither, because a
+  /// network attacker could forge a login that way.
   private func standsBeforeSecureOne(_ cookie: StoredCookie, _ now: Timestamp) -> Bool {
     guard hasSecureOnes else { return false }
     for domain in domains
@@ -100,11 +102,11 @@ package struct CookieStore: Sendable {
     return false
   }
 
-  // MARK: Sending
+  // MARK: Building the Cookie header
 
-  /// The value of a request's `Cookie` field; nil where it has none.
+  /// Returns the value of the `Cookie` header for a request, or nil if no cookie matches.
   package mutating func field(for place: CookiePlace, at now: Timestamp) -> [UInt8]? {
-    // Asked only where it matters: over plain HTTP it takes a look at the host.
+    // Evaluate `place.isSecure` only if it matters, because for plain HTTP it has to inspect the host.
     let isSecure = hasSecureOnes && place.isSecure
     if let latest, latest.expiresAt > now, latest.host == place.host, latest.isSecure == isSecure {
       return latest.field
@@ -147,7 +149,7 @@ package struct CookieStore: Sendable {
 
   // MARK: Domains
 
-  /// Where the domain is, or would stand.
+  /// Finds a domain by binary search. Returns its index, or the insertion index if it is absent.
   private func search(_ name: Span<UInt8>) -> (place: Int, isThere: Bool) {
     var (low, high) = (0, domains.count)
     while low < high {

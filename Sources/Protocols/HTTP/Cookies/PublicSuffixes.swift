@@ -1,27 +1,30 @@
-/// The domains under which anybody may have a name, such as `co.uk`: no site there may set cookies for all others.
+/// The Public Suffix List: domains such as `co.uk` under which anyone can register a name. A site may not set cookies
+/// for a public suffix, because they would be sent to every other site under it.
 package struct PublicSuffixes: Sendable {
-  /// What is said of a name; more than one may hold.
+  /// The rules for one domain name. More than one can apply.
   private struct Rule: OptionSet {
     let rawValue: UInt8
     static let isSuffix = Rule(rawValue: 1)
-    /// `*.ck`: so is every name right below it.
+    /// A wildcard rule, such as `*.ck`: every direct subdomain is a public suffix.
     static let childrenAreSuffixes = Rule(rawValue: 2)
-    /// `!www.ck`: this one is not, though its neighbours are.
+    /// An exception rule, such as `!www.ck`: the name is not a public suffix although a wildcard matches it.
     static let isNone = Rule(rawValue: 4)
   }
 
-  /// By the names' hashes: the names themselves are not needed. Two that share a hash of 64 bits would at worst cost a
-  /// site cookies that it wants to share with its neighbours.
+  /// The rules, keyed by the 64-bit hash of the name; the names themselves are not stored. At worst, a hash collision
+  /// keeps a site from sharing cookies between its subdomains.
   private var rules: [UInt64: Rule] = [:]
 
-  /// What holds where there is no list: a top-level domain is a suffix, and so is what registries of countries have
-  /// below theirs, as in `co.uk` and `com.br`. Missing are towns (`chiyoda.tokyo.jp`) and the names that hosting
-  /// companies share out (`github.io`): customers there could set cookies for each other.
+  /// The fallback for when no list is available. Its public suffixes are the top-level domains and the common
+  /// second-level domains of country-code registries, such as `co.uk` and `com.br`. It lacks geographic suffixes
+  /// (`chiyoda.tokyo.jp`) and those of hosting providers (`github.io`), so sites under them could set cookies for each
+  /// other.
   package static let withoutList = PublicSuffixes()
 
   private init() {}
 
-  /// Reads the list of publicsuffix.org, both of its parts, as browsers do; nil for a text without any rule.
+  /// Parses the list from publicsuffix.org, using both its ICANN and its private section, as browsers do. Returns nil
+  /// if it contains no rules.
   package init?(list: [UInt8]) {
     rules.reserveCapacity(12_000)
     var start = 0
@@ -33,20 +36,21 @@ package struct PublicSuffixes: Sendable {
     if rules.isEmpty { return nil }
   }
 
-  /// Whether a host may set cookies for a domain above it: one that has more than the host's public suffix.
+  /// Returns whether `host` may set cookies for itself or a parent domain, which requires that domain to be longer than
+  /// the host's public suffix.
   ///
-  /// - Parameter start: where the domain begins in the host.
+  /// - Parameter start: the offset in `host` at which the domain begins.
   func allow(domainFrom start: Int, of host: Span<UInt8>) -> Bool {
-    // The root's own dot is no part of a name that these rules know.
+    // The rules do not cover names with a trailing dot.
     guard host.count > 0, host[host.count - 1] != Octet.dot else { return false }
     return start < suffixStart(of: host)
   }
 
   private func suffixStart(of host: Span<UInt8>) -> Int {
     var hash = NameHash()
-    // Of the longest suffix so far, and of the domain that was looked at last.
+    // These are the offsets of the longest public suffix so far and of the domain examined last.
     var (suffixStart, start) = (host.count, host.count)
-    var parentsRule = Rule.childrenAreSuffixes  // The root's: what no rule names is a suffix at the top.
+    var parentsRule = Rule.childrenAreSuffixes  // The default rule: an unlisted TLD is a public suffix.
     var end = host.count
     while end > 0 {
       let parentsStart = start
@@ -77,7 +81,7 @@ package struct PublicSuffixes: Sendable {
     "plc", "sch",
   ]
 
-  /// A line: a rule up to the first blank, a comment, or nothing.
+  /// Parses one line of the list: a rule that ends at the first whitespace, a comment, or an empty line.
   private mutating func add(_ line: ArraySlice<UInt8>) {
     guard let first = line.first, first != Octet.slash else { return }
     var name = line.prefix { $0 > Octet.space }
@@ -89,7 +93,7 @@ package struct PublicSuffixes: Sendable {
     rules[hash.value, default: []].insert(rule)
   }
 
-  /// As hosts have it.
+  /// Converts an internationalized name to the ASCII (Punycode) form that host names use.
   private static func ascii(_ name: ArraySlice<UInt8>) -> [UInt8] {
     let labels = name.split(separator: Octet.dot).map { label in
       label.allSatisfy { $0 < 0x80 } ? Array(label) : Array("xn--".utf8) + Punycode.encode(label)
@@ -98,7 +102,8 @@ package struct PublicSuffixes: Sendable {
   }
 }
 
-/// FNV-1a from the last byte to the first: one pass over a host has the hash of each domain above it.
+/// An FNV-1a hash computed from the last byte to the first, so that one pass over a host name yields the hash of each
+/// parent domain.
 private struct NameHash {
   private(set) var value: UInt64 = 0xcbf2_9ce4_8422_2325
 

@@ -1,6 +1,7 @@
-/// The ASCII form of a name's letters (RFC 3492): `bücher` is `bcher-kva`, and `xn--bcher-kva` in a host name.
+/// A Punycode encoder (RFC 3492) for internationalized domain labels: `bücher` becomes `bcher-kva`, which is written
+/// `xn--bcher-kva` in a host name.
 enum Punycode {
-  /// Of one label in UTF-8 and lower case.
+  /// Encodes one lowercase UTF-8 label, without the `xn--` prefix.
   static func encode(_ label: ArraySlice<UInt8>) -> [UInt8] {
     let letters = String(decoding: label, as: UTF8.self).unicodeScalars.map(\.value)
     var output = letters.filter { $0 < 0x80 }.map { UInt8($0) }
@@ -9,7 +10,7 @@ enum Punycode {
     var (next, delta, bias): (UInt32, UInt32, UInt32) = (128, 0, 72)
     var handled = basicCount
     while handled < letters.count {
-      // Letters go in by their numbers, not by their places.
+      // Code points are encoded in numeric order, not in order of position.
       let least = letters.reduce(.max) { $1 >= next ? min($0, $1) : $0 }
       delta &+= (least - next) &* UInt32(handled + 1)
       next = least
@@ -27,7 +28,7 @@ enum Punycode {
     return output
   }
 
-  /// A number whose digits tell by their size which one is the last.
+  /// Appends a generalized variable-length integer, whose last digit is the first one below its threshold.
   private static func append(_ number: UInt32, _ bias: UInt32, to output: inout [UInt8]) {
     var (rest, position): (UInt32, UInt32) = (number, 36)
     while true {

@@ -1,6 +1,6 @@
 import Clockwork
 
-/// What one `Set-Cookie` field says (RFC 6265, section 5.2). The ranges lie in the bytes that it was read from.
+/// A parsed `Set-Cookie` header (RFC 6265, section 5.2). The ranges are offsets into the bytes that it was parsed from.
 struct SetCookieField {
   private(set) var name = 0..<0
   private(set) var value = 0..<0
@@ -11,7 +11,7 @@ struct SetCookieField {
   private var expires: Timestamp?
   private var maxAge: Int64?
 
-  /// Longer attributes count for nothing.
+  /// The maximum length of an attribute value. An attribute with a longer value is ignored.
   private static let attributeBytes = 1024
 
   init(_ bytes: Span<UInt8>, _ field: Range<Int>) {
@@ -26,14 +26,14 @@ struct SetCookieField {
     }
   }
 
-  /// When it ends, for one that comes now; nil: with its jar. `Max-Age` counts before `Expires`, since it needs no
-  /// clock that agrees with the server's.
+  /// Returns the expiry time of a cookie received at `now`, or nil for a session cookie. `Max-Age` takes precedence
+  /// over `Expires`, because it does not depend on the client's and server's clocks agreeing.
   func expiry(at now: Timestamp) -> Timestamp? {
     guard let maxAge else { return expires }
     return Timestamp(milliseconds: maxAge > 0 ? now.milliseconds + maxAge * 1000 : .min)
   }
 
-  /// Of an attribute that comes twice, the last one counts.
+  /// Applies one attribute. If an attribute is repeated, the last occurrence wins.
   private mutating func take(_ bytes: Span<UInt8>, _ name: Range<Int>, _ value: Range<Int>) {
     guard value.count <= Self.attributeBytes else { return }
     switch name.count {
@@ -41,7 +41,7 @@ struct SetCookieField {
     case 6 where bytes.equals("secure", in: name): isSecure = true
     case 6 where bytes.equals("domain", in: name):
       domain = value.dropFirst(!value.isEmpty && bytes[value.lowerBound] == Octet.dot ? 1 : 0)
-      // An IPv6 address has brackets in a URL, and none where it is dialled.
+      // An IPv6 address has brackets in a URL, but not in the host that the domain is compared with.
       if value.count > 2, bytes[value.lowerBound] == UInt8(ascii: "[") { domain = value.dropFirst().dropLast() }
     case 7 where bytes.equals("max-age", in: name): if let age = Self.seconds(bytes, value) { maxAge = age }
     case 7 where bytes.equals("expires", in: name): if let date = CookieDate.read(bytes, value) { expires = date }
@@ -50,7 +50,8 @@ struct SetCookieField {
     }
   }
 
-  /// What stands up to the next semicolon: before and behind the first equals sign, without the blanks around.
+  /// Parses up to the next semicolon and splits at the first equals sign, trimming whitespace from both parts. `value`
+  /// is nil if there is no equals sign.
   private static func next(
     _ bytes: Span<UInt8>, _ place: inout Int, _ end: Int
   ) -> (name: Range<Int>, value: Range<Int>?) {
@@ -64,7 +65,8 @@ struct SetCookieField {
     return (bytes.trimmed(start..<equals), bytes.trimmed(equals + 1..<place))
   }
 
-  /// Digits, with a minus sign in front or not. From some thirty thousand years on it does not matter how many.
+  /// Parses a `Max-Age` value: digits with an optional minus sign. To avoid overflow, further digits are ignored once
+  /// the value reaches 2^40 seconds, which is over 30,000 years.
   private static func seconds(_ bytes: Span<UInt8>, _ value: Range<Int>) -> Int64? {
     let isNegative = !value.isEmpty && bytes[value.lowerBound] == Octet.hyphen
     let digits = value.dropFirst(isNegative ? 1 : 0)

@@ -1,30 +1,30 @@
 package import Clockwork
 
-/// A cookie with all that decides where it goes, and until when (RFC 6265, section 5.3).
+/// A cookie with the attributes that determine where it is sent and when it expires (RFC 6265, section 5.3).
 package struct StoredCookie: Sendable, Equatable {
-  /// As it is sent: `name=value`, or the value alone of one that has no name.
+  /// The cookie as it is sent: `name=value`, or only the value if it has no name.
   let pair: [UInt8]
   let nameCount: Int
-  /// In lower case, without a dot in front.
+  /// The domain, in lowercase and without a leading dot.
   package let domain: [UInt8]
-  /// Whether the hosts below the domain get it, too.
+  /// Whether the cookie is also sent to subdomains. It is false for a host-only cookie.
   package let includesSubdomains: Bool
   package let path: [UInt8]
   package let isSecure: Bool
   package let isHTTPOnly: Bool
-  /// Nil: it ends with its jar.
+  /// The expiry time, or nil for a session cookie.
   package let expiresAt: Timestamp?
 
   package var name: ArraySlice<UInt8> { pair[..<nameCount] }
   package var value: ArraySlice<UInt8> { nameCount == 0 ? pair[...] : pair[(nameCount + 1)...] }
 
-  /// Why no browser would keep it, for people; nil where nothing speaks against it.
+  /// A human-readable reason why browsers would reject the cookie, or nil if it is valid.
   package var flaw: String? {
     if pair.isEmpty { return "it has neither a name nor a value" }
     if name.contains(Octet.tab) { return "its name contains a tab" }
     if pair.count > Self.pairBytes { return "its name and value are longer than 4,096 bytes together" }
     if path.count > Self.pathBytes { return "its path is longer than 8,192 bytes" }
-    // A cookie without a name must not pass for one with such a name.
+    // The prefixes are matched against the whole pair, so that a nameless cookie cannot impersonate a prefixed one.
     let (secure, host) = (begins(with: "__secure-"), begins(with: "__host-"))
     guard secure || host else { return nil }
     if nameCount == 0 { return "it has no name, and its value could be mistaken for one" }
@@ -37,12 +37,13 @@ package struct StoredCookie: Sendable, Equatable {
 
   package func isAlive(at now: Timestamp) -> Bool { expiresAt.map { $0 > now } ?? true }
 
-  /// Of the name, the sign between and the value.
+  /// The maximum length of `name=value`, including the equals sign.
   private static let pairBytes = 4096 + 1
-  /// No server takes a URL that is longer.
+  /// The maximum path length. Servers do not accept longer URLs.
   private static let pathBytes = 8192
 
-  /// Letters' case aside: servers might not mind it.
+  /// Returns whether the pair starts with `prefix`. The comparison is case-insensitive, because servers may ignore
+  /// case.
   private func begins(with prefix: StaticString) -> Bool {
     pair.count >= prefix.utf8CodeUnitCount && pair.span.equals(prefix, in: 0..<prefix.utf8CodeUnitCount)
   }

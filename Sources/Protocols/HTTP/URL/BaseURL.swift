@@ -1,8 +1,9 @@
-/// The URL that the links of a page are relative to (HTML standard, section 2.4.3).
+/// The base URL that a page's relative links are resolved against (HTML standard, section 2.4.3).
 package struct BaseURL: Sendable {
   private let url: ParsedURL?
 
-  /// The page's own credentials are left out, or each link would show them.
+  /// Creates the base URL of `page`. The page's credentials are removed; otherwise every resolved link would expose
+  /// them.
   ///
   /// - Parameter declared: the page's `<base href>`.
   package init(page: String, declared: String?) {
@@ -10,15 +11,15 @@ package struct BaseURL: Sendable {
     url = declared.flatMap { ParsedURL($0, base: own) } ?? own
   }
 
-  /// Nil if the page's own URL is not valid.
+  /// The serialized base URL, or nil if the page has no valid one.
   package var text: String? { url?.text }
 
-  /// Nil for an invalid reference.
+  /// Resolves `reference` against the base URL. Returns nil if the reference is invalid.
   package func url(of reference: String) -> ParsedURL? { ParsedURL(reference, base: url) }
 
-  /// As in a browser, an invalid reference stays as it is.
+  /// Resolves `reference` to an absolute URL string. As in a browser, an invalid reference is returned unchanged.
   ///
-  /// - Parameter bases: the `xml:base` attributes around it, from the outermost. An invalid one is ignored.
+  /// - Parameter bases: the `xml:base` attributes of the enclosing elements, outermost first. Invalid ones are ignored.
   package func resolve(_ reference: String, under bases: [String] = []) -> String {
     let base = bases.reduce(url) { ParsedURL($1, base: $0) ?? $0 }
     return ParsedURL(reference, base: base)?.text ?? reference

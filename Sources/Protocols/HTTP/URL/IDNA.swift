@@ -1,11 +1,12 @@
-/// International domain names in ASCII (UTS 46, nontransitional), as far as the standard library's Unicode properties
-/// reach.
+/// Converts internationalized domain names to ASCII (UTS 46, nontransitional), to the extent that the Swift standard
+/// library's Unicode properties allow.
 ///
-/// Case, full-width forms and invisible characters are mapped. The standard library offers no normalization, so a name
-/// with a compatibility character (`ﬁ`, `①`) or a combining accent is refused, where a guess would name another host.
-/// The bidi rule is not checked.
+/// Case, fullwidth forms and invisible characters are mapped. The standard library has no normalization, so a name with
+/// a compatibility character (`ﬁ`, `①`) or a combining accent is rejected, because guessing could produce a different
+/// host. The bidi rule is not checked.
 enum IDNA {
-  /// In bytes. Far above the 253 characters of DNS; it bounds Punycode's quadratic time.
+  /// The maximum input length in bytes. It is far above the DNS limit of 253 characters, and bounds Punycode's
+  /// quadratic running time.
   private static let longestName = 1_024
   private static let prefix = Array("xn--".utf8)
 
@@ -31,13 +32,14 @@ enum IDNA {
       case 0..<0x80: result.append(Unicode.Scalar(Octet.lowercased(UInt8(scalar.value))))
       case 0xff01...0xff5e: result.append(Unicode.Scalar(Octet.lowercased(UInt8(scalar.value - 0xfee0))))
       case 0x3002, 0xff61: result.append(".")
-      // The joiners count after a virama, and the non-joiner also in Arabic script (RFC 5892, appendix A).
+      // Both joiners are valid after a virama, and the non-joiner is also valid in Arabic script (RFC 5892, appendix
+      // A).
       case 0x200c, 0x200d:
         guard let previous = result.last else { return nil }
         let isArabic = scalar.value == 0x200c && (0x620...0x6ff).contains(previous.value)
         guard isArabic || previous.properties.canonicalCombiningClass == .virama else { return nil }
         result.append(scalar)
-      // Accents, Hangul jamo and kana voicing marks, which normalization joins with the character before them.
+      // Reject accents, Hangul jamo and kana voicing marks, which normalization composes with the preceding character.
       case 0x300...0x34e, 0x653...0x655, 0x1161...0x11c2, 0x3099, 0x309a: return nil
       default:
         if isIgnored(scalar) { continue }
@@ -57,7 +59,7 @@ enum IDNA {
   }
 
   private static func isValid(_ scalar: Unicode.Scalar) -> Bool {
-    // Case folding changes these two, but IDNA 2008 has them as letters of their own.
+    // Case folding changes these two characters, but IDNA 2008 treats them as distinct, valid letters.
     if scalar == "ß" || scalar == "ς" { return true }
     switch scalar.properties.generalCategory {
     case .control, .format, .unassigned, .privateUse, .spaceSeparator, .lineSeparator, .paragraphSeparator: return false

@@ -1,6 +1,6 @@
-/// IP addresses in the forms that the URL Standard reads and writes (sections 3.5 and 3.6).
+/// Parses and serializes IP addresses as the WHATWG URL Standard specifies (sections 3.5 and 3.6).
 enum IPAddressText {
-  /// Nil for an empty text, another character, or a value beyond 32 bits.
+  /// Parses an unsigned integer. Returns nil if `digits` is empty, has an invalid digit, or overflows 32 bits.
   static func number(_ digits: ArraySlice<UInt8>, radix: UInt8) -> UInt32? {
     var value: UInt64 = 0
     for byte in digits {
@@ -13,7 +13,7 @@ enum IPAddressText {
 
   // MARK: IPv4
 
-  /// Whether the last label is a number, which makes the host an IPv4 address or invalid.
+  /// Returns whether the last label is a number, in which case the host is either an IPv4 address or invalid.
   static func endsInNumber(_ host: ArraySlice<UInt8>) -> Bool {
     let name = withoutFinalDot(host)
     let label = name[(name.lastIndex(of: Octet.dot).map { $0 + 1 } ?? name.startIndex)...]
@@ -21,7 +21,7 @@ enum IPAddressText {
     return !label.isEmpty && label.allSatisfy(Octet.isDigit)
   }
 
-  /// One to four decimal, octal or hexadecimal numbers, of which the last fills the remaining bytes: `127.1`.
+  /// Parses one to four decimal, octal or hexadecimal numbers. The last one fills the remaining bytes, as in `127.1`.
   static func parseIPv4(_ host: ArraySlice<UInt8>) -> UInt32? {
     var (rest, address, freeBits) = (withoutFinalDot(host), UInt32(0), 32)
     while let dot = rest.firstIndex(of: Octet.dot) {
@@ -59,7 +59,7 @@ enum IPAddressText {
 
   // MARK: IPv6
 
-  /// The eight groups. The text has no brackets and no zone.
+  /// Parses an IPv6 address, without brackets or a zone, into its eight 16-bit groups.
   static func parseIPv6(_ text: ArraySlice<UInt8>) -> [UInt16]? {
     guard text.count <= 45 else { return nil }
     guard let gap = text.indices.dropLast().first(where: { text[$0] == Octet.colon && text[$0 + 1] == Octet.colon })
@@ -70,7 +70,7 @@ enum IPAddressText {
     return before + [UInt16](repeating: 0, count: 8 - before.count - after.count) + after
   }
 
-  /// The first of the longest runs of two or more zeros becomes `::`.
+  /// Appends the serialized address. The first longest run of two or more zero groups is compressed to `::`.
   static func append(ipv6 groups: [UInt16], to bytes: inout [UInt8]) {
     func joined(_ groups: ArraySlice<UInt16>) -> String { groups.map { String($0, radix: 16) }.joined(separator: ":") }
     var gap = 0..<0
@@ -90,7 +90,7 @@ enum IPAddressText {
         groups.append(UInt16(group))
         continue
       }
-      // The last two groups may be an IPv4 address, in its canonical form only.
+      // The last two groups may be written as an IPv4 address, but only in canonical dotted-decimal form.
       guard endsAddress, part.endIndex == text.endIndex, let address = parseIPv4(part) else { return nil }
       var canonical: [UInt8] = []
       append(ipv4: address, to: &canonical)

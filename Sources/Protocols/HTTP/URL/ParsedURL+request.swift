@@ -1,11 +1,11 @@
-/// The URLs of requests, in `URLDialect.request`. What a browser would silently repair, but is more likely a mistake,
-/// is an error that names the fix.
+/// Parsing of request URLs, using `URLDialect.request`. Input that a browser would silently repair, but that is
+/// probably a mistake, throws an error that suggests the fix.
 extension ParsedURL {
-  /// An absolute URL as a user wrote it.
+  /// Parses an absolute URL supplied by a user.
   ///
   /// `␣HTTP:\\Shop.example\a b/../ü?q=ö "x"␣` becomes `http://shop.example/%C3%BC?q=%C3%B6%20%22x%22`.
   ///
-  /// - Parameter schemes: begins with `http` and `https`.
+  /// - Parameter schemes: the allowed schemes. The first two must be `http` and `https`.
   package init(request written: [UInt8], schemes: [String] = ["http", "https"]) throws(URLFlaw) {
     if let url = PlainURL.parse(written[...]) {
       self = url
@@ -16,8 +16,9 @@ extension ParsedURL {
     self = try URLParser.parse(text, base: nil, dialect: .request)
   }
 
-  /// The target of a redirect from this URL (RFC 9110, section 10.2.2). It inherits the fragment, and never the
-  /// credentials. The bytes of its path and query stay the server's, whatever their charset.
+  /// Resolves a redirect's `Location` against this URL (RFC 9110, section 10.2.2). The result inherits the fragment if
+  /// `location` has none, and never inherits the credentials. The server's path and query bytes are not transcoded,
+  /// whatever their charset.
   package func following(_ location: some Sequence<UInt8>) throws(URLFlaw) -> ParsedURL {
     var text = Array(try Self.trimmed(location.filter { !URLParser.isTabOrNewline($0) }))
     if !text.contains(Octet.hash) { text += bytes[layout.queryEnd...] }
@@ -27,7 +28,7 @@ extension ParsedURL {
     return try URLParser.parse(text[...], base: withoutCredentials, dialect: .request)
   }
 
-  /// Throws for a control character inside the URL.
+  /// Trims surrounding whitespace. Throws if the remaining text contains a control character.
   private static func trimmed(_ written: [UInt8]) throws(URLFlaw) -> ArraySlice<UInt8> {
     let text = URLWhitespace.trimmed(written)
     guard let index = text.firstIndex(where: { $0 < 0x20 || $0 == 0x7f }) else { return text }
@@ -43,7 +44,7 @@ extension ParsedURL {
     guard let colon = URLScheme.end(in: text) else { throw missing }
     let (scheme, rest) = (String(decoding: text[..<colon].map(Octet.lowercased), as: UTF8.self), text[(colon + 1)...])
     guard schemes.contains(scheme) else {
-      // `localhost:8000/x` is a host and its port.
+      // In `localhost:8000/x`, the apparent scheme is a host name followed by a port.
       let digits = rest[..<URLAuthority(rest).endIndex]
       if !digits.isEmpty, digits.allSatisfy(Octet.isDigit) { throw missing }
       throw URLFlaw(text: "its scheme is \"\(scheme)\", not one of \(schemes.joined(separator: ", "))")

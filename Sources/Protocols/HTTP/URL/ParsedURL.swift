@@ -1,15 +1,16 @@
-/// A URL, parsed and serialized by the WHATWG URL Standard (https://url.spec.whatwg.org), as browsers do it.
+/// A URL, parsed and serialized according to the WHATWG URL Standard (https://url.spec.whatwg.org), as in browsers.
 ///
-/// It is one buffer, the serialization, with the offsets of its parts. Two departures from the standard: `file:` is
-/// treated like any unknown scheme, and `IDNA` refuses names that need Unicode normalization.
+/// It stores the serialized URL in one buffer, along with the offsets of its components. It deviates from the standard
+/// in two ways: `file:` is treated like any unknown scheme, and `IDNA` rejects names that need Unicode normalization.
 package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
-  /// `text` in UTF-8.
+  /// The serialized URL in UTF-8.
   package let bytes: [UInt8]
   let layout: URLLayout
 
   init(bytes: [UInt8], layout: URLLayout) { (self.bytes, self.layout) = (bytes, layout) }
 
-  /// Nil if the text is not a valid URL, or is relative and has no base. Bytes that are not UTF-8 are percent-encoded.
+  /// Returns nil if the text is not a valid URL, or is relative and has no base. Invalid UTF-8 bytes are
+  /// percent-encoded.
   package init?(_ text: some Collection<UInt8>, base: ParsedURL? = nil) {
     guard let url = try? URLParser.parse(Array(text)[...], base: base, dialect: .standard) else { return nil }
     self = url
@@ -20,7 +21,7 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
   package var text: String { string(bytes.indices) }
   package var description: String { text }
 
-  /// In lower case, without the colon.
+  /// The scheme, in lowercase and without the colon.
   package var scheme: String { string(0..<layout.schemeEnd) }
 
   /// Whether the scheme is `http` or `https`.
@@ -28,45 +29,46 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
 
   package var hasCredentials: Bool { layout.hostStart > layout.schemeEnd + 3 }
 
-  /// `user` or `user:password`, percent-encoded.
+  /// The percent-encoded `user` or `user:password`, or nil if the URL has no credentials.
   package var userInfo: ArraySlice<UInt8>? {
     hasCredentials ? bytes[(layout.schemeEnd + 3)..<(layout.hostStart - 1)] : nil
   }
 
-  /// An IPv6 address has its brackets. Empty for a URL without a host, such as `mailto:`.
+  /// The host, including the brackets of an IPv6 address. It is empty if the URL has no host, as with `mailto:`.
   package var host: String { string(layout.hostStart..<layout.hostEnd) }
   package var hostBytes: ArraySlice<UInt8> { bytes[layout.hostStart..<layout.hostEnd] }
 
-  /// Nil where the serialization has none, as for the scheme's default port.
+  /// The explicit port, or nil if the serialized URL has none, as when the default port was removed.
   package var port: UInt16? { layout.port }
 
-  /// The port, or else the scheme's default. Never nil if `isHTTP`.
+  /// The explicit port, or else the scheme's default. It is never nil if `isHTTP` is true.
   package var effectivePort: UInt16? { layout.port ?? layout.scheme.defaultPort }
 
-  /// `https://host` or `https://host:port`; `null` for a scheme that has no origin, such as `mailto:`.
+  /// The serialized origin: `https://host` or `https://host:port`, or `null` for a scheme with an opaque origin, such
+  /// as `mailto:`.
   package var origin: String {
     guard layout.scheme != .other else { return "null" }
     guard hasCredentials else { return string(0..<layout.pathStart) }
     return string(0..<(layout.schemeEnd + 3)) + string(layout.hostStart..<layout.pathStart)
   }
 
-  /// Percent-encoded. It begins with a slash if `isHTTP`.
+  /// The percent-encoded path. It begins with a slash if `isHTTP` is true, unless `URLDialect.request` left it empty.
   package var path: String { string(layout.pathStart..<layout.pathEnd) }
   package var pathBytes: ArraySlice<UInt8> { bytes[layout.pathStart..<layout.pathEnd] }
 
-  /// Without the `?`; nil if there is no `?`.
+  /// The query without its `?`, or nil if there is no `?`.
   package var query: String? { queryBytes.map { String(decoding: $0, as: UTF8.self) } }
   package var queryBytes: ArraySlice<UInt8>? {
     layout.queryEnd > layout.pathEnd ? bytes[(layout.pathEnd + 1)..<layout.queryEnd] : nil
   }
 
-  /// What a request line carries, and what the rules of robots.txt are matched against.
+  /// The path and query, as sent in a request line and matched against robots.txt rules.
   package var pathAndQuery: ArraySlice<UInt8> { bytes[layout.pathStart..<layout.queryEnd] }
 
   /// Everything after the host and port.
   package var pathQueryAndFragment: ArraySlice<UInt8> { bytes[layout.pathStart...] }
 
-  /// Without the `#`; nil if there is no `#`.
+  /// The fragment without its `#`, or nil if there is no `#`.
   package var fragment: String? { layout.queryEnd < bytes.count ? string((layout.queryEnd + 1)..<bytes.count) : nil }
 
   package var withoutFragment: ParsedURL {
@@ -82,7 +84,7 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
     return ParsedURL(bytes: bytes, layout: layout)
   }
 
-  /// Whether scheme, host and port are equal. Allocates nothing.
+  /// Returns whether the scheme, host and port are equal. It does not allocate.
   package func hasSameOrigin(as other: ParsedURL) -> Bool {
     layout.scheme != .other && layout.scheme == other.layout.scheme && effectivePort == other.effectivePort
       && hostBytes == other.hostBytes
@@ -91,7 +93,7 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
   package static func == (left: ParsedURL, right: ParsedURL) -> Bool { left.bytes == right.bytes }
 
   package func hash(into hasher: inout Hasher) {
-    // Guarded by: the closure, which the pointer does not leave.
+    // Guarded by: the closure's scope; the pointer does not escape it.
     bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
   }
 

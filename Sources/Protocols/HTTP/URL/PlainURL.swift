@@ -1,14 +1,16 @@
-/// The fast paths for URLs that are normalized already, as most are: `https://shop.example/a`, `page.html#top`,
-/// `../a?b=c`. Each is a single scan, and returns nil for what needs the full parser. The dialects agree on these.
+/// Fast paths for "plain" URLs, which are already normalized, as most are: `https://shop.example/a`, `page.html#top`,
+/// `../a?b=c`. Each fast path is a single scan and returns nil if the input needs the full parser. Both `URLDialect`s
+/// give the same result for plain URLs.
 package enum PlainURL {
-  /// What needs a second look.
+  /// The bytes that `scan` must inspect: delimiters, and bytes that may need encoding or normalization.
   private static let notable = URLByteSet.path.adding(":\\'/")
 
   static func parse(_ url: ArraySlice<UInt8>) -> ParsedURL? {
     layout(of: url.span).map { ParsedURL(bytes: Array(url), layout: $0) }
   }
 
-  /// The `host:port` of a plain URL, which is ASCII and has neither credentials nor a backslash.
+  /// Returns the `host:port` of a plain URL, or nil for any other URL. A plain URL is ASCII and has no credentials or
+  /// backslash.
   package static func authority(of url: Span<UInt8>) -> String? {
     guard let layout = layout(of: url) else { return nil }
     let written = url.extracting(layout.hostStart..<layout.pathStart).withUnsafeBufferPointer {
@@ -17,7 +19,7 @@ package enum PlainURL {
     return layout.port != nil ? written : written + (layout.scheme == .https ? ":443" : ":80")
   }
 
-  /// For a URL that is known to be plain up to the first slash of its path, which is at this offset.
+  /// Returns whether a URL is plain, given that it is known to be plain up to the path's first slash at offset `start`.
   package static func isPlain(_ url: Span<UInt8>, fromPath start: Int) -> Bool { scan(url, from: start) != nil }
 
   private static func layout(of text: Span<UInt8>) -> URLLayout? {
@@ -42,8 +44,8 @@ package enum PlainURL {
     return layout
   }
 
-  /// For a name in lower case whose last label begins with a letter, or an IPv4 address in its usual form. The URL
-  /// continues after it.
+  /// Returns the offset at which the host ends, which is always before the end of the URL. Returns nil unless the host
+  /// is a lowercase name whose last label begins with a letter, or a canonical IPv4 address.
   private static func hostEnd(in url: Span<UInt8>, from start: Int) -> Int? {
     var label = start
     for end in start..<url.count {
@@ -67,7 +69,7 @@ package enum PlainURL {
     return true
   }
 
-  /// A number of up to five digits without a leading zero. The URL continues after it.
+  /// Parses a decimal number of up to five digits without a leading zero. Returns nil if the URL ends with the number.
   private static func decimal(in url: Span<UInt8>, from start: Int) -> (value: Int, end: Int)? {
     var (value, end) = (0, start)
     while end < min(url.count, start + 5), Octet.isDigit(url[end]) {
@@ -84,7 +86,7 @@ package enum PlainURL {
     var layout = base.layout
     (layout.pathEnd, layout.queryEnd) = (kept + pathEnd - start, kept + queryEnd - start)
     let count = kept + text.count - start
-    // Guarded by: `count`, which is the sum of the two copies.
+    // Guarded by: `count`, which is the total length of the two copies.
     let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
       _ = buffer.initialize(fromContentsOf: base.bytes[..<kept])
       _ = buffer[kept...].initialize(fromContentsOf: link.dropFirst(start))
@@ -93,7 +95,8 @@ package enum PlainURL {
     return ParsedURL(bytes: bytes, layout: layout)
   }
 
-  /// How many bytes of the base the result keeps, the last of them a slash, and where the link continues them.
+  /// Returns the length of the base URL's prefix to keep, which ends in a slash, and the offset in `link` of the bytes
+  /// to append to it. Returns nil if the link needs the full parser.
   private static func joint(of link: Span<UInt8>, _ base: Span<UInt8>, _ layout: URLLayout) -> (Int, Int)? {
     let root = layout.pathStart + 1
     if link[0] == Octet.slash { return link.count > 1 && link[1] == Octet.slash ? nil : (root, 1) }
@@ -108,7 +111,8 @@ package enum PlainURL {
     }
   }
 
-  /// Where the path and the query end; nil if the link may have a scheme, a dot segment or something to encode.
+  /// Returns the offsets at which the path and the query end, or nil if the link may contain a scheme, a dot segment or
+  /// a byte that needs percent-encoding.
   private static func scan(_ link: Span<UInt8>, from start: Int) -> (Int, Int)? {
     func mayBeDots(at index: Int) -> Bool {
       index < link.count && (link[index] == Octet.dot || link[index] == Octet.percent)

@@ -1,15 +1,15 @@
-/// The authority of a URL, split into its parts as they were written.
+/// The authority of a URL, split into userinfo, host and port without normalization.
 ///
 /// Splitting never fails, so it also finds the host of a URL that is invalid or still has placeholders.
 package struct URLAuthority {
-  /// What precedes the last `@`.
+  /// The bytes before the last `@`, or nil if there is no `@`.
   package let userInfo: ArraySlice<UInt8>?
-  /// An IPv6 address has its brackets.
+  /// The host, including the brackets of an IPv6 address.
   package let host: ArraySlice<UInt8>
-  /// What follows the host: nothing or `:port`, if the URL is valid.
+  /// The bytes after the host. In a valid URL they are empty or `:port`.
   private let afterHost: ArraySlice<UInt8>
 
-  /// - Parameter text: a URL from just after its `//`.
+  /// - Parameter text: the part of a URL after its `//`.
   package init(_ text: ArraySlice<UInt8>, endsAtBackslash: Bool = true) {
     let bytes = text.span
     var (hostStart, hostEnd, end) = (0, Int?.none, 0)
@@ -30,7 +30,7 @@ package struct URLAuthority {
     afterHost = text[host.endIndex..<(offset + end)]
   }
 
-  /// Nil unless the text's first colon is that of `://`.
+  /// Splits the authority of a whole URL. Returns nil unless the first colon is followed by `//`.
   package init?(ofURL url: ArraySlice<UInt8>) {
     guard let colon = url.firstIndex(of: Octet.colon), colon + 2 < url.endIndex, url[colon + 1] == Octet.slash,
       url[colon + 2] == Octet.slash
@@ -38,18 +38,18 @@ package struct URLAuthority {
     self.init(url[(colon + 3)...])
   }
 
-  /// The index after the authority, in the text that it was split from.
+  /// The index in the original text at which the authority ends.
   package var endIndex: Int { afterHost.endIndex }
 
-  /// Nil if there is none, or an invalid one.
+  /// The port, or nil if it is missing or invalid.
   package var port: UInt16? {
     guard afterHost.first == Octet.colon else { return nil }
     return IPAddressText.number(afterHost.dropFirst(), radix: 10).flatMap(UInt16.init(exactly:))
   }
 
-  /// Checks everything but the characters of the host.
+  /// Validates everything except the characters of the host.
   ///
-  /// - Parameter rest: what follows the authority.
+  /// - Parameter rest: the part of the URL after the authority.
   func validate(needsHost: Bool, before rest: ArraySlice<UInt8>) throws(URLFlaw) {
     if host.first == UInt8(ascii: "[") {
       guard host.last == UInt8(ascii: "]") else {
@@ -63,7 +63,7 @@ package struct URLAuthority {
     }
     if host.isEmpty, needsHost || userInfo != nil || !afterHost.isEmpty { throw URLFlaw(text: "it has no host") }
     guard afterHost.count > 1, port == nil else { return }
-    // `http://ann:pass/word@host/` ends its host at the password's slash.
+    // In `http://ann:pass/word@host/`, the slash in the password ends the authority, so `pass` is parsed as the port.
     let hint = rest.contains(Octet.at) ? "; in a password, / ? and # are written %2F, %3F and %23" : ""
     throw URLFlaw(text: "its port is not a number from 0 to 65535\(hint)")
   }

@@ -1,5 +1,5 @@
-/// A set of bytes that contains all control characters and everything beyond ASCII: the shape of the URL Standard's
-/// percent-encode sets (section 1.3).
+/// A set of bytes, such as a percent-encode set of the WHATWG URL Standard (section 1.3). It always contains the
+/// control characters and all non-ASCII bytes.
 struct URLByteSet {
   static let controls = URLByteSet(low: 0xffff_ffff, high: 1 << 63)
   static let fragment = controls.adding(" \"<>`")
@@ -9,7 +9,7 @@ struct URLByteSet {
   static let userInfo = path.adding("/:;=@[\\]|")
   static let forbiddenInDomain = controls.adding(" #%/:<>?@[\\]^|")
 
-  /// A bit for each ASCII byte.
+  /// A bitmap of the ASCII bytes: `low` covers 0 to 63, and `high` covers 64 to 127.
   private let low: UInt64
   private let high: UInt64
 
@@ -24,7 +24,8 @@ struct URLByteSet {
   @inline(__always)
   func contains(_ byte: UInt8) -> Bool { byte >= 128 || (byte < 64 ? low : high) &>> UInt64(byte) & 1 == 1 }
 
-  /// Appends the text with the members of this set percent-encoded. A `%` stays, whether it begins an escape or not.
+  /// Appends `text`, percent-encoding the bytes in this set. A `%` is left unchanged, whether or not it begins an
+  /// escape.
   func encode(_ text: ArraySlice<UInt8>, to bytes: inout [UInt8]) {
     guard let first = text.firstIndex(where: contains) else { return bytes.append(contentsOf: text) }
     bytes.append(contentsOf: text[..<first])

@@ -1,7 +1,8 @@
-/// Why a text is not a valid URL. It continues `"…" is not a valid URL: `, and quotes nothing that may be secret.
+/// An error from parsing a URL. Its text is written to follow `"…" is not a valid URL: `, and quotes nothing that may
+/// be secret.
 package struct URLFlaw: Error, Equatable, Sendable {
   package let text: String
-  /// Whether the URL is well-formed but for the characters of its host.
+  /// Whether the URL is well-formed except for the characters of its host.
   package private(set) var isAboutHost = false
 
   package init(text: String) { self.text = text }
@@ -15,7 +16,9 @@ package struct URLFlaw: Error, Equatable, Sendable {
     return flaw
   }
 
-  /// - Parameter place: counted in characters, from 1.
+  /// Returns the error for a control character in a URL.
+  ///
+  /// - Parameter place: the 1-based position, in characters.
   static func control(_ byte: UInt8, at place: Int) -> URLFlaw {
     let escape = PercentEncoding.encoded(String(UnicodeScalar(byte)))
     let name =

@@ -1,8 +1,8 @@
-/// The URL Standard's host parser (section 3.5).
+/// The host parser of the WHATWG URL Standard (section 3.5).
 enum URLHostParser {
-  /// Appends the serialized host.
+  /// Parses `host` and appends its serialization to `bytes`.
   ///
-  /// - Parameter host: ends with `]` if it begins with `[`.
+  /// - Parameter host: the host as written. If it begins with `[`, it must end with `]`.
   static func append(
     _ host: ArraySlice<UInt8>, to bytes: inout [UInt8], isSpecial: Bool, dialect: URLDialect
   ) throws(URLFlaw) {
@@ -27,7 +27,7 @@ enum URLHostParser {
   {
     let text = host.dropFirst().dropLast()
     let end = dialect == .request ? text.firstIndex(of: Octet.percent) ?? text.endIndex : text.endIndex
-    // RFC 6874 writes `%25` before the zone, and people write `%`.
+    // RFC 6874 requires `%25` before the zone, but a bare `%` is common and is accepted too.
     let zone = text[end...].dropFirst(text[end...].count > 3 && text[end...].starts(with: "%25".utf8) ? 3 : 1)
     guard let groups = IPAddressText.parseIPv6(text[..<end]),
       end == text.endIndex || !zone.isEmpty && !zone.contains(where: URLByteSet.forbiddenInDomain.contains)
@@ -38,7 +38,7 @@ enum URLHostParser {
     bytes.append(UInt8(ascii: "]"))
   }
 
-  /// The host of an unknown scheme keeps its case and its escapes.
+  /// Appends an opaque host, the host of a non-special scheme, preserving its case and percent-escapes.
   private static func appendOpaque(_ host: ArraySlice<UInt8>, to bytes: inout [UInt8]) throws(URLFlaw) {
     guard !host.contains(where: "\0 #/:<>?@[\\]^|".utf8.contains) else { throw .host(host) }
     URLByteSet.controls.encode(host, to: &bytes)

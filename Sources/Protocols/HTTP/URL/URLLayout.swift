@@ -1,4 +1,4 @@
-/// The offsets of the parts of a serialized URL, and the two values that are not read from its text again.
+/// The offsets of the components of a serialized URL, plus its parsed scheme and port.
 ///
 ///     https://ann:secret@shop.example:8443/a/b?q=1#top
 ///          |             |           |    |   |   queryEnd
@@ -17,7 +17,7 @@ struct URLLayout {
   /// Whether `//` follows the scheme.
   var hasAuthority: Bool { hostStart > schemeEnd + 1 }
 
-  /// Moves the host and everything after it.
+  /// Shifts the offsets of the host and all later components by `distance`.
   mutating func moveHost(by distance: Int) {
     hostStart += distance
     hostEnd += distance

@@ -1,5 +1,5 @@
-/// The URL Standard's basic URL parser (section 4.4). It works on whole parts instead of single code points, and
-/// writes the serialization as it goes.
+/// The basic URL parser of the WHATWG URL Standard (section 4.4). It processes whole components instead of single code
+/// points, and serializes the URL while parsing it.
 struct URLParser {
   private var bytes: [UInt8] = []
   private var layout = URLLayout()
@@ -11,7 +11,7 @@ struct URLParser {
     return try parseInFull(written, base: base, dialect: dialect)
   }
 
-  /// Without the fast paths.
+  /// Parses a URL without trying the `PlainURL` fast paths.
   static func parseInFull(
     _ written: ArraySlice<UInt8>, base: ParsedURL?, dialect: URLDialect
   ) throws(URLFlaw) -> ParsedURL {
@@ -20,7 +20,7 @@ struct URLParser {
     return ParsedURL(bytes: parser.bytes, layout: parser.layout)
   }
 
-  /// Without control characters and spaces at either end, and without any tab or newline.
+  /// Removes leading and trailing control characters and spaces, and all tabs and newlines.
   private static func stripped(_ written: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     var text = written.drop { $0 <= Octet.space }
     while let last = text.last, last <= Octet.space { text = text.dropLast() }
@@ -73,7 +73,7 @@ struct URLParser {
     (layout.hostStart, layout.hostEnd, layout.pathStart) = (bytes.count, bytes.count, bytes.count)
     if head.first == Octet.slash { return appendSegments(head.dropFirst()) }
     URLByteSet.controls.encode(head, to: &bytes)
-    // A final space would be stripped once the query or fragment is removed.
+    // Encode a trailing space, which would otherwise be stripped once the query or fragment is removed.
     if bytes.last == Octet.space { PercentEncoding.append(bytes.removeLast(), to: &bytes) }
   }
 
@@ -86,7 +86,7 @@ struct URLParser {
       bytes += base.bytes[...layout.schemeEnd]
       return try appendAuthorityAndPath(head, in: text)
     }
-    // Leaves out the `/.` that `endPath` may have added to the base.
+    // Omit the `/.` that `endPath` may have inserted into the base.
     if !layout.hasAuthority { layout.pathStart = layout.hostEnd }
     bytes += base.bytes[..<layout.pathStart]
     let path = base.pathBytes
@@ -100,7 +100,7 @@ struct URLParser {
     head.count > 1 && head.prefix(2).allSatisfy(isSlash)
   }
 
-  /// As in `mailto:ann@example.com`.
+  /// Returns whether the URL has an opaque path, as in `mailto:ann@example.com`.
   private static func hasOpaquePath(_ url: ParsedURL) -> Bool {
     !url.layout.hasAuthority && url.pathBytes.first != Octet.slash
   }
@@ -140,7 +140,7 @@ struct URLParser {
 
   // MARK: Path
 
-  /// Appends each segment after a slash, and applies `.` and `..`.
+  /// Appends each path segment preceded by a slash, and resolves `.` and `..` segments.
   private mutating func appendSegments(_ path: ArraySlice<UInt8>) {
     var start = path.startIndex
     while start <= path.endIndex {
@@ -156,7 +156,7 @@ struct URLParser {
     }
   }
 
-  /// 1 for the segment `.`, 2 for `..`, and 0 for any other.
+  /// Returns 1 for the segment `.`, 2 for `..`, and 0 for any other.
   private func dotCount(of segment: ArraySlice<UInt8>) -> Int {
     guard segment.first == Octet.dot || segment.first == Octet.percent, segment.count <= 6 else { return 0 }
     let isEncoded = dialect == .standard && segment.contains(Octet.percent)
@@ -165,7 +165,8 @@ struct URLParser {
   }
 
   private mutating func endPath() {
-    // Without an authority, a path that begins with `//` would be parsed as one the next time.
+    // In a URL without an authority, a path that begins with `//` would be reparsed as an authority, so prefix it with
+    // `/.`.
     if !layout.hasAuthority, beginsWithAuthority(bytes[layout.pathStart...]) {
       bytes.insert(contentsOf: "/.".utf8, at: layout.pathStart)
       layout.pathStart += 2

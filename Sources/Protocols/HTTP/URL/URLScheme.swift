@@ -1,8 +1,9 @@
-/// The URL Standard's special schemes, whose URLs always have a host and accept a backslash for a slash.
+/// A URL scheme: one of the WHATWG URL Standard's special schemes, or `other`. A URL with a special scheme always has a
+/// host and treats a backslash as a slash.
 enum URLScheme: UInt8 {
   case http, https, ws, wss, ftp, other
 
-  /// - Parameter name: in lower case.
+  /// - Parameter name: the lowercase scheme name.
   init(_ name: ArraySlice<UInt8>) {
     self =
       switch String(decoding: name, as: UTF8.self) {
@@ -24,7 +25,7 @@ enum URLScheme: UInt8 {
     }
   }
 
-  /// The index of the colon, if the text begins with a scheme.
+  /// Returns the index of the colon after the scheme, or nil if the text does not begin with a scheme.
   static func end(in text: ArraySlice<UInt8>) -> Int? {
     guard let first = text.first, Octet.isLetter(first), let end = text.firstIndex(where: { !isSchemeByte($0) })
     else { return nil }

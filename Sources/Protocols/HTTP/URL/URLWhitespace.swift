@@ -1,4 +1,4 @@
-/// The whitespace that comes along when a URL is copied from a page, a table or a mail.
+/// Trims the whitespace that often surrounds a URL copied from a web page, a spreadsheet or an email.
 enum URLWhitespace {
   static func trimmed(_ written: [UInt8]) -> ArraySlice<UInt8> {
     var text = written[...]
@@ -21,7 +21,8 @@ enum URLWhitespace {
 
   private static func isBlank(_ byte: UInt8) -> Bool { byte == Octet.space || byte &- Octet.tab < 5 }
 
-  /// The blank that does not break, those without a width, the byte order mark, and the ends of lines and paragraphs.
+  /// The non-ASCII whitespace to trim, in UTF-8: no-break and zero-width spaces, the byte order mark, the line and
+  /// paragraph separators, and the ideographic space.
   private static let wide = [
     "\u{a0}", "\u{200b}", "\u{2060}", "\u{feff}", "\u{2028}", "\u{2029}", "\u{202f}", "\u{3000}",
   ]

@@ -1,7 +1,8 @@
 import Digests
 import HTTP
 
-/// Responds to the server's authentication requests, and refuses those that would expose the password or skip a check.
+/// The client side of PostgreSQL authentication: SCRAM, MD5 and cleartext password. It rejects server requests that
+/// would expose the password or skip a verification step.
 struct Authenticator {
   enum Step: Equatable {
     case send([UInt8])
@@ -22,9 +23,10 @@ struct Authenticator {
 
   private let url: PostgresURL
   private let nonce: String
-  /// The peer is on loopback, or its certificate was verified.
+  /// Whether the server is on loopback or its certificate was verified.
   private let isPeerTrusted: Bool
-  /// Nil without TLS, or if the certificate's signature algorithm defines no channel binding.
+  /// The hash of the server's certificate, for channel binding. It is nil without TLS, if channel binding is disabled,
+  /// or if it is undefined for the certificate's signature algorithm.
   private let certificateHash: [UInt8]?
   private var state = State.start
 

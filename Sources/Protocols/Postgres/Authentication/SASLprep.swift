@@ -1,8 +1,8 @@
-/// Prepares a password for SCRAM (RFC 4013). Like libpq and the server, it keeps the raw bytes of a password that is
-/// not UTF-8 or has prohibited characters.
+/// SASLprep (RFC 4013), which normalizes a password for SCRAM. Like libpq and the server, it keeps the raw bytes of a
+/// password that is not UTF-8 or has prohibited characters.
 ///
-/// The standard library has no NFKC, so only its spaces and fullwidth ASCII forms are mapped. Keyboards produce text
-/// that needs nothing else, and any other password works when given in normalized form.
+/// The Swift standard library has no NFKC, so only the NFKC mappings for spaces and fullwidth ASCII forms are applied.
+/// That covers text typed on a keyboard, and any other password works if it is given in normalized form.
 enum SASLprep {
   static func prepare(_ password: [UInt8]) -> [UInt8] {
     guard password.contains(where: { $0 >= 0x80 }), let text = String(validating: password, as: UTF8.self) else {
@@ -15,16 +15,17 @@ enum SASLprep {
 
   private static func map(_ scalar: Unicode.Scalar) -> Unicode.Scalar? {
     switch scalar.value {
-    // RFC 3454, table C.1.2.
+    // Non-ASCII spaces map to a space (RFC 3454, table C.1.2).
     case 0xa0, 0x1680, 0x2000...0x200b, 0x202f, 0x205f, 0x3000: " "
-    // Table B.1.
+    // These characters map to nothing (table B.1).
     case 0xad, 0x34f, 0x1806, 0x180b...0x180d, 0x200c, 0x200d, 0x2060, 0xfe00...0xfe0f, 0xfeff: nil
     case 0xff01...0xff5e: Unicode.Scalar(scalar.value - 0xfee0)
     default: scalar
     }
   }
 
-  /// Tables C.2 to C.9, and what Unicode 3.2 left unassigned (A.1).
+  /// Returns whether RFC 3454 prohibits the character (tables C.2 to C.9) or it is unassigned in Unicode 3.2 (table
+  /// A.1).
   private static func isProhibited(_ scalar: Unicode.Scalar) -> Bool {
     guard let age = scalar.properties.age, (age.major, age.minor) <= (3, 2) else { return true }
     switch scalar.properties.generalCategory {

@@ -2,11 +2,12 @@ import COpenSSL
 import Digests
 import HTTP
 
-/// The messages of one SCRAM-SHA-256 exchange (RFC 5802, RFC 7677).
+/// Builds and validates the messages of one SCRAM-SHA-256 exchange, on the client side (RFC 5802, RFC 7677).
 struct SCRAMExchange {
   enum Binding {
     case unused
-    /// The client could bind but the server did not offer to. Saying so lets the server detect a downgrade.
+    /// The client supports channel binding, but the server did not offer it. Reporting this lets the server detect a
+    /// downgrade attack.
     case notOffered
     /// `tls-server-end-point` (RFC 5929) with the hash of the server's certificate.
     case certificate([UInt8])
@@ -23,7 +24,7 @@ struct SCRAMExchange {
   private let bindingData: [UInt8]
   private let firstMessageBare: String
 
-  /// - Parameter user: PostgreSQL ignores it in favor of the startup message's.
+  /// - Parameter user: the SCRAM user name. PostgreSQL ignores it and uses the one in the startup message.
   init(user: String = "", nonce: String, binding: Binding) {
     self.nonce = nonce
     firstMessageBare = "n=\(user),r=\(nonce)"
@@ -55,7 +56,8 @@ struct SCRAMExchange {
     return Challenge(derivation: derivation, message: message, nonce: combinedNonce)
   }
 
-  /// - Returns: the client's proof, and the signature with which the server must prove that it knows the password too.
+  /// Returns the client-final-message, which carries the client's proof, and the signature that the server must send to
+  /// prove that it also knows the password.
   func finalMessage(for challenge: Challenge, key: [UInt8]) -> (message: String, serverSignature: [UInt8]) {
     let unproven = "c=\(Base64.encode(header.utf8 + bindingData)),r=\(challenge.nonce)"
     let transcript = "\(firstMessageBare),\(challenge.message),\(unproven)"

@@ -1,15 +1,18 @@
-/// Splits the server's byte stream into messages. Each byte is copied once, into the buffer that its message keeps.
+/// Splits the byte stream from a PostgreSQL server into messages. Each byte is copied once, into the buffer that its
+/// message then owns.
 struct BackendDecoder {
-  /// The type, and a length that includes its own four bytes.
+  /// The size of a message header: a type byte, and a 4-byte length that includes itself.
   private static let headerBytes = 5
 
   private var header: [UInt8] = []
   private var body: [UInt8] = []
   private var bodyBytes = 0
 
-  /// Consumes `input` up to the end of the next message. Nil if all of it was consumed and more is needed.
+  /// Consumes `input` up to the end of the next message and returns the message. Returns nil if all input was consumed
+  /// and the message is still incomplete.
   ///
-  /// - Parameter expectsRows: only rows can be large, so no memory is reserved for one that was not requested.
+  /// - Parameter expectsRows: whether DataRow is allowed. Only rows can be large, so an unrequested one is rejected
+  ///   before memory is reserved for it.
   mutating func next(from input: inout ArraySlice<UInt8>, expectsRows: Bool) throws(PostgresError) -> BackendMessage? {
     if header.count < Self.headerBytes {
       guard Self.fill(&header, to: Self.headerBytes, from: &input) else { return nil }

@@ -1,6 +1,6 @@
 import Clockwork
 
-/// What the server sends (PostgreSQL manual, "Message Formats").
+/// A message from the server to the client (PostgreSQL manual, "Message Formats").
 enum BackendMessage: Equatable {
   case authentication(AuthenticationRequest)
   case row(PostgresRow)
@@ -12,7 +12,7 @@ enum BackendMessage: Equatable {
   /// ParseComplete, BindComplete, ParameterStatus, BackendKeyData or NotificationResponse.
   case ignored
 
-  /// Nil for a type that no request of this client causes.
+  /// Returns the maximum body size for a message type, or nil for a type that this client never expects.
   static func maximumSize(ofType type: UInt8) -> Int? {
     if type == UInt8(ascii: "D") { return PostgresLimits.payloadBytes }
     return "RCIENZ12SKA".utf8.contains(type) ? PostgresLimits.messageBytes : nil
@@ -68,16 +68,17 @@ enum AuthenticationRequest: Equatable {
   }
 }
 
-/// An ErrorResponse or NoticeResponse, safe to print. The detail field is left out, because it can quote a row.
+/// An ErrorResponse or NoticeResponse, sanitized for printing. The detail field is omitted because it can contain row
+/// data.
 struct ServerNotice: Equatable {
   private(set) var severity = ""
-  /// Without a code from the server, a protocol violation.
+  /// The SQLSTATE code. It defaults to protocol_violation if the server sends none.
   private(set) var code = "08P01"
   private(set) var message = ""
   private var hint: String?
 
   var text: String { hint.map { "\(message); hint: \($0)" } ?? message }
-  /// The server closes the connection after it.
+  /// Whether the server closes the connection after this error.
   var isFatal: Bool { severity == "FATAL" || severity == "PANIC" }
 
   fileprivate init(_ reader: inout FieldReader) throws(PostgresError) {

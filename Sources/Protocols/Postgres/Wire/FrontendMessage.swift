@@ -1,8 +1,8 @@
-/// What the client sends, in version 3.0 of the protocol (PostgreSQL manual, "Message Formats").
+/// Encodes messages from the client to the server, in protocol version 3.0 (PostgreSQL manual, "Message Formats").
 enum FrontendMessage {
   static let sslRequest = message(nil) { $0.appendInteger(80_877_103, bytes: 4) }
 
-  /// Unless the URL has `options`, it has only parameters that pgbouncer accepts.
+  /// Encodes the StartupMessage. Apart from the URL's `options`, it contains only parameters that pgbouncer accepts.
   static func startup(_ url: PostgresURL) -> [UInt8] {
     message(nil) { bytes in
       bytes.appendInteger(3 << 16, bytes: 4)
@@ -25,8 +25,9 @@ enum FrontendMessage {
 
   static func saslResponse(_ response: String) -> [UInt8] { message("p") { $0 += response.utf8 } }
 
-  /// Parse, Bind and Execute for each statement, then one Sync, which makes them one transaction. Statements and
-  /// portals are unnamed, because a pooler may give each transaction another server connection.
+  /// Encodes Parse, Bind and Execute for each statement, then a single Sync, which makes them one transaction.
+  /// Statements and portals are unnamed, because a connection pooler may use a different server connection for each
+  /// transaction.
   static func transaction(_ statements: [PostgresStatement]) throws(PostgresError) -> [UInt8] {
     let size = statements.reduce(5) { $1.parameters.reduce($0 + $1.sql.utf8.count + 40) { $0 + 6 + maximumSize($1) } }
     guard size <= PostgresLimits.payloadBytes,
@@ -72,7 +73,7 @@ enum FrontendMessage {
       case .bytes(let slices): bytes.appendCounted { for slice in slices { $0 += slice } }
       }
     }
-    // One format for all result columns.
+    // A single format code applies to all result columns.
     bytes.appendInteger(1, bytes: 2)
     bytes.appendInteger(binaryFormat, bytes: 2)
   }
@@ -94,7 +95,7 @@ enum FrontendMessage {
 }
 
 extension [UInt8] {
-  /// A message's length includes its own four bytes.
+  /// Appends the type byte, if any, the length and the body. The length includes its own four bytes.
   fileprivate mutating func appendMessage(_ type: Unicode.Scalar?, _ body: (inout [UInt8]) -> Void) {
     if let type { append(UInt8(ascii: type)) }
     appendCounted(plus: 4, body)
