@@ -1,4 +1,4 @@
-/// Why a task failed: the contract's closed list.
+/// The reason why a task failed. The API contract defines this closed set of codes.
 package enum ErrorCode: String, CaseIterable, Sendable {
   case timeout, lost
   case unknownTask = "unknown_task"
@@ -13,33 +13,36 @@ package enum ErrorCode: String, CaseIterable, Sendable {
   case `internal`
 }
 
-/// How one attempt ended: as its node tells it, or as its coordinator knows it without a node.
+/// The result of one attempt, which is one run of a task on one node. Usually the node reports it in its response to a
+/// shard (a group of tasks sent to it in one request); the coordinator creates it for a task that it did not send.
 package struct AttemptEnd: Sendable {
   package enum Outcome: Sendable {
-    /// The value's JSON bytes.
+    /// The attempt succeeded. The payload is the task's value as JSON.
     case ok(ArraySlice<UInt8>)
-    /// Apart, for it is large and rare.
+    /// The attempt failed. The case is indirect because its payload is large and rare.
     indirect case error(AttemptError)
     case cancelled(mayHaveActed: Bool)
-    // What no node tells.
-    /// It did not go out with its shard, and is as it was before.
+    // Only the coordinator creates the following cases; a node never reports them.
+    /// The task was not sent with its shard, so its state is unchanged.
     case notBegun
-    /// It can never go out: the journal has lost the task. The error object's JSON bytes.
+    /// The task can never be sent, because the coordinator's journal has lost it. The payload is the error object as
+    /// JSON.
     case lostTask(ArraySlice<UInt8>)
   }
 
+  /// The task's index in its batch.
   package var index: Int
   package var outcome: Outcome
-  /// From the shard's arrival on the node to the attempt's start there.
+  /// The time from the shard's arrival at the node to the start of the attempt.
   package var startedMilliseconds: Double
   package var durationMilliseconds: Double
-  /// The part of the wait before its start that was for its connection or its worker's process.
+  /// The part of `startedMilliseconds` that was spent waiting for a connection or a worker process.
   package var heldMilliseconds: Double
-  /// How long after its `start_at` or a `wait_until` it acted; nil if it had neither.
+  /// How long after its `start_at` or `wait_until` time the task acted; nil if it had neither.
   package var lateMilliseconds: Double?
-  /// Further attempts that a flow used up by retrying single steps.
+  /// The number of additional attempts that a flow (a multi-step task) used up by retrying individual steps.
   package var stepRetries = 0
-  /// Only of an attempt that succeeded.
+  /// The tasks and context that the attempt adds to its batch. Set only if the attempt succeeded.
   package var additions: TaskAdditions?
   package var worker: WorkerReport?
   package var warnings: TaskWarnings?
@@ -56,30 +59,34 @@ package struct AttemptEnd: Sendable {
   }
 }
 
+/// The error of a failed attempt, with the flags from which the coordinator decides whether and where to retry.
 package struct AttemptError: Sendable {
-  /// Nil for a code that the contract does not know.
+  /// The error code; nil if it is not a known `ErrorCode`.
   package var code: ErrorCode?
-  /// The error object's JSON bytes, as users see them.
+  /// The error object as JSON, in the form that users see.
   package var json: ArraySlice<UInt8>
   package var isRetryable: Bool
-  /// False only where it surely had no effect.
+  /// Whether the attempt may have had side effects. False only if it certainly had none.
   package var mayHaveActed: Bool
-  /// False where the node could not begin the task: no attempt was made, and the task goes elsewhere. The same code
-  /// from a task that ran is that task's own word.
+  /// False if the node could not start the task: no attempt was made, and the task is sent to another node. A task that
+  /// did run can fail with the same `code`, so the code alone does not show this.
   package var hasBegun: Bool
-  /// How long whoever was asked wants to be left alone.
+  /// The delay that the server requested before a retry.
   package var retryAfter: Duration?
-  /// The host was down under an adaptive limit, so the attempt does not count.
+  /// Whether the attempt does not count toward the task's attempts, because the host was down under an adaptive limit.
   package var isExcused: Bool
-  /// The server refused the credentials, which counts toward the batch's `stop_after`.
+  /// Whether the server rejected the credentials, which counts toward the batch's `stop_after`.
   package var isAccessDenied = false
-  /// No task of the batch can succeed until an operator acts.
+  /// Whether the batch must pause, because none of its tasks can succeed until an operator intervenes.
   package var pausesBatch = false
-  /// With `pausesBatch`: the directory store that failed. Other nodes have other disks, and may still succeed.
+  /// The download directory store that failed, if `pausesBatch` is set. Other nodes have their own disks and may still
+  /// succeed.
   package var failedStore: String?
-  /// A timeout or a lost connection came after the head of a response, so the node does reach the host.
+  /// Whether a response head arrived before the timeout or connection loss, which shows that the node can reach the
+  /// host.
   package var hadResponse = false
-  /// The worker could not load the task's shipped program. Other nodes have other packages, and may still succeed.
+  /// Whether the worker failed to load the task's `ShippedCode`. Other nodes have different packages installed and may
+  /// still succeed.
   package var hasFailedToLoad = false
 
   package init(
@@ -95,7 +102,7 @@ package struct AttemptError: Sendable {
     self.hasBegun = hasBegun
   }
 
-  /// Whether nobody can say if the task took effect: a request went out and its answer broke off. An answer that says
-  /// no, a limit of time that its submitter set, and a crash are ends that are known.
+  /// Whether it is unknown if the task took effect: a request was sent, and the connection was lost before the response
+  /// was complete. An error response, a timeout set by the submitter and a crash all count as known outcomes.
   package var leavesUnknown: Bool { code == .lost && mayHaveActed && hasBegun }
 }

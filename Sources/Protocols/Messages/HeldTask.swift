@@ -1,11 +1,12 @@
-/// Why a node has not started a task.
+/// The reason why a node has not started a task yet.
 package enum HoldReason: String, CaseIterable, Sendable {
   case capacity, limit, backoff, dns, connection
   case hostDown = "host_down"
 }
 
-/// A task of a shard that its node has accepted and not started.
+/// A task that a node has accepted from the coordinator but has not started yet.
 package struct HeldTask: Hashable, Sendable {
+  /// The task's index in its batch.
   package var index: Int
   package var reason: HoldReason
 

@@ -1,17 +1,21 @@
 package import Clockwork
 package import JSON
 
-/// A shard that a node holds, as `GET /shards` tells it.
+/// An entry in the response to `GET /shards`, describing one shard that the node retains.
+///
+/// A shard is a group of tasks from one batch, sent to one node in one request. The node retains it so that a
+/// coordinator that has lost the connection or restarted can re-attach and read the results.
 package struct KeptShard: Sendable, Equatable {
   package let id: UUIDv7
-  /// Nil for one that no coordinator of ours has sent.
+  /// The ID of the shard's batch; nil if the shard was not sent by an Ignareo coordinator.
   package let batch: UUIDv7?
+  /// The epoch (generation number) of the coordinator; see `ShardSender`.
   package let epoch: Int
-  /// Indices of its tasks in their batch.
+  /// The indexes of the shard's tasks in their batch.
   package let indexes: [Int]
-  /// How many of them have ended.
+  /// The number of the shard's tasks that have finished.
   package let ended: Int
-  /// Whether somebody reads its results now.
+  /// Whether a client is currently reading the shard's results.
   package let isAttached: Bool
 
   package init(id: UUIDv7, batch: UUIDv7?, epoch: Int, indexes: [Int], ended: Int, isAttached: Bool) {
@@ -19,14 +23,16 @@ package struct KeptShard: Sendable, Equatable {
     (self.indexes, self.ended, self.isAttached) = (indexes, ended, isAttached)
   }
 
-  /// Why there is no list: one line for people.
+  /// An error in parsing the shard list, with a one-line, human-readable message.
   package struct ListError: Error {
     package let message: String
 
     package init(message: String) { self.message = message }
   }
 
-  /// - Throws: when it is no such list.
+  /// Parses the response body of `GET /shards`.
+  ///
+  /// - Throws: `ListError` if the body is not a valid list of shards.
   package static func list(_ body: [UInt8]) throws(ListError) -> [KeptShard] {
     guard let document = try? JSONValue.parse(body), let list = document["shards"]?.elements else {
       throw ListError(message: "its response is not a list of shards")
@@ -52,9 +58,9 @@ package struct KeptShard: Sendable, Equatable {
       isAttached: value["attached"]?.bool ?? false)
   }
 
-  /// Writes an element of the list.
+  /// Writes this shard as one element of the list.
   ///
-  /// - Parameter batch: as its coordinator called it.
+  /// - Parameter batch: The batch ID as the coordinator sent it.
   package func write(batch: String?, coordinator: String, into writer: inout JSONWriter) {
     writer.object { object in
       object.member("id", id.text)

@@ -1,11 +1,11 @@
 package import JSON
 
-/// What a node said of its load when it was last asked: the body of `GET /status`.
+/// A node's load and capabilities as of the last poll: the response body of `GET /status`.
 package struct MemberLoad: Equatable, Sendable {
   package var capacity: Int
   package var running: Int
   package var queued: Int
-  /// How many have tasks there.
+  /// The number of coordinators that have tasks on the node.
   package var coordinators: Int
   package var done: Int
   package var failed: Int
@@ -14,25 +14,25 @@ package struct MemberLoad: Equatable, Sendable {
   package var isSlow: Bool
   package var isDraining: Bool
   package var taskTypes: [String]
-  /// Of workers: how many of their tasks it runs at once.
+  /// The number of tasks that each of the node's workers can run concurrently, by worker name.
   package var places: [String: Int] = [:]
-  /// Of its types those whose tasks may run twice.
+  /// The task types whose tasks are safe to run more than once.
   package var repeatableTypes: [String] = []
-  /// Nil where it does not say.
+  /// The node's limit on connections per host; nil if it reports none.
   package var connectionsPerHost: Int?
-  /// Which words of coordinators it understands.
+  /// The `MessageVersion` that the node supports.
   package var version = 1
-  /// The names of the stores that its tasks may save to.
+  /// The names of the stores that the node's tasks may save downloads to.
   package var stores: [String] = []
-  /// Those that they may upload from.
+  /// The names of the stores that the node's tasks may upload from.
   package var readStores: [String] = []
-  /// Differs for each start of the node; nil for older releases.
+  /// An ID that changes each time the node starts; nil for older releases.
   package var process: Int?
-  /// The id of its `ShardHistory`; nil for older releases.
+  /// The ID of the node's `ShardHistory`; nil for older releases.
   package var shardHistory: UInt64?
-  /// Its wall clock when it responded, since 1970; nil for older releases.
+  /// The node's wall-clock time when it responded, since the Unix epoch; nil for older releases.
   package var clockMicroseconds: Int64?
-  /// Nil for older releases.
+  /// The node's CPU, memory and disk usage; nil for older releases.
   package var resources: MemberResources?
 
   package init(
@@ -52,13 +52,15 @@ package struct MemberLoad: Equatable, Sendable {
     self.taskTypes = taskTypes
   }
 
-  /// No node is larger: sums over all members of a cluster stay far from an overflow, whatever one of them says.
+  /// Clamps a reported number. The limit is above any real value, yet low enough that a sum over all cluster members
+  /// cannot overflow, whatever one of them reports.
   private static func sane(_ number: Int, upTo limit: Int = 1_000_000_000) -> Int { max(0, min(number, limit)) }
   private static func sane(_ number: Double) -> Double { number.isFinite ? max(0, min(number, 1e9)) : 0 }
 
-  /// nil unless it is an object with a capacity: another program may listen at that address.
+  /// Parses a status response. Returns nil unless it is a JSON object with a `capacity`, since an unrelated program may
+  /// be listening at the node's address.
   ///
-  /// It reads the bytes once, because a coordinator parses each node's status every second.
+  /// Parsing takes a single pass, because a coordinator parses every node's status once a second.
   package init?(status bytes: [UInt8]) {
     self.init(capacity: 0, running: 0)
     var capacity: Int?
@@ -105,7 +107,8 @@ package struct MemberLoad: Equatable, Sendable {
     return slots
   }
 
-  /// Continues the object of `GET /status`, but for the workers, which tell more of themselves.
+  /// Writes the members of the `GET /status` response into an open object, except for `workers`, which has more detail
+  /// than this type holds.
   package func write(into object: inout JSONWriter) {
     writeLoad(into: &object)
     object.member(MessageVersion.name, version)
@@ -120,7 +123,7 @@ package struct MemberLoad: Equatable, Sendable {
     resources?.write(into: &object)
   }
 
-  /// Continues an object with what changes all the time.
+  /// Writes only the frequently changing load statistics into an open object.
   package func writeLoad(into object: inout JSONWriter) {
     object.member("capacity", capacity)
     object.member("running", running)

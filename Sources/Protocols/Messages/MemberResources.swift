@@ -1,8 +1,9 @@
 package import JSON
 
-/// How much of its machine a member uses, with its worker processes: `resources` in `GET /status` and `GET /nodes`.
+/// The CPU, memory and disk usage of a cluster member, including its worker processes: `resources` in `GET /status` and
+/// `GET /nodes`.
 package struct MemberResources: Equatable, Sendable {
-  /// The file system of a directory store.
+  /// The disk space of the file system that holds a directory store (a destination for downloads).
   package struct Store: Equatable, Sendable {
     package let name: String
     package let freeBytes: Int
@@ -12,15 +13,16 @@ package struct MemberResources: Equatable, Sendable {
       (self.name, self.freeBytes, self.totalBytes) = (name, bounded(freeBytes), bounded(totalBytes))
     }
 
-    /// Either bound alone would warn about a small disk that is empty, or a large one with plenty of space.
+    /// Whether less than 1 GiB and less than 2% are free. Either threshold alone would flag a small empty disk, or a
+    /// large one with plenty of space.
     package var isNearlyFull: Bool { freeBytes < 1 << 30 && freeBytes * 50 < totalBytes }
   }
 
-  /// Cores in use, to a thousandth.
+  /// The number of CPU cores in use, rounded to three decimals.
   package let cpu: Double
-  /// An integer, because released coordinators read a fraction as 0.
+  /// The CPU limit in cores. It is an integer because older coordinators read a fraction as 0.
   package let cpuLimit: Int
-  /// The cgroup's quota in cores, to a thousandth.
+  /// The cgroup's CPU quota in cores, rounded to three decimals.
   package let cpuQuota: Double?
   package let memoryBytes: Int
   package let memoryLimitBytes: Int
@@ -35,7 +37,7 @@ package struct MemberResources: Equatable, Sendable {
     (self.memoryBytes, self.memoryLimitBytes) = (bounded(memoryBytes), bounded(memoryLimitBytes))
   }
 
-  /// Nil unless it is an object with `cpu` and both memory sizes.
+  /// Returns nil unless `json` is an object with `cpu` and both memory sizes.
   init?(_ json: JSONValue) {
     guard let cpu = json["cpu"]?.double, let memory = json["memory_bytes"]?.int,
       let limit = json["memory_limit_bytes"]?.int
@@ -52,7 +54,7 @@ package struct MemberResources: Equatable, Sendable {
 
   package var isShortOfMemory: Bool { memoryLimitBytes > 0 && memoryBytes * 10 > memoryLimitBytes * 9 }
 
-  /// Adds the member `resources` to an object.
+  /// Writes the `resources` member into an open object.
   package func write(into object: inout JSONWriter) {
     object.object("resources") {
       $0.member("cpu", cpu)
@@ -72,7 +74,7 @@ package struct MemberResources: Equatable, Sendable {
   }
 }
 
-/// JavaScript reads such a number exactly, and a small multiple of it cannot overflow.
+/// Clamps a number to 0...2^53, so that JavaScript reads it exactly and a small multiple of it cannot overflow.
 private func bounded(_ number: Int) -> Int { max(0, min(number, 1 << 53)) }
 
 private func bounded(cores: Double) -> Double {

@@ -1,32 +1,34 @@
-/// Which of each other's words a coordinator and a node understand. Whoever hears more than it knows passes it over,
-/// and whoever speaks to a lower version leaves out what that would refuse. Both sides of the first release say nothing
-/// of a version: 1.
+/// The version of the protocol between a coordinator and a node.
 ///
-/// - 2: a node tells of tasks that it holds and has not begun, of its narrow places and repeatable types, and of a
-///   newer epoch in a field of its own.
-/// - 3: a node acknowledges each shard with a start report, and enforces limits under leases.
-/// - 4: a node fills in secrets, and knows `start_at`, `wait_until`, `auth.oauth2` and `save`.
-/// - 5: a node keeps claims, and knows a coordinator's process by its token.
-/// - 6: a node knows CSS selectors, the flow steps for branches, loops and links, crawls and pagination. A coordinator
-///   takes the tasks that a result adds.
-/// - 7: a node combines `save` with `extract`, `next` and flows, knows a flow's `overrides`, skips action links, and
-///   reports warnings. It uploads stored files, and knows `save.sha256`, `save.job`, OAuth 2 `params`, `next.total`,
+/// A receiver ignores fields that it does not know, and a sender omits anything that an older peer would reject. The
+/// first release sends no version, which means version 1. Later versions add the following, where a shard is a group of
+/// tasks sent to one node in one request:
+///
+/// - 2: A node reports the tasks that it has accepted but not started, its per-worker and per-host slot limits, and its
+///   repeatable task types. It reports a newer coordinator epoch in a dedicated header.
+/// - 3: A node acknowledges each shard with a start report, and enforces rate limits under leases (`LeaseMessage`).
+/// - 4: A node substitutes secrets, and supports `start_at`, `wait_until`, `auth.oauth2` and `save`.
+/// - 5: A node fences replaced coordinators (`ClaimTable`), and identifies a coordinator process by its token.
+/// - 6: A node supports CSS selectors, the flow steps for branches, loops and links, crawls and pagination. A
+///   coordinator accepts the tasks that a result adds.
+/// - 7: A node combines `save` with `extract`, `next` and flows, supports a flow's `overrides`, skips action links, and
+///   reports warnings. It uploads stored files, and supports `save.sha256`, `save.job`, OAuth 2 `params`, `next.total`,
 ///   a negated `next.while` and `|raw`.
-/// - 8: a node knows `ignore_checks`, `ok_if`, and `html` in `want`.
-/// - 9: a node knows the second revision of the crawl rules, with `include` and `list_links`. A coordinator takes
+/// - 8: A node supports `ignore_checks`, `ok_if`, and `html` in `want`.
+/// - 9: A node supports the second revision of the crawl rules, with `include` and `list_links`. A coordinator accepts
 ///   `context_members`.
-/// - 10: a node knows `each`, `follow`, `:contains()`, `::own-text`, `::html` and `::url()`.
-/// - 11: a node knows `cookies`, and keeps those of a listing.
-/// - 12: a node knows `save.shared_names`.
-/// - 13: a node knows `markdown` and `::markdown`.
-/// - 14: a node reads `ShardVariant`s. No task needs that.
-/// - 15: a node knows `::json()`.
-/// - 16: a node knows `cache`.
-/// - 17: a node knows `crawl.check_links`. A coordinator drops the null members of an added task's limit.
-/// - 18: a node knows `crawl.separate_sites` and `crawl.max_pages_per_site`. A coordinator enforces a `SiteQuota`.
+/// - 10: A node supports `each`, `follow`, `:contains()`, `::own-text`, `::html` and `::url()`.
+/// - 11: A node supports `cookies`, and keeps cookies across the pages of a listing.
+/// - 12: A node supports `save.shared_names`.
+/// - 13: A node supports `markdown` and `::markdown`.
+/// - 14: A node parses `ShardVariant` lines. No task requires this.
+/// - 15: A node supports `::json()`.
+/// - 16: A node supports `cache`.
+/// - 17: A node supports `crawl.check_links`. A coordinator drops the null members of an added task's limit.
+/// - 18: A node supports `crawl.separate_sites` and `crawl.max_pages_per_site`. A coordinator enforces a `SiteQuota`.
 package enum MessageVersion {
   package static let current = 18
-  /// The first version that crawls a file of sites, and limits the pages of each.
+  /// The first version that crawls a list of sites from a file, and limits the pages per site.
   package static let sites = 18
   /// The first version that checks links.
   package static let linkChecks = 17
@@ -40,9 +42,9 @@ package enum MessageVersion {
   package static let markdown = 13
   /// The first version that keeps the names of downloads distinct across stores.
   package static let sharedNames = 12
-  /// The first version with logins.
+  /// The first version with `cookies`, which logins require.
   package static let cookies = 11
-  /// The first version with items.
+  /// The first version that extracts items with `each` and `follow`.
   package static let items = 10
   /// The first version with the second revision of the crawl rules.
   package static let crawlRevision = 9
@@ -58,10 +60,11 @@ package enum MessageVersion {
   package static let jobs = 4
   /// The first version with start reports and leases.
   package static let leases = 3
-  /// The parameter and the member under which it is told.
+  /// The name of the query parameter and the JSON member that carry the version.
   package static let name = "messages"
 
-  /// By version, the features that a task cannot use on an older node, as users know them.
+  /// User-facing descriptions of the task features that each version introduced. A task that uses one cannot run on an
+  /// older node.
   package static let features: KeyValuePairs = [
     leases: "adaptive limits",
     jobs: "secrets, start times, OAuth 2 or save",

@@ -1,10 +1,12 @@
 import Clockwork
 import HTTP
 
-/// A parameter of a request that is not as it must be.
+/// An error for an invalid query parameter in a request.
 package struct QueryFault: Error, Equatable {
   package let name: String
+  /// The value that was received.
   package let text: String
+  /// A description of the valid values, such as "a UUIDv7".
   package let wanted: String
 
   package init(name: String, text: String, wanted: String) {

@@ -1,4 +1,4 @@
-/// The release of this program, as `ignareo version` and `/nodes` report it.
+/// The version of this program, as reported by `ignareo version` and `/nodes`.
 package enum Release {
   package static let version = "0.6.0"
 }

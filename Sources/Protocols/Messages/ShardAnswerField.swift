@@ -1,19 +1,26 @@
 package import HTTP
 
-/// Fields of a node's answers about shards.
+/// The names of the headers in a node's responses to `/shards` requests.
+///
+/// A shard is a group of tasks that a coordinator sends to one node in one request. The epoch is the coordinator's
+/// generation number, which nodes use to fence off a coordinator process that has been replaced.
 package enum ShardAnswerField {
-  /// The results that follow stand behind so many, which is more than was asked for: the others are gone.
+  /// The number of results that precede the first one in this response. Sent only if that is more than the request
+  /// asked to skip, because the node has already discarded the results in between.
   package static let after = "Ignareo-After"
-  /// For so many milliseconds the node knows every shard that it took, with the answer that it does not know this one.
+  /// Sent with a 404 for an unknown shard: the node remembers every shard that it accepted within this many
+  /// milliseconds. A shard that was sent within that time therefore never started.
   package static let knowledge = "Ignareo-Knows-Ms"
-  /// With that response, the id of the node's `ShardHistory`, if it proves that the node never took the shard.
+  /// Sent with a 404 for an unknown shard: the ID of the node's `ShardHistory`, if that history proves that the node
+  /// never accepted the shard.
   package static let neverTaken = "Ignareo-Never-Taken"
-  /// The latest epoch of the coordinator, with the refusal of an older one.
+  /// Sent when a request is rejected for a stale epoch: the latest epoch that the node has seen from that coordinator.
   package static let epoch = "Ignareo-Epoch"
-  /// With that refusal, the token of the process that has the epoch.
+  /// Sent along with `epoch`: the token of the coordinator process that holds that epoch.
   package static let term = "Ignareo-Term"
 
-  /// The epoch of a refusal. Nodes of the first release say it in a sentence: "epoch 5 is older than 9."
+  /// Returns the latest epoch from a response that rejects a stale one. Nodes of the first release give it only in the
+  /// error detail: "epoch 5 is older than 9."
   package static func epoch(_ headers: HTTPHeaders, detail: String?) -> Int? {
     if let told = headers[epoch].flatMap({ Int($0) }) { return told }
     return detail?.split { !$0.isASCII || !$0.isNumber }.compactMap { Int($0) }.max()

@@ -1,12 +1,13 @@
 package import HTTP
 
-/// What of a shard is not wanted any more: the query of `DELETE /shards/{id}`.
+/// A request to cancel all or part of a shard (a group of tasks sent to one node): the query of `DELETE /shards/{id}`.
 package struct ShardCancellation: Sendable, Equatable {
-  /// Nil for all of it.
+  /// The batch indexes of the tasks to cancel; nil for the whole shard.
   package let indexes: [Int]?
-  /// Whether the results of one that has ended are still wanted.
+  /// Whether the node must keep the results if the shard has already finished.
   package let keeps: Bool
-  /// Whether it is about tasks alone that have not begun, to begin elsewhere: each is told as handed back.
+  /// Whether only tasks that have not started are affected. The node reports each of them as returned, so that the
+  /// coordinator can send it to another node.
   package let handsBack: Bool
 
   package init(indexes: [Int]? = nil, keeps: Bool, handsBack: Bool = false) {

@@ -1,26 +1,30 @@
 package import Clockwork
 package import HTTP
 
-/// What a coordinator says of a shard beside its tasks: the query of `POST /shards`.
+/// The metadata that a coordinator sends with a shard: the query of `POST /shards`. A shard is a group of tasks from
+/// one batch, sent to one node; the tasks themselves are in the request body.
 package struct ShardHeading: Sendable, Equatable {
   package let id: UUIDv7
-  /// As the coordinator calls it.
+  /// The coordinator's ID for the batch.
   package let batch: String?
   package let sender: ShardSender
-  /// Shards whose results are durable with their coordinator: the node need not keep them.
+  /// The IDs of earlier shards whose results the coordinator has stored durably, so that the node can discard them.
   package let done: [UUIDv7]
-  /// The story that its submission belongs to.
+  /// The W3C trace context of the request that submitted the batch.
   package let trace: TraceParent?
-  /// What has not begun so long after its arrival is handed back: a deadline is over then, and the coordinator may not
-  /// be there to say so.
+  /// The time after the shard's arrival at which the node returns the tasks that have not started. A deadline has
+  /// passed by then, and the coordinator may be unavailable to cancel them.
   package let beginWithin: Duration?
-  /// Which answers the coordinator understands.
+  /// The coordinator's `MessageVersion`, which determines what the response may contain.
   package let version: Int
-  /// The durable length of the batch's results log, by which a stale copy of the journal can be recognized.
+  /// The durable length of the batch's results log. The node records it so that a coordinator that starts from a stale
+  /// copy of the journal can be detected.
   package var durableBytes = 0
-  /// The only `ShardHistory` that may take it. Another process cannot know what its predecessor has proven.
+  /// If set, only the node process with this `ShardHistory` ID may accept the shard. A restarted node cannot know
+  /// whether its predecessor has already certified that it never accepted the shard.
   package var history: UInt64?
-  /// Whether another node would take over a download if this node's store fails. Its partial file is then of no use.
+  /// Whether another node would take over a download if this node's download store fails. If so, the partial file is
+  /// not worth keeping.
   package var hasStorePeer = false
 
   private static let beginName = "begin_within_ms"

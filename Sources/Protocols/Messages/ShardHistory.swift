@@ -1,21 +1,23 @@
 package import Clockwork
 
-/// The shards that one node process has taken, so that it can prove that it never took another.
+/// A bounded record of the shards (groups of tasks) that one node process has accepted. It lets the node prove that it
+/// never accepted a given shard, so that the coordinator can resend the tasks without running them twice.
 ///
-/// It does not depend on what became of a shard: one that was acknowledged, evicted or expired stays taken. It needs no
-/// clock either. An id that leaves the bounded set raises a floor, and nothing is proven at or below that.
+/// A shard stays recorded even after it is acknowledged, evicted or expired, and the proof needs no clock. Evicting an
+/// ID from the bounded set raises `floor`, and nothing can be proven about IDs at or below that.
 package struct ShardHistory: Sendable {
-  /// Differs for each process. A coordinator journals it with the intent to send non-repeatable tasks.
+  /// An ID that is unique to this process. A coordinator journals it with its intent to send tasks that must not run
+  /// twice.
   package let id: UInt64
   private let limit: Int
   private var recent: Set<UUIDv7> = []
   private var order = FIFO<UUIDv7>()
   private var floor: UUIDv7?
 
-  /// - Parameter limit: ids that are remembered one by one.
+  /// - Parameter limit: The maximum number of shard IDs that are remembered individually.
   package init(id: UInt64, limit: Int = 16_384) { (self.id, self.limit) = (id, limit) }
 
-  /// Call it before any task of the shard can start.
+  /// Records a shard as accepted. Must be called before any of its tasks can start.
   package mutating func record(_ shard: UUIDv7) {
     guard recent.insert(shard).inserted else { return }
     order.append(shard)
@@ -24,7 +26,8 @@ package struct ShardHistory: Sendable {
     floor = max(floor ?? oldest, oldest)
   }
 
-  /// - Returns: `id` if this process has certainly never taken the shard. The caller must refuse it from now on.
+  /// Returns `id` if this process has certainly never accepted the shard, and nil otherwise. Once it has given this
+  /// proof, the caller must reject the shard if it arrives later.
   package func proof(ofMissing shard: UUIDv7) -> UInt64? {
     !recent.contains(shard) && floor.map { shard > $0 } ?? true ? id : nil
   }

@@ -1,21 +1,24 @@
 import Clockwork
 package import JSON
 
-/// One line of a node's answer to a shard.
+/// One line of the NDJSON response that a node streams for a shard, which is a group of tasks that the coordinator
+/// sends in one `POST /shards` request.
 package enum ShardLine: Sendable {
+  /// The result of one attempt at a task.
   case attempt(AttemptEnd)
-  /// What the node says of its load, once a second: here it says only that the exchange lives, for `GET /status` tells
-  /// the load.
+  /// The node's load report, sent once a second. It serves only as a heartbeat, because the coordinator reads the load
+  /// from `GET /status`.
   case load
-  /// The tasks of the shard that the node holds and has not begun; all others run, or have ended.
+  /// The tasks of the shard that the node has not started yet. All others are running or have finished.
   case held([HeldTask])
-  /// The last line: everything was told.
+  /// The last line, sent after all results.
   case end
 
-  /// A value that a node lets through lies one level deep in its line: deeper ones than a task may give are still read.
+  /// The JSON nesting limit for a line. It exceeds the limit for a task's value, because the value is nested one level
+  /// inside the line.
   private static let depth = JSONLimits.depth + 8
 
-  /// Nil for a line that is none of these.
+  /// Parses a line. Returns nil if it matches none of the cases.
   package init?(_ bytes: ArraySlice<UInt8>) {
     if let end = Self.usual(bytes) {
       self = .attempt(end)
@@ -38,7 +41,8 @@ package enum ShardLine: Sendable {
     }
   }
 
-  /// Most lines: how a task ended well, as our nodes write it.
+  /// The fast path for the most common line: a successful result in the exact layout that Ignareo nodes write. Returns
+  /// nil for any other line.
   private static func usual(_ bytes: ArraySlice<UInt8>) -> AttemptEnd? {
     var layout = JSONLayout(bytes)
     guard layout.skip("{\"index\":"), let index = layout.count(), layout.skip(",\"status\":\"ok\",\"value\":"),
@@ -56,7 +60,8 @@ package enum ShardLine: Sendable {
     return layout.skip("}") && layout.isAtEnd ? end : nil
   }
 
-  /// The index with which a line begins, also one that cannot be read as a whole: both sides write it first.
+  /// Returns the task index at the start of a line, even if the rest cannot be parsed. Both coordinators and nodes
+  /// write `index` first.
   package static func index(atBeginningOf line: ArraySlice<UInt8>) -> Int? {
     let prefix = Array("{\"index\":".utf8)
     guard line.starts(with: prefix) else { return nil }
@@ -67,8 +72,9 @@ package enum ShardLine: Sendable {
 
   // MARK: Writing
 
-  /// A line that a coordinator of the first release takes for a load. The reasons are a separate member, which
-  /// version 2 ignores: runs of `[reason, count]` in the order of `held`.
+  /// Writes a `held` line. It includes an empty `load` member, so that a coordinator of the first release treats it as
+  /// a load report. The reasons are in a separate member, which `MessageVersion` 2 ignores, run-length encoded as
+  /// `[reason, count]` pairs in the order of `held`.
   package static func write(held tasks: [HeldTask], into writer: inout JSONWriter) {
     writer.object { line in
       line.object("load") { _ in }
@@ -91,6 +97,7 @@ package enum ShardLine: Sendable {
 
   package static let endLine = Array("{\"end\":true}\n".utf8)
 
+  /// The members of one line, collected during parsing.
   private struct Reading {
     var index: Int?
     var status: JSONValue?
@@ -149,7 +156,7 @@ package enum ShardLine: Sendable {
       }
     }
 
-    /// A missing or unknown reason reads as `capacity`.
+    /// The tasks of a `held` line; nil for any other line. A missing or unknown reason defaults to `capacity`.
     var heldTasks: [HeldTask]? {
       guard var tasks = held?.map({ HeldTask(index: $0) }) else { return nil }
       var remaining = tasks.indices
@@ -172,7 +179,7 @@ package enum ShardLine: Sendable {
       (end.lateMilliseconds, end.stepRetries, end.worker) = (lateMilliseconds, stepRetries, worker)
       end.warnings = warnings
       guard case .ok = outcome, let additions else { return end }
-      // A result must not count without its children.
+      // If the added tasks are invalid, the whole line is rejected: a result must not be recorded without them.
       end.additions = TaskAdditions(json: additions)
       return end.additions == nil ? nil : end
     }
@@ -187,7 +194,7 @@ package enum ShardLine: Sendable {
       (read.isExcused, read.pausesBatch) = (isExcused, pausesBatch)
       read.failedStore = pausesBatch ? failedStore : nil
       read.hasFailedToLoad = hasFailedToLoad
-      // Older nodes give only the status.
+      // Older nodes send neither `responded` nor `denied`, so both are also derived from the HTTP status.
       let httpStatus = error["http"]?["status"]?.int ?? 0
       read.hadResponse = hadResponse || httpStatus != 0
       read.isAccessDenied = isAccessDenied || (401...403).contains(httpStatus) && !read.isRetryable
@@ -197,7 +204,7 @@ package enum ShardLine: Sendable {
 }
 
 extension AttemptError {
-  /// From a node's error object: users see all of it but `effect`.
+  /// Creates an error from a node's error object. All members except `effect` are kept for users to see.
   init(reading object: JSONValue, effect: Bool?, hasBegun: Bool) {
     var effect = effect
     var code: ErrorCode?
@@ -217,8 +224,8 @@ extension AttemptError {
         writer.value(value)
       }
     }
-    // What is wrong with the task itself is so on every node: it ends here instead of going from one to the next for
-    // ever.
+    // An error in the task itself would recur on every node. It counts as an attempt, so that the task is not passed
+    // from node to node forever.
     let isOfTask = code == .badArguments || code == .tooLarge
     self.init(
       code: code, json: shown.bytes[...], isRetryable: isRetryable, mayHaveActed: hasBegun && effect ?? true,
@@ -227,7 +234,7 @@ extension AttemptError {
 }
 
 extension AttemptEnd {
-  /// Appends its line. What only its coordinator can know is nothing that a node writes.
+  /// Appends the result as one NDJSON line. Traps on `.notBegun` and `.lostTask`, which only a coordinator creates.
   package func write(into writer: inout JSONWriter) {
     writer.object { line in
       line.member("index", index)
@@ -253,7 +260,8 @@ extension AttemptEnd {
       }
       line.member("started_ms", Self.rounded(startedMilliseconds - heldMilliseconds))
       line.member("duration_ms", Self.rounded(durationMilliseconds))
-      // Apart: it says nothing of how much the node can begin.
+      // The wait for a connection or worker is reported separately, because it does not reflect how many tasks the node
+      // can start.
       if heldMilliseconds >= 1 { line.member("held_ms", Self.rounded(heldMilliseconds)) }
       if let lateMilliseconds { line.member("late_ms", Self.rounded(lateMilliseconds)) }
       if stepRetries > 0 { line.member("step_retries", stepRetries) }
@@ -264,26 +272,26 @@ extension AttemptEnd {
     writer.endLine()
   }
 
-  /// The line that `write` appends, in parts, so that the value is not copied.
+  /// The line that `write` appends, split into slices so that the task's value is not copied.
   package var lineParts: [ArraySlice<UInt8>] {
     var (envelope, value) = (self, ArraySlice<UInt8>())
     if case .ok(let bytes) = outcome { (envelope.outcome, value) = (.ok([]), bytes) }
     var writer = JSONWriter()
     writer.bytes.reserveCapacity(256 + (additions?.byteCount ?? 0))
     envelope.write(into: &writer)
-    // Only the index and the status come before it.
+    // Only the index and the status precede the value, so the first match is the right one.
     let gap = writer.bytes[...].firstMatch(of: Self.valueName).map { $0 + Self.valueName.count } ?? 0
     return [Array(writer.bytes[..<gap])[...], value, writer.bytes[gap...]]
   }
 
   private static let valueName = Array(#""value":"#.utf8)
 
-  /// To microseconds: more digits would be noise in every line.
+  /// Rounds to microseconds, since more digits would only add noise to every line.
   private static func rounded(_ milliseconds: Double) -> Double { (milliseconds * 1_000).rounded() / 1_000 }
 }
 
 extension AttemptError {
-  /// The error object, which always has members, with whether it may have acted.
+  /// The error object with an `effect` member appended for `mayHaveActed`. Relies on the object being non-empty.
   fileprivate var withEffect: [UInt8] {
     json.dropLast() + Array(",\"effect\":\(mayHaveActed)}".utf8)
   }

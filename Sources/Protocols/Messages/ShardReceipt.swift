@@ -1,18 +1,20 @@
 package import Clockwork
 package import HTTP
 
-/// How many result lines of some shards are durable on their coordinator: the query of `PATCH /shards`.
+/// An acknowledgment of the result lines that a coordinator has stored durably, so that the node can discard them: the
+/// query of `PATCH /shards`. It covers one or more shards (groups of tasks sent to the node).
 package struct ShardReceipt: Sendable, Equatable {
-  /// Coordinators send receipts from this `MessageVersion` on.
+  /// The first `MessageVersion` in which coordinators send receipts.
   package static let version = 3
-  /// Smaller values cause no receipt: they are acknowledged with their whole shard.
+  /// The minimum size of a value that counts toward a receipt. Smaller values are acknowledged with their whole shard.
   package static let largeValueBytes = 4 << 10
-  /// A node gets a receipt for every so many bytes of large values.
+  /// The coordinator sends a node a receipt each time this many bytes of large values have accumulated.
   package static let intervalBytes = 2 << 20
 
   package let sender: ShardSender
+  /// The number of durable result lines, by shard ID.
   package let lines: [UUIDv7: Int]
-  /// By batch, as in `ShardHeading`.
+  /// The durable length of each batch's results log, by batch ID; see `ShardHeading.durableBytes`.
   package let durableBytes: [UUIDv7: Int]
 
   package init(sender: ShardSender, lines: [UUIDv7: Int], durableBytes: [UUIDv7: Int] = [:]) {
@@ -47,7 +49,7 @@ package struct ShardReceipt: Sendable, Equatable {
 }
 
 extension AttemptEnd {
-  /// The size of its value and additions if that counts toward a receipt, otherwise 0.
+  /// The size of the result's value and additions if it is large enough to count toward a `ShardReceipt`, otherwise 0.
   package var largeValueBytes: Int {
     guard case .ok(let value) = outcome else { return 0 }
     let bytes = value.count + (additions?.byteCount ?? 0)

@@ -1,10 +1,12 @@
 package import HTTP
 
-/// Asks for a shard's results behind the last one that was heard: the query of `GET /shards/{id}`.
+/// A request to resume the result stream of a shard (a group of tasks sent to one node) after the last result received:
+/// the query of `GET /shards/{id}`.
 package struct ShardResumption: Sendable, Equatable {
   package let sender: ShardSender
+  /// The number of results that the coordinator has already received.
   package let after: Int
-  /// Which answers the coordinator understands.
+  /// The coordinator's `MessageVersion`, which determines what the response may contain.
   package let version: Int
 
   package init(after: Int, sender: ShardSender, version: Int = MessageVersion.current) {

@@ -1,10 +1,13 @@
 package import HTTP
 
-/// Which process of which coordinator asks: a node refuses those of an older epoch of the same name.
+/// Identifies the coordinator process that sends a request to a node.
+///
+/// The epoch is a generation number that serves as a fencing token: a node rejects requests from a process whose epoch
+/// is older than the latest that it has seen for the same `name`.
 package struct ShardSender: Sendable, Hashable {
   package let name: String
   package let epoch: Int
-  /// Tells two processes with the same epoch apart. Released coordinators have none.
+  /// Distinguishes two processes with the same epoch. Nil for older coordinators.
   package let token: UInt64?
 
   package init(name: String, epoch: Int, token: UInt64? = nil) {

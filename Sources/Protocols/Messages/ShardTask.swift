@@ -1,16 +1,18 @@
 package import JSON
 
-/// Where a task of a shard stands in its batch, and which attempt it is: the members that its line has before the
-/// submitter's own.
+/// The `index` and `attempt` members that a coordinator prepends to the submitter's task object in each line of a shard
+/// (a group of tasks sent to one node as NDJSON).
 package struct ShardTask: Sendable {
+  /// The task's index in its batch; nil if the member is missing, and -1 if it is invalid.
   package private(set) var index: Int?
-  /// From 1.
+  /// The attempt number, starting at 1.
   package private(set) var attempt = 1
   private var hasAttempt = false
 
   package init() {}
 
-  /// False for a member that is the submitter's. A second one of a name is his, too.
+  /// Consumes an `index` or `attempt` member. Returns false for a member of the submitter's object, which includes a
+  /// second occurrence of either name.
   package mutating func take(_ key: JSONKey, _ value: JSONValue) -> Bool {
     switch key {
     case "index" where index == nil: index = value.int.map { $0 >= 0 ? $0 : -1 } ?? -1
@@ -20,9 +22,9 @@ package struct ShardTask: Sendable {
     return true
   }
 
-  /// Appends the line.
+  /// Appends one task line to the body of a shard.
   ///
-  /// - Parameter task: the submitter's object, with at least one member.
+  /// - Parameter task: The submitter's JSON object, which must have at least one member.
   package static func write(
     index: UInt32, attempt: UInt16, task: ArraySlice<UInt8>, into bytes: inout [UInt8]
   ) {
@@ -31,11 +33,11 @@ package struct ShardTask: Sendable {
       $0.member("index", Int(index))
       $0.member("attempt", Int(attempt))
     }
-    // The submitter's members go on where ours end.
+    // Replace the closing brace with a comma and continue with the submitter's members.
     writer.bytes[writer.bytes.count - 1] = UInt8(ascii: ",")
     writer.bytes += task.dropFirst()
     writer.endLine()
-    // Last: a change of bytes that the writer holds, too, would copy all lines before this one.
+    // Assign last: mutating the array while both variables share it would copy all earlier lines (copy-on-write).
     bytes = writer.bytes
   }
 }

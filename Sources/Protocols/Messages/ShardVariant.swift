@@ -1,19 +1,20 @@
 package import JSON
 
-/// A task of a shard that equals the shard's latest template except for its `args.url` and its `id`:
+/// A compact task line in a shard (a group of tasks sent to one node as NDJSON). The task equals the shard's most
+/// recent template line except for its `args.url` and its `id`:
 ///
 ///     {"template":{"task":"http","id":"http://a/1","args":{"url":"http://a/1","want":["status"]}}}
 ///     [7,1,"http://a/2"]
 ///     [8,1,"http://a/3","third"]
 ///
-/// The numbers are those of `ShardTask`. Neither line has an `index`, so an older node refuses the shard and fails
-/// no task.
+/// The numbers are the task's index in its batch and the attempt number, as in `ShardTask`. Neither kind of line has an
+/// `index` member, so an older node rejects the whole shard instead of failing individual tasks.
 package struct ShardVariant {
   private static let templateStart = Array(#"{"template":"#.utf8)
 
   package let index: UInt32
   package let attempt: UInt16
-  /// Both are strings of ASCII without escapes. If the template has an id and this is nil, the URL is the id.
+  /// `url` and `id` are ASCII strings without escapes. If `id` is nil and the template has an ID, the URL is the ID.
   package let url: JSONValue
   package let id: JSONValue?
 
@@ -22,7 +23,7 @@ package struct ShardVariant {
     self.id = id?.isIdentical(to: url) == true ? nil : id
   }
 
-  /// Nil unless the line is spelled as `write` does it.
+  /// Parses a line. Returns nil unless it has exactly the layout that `write` produces.
   package init?(_ line: ArraySlice<UInt8>) {
     var layout = JSONLayout(line)
     guard layout.skip("["), let index = layout.count().flatMap(UInt32.init(exactly:)), layout.skip(","),
@@ -52,7 +53,7 @@ package struct ShardVariant {
     bytes += "}\n".utf8
   }
 
-  /// Nil for any other line.
+  /// Returns the task object of a template line, or nil for any other line.
   package static func template(in line: ArraySlice<UInt8>) -> JSONValue? {
     var layout = JSONLayout(line)
     guard layout.skip(templateStart), let task = layout.value(depthLimit: JSONLimits.depth), layout.skip("}"),

@@ -1,12 +1,13 @@
-/// A key as the scheduler knows it: 64 bits of its text. Two keys that collide would share a limit and a home, no more.
+/// A 64-bit hash of a task's key: the host or custom string by which the scheduler applies rate limits and node
+/// affinity. A collision is harmless, since the two keys merely share a limit and a preferred node.
 @usableFromInline package struct TaskKey: Hashable, Sendable {
   @usableFromInline package let hash: UInt64
 
-  /// One that was kept.
+  /// Creates a key from a previously computed hash.
   @inlinable package init(hash: UInt64) { self.hash = hash }
 
-  /// FNV-1a over the bytes, then the SplitMix64 finalizer, so that near keys end far apart. Texts with a common prefix
-  /// can continue from a copy.
+  /// An incremental hasher: FNV-1a over the bytes, followed by the SplitMix64 finalizer so that similar keys get very
+  /// different hashes. Copy a builder to hash several strings with a common prefix.
   @usableFromInline package struct Builder: Sendable {
     @usableFromInline var state: UInt64
 
@@ -22,10 +23,11 @@
 
   @inlinable package init(_ text: some Sequence<UInt8>) { self.init(hash: Builder(text).hash) }
 
-  /// The rank of a node for this key: the highest is the key's home.
-  /// Thaler, Ravishankar: "A name-based mapping scheme for rendezvous" (1996).
+  /// Returns a node's rendezvous hashing score for this key. The node with the highest score is the preferred one.
+  /// See Thaler and Ravishankar, "A name-based mapping scheme for rendezvous" (1996).
   @inlinable package func rank(ofNodeWithSeed seed: UInt64) -> UInt64 { Self.mix(hash ^ seed) }
 
+  /// Applies the SplitMix64 finalizer.
   @inlinable package static func mix(_ value: UInt64) -> UInt64 {
     var mixed = value
     mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9

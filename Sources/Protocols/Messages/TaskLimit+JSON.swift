@@ -1,23 +1,24 @@
 import Clockwork
 package import JSON
 
-/// Why a `limit` object is invalid.
+/// An error for an invalid `limit` object.
 package struct TaskLimitError: Error, Sendable {
-  /// Nil if the error concerns the whole object.
+  /// The invalid field; nil if the error concerns the whole object.
   package let field: String?
-  /// A sentence without its subject: "must be ...".
+  /// The part of the message that follows the field name, such as "must be ...".
   package let requirement: String
 
   package var message: String { "\(field ?? "limit") \(requirement)" }
 }
 
 extension TaskLimit {
-  /// Starts per second: from about one a day.
+  /// The valid range of `rate_per_s`. The minimum is about one start a day.
   package static let rates = 0.000_01...1_000_000.0
-  /// Up to thirty days.
+  /// The valid range of `outage_timeout_s`, up to 30 days.
   package static let outageSeconds = 0.001...2_592_000.0
 
-  /// Reads `{"rate_per_s":5,"concurrency":2,"auto":true,"outage_timeout_s":60}`. It needs one of the first three.
+  /// Parses an object such as `{"rate_per_s":5,"concurrency":2,"auto":true,"outage_timeout_s":60}`. At least one of the
+  /// first three members is required.
   package init(json: JSONValue) throws(TaskLimitError) {
     self.init()
     let expected = "an object with at least one of rate_per_s, concurrency and \"auto\":true"
@@ -48,7 +49,8 @@ extension TaskLimit {
       guard let number = value.int, number > 0 else { throw Self.invalid(key.string, "an integer from 1", value) }
       concurrency = number
     case "auto":
-      // Older nodes reject the member, and only tasks with an adaptive limit are kept away from them.
+      // `"auto":false` is invalid: older nodes reject the member, and the scheduler avoids those nodes only for tasks
+      // with an adaptive limit.
       guard value.bool == true else { throw Self.invalid(key.string, "true or omitted", value) }
       isAuto = true
     case "outage_timeout_s":

@@ -1,7 +1,7 @@
 import Clockwork
 
 extension TaskLimit {
-  /// Such as `5/s and 2 at once`, `auto, up to 500/min`, or `none`.
+  /// Returns a human-readable description, such as `5/s and 2 at once`, `auto, up to 500/min`, or `none`.
   package func words(separator: String = " and ") -> String {
     let bounds = [ratePerSecond.map(Self.words(rate:)), concurrency.map { "\($0.grouped) at once" }]
     let words = bounds.compactMap(\.self).joined(separator: separator)
@@ -9,7 +9,8 @@ extension TaskLimit {
     return words.isEmpty ? "none" : words
   }
 
-  /// Uses the smallest unit in which three decimals are exact, so that `500/min` is shown as it was written.
+  /// Formats a rate in the smallest time unit in which three decimals are exact, so that `500/min` is shown as the user
+  /// wrote it.
   private static func words(rate: Double) -> String {
     for (unit, seconds) in [("s", 1.0), ("min", 60), ("h", 3_600)] {
       let thousandths = rate * seconds * 1_000

@@ -1,6 +1,6 @@
 import Clockwork
 
-/// The rate and concurrency limits for all tasks with one key, across the cluster.
+/// The cluster-wide rate and concurrency limits for all tasks that share a key (a host or a custom string).
 @usableFromInline package struct TaskLimit: Hashable, Sendable {
   /// How long a host may be down under an adaptive limit that sets no `outageTimeout`.
   package static let defaultOutageTimeout = Duration.seconds(600)
@@ -9,10 +9,11 @@ import Clockwork
   @usableFromInline var rate: Double
   @usableFromInline var slots: Int
   @usableFromInline var outageMilliseconds: UInt32
-  /// Whether the limit adapts to the host. The rate and the concurrency are then its ceiling.
+  /// Whether the limit adapts to the host's responses. If so, the rate and the concurrency are upper bounds.
   @usableFromInline package var isAuto: Bool
 
-  /// No limit. Inlinable, like `==`, because the scheduler and the gate compare limits for every request.
+  /// Creates an empty limit, which restricts nothing. Inlinable, like `==`, because the scheduler and the node's rate
+  /// limiter compare limits for every request.
   @inlinable package init() { (rate, slots, outageMilliseconds, isAuto) = (0, 0, 0, false) }
 
   @inlinable package static func == (left: TaskLimit, right: TaskLimit) -> Bool {
@@ -30,7 +31,7 @@ import Clockwork
     self.outageTimeout = outageTimeout
   }
 
-  /// The highest limit that is within both.
+  /// Returns the most permissive limit that satisfies both this limit and `other`.
   package func intersection(_ other: TaskLimit) -> TaskLimit {
     TaskLimit(
       ratePerSecond: ratePerSecond.map { min($0, other.ratePerSecond ?? $0) } ?? other.ratePerSecond,
@@ -38,19 +39,20 @@ import Clockwork
       isAuto: isAuto || other.isAuto, outageTimeout: outageTimeout ?? other.outageTimeout)
   }
 
-  /// Starts per second; nil is unlimited.
+  /// The maximum number of starts per second; nil means unlimited.
   @inlinable package var ratePerSecond: Double? {
     get { rate == 0 ? nil : rate }
     set { rate = newValue ?? 0 }
   }
 
-  /// Attempts in flight; nil is unlimited.
+  /// The maximum number of attempts in flight; nil means unlimited.
   @inlinable package var concurrency: Int? {
     get { slots == 0 ? nil : slots }
     set { slots = newValue ?? 0 }
   }
 
-  /// How long tasks wait for a host that is down before their attempts count. In whole milliseconds, at least one.
+  /// How long tasks wait for a host that is down before their failed attempts start to count. Rounded to milliseconds,
+  /// with a minimum of 1 ms.
   package var outageTimeout: Duration? {
     get { outageMilliseconds == 0 ? nil : .milliseconds(outageMilliseconds) }
     set { outageMilliseconds = newValue.map { UInt32(min(max($0.inMilliseconds.rounded(), 1), 4e9)) } ?? 0 }

@@ -1,12 +1,13 @@
-/// Which story a request belongs to, as W3C Trace Context writes it: `00-` and a trace, the request before, and flags.
+/// The value of a W3C Trace Context `traceparent` header: version `00`, trace ID, parent ID and flags.
 package struct TraceParent: Sendable, Equatable {
   package static let field = "traceparent"
 
   package let text: String
-  /// By which logs name it.
+  /// The trace ID, which identifies the trace in logs.
   package var trace: String { String(text.dropFirst(3).prefix(32)) }
 
-  /// Nil for what is none. A later version's beginning reads the same (section 3.2.4).
+  /// Parses a header value; returns nil if it is invalid. A value of a later version is parsed by its version `00`
+  /// prefix (section 3.2.4).
   package init?(_ field: String) {
     let bytes = Array(field.utf8.prefix(56))
     let isLonger = bytes.count > 55
@@ -25,9 +26,9 @@ package struct TraceParent: Sendable, Equatable {
     text = "00" + String(decoding: bytes[2..<55], as: UTF8.self)
   }
 
-  /// What the next request says, which is a step of its own.
+  /// Returns the header value for an outgoing request, which is a new span in the same trace.
   ///
-  /// - Parameter step: no other one's; not 0.
+  /// - Parameter step: The span ID, sent as the parent ID. It must be unique and nonzero.
   package func next(_ step: UInt64) -> String {
     let digits = String(step, radix: 16)
     let padded = String(repeating: "0", count: 16 - digits.count) + digits

@@ -1,20 +1,20 @@
 import HTTP
 import JSON
 
-/// The host and port that an absolute URL names, for keys and reports.
+/// The host and port of an absolute URL, extracted for rate limit keys and reports.
 ///
-/// The host keeps its spelling, since users change its limit by that name. The URL need not be valid: its task is
-/// accepted, and fails on the node.
+/// The host keeps its original spelling, because users refer to it by that name when they change its limit. The URL
+/// need not be valid: a task with an invalid URL is accepted, and fails on the node.
 package struct URLDestination {
   private static let placeholderStart = Array("{{".utf8)
 
-  /// Without a trailing dot; an IPv6 address has its brackets.
+  /// The host without a trailing dot. An IPv6 address keeps its brackets.
   package let host: ArraySlice<UInt8>
   package let port: UInt16
-  /// The index after the host and port in the URL.
+  /// The index in the URL just past the host and port.
   package let endIndex: Int
 
-  /// Nil if the URL has no host, or a placeholder in it.
+  /// Returns nil if the URL has no host, or if the host contains a `{{` template placeholder.
   package init?(_ url: ArraySlice<UInt8>) {
     guard let authority = URLAuthority(ofURL: url) else { return nil }
     host = authority.host.last == UInt8(ascii: ".") ? authority.host.dropLast() : authority.host
@@ -27,6 +27,6 @@ package struct URLDestination {
 
   package init?(_ url: String) { self.init(Array(url.utf8)[...]) }
 
-  /// The host in lower case.
+  /// The host in lowercase.
   package var name: String { String(decoding: host, as: UTF8.self).lowercased() }
 }

@@ -1,15 +1,15 @@
 package import JSON
 
-/// A worker's report on an attempt, whatever its outcome: the member `worker` of a result.
+/// Diagnostics from the worker process that ran a task, whether or not it succeeded: the `worker` member of a result.
 ///
-/// A class, so that the many results without one pay one pointer for it.
+/// This is a class so that it costs only one pointer in the many results that have no report.
 package final class WorkerReport: Sendable {
-  /// The last lines that the task has printed.
+  /// The last lines that the task printed.
   package let output: String?
-  /// A fingerprint of the code that ran it.
+  /// A fingerprint of the code that ran the task.
   package let source: String?
 
-  /// Nil if there is nothing to report.
+  /// Returns nil if there is nothing to report.
   package init?(output: String?, source: String?) {
     guard output != nil || source != nil else { return nil }
     (self.output, self.source) = (output, source)
@@ -19,7 +19,7 @@ package final class WorkerReport: Sendable {
 
   package var byteCount: Int { (output?.utf8.count ?? 0) + (source?.utf8.count ?? 0) }
 
-  /// As a member of an object.
+  /// Writes the `worker` member into an open object.
   package func write(into object: inout JSONWriter) {
     object.object("worker") {
       $0.member("output", ifPresent: output)

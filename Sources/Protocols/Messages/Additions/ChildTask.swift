@@ -1,20 +1,20 @@
 package import JSON
 
-/// A task that a result adds to its batch.
+/// A task that the result of another task (its parent) adds to the batch, such as a link found by a crawl.
 package struct ChildTask: Sendable {
   package enum Source: Sendable {
-    /// A task object. Where it is silent, it has its parent's type, attempts, priority, `where` and limit.
+    /// A task object. If it omits the task type, attempts, priority, `where` or limit, it inherits its parent's.
     case task(JSONValue)
-    /// Changes to the parent task, which only the coordinator has as it was submitted. Objects are merged three levels
-    /// deep, as in `{"args":{"vars":{"page":2}}}`; any other value, null included, replaces the parent's. In `limit`,
-    /// null removes a member. The parent's `once`, `delay_s` and `start_at` are not inherited.
+    /// A patch to the parent task, whose submitted form only the coordinator has. Objects are merged three levels deep,
+    /// as in `{"args":{"vars":{"page":2}}}`; any other value, including null, replaces the parent's. In `limit`, null
+    /// removes a member. The parent's `once`, `delay_s` and `start_at` are not inherited.
     case again(JSONValue)
   }
 
   package var source: Source
-  /// The batch takes only the first task with this key.
+  /// The deduplication key. The batch accepts only the first task with this key.
   package let once: OnceKey?
-  /// The batch skips the child if it has already taken so many children that had a quota.
+  /// If set, the batch skips this child when it has already accepted this many children that had a quota.
   package let quota: Int?
   package let siteQuota: SiteQuota?
 

@@ -1,8 +1,9 @@
 import JSON
 
-/// A task's `once` text, as 64 bits. Among ten million texts, the chance of any collision is 3 in a million.
+/// A 64-bit hash of a task's `once` string, by which a batch deduplicates tasks. With ten million strings, the
+/// probability of any collision is 3 in a million.
 ///
-/// Nodes compute it and journals store it, so the hash function cannot change.
+/// Nodes compute the hash and coordinators store it in their journals, so the hash function must not change.
 @usableFromInline package struct OnceKey: Hashable, Sendable {
   @usableFromInline package let hash: UInt64
 

@@ -1,14 +1,14 @@
 import JSON
 
-/// Limits how many children of one site a batch takes.
+/// A limit on the number of child tasks (tasks added by results, as in a crawl) that a batch accepts for one site.
 package struct SiteQuota: Equatable, Sendable {
-  /// The reason under which the batch counts the children that exceed it.
+  /// The skip reason under which the batch counts children that exceed the quota.
   package static let reason = "max_pages_per_site"
 
   package let site: OnceKey
   package let limit: Int
-  /// Identifies a task that has turned out to be a redirect to this child. Its slot is freed, once, even if the batch
-  /// already has the child.
+  /// Identifies a task that turned out to redirect to this child. That task's slot in the quota is freed exactly once,
+  /// even if the batch already contains the child.
   package let replaced: OnceKey?
 
   package init(site: OnceKey, limit: Int, replaced: OnceKey? = nil) {
@@ -17,7 +17,7 @@ package struct SiteQuota: Equatable, Sendable {
     self.replaced = replaced
   }
 
-  /// Reads `[SITE,LIMIT]` or `[SITE,LIMIT,REPLACED]`.
+  /// Parses `[SITE,LIMIT]` or `[SITE,LIMIT,REPLACED]`.
   init?(json: JSONValue) {
     guard let parts = json.elements, parts.count >= 2, let site = OnceKey(json: parts[0]), let limit = parts[1].int,
       limit > 0

@@ -1,37 +1,40 @@
 package import JSON
 
-/// What a successful attempt adds to its batch: the member `add` of its result line. It takes effect with that result,
-/// or not at all. The journal stores the same JSON.
+/// The child tasks and shared context that a successful task adds to its batch: the `add` member of its result line.
+/// The additions are committed atomically with that result, and the coordinator's journal stores the same JSON.
 ///
-/// A class, so that the many results without additions pay one pointer for them.
+/// This is a class so that it costs only one pointer in the many results that have no additions.
 package final class TaskAdditions: Sendable {
-  /// Tasks that the attempt chose not to add. The batch counts each key once for a reason, unless it takes that task.
+  /// Tasks that the attempt chose not to add, all for the same reason. The batch counts each key once per reason,
+  /// unless it accepts a task with that key.
   package struct Skipped: Sendable {
-    /// Such as `robots`.
+    /// The reason for skipping the tasks, such as `robots`.
     package let reason: String
     package let keys: [OnceKey]
 
     package init(reason: String, keys: [OnceKey]) { (self.reason, self.keys) = (reason, keys) }
   }
 
-  /// Children and skipped keys together. A sitemap holds up to 50,000 URLs.
+  /// The maximum number of children and skipped keys combined. A sitemap holds up to 50,000 URLs.
   package static let countLimit = 100_000
-  /// Of the children's JSON.
+  /// The maximum size of the children's JSON.
   package static let byteLimit = 32 << 20
   package static let contextByteLimit = 1 << 20
-  /// How many different reasons a batch counts, and the length of one.
+  /// The maximum number of distinct skip reasons that a batch counts, and also the maximum length of a reason in bytes.
   package static let reasonLimit = 32
 
   package let children: [ChildTask]
   package let skipped: [Skipped]
-  /// Replaces the batch's `BatchContext`, before any of the children runs.
+  /// A replacement for the batch's `BatchContext`, applied before any of the children runs.
   package let context: JSONValue?
-  /// An object whose members are set in the context at the same time. Unlike a replacement, it keeps what other
-  /// results have set meanwhile. The batch ignores it if the context would exceed its limit.
+  /// An object whose members are merged into the context, also before any child runs. Unlike a replacement, this
+  /// preserves members that other results have set in the meantime. The batch ignores it if the context would exceed
+  /// its size limit.
   package let contextMembers: JSONValue?
-  /// The children wait until all earlier tasks of the batch have ended, so that the shortest path finds each first.
+  /// Whether the children wait until all earlier tasks of the batch have finished, so that each is first discovered by
+  /// its shortest path.
   package let isBreadthFirst: Bool
-  /// About the size of its JSON.
+  /// The approximate size of the additions as JSON.
   package let byteCount: Int
 
   package init(
@@ -49,7 +52,7 @@ package final class TaskAdditions: Sendable {
   package var count: Int { skipped.reduce(children.count) { $0 + $1.keys.count } }
   package var isEmpty: Bool { count == 0 && context == nil && contextMembers == nil }
 
-  /// Nil if it is malformed or beyond the limits.
+  /// Returns nil if the JSON is malformed or exceeds the limits.
   package convenience init?(json: JSONValue) {
     guard json.kind == .object else { return nil }
     var (children, skipped) = ([ChildTask](), [Skipped]())
@@ -77,7 +80,7 @@ package final class TaskAdditions: Sendable {
     else { return nil }
   }
 
-  /// Of the JSON that `write` has written, without parsing it.
+  /// Returns the `isBreadthFirst` flag of JSON produced by `write`, without parsing it.
   package static func isBreadthFirst(_ json: ArraySlice<UInt8>) -> Bool {
     let ending = Array(#","breadth_first":true}"#.utf8)
     return json.suffix(ending.count).elementsEqual(ending)

@@ -1,5 +1,7 @@
-/// A convention by which a job is refused, or a task fails although its response has an expected status. Some servers
-/// break each of them, so the user can turn the failure into a warning, whose code is the check's name.
+/// A heuristic sanity check that rejects a job, or fails a task even though its response has an expected status.
+///
+/// Every check has false positives with some servers, so the user can downgrade its failure to a warning, whose code is
+/// the check's name.
 package enum Check: String, CaseIterable, Sendable {
   case loginPage = "login_page"
   case redirectedWrite = "redirected_write"
@@ -14,7 +16,7 @@ package enum Check: String, CaseIterable, Sendable {
   case oldCoordinator = "old_coordinator"
   case loginForm = "login_form"
 
-  /// The command applies these before it submits, so ignoring them needs no support from a node.
+  /// The checks that the CLI runs before it submits a job. Ignoring them therefore needs no support from a node.
   package static let preflight = CheckSet(of: [
     .sharedUploadURL, .sharedIdempotencyKey, .unfilledPlaceholder, .oldCoordinator, .loginForm,
   ])

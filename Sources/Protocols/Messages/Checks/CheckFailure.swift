@@ -1,16 +1,16 @@
 import Clockwork
 
-/// The message of a task that checks have failed.
+/// The error message of a task that failed one or more sanity checks (`Check`).
 ///
-/// The names travel in the text, which coordinators of every release store unchanged. A rerun reads them from stored
-/// results, so `marker` cannot change.
+/// The check names are embedded in the message text, which coordinators of every release store unchanged. A rerun
+/// parses them from stored results, so `marker` must not change.
 package struct CheckFailure: Equatable, Sendable {
   private static let marker = ". If that is a false alarm, pass "
 
   package let checks: CheckSet
-  /// The evidence, and the fix if the checks are right.
+  /// The first part of the message: the evidence, and the fix in case the failure is real.
   package let cause: String
-  /// The end of the message, with the `--ignore-check` flags.
+  /// The last part of the message, which lists the `--ignore-check` flags.
   package private(set) var advice: String
 
   package init(_ checks: [Check], _ cause: String) {
@@ -18,7 +18,7 @@ package struct CheckFailure: Equatable, Sendable {
     advice = Self.marker + checks.map { "--ignore-check \($0.rawValue)" }.joined(separator: " ")
   }
 
-  /// Nil for any other message, and for one that names a check of a later release.
+  /// Parses a task's error message. Returns nil if it is not a check failure, or names a check from a later release.
   package init?(message: String) {
     guard let range = message.ranges(of: Self.marker).last else { return nil }
     let words = message[range.upperBound...].prefix { $0 != "(" }.split(separator: " ")
@@ -30,7 +30,7 @@ package struct CheckFailure: Equatable, Sendable {
 
   package var message: String { cause + advice }
 
-  /// Cuts any task's message to a width for display, but keeps the names of failed checks at its end.
+  /// Truncates any task's error message to `width` for display, but keeps the names of failed checks at its end.
   package static func shortened(_ message: String, to width: Int) -> String {
     let failure = message.count > width ? CheckFailure(message: message) : nil
     return TextWidth.cut((failure?.cause ?? message).printable, to: width) + (failure?.advice ?? "")

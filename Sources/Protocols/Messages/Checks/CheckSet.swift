@@ -1,8 +1,8 @@
 package import JSON
 
-/// Some checks, as bits: every request and every row of a job has one.
+/// A set of sanity checks (`Check`), stored as a bit mask because every request and every input row of a job has one.
 package struct CheckSet: OptionSet, Sendable {
-  /// The argument of `http`, and of a flow's `overrides`, that lists the checks to ignore.
+  /// The name of the argument that lists the checks to ignore, in an `http` task and in a flow's `overrides`.
   package static let argument = "ignore_checks"
   package static let schema =
     #"{"type":["array","null"],"items":{"enum":["\#(Check.names.joined(separator: "\",\""))"]}}"#
@@ -26,7 +26,8 @@ package struct CheckSet: OptionSet, Sendable {
   package var checks: [Check] { Check.allCases.filter(has) }
   package var json: JSONValue { .writing { $0.array { list in for check in checks { list.string(check.rawValue) } } } }
 
-  /// The argument with these checks too. An invalid one stays as it is, for the compiler to report.
+  /// Returns an `ignore_checks` argument with these checks added. An invalid argument is returned unchanged, so that it
+  /// is reported when the task is compiled.
   package func adding(to argument: JSONValue?) -> JSONValue {
     guard let argument, !argument.isNull else { return json }
     return (try? CheckSet(parsing: Argument(argument)))?.union(self).json ?? argument

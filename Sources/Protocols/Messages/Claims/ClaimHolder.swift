@@ -1,15 +1,18 @@
 package import HTTP
 import JSON
 
-/// The process that a node obeys, among all coordinators with one identity.
+/// The coordinator process that holds the claim on a node. Among all processes that share one coordinator identity, the
+/// node accepts requests only from the holder (fencing); see `ClaimTable`.
 package struct ClaimHolder: Sendable, Equatable {
+  /// The holder's generation number. A process needs a higher epoch to replace it.
   package let epoch: Int
-  /// Nil if the coordinator or the node is of a released version.
+  /// Distinguishes processes with the same epoch; nil if the coordinator or the node is an older release.
   package let token: UInt64?
 
   package init(epoch: Int, token: UInt64?) { (self.epoch, self.token) = (epoch, token) }
 
-  /// The holder that a node names when it refuses a coordinator; nil for any other response.
+  /// Parses the holder from the 409 response with which a node rejects a replaced coordinator. Returns nil for any
+  /// other response.
   package init?(status: Int, headers: HTTPHeaders, body: [UInt8]) {
     guard status == 409 else { return nil }
     let detail = (try? JSONValue.parse(body))?["detail"]?.string

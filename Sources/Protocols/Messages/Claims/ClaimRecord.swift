@@ -1,17 +1,21 @@
 package import Clockwork
 import JSON
 
-/// What a node has seen from the coordinators with one identity: the body of `GET /claims`.
+/// A node's fencing state for one coordinator identity: the response body of `GET /claims`.
+///
+/// Among the coordinator processes that share an identity, a node accepts requests from only one, the holder of the
+/// claim. A process reads this record before it tries to become the holder with a `ClaimRequest`.
 package struct ClaimRecord: Sendable, Equatable {
   package static let maxBytes = 128 << 10
 
-  /// Nil if the node has seen none of them.
+  /// The current holder; nil if the node has seen no process with this identity.
   package var holder: ClaimHolder?
-  /// Changes with the holder and with `durableBytes`. A claim names it, and fails if it has changed.
+  /// A counter that changes whenever `holder` or `durableBytes` does. A `ClaimRequest` includes it and fails if it has
+  /// changed (compare-and-swap).
   package var revision = 0
-  /// By batch, the greatest length of its results log that the holder has reported as durable.
+  /// The greatest length of each batch's results log that the holder has reported as durable, by batch ID.
   package var durableBytes: [UUIDv7: Int] = [:]
-  /// The holder has responded to a probe just now.
+  /// Whether the holder has just responded to a liveness probe.
   package var isActive = false
 
   package init() {}

@@ -1,12 +1,13 @@
 package import HTTP
 
-/// Asks a node to obey this process from now on: the query of `POST /claims`.
+/// A coordinator process's request to claim a node: the query of `POST /claims`. If it succeeds, the node accepts
+/// requests from this process and rejects (fences) earlier processes with the same coordinator identity.
 package struct ClaimRequest: Sendable, Equatable {
-  /// How long a node waits for the holder to respond to a probe.
+  /// How long a node waits for the current holder of the claim to respond to a liveness probe.
   package static let probeTimeout = Duration.seconds(2)
 
   package let sender: ShardSender
-  /// Of the `ClaimRecord` that the sender has checked.
+  /// The revision of the `ClaimRecord` that the sender has checked. The claim fails if the record has changed since.
   package let revision: Int
 
   package init(sender: ShardSender, revision: Int) { (self.sender, self.revision) = (sender, revision) }

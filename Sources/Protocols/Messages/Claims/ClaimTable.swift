@@ -1,16 +1,20 @@
 package import Clockwork
 
-/// A node's half of fencing: for each identity, which process it obeys and how far that one's journal has come.
+/// A node's fencing state, which stops a coordinator process that has been replaced from sending it work.
+///
+/// Several processes can share one coordinator identity, as after a restart or failover. For each identity, the table
+/// records the holder of the claim, which is the only process whose requests the node accepts, and how much of that
+/// process's journal is durable. A process with a higher epoch (generation number) replaces the holder.
 package struct ClaimTable: Sendable {
   private struct Entry: Sendable {
     var holder: ClaimHolder
-    /// `changes` at the latest change.
+    /// The value of `changes` when this entry last changed.
     var revision: Int
     var batches: [UUIDv7: (bytes: Int, revision: Int)] = [:]
     var usedAt = 0
   }
 
-  /// Of each identity, at least so many batches are remembered, and at most twice as many.
+  /// The number of batches per identity that survive pruning. An entry is pruned when it exceeds twice this number.
   package static let batchesKept = 512
 
   private let limit: Int
@@ -18,7 +22,8 @@ package struct ClaimTable: Sendable {
   private var uses = 0
   private var changes = 0
 
-  /// - Parameter limit: identities that are remembered; more only while all of them have shards on the node.
+  /// - Parameter limit: The maximum number of identities. It is exceeded only while all of them have shards (groups of
+  ///   tasks) on the node.
   package init(limit: Int) { self.limit = limit }
 
   package subscript(identity: String) -> ClaimHolder? { entries[identity]?.holder }
@@ -31,15 +36,16 @@ package struct ClaimTable: Sendable {
     return record
   }
 
-  /// The process that has replaced the sender; nil if the node obeys the sender.
+  /// Returns the process that has replaced `sender`, or nil if the node accepts requests from `sender`.
   package func successor(of sender: ShardSender) -> ClaimHolder? {
     guard let holder = self[sender.name], !Self.isSame(holder, sender), sender.epoch <= holder.epoch else { return nil }
     return holder
   }
 
-  /// Obeys a sender that has no successor.
+  /// Records `sender` as the holder for its identity. The sender must not have a successor.
   ///
-  /// - Parameter live: identities with shards on the node. None is forgotten, because its old process may still send.
+  /// - Parameter live: The identities that have shards on the node. These are never evicted, because a replaced process
+  ///   may still send requests.
   package mutating func note(_ sender: ShardSender, live: @autoclosure () -> Set<String>) {
     uses += 1
     if let holder = self[sender.name], Self.isSame(holder, sender) {
@@ -52,7 +58,8 @@ package struct ClaimTable: Sendable {
     entries[sender.name]?.usedAt = uses
   }
 
-  /// Fails if another process was heard since the sender checked. Repeating a claim that has succeeded succeeds.
+  /// Tries to make the sender the holder, and returns whether it succeeded. Fails if the sender's epoch is not higher
+  /// than the holder's, or if the entry has changed since the sender read it. Repeating a successful claim succeeds.
   package mutating func claim(_ request: ClaimRequest, live: @autoclosure () -> Set<String>) -> Bool {
     if let entry = entries[request.sender.name], !Self.isSame(entry.holder, request.sender) {
       guard entry.revision == request.revision, request.sender.epoch > entry.holder.epoch else { return false }
@@ -61,7 +68,7 @@ package struct ClaimTable: Sendable {
     return true
   }
 
-  /// Remembers how long a batch's results log is in the journal of the holder.
+  /// Records the durable length of a batch's results log in the holder's journal. Ignores other senders.
   package mutating func note(durableBytes: Int, of batch: UUIDv7, from sender: ShardSender) {
     guard let holder = self[sender.name], Self.isSame(holder, sender),
       durableBytes > entries[sender.name]?.batches[batch]?.bytes ?? 0,
@@ -76,7 +83,8 @@ package struct ClaimTable: Sendable {
     entries[sender.name] = entry
   }
 
-  /// A process keeps its token when it raises its epoch, so requests from before that are still its own.
+  /// Returns whether `sender` is the holder's process. A process keeps its token when it raises its epoch, so its
+  /// earlier requests still match.
   private static func isSame(_ holder: ClaimHolder, _ sender: ShardSender) -> Bool {
     guard let token = holder.token, sender.token != nil else { return holder.epoch == sender.epoch }
     return token == sender.token

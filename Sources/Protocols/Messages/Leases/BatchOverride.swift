@@ -1,27 +1,29 @@
 import JSON
 
-/// The priority and limits that replace those in a batch's task lines, after `PATCH /batches/{id}`.
+/// The priority and rate limits that override those in a batch's tasks after `PATCH /batches/{id}`.
 ///
-/// It is sent on the lease channel, for tasks that a node already has, and as the first line of every later shard.
+/// The coordinator sends it in a `LeaseMessage` for tasks that a node already has, and as the first line of every later
+/// shard (a group of tasks sent to one node as NDJSON).
 package struct BatchOverride: Equatable, Sendable {
   private static let linePrefix = Array(#"{"override":"#.utf8)
 
-  /// Changes no batch. A shard that relies on the node's gate starts with it, because a node without a gate refuses
-  /// such a line, and may have replaced the intended one before the coordinator has noticed.
+  /// An override that changes nothing. A shard that relies on the node to enforce limits starts with this line if it
+  /// has no other override. A node too old to enforce limits rejects the line, which matters because such a node may
+  /// have replaced the intended one before the coordinator notices.
   package static let unchanged = BatchOverride(batch: "", revision: 0)
 
   package var batch: String
-  /// Within one epoch of the coordinator, the highest revision wins.
+  /// The version of the override. Within one coordinator epoch (generation), the highest revision wins.
   package var revision: Int
   package var priority: Int8?
-  /// By host or custom key. An empty limit lifts the task's own.
+  /// The limits by host or custom key. An empty limit removes the task's own limit.
   package var limits: [String: TaskLimit]
 
   package init(batch: String, revision: Int, priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {
     (self.batch, self.revision, self.priority, self.limits) = (batch, revision, priority, limits)
   }
 
-  /// Nil for any other line of a shard.
+  /// Parses an `override` line of a shard; returns nil for any other line.
   package init?(line: ArraySlice<UInt8>) {
     guard line.starts(with: Self.linePrefix), let value = try? JSONValue.parse(line) else { return nil }
     self.init(value)
@@ -38,7 +40,7 @@ package struct BatchOverride: Equatable, Sendable {
     }
   }
 
-  /// In `limits`, it stands for every key that has no entry of its own.
+  /// The wildcard key in `limits`, which applies to every key that has no entry of its own.
   package static let everyKey = "@host"
 
   package var line: [UInt8] {

@@ -1,20 +1,21 @@
 import JSON
 
-/// The body of `POST /leases`, and of its response.
+/// The request and response body of `POST /leases`, with which a coordinator polls a node. A lease gives one node at a
+/// time the right to start tasks under the cluster-wide rate limit of a key, such as a host.
 ///
-/// Each side numbers its items within a session and repeats them until they are acknowledged, so a message may be lost,
-/// duplicated or overtaken.
+/// Each side numbers its items (reports, orders and overrides) within a session and retransmits them until they are
+/// acknowledged, so the protocol tolerates lost, duplicated and reordered messages.
 package struct LeaseMessage: Equatable, Sendable {
   package static let maxBytes = 8 << 20
 
-  /// Chosen by the coordinator. A node responds with 0 to a session that it does not know.
+  /// The session ID, chosen by the coordinator. A node responds with 0 if it does not know the session.
   package var session: Int
-  /// How many of the peer's items the sender has received.
+  /// The number of the peer's items that the sender has received: a cumulative acknowledgment.
   package var received = 0
-  /// How many of the sender's items precede those in this message.
+  /// The number of the sender's items that precede those in this message.
   package var offset = 0
-  /// The node's clock in milliseconds. The coordinator echoes the latest, which renews all of the node's leases from
-  /// that moment. 0 until the node has responded.
+  /// A timestamp from the node's clock, in milliseconds; 0 until the node has responded. The coordinator echoes the
+  /// latest one, which renews all of the node's leases as of that time.
   package var stamp = 0
   package var reports: [LeaseReport] = []
   package var orders: [LeaseOrder] = []
@@ -22,7 +23,7 @@ package struct LeaseMessage: Equatable, Sendable {
 
   package init(session: Int) { self.session = session }
 
-  /// Nil if the bytes are not a valid message.
+  /// Returns nil if the bytes are not a valid message.
   package init?(_ bytes: [UInt8]) {
     guard let value = try? JSONValue.parse(bytes) else { return nil }
     let numbers = ["session", "received", "offset", "stamp"].compactMap { value[$0]?.int }

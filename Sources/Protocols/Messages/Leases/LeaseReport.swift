@@ -1,4 +1,4 @@
-/// Concurrency slots of one key that are in use.
+/// The number of concurrency slots in use for one rate limit key, counted separately for tasks and requests.
 package struct SlotUsage: Equatable, Sendable {
   package var tasks: Int
   package var requests: Int
@@ -8,39 +8,48 @@ package struct SlotUsage: Equatable, Sendable {
   package var isZero: Bool { tasks == 0 && requests == 0 }
 }
 
-/// When a rate limit was last charged. A list of these is the debt that passes from one lease holder to the next.
+/// The time at which a rate limit was last charged. When a lease moves to another node, a list of these (the "debt")
+/// moves with it, so that the new holder waits out the remaining interval.
 package struct PaceMark: Equatable, Sendable {
+  /// The step that is rate limited. Admission grants a task or request its concurrency slot; the start lets it act.
   package enum Point: Int, CaseIterable, Sendable {
     case taskAdmission, taskStart, requestAdmission, requestStart
   }
 
   package var point: Point
-  /// Per second; nil for all rates of the key together.
+  /// The rate that was charged, per second; nil if the mark applies to all rates of the key.
   package var rate: Double?
-  /// Relative, because members share no clock. Time in transit only makes the next holder wait longer.
+  /// The time since the charge. It is relative because members share no clock; time in transit only makes the next
+  /// holder wait longer.
   package var age: Duration
 
   package init(point: Point, rate: Double?, age: Duration) { (self.point, self.rate, self.age) = (point, rate, age) }
 }
 
-/// What a node reports about leases. `interval` is that of the key's slowest rate on the node.
+/// A message from a node to the coordinator about a lease. A lease gives one node at a time the right to start tasks
+/// under the cluster-wide rate limit of a key, such as a host.
+///
+/// `interval` is the time between starts at the key's slowest rate on the node.
 package enum LeaseReport: Equatable, Sendable {
+  /// The node requests the lease.
   case want(TaskKey, interval: Duration)
-  /// The node starts nothing more, but still uses these slots.
+  /// The node gives up the lease. It starts nothing more, but still uses these slots.
   case release(TaskKey, SlotUsage, debt: [PaceMark])
-  /// Slots in use on a node that does not hold the lease.
+  /// The node does not hold the lease, but still uses these slots.
   case usage(TaskKey, SlotUsage)
-  /// A lease from an earlier session.
+  /// The node holds the lease from an earlier session with the coordinator.
   case hold(TaskKey, interval: Duration)
-  /// Ends the reports that open a session, which list everything the node holds, wants and uses.
+  /// Marks the end of a session's initial reports, which list every lease that the node holds or wants and every slot
+  /// that it uses.
   case synced
 }
 
-/// What a coordinator decides about a lease.
+/// A command from the coordinator to a node about a lease.
 package enum LeaseOrder: Equatable, Sendable {
+  /// Grants the lease. The node must account for the slots in use on other nodes and for the debt of earlier holders.
   case grant(TaskKey, elsewhere: SlotUsage, debt: [PaceMark])
-  /// Another node is waiting for the lease.
+  /// Asks the node to release the lease, because another node is waiting for it.
   case recall(TaskKey)
-  /// The slots in use on other nodes have changed.
+  /// Updates the number of slots in use on other nodes.
   case elsewhere(TaskKey, SlotUsage)
 }

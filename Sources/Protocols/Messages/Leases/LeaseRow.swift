@@ -1,9 +1,11 @@
 import Clockwork
 import JSON
 
-/// The wire form of reports and orders: `[kind, key, numbers…]`, with the key in hexadecimal and times in microseconds.
+/// The wire format of a `LeaseReport` or `LeaseOrder`, the messages that pass the right to use a rate limit between
+/// nodes. It is a JSON array `[kind, key, numbers…]`, with the key in hexadecimal and times in microseconds.
 struct LeaseRow {
-  /// Far above any real count or time, and low enough that sums cannot overflow.
+  /// The upper bound to which numbers are clamped. It is far above any real count or time, yet low enough that sums
+  /// cannot overflow.
   private static let largest = 1 << 44
 
   private let fields: [JSONValue]

@@ -1,11 +1,11 @@
-/// How likely a header, parameter or JSON member is to hold a credential, judging by its name.
+/// A classification of how likely a header, parameter or JSON member is to hold a credential, based on its name.
 package enum CredentialName {
   case unrelated
-  /// A credential in a request, but often plain data in a response: `key`, `session`.
+  /// The name usually denotes a credential in a request, but often ordinary data in a response: `key`, `session`.
   case ambiguous
   case certain
 
-  /// Only the end of a longer name counts.
+  /// The maximum number of bytes examined. Of a longer name, only the end is examined.
   static let longest = 64
 
   private static let fragments = [
@@ -26,9 +26,10 @@ package enum CredentialName {
     self = isCertain ? .certain : words.contains(where: Self.words.contains) ? .ambiguous : .unrelated
   }
 
-  /// Whether the name hardly ever has plain data, as `pageToken`, `token` and `signature` may.
+  /// Returns whether the name almost always denotes a credential. `pageToken`, `token` and `signature` do not qualify,
+  /// since they may hold ordinary data.
   static func isUnambiguous(_ name: some Sequence<UInt8>) -> Bool {
-    // Percent-encoded brackets, as in `user%5Bpassword%5D`, leave single letters.
+    // Drop one-character words, which are left over from percent-encoded brackets as in `user%5Bpassword%5D`.
     let joined = String(decoding: words(of: name).filter { $0.count > 1 }.joined(), as: UTF8.self)
     return unambiguousEndings.contains(where: joined.hasSuffix)
   }
@@ -39,7 +40,7 @@ package enum CredentialName {
     "idtoken", "sessiontoken", "privatetoken", "bearertoken",
   ]
 
-  /// In lower case, split at punctuation, digits and camel-case boundaries.
+  /// Splits a name into lowercase words at punctuation, digits and camel-case boundaries.
   package static func words(of name: some Sequence<UInt8>) -> [[UInt8]] {
     var spaced: [UInt8] = []
     var followsLowerCase = false

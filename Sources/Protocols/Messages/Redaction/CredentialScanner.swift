@@ -1,20 +1,23 @@
-/// Finds credentials in text by their syntax: `://user:password@`, `api_key=value` and `"password": "value"`.
+/// A scanner that finds credentials in text by their syntax: `://user:password@`, `api_key=value` and `"password":
+/// "value"`.
 package struct CredentialScanner {
-  /// Services whose URLs have the credential in the path, and what ends it.
+  /// The URL prefixes of services that put the credential in the path, each with the characters that terminate it.
   private static let secretPaths = [
     ("hooks.slack.com/services/", "? \"<)\n"), ("discord.com/api/webhooks/", "? \"<)\n"),
     ("api.telegram.org/bot", "/? \"<)\n"),
   ]
 
   let text: [UInt8]
-  /// Whether ambiguous names count everywhere, and not only in a URL's query.
+  /// Whether the text is part of a request. If so, ambiguous names such as `key` match everywhere, not only in a URL's
+  /// query.
   let isRequest: Bool
-  /// For a caller to whom a false match costs more than a masked value.
+  /// Whether only names that almost always denote a credential match. Set by callers for which a false positive costs
+  /// more than a needlessly masked value.
   var needsUnambiguousNames = false
 
   package init(text: [UInt8], isRequest: Bool) { (self.text, self.isRequest) = (text, isRequest) }
 
-  /// Ascending and disjoint. Takes time linear in the text.
+  /// The byte ranges of the credentials, ascending and disjoint. Computed in linear time.
   package var ranges: [Range<Int>] {
     var found: [Range<Int>] = []
     var offset = 0

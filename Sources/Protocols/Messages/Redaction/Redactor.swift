@@ -1,27 +1,30 @@
 import HTTP
 package import JSON
 
-/// Masks credentials in results and messages: by name, by syntax, and wherever a known value is echoed.
+/// Masks credentials in results and messages. It detects them by field name, by syntax, and by matching known values
+/// that a server has echoed.
 package struct Redactor: Sendable {
   package static let mask = "…"
 
-  /// Shorter values would match ordinary text.
+  /// The minimum length of a known value. Shorter values would match ordinary text.
   private static let shortestValue = 4
-  /// A message may quote only the start of a value. This also bounds the work per byte.
+  /// A prefix of this length counts as a match, because a message may quote only the start of a value. This also bounds
+  /// the work per byte.
   private static let sufficientPrefix = 16
   private static let mostValues = 512
 
-  /// By their first byte.
+  /// The known credential values, indexed by their first byte.
   private var values: [UInt8: Set<[UInt8]>] = [:]
   private var valueCount = 0
 
-  /// One that knows no values; `RedactedTask.redactor` knows those of a task.
+  /// Creates a redactor with no known values. `RedactedTask.redactor` provides one that knows a task's credentials.
   package init() {}
 
-  /// Whether a part of the text has been masked.
+  /// Returns whether any part of the text has been masked.
   package static func hasMask(_ text: String) -> Bool { text.utf8.contains(0xe2) && text.contains(mask) }
 
-  /// Learns a credential, its percent-encodings, and its parts: `Bearer TOKEN`, `a=COOKIE; b=COOKIE`, `user:PASSWORD`.
+  /// Adds a credential to the known values, along with its percent-encoded and decoded forms and its secret parts:
+  /// `Bearer TOKEN`, `a=COOKIE; b=COOKIE`, `user:PASSWORD`.
   package mutating func learn(_ credential: String) {
     guard valueCount < Self.mostValues else { return }
     let bytes = Array(credential.utf8)
@@ -36,15 +39,16 @@ package struct Redactor: Sendable {
     }
   }
 
+  /// Returns the text with its credentials masked.
   package func text(_ text: String) -> String {
     let bytes = Array(text.utf8)
     let ranges = CredentialScanner(text: bytes, isRequest: false).ranges + knownValues(in: bytes)
     return ranges.isEmpty ? text : Self.masking(ranges, in: bytes)
   }
 
-  /// A result, or any document that contains ids, errors or values. Its other members stay as they are.
+  /// Redacts the IDs, errors and values in a task result or any other JSON document. Other members are unchanged.
   ///
-  /// - Parameter keepsValue: of a task's value, only the `url` is redacted.
+  /// - Parameter keepsValue: If true, only the `url` member of a task's value is redacted.
   package func document(_ document: JSONValue, keepsValue: Bool = false) -> JSONValue {
     document.mapChildren { name, child in
       switch name {
@@ -62,6 +66,7 @@ package struct Redactor: Sendable {
     }
   }
 
+  /// Returns the ranges at which known credential values occur in the text.
   package func knownValues(in text: [UInt8]) -> [Range<Int>] {
     guard valueCount > 0 else { return [] }
     var found: [Range<Int>] = []
@@ -80,7 +85,8 @@ package struct Redactor: Sendable {
     return found
   }
 
-  /// Keeps the structure, booleans and short numbers, which are settings.
+  /// Masks every string and long number in `value`, and passes each original to `found`. The structure is preserved, as
+  /// are booleans and short numbers, which are settings rather than credentials.
   package static func masked(_ value: JSONValue, found: (String) -> Void) -> JSONValue {
     guard value.kind == .string || value.kind == .number && value.bytes.count >= shortestValue else {
       return value.mapChildren { masked($1, found: found) }
@@ -89,7 +95,7 @@ package struct Redactor: Sendable {
     return .string(mask)
   }
 
-  /// Overlapping ranges get one mask.
+  /// Returns the text with each range replaced by `mask`. Overlapping ranges share one mask.
   package static func masking(_ ranges: [Range<Int>], in text: [UInt8]) -> String {
     var masked: [UInt8] = []
     var end = 0
@@ -102,7 +108,7 @@ package struct Redactor: Sendable {
 }
 
 extension JSONValue {
-  /// Transforms an object's members, or an array's elements, whose name is empty.
+  /// Returns a copy with each object member or array element transformed. For array elements, `name` is empty.
   package func mapChildren(_ transform: (_ name: String, JSONValue) -> JSONValue) -> JSONValue {
     var writer = JSONWriter()
     switch kind {

@@ -1,10 +1,10 @@
 package import HTTP
 
-/// Whether a request's header or query parameter authenticates the client.
+/// A classification of whether a request header or query parameter authenticates the client.
 ///
-/// APIs put keys under any name, so precautions (masking, skipping action links) distrust what is `unknown`, whereas
-/// failing a task takes a `credential`. Stored jobs leave credentials out of a row's identity, so that class cannot
-/// change without a migration.
+/// APIs accept keys under arbitrary names, so precautions (masking, and skipping links that may trigger an action) also
+/// apply to `unknown`, whereas only a `credential` can make a task fail. Stored jobs exclude credentials from the
+/// identity of an input row, so the definition of `credential` cannot change without a migration.
 package enum Sensitivity {
   case credential, unknown, `public`
 
@@ -14,15 +14,19 @@ package enum Sensitivity {
     "x-request-id", "x-requested-with",
   ]
   private static let publicPrefixes = ["accept", "content-", "if-", "sec-fetch-", "sec-ch-"]
-  /// Keys that identify a message, and not its sender.
+  /// Name fragments of keys that identify a message rather than its sender, such as `Idempotency-Key`.
   private static let messageKeys = ["idempoten", "partition", "routing"]
-  /// Not `key` or `token`, which often name the thing that a request is about.
+  /// The query parameters that are credentials. `key` and `token` are excluded, because they often identify the
+  /// requested resource.
   private static let credentialParameters: Set = [
     "access_token", "api-key", "api_key", "api_token", "apikey", "auth_token", "private_token",
   ]
   private static let longestPlainWord = 12
 
-  /// - Parameter variesByRow: a name such as `X-Object-Key` may be data if each row has its own value.
+  /// Classifies a request header by its name.
+  ///
+  /// - Parameter variesByRow: Whether each input row of the job has its own value, in which case an ambiguous name such
+  ///   as `X-Object-Key` may be ordinary data.
   package init(header: String, variesByRow: Bool = false) {
     let name = header.lowercased()
     self =
@@ -34,7 +38,9 @@ package enum Sensitivity {
       }
   }
 
-  /// - Parameter value: decoded.
+  /// Classifies a query parameter.
+  ///
+  /// - Parameter value: The percent-decoded value.
   package init(parameter name: String, value: String) {
     if Self.isCredential(parameter: name) {
       self = .credential
@@ -45,13 +51,14 @@ package enum Sensitivity {
     }
   }
 
-  /// Whether a parameter of the URL is not `public`.
+  /// Returns whether the URL has a query parameter that is not `public`.
   package static func mayHaveKey(_ url: ParsedURL) -> Bool {
     guard let query = url.query else { return false }
     return Query(query.utf8).items.contains { Sensitivity(parameter: $0.name, value: $0.value) != .public }
   }
 
-  /// The name alone decides that, at a fraction of the cost of a full classification.
+  /// Returns whether a query parameter is a `credential`. This depends only on the name, and is much cheaper than a
+  /// full classification.
   package static func isCredential(parameter name: some StringProtocol) -> Bool {
     credentialParameters.contains(name.lowercased())
   }

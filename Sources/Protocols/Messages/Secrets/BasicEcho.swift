@@ -1,11 +1,12 @@
 import Digests
 import JSON
 
-/// Finds `Basic` credentials (RFC 7617) that contain a secret whose Base64 is too short to search for.
+/// Finds HTTP `Basic` credentials (RFC 7617) that contain a short secret. It decodes each token, because the Base64
+/// form of such a secret is too short to search for directly.
 struct BasicEcho: Sendable, Equatable {
   static let scheme = Array("Basic".utf8)
   private static let longestToken = 1_024
-  /// As JSON and URLs escape them.
+  /// The JSON and URL escape sequences that may occur in echoed credentials, and the characters that they encode.
   private static let escapes: [(text: String, character: Unicode.Scalar)] = [
     ("\\/", "/"), ("\\u002b", "+"), ("%2f", "/"), ("%2b", "+"), ("%20", " "),
   ]
@@ -40,6 +41,7 @@ struct BasicEcho: Sendable, Equatable {
     (byte | 0x20) &- 0x61 < 26 || byte &- 0x30 < 10 || "+/".utf8.contains(byte)
   }
 
+  /// Consumes and returns the next character, decoding an escape sequence, if it satisfies `isWanted`.
   private static func take(from text: inout ArraySlice<UInt8>, if isWanted: (UInt8) -> Bool) -> UInt8? {
     let escape = escapes.first { text.starts(with: $0.text.utf8) { $0 | 0x20 == $1 | 0x20 } }
     guard let byte = escape.map({ UInt8(ascii: $0.character) }) ?? text.first, isWanted(byte) else { return nil }

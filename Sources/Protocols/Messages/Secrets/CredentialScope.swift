@@ -1,25 +1,29 @@
 package import HTTP
 
-/// The rule for where a request's credentials may go: to the origin that the user addressed, and from `http` to `https`
-/// on that host. Redirects, next pages and flows apply it. A crawl sends credentials only to its start URLs' origins.
+/// The policy for where a request's credentials may be sent: to the origin that the user specified, and from `http` to
+/// `https` on the same host. It applies to redirects, pagination and flows (multi-step tasks). A crawl sends
+/// credentials only to the origins of its start URLs.
 package struct CredentialScope: Sendable {
-  /// A redirect is decided on the event loop, so only this much of a body is searched for field names.
+  /// The number of body bytes searched for credential field names. It is limited because redirects are evaluated on the
+  /// event loop.
   private static let searchedBytes = 1 << 20
-  /// The search for secrets is faster. A larger body is assumed to have one.
+  /// The largest body that is searched for known secrets, which is faster than the search for field names. A larger
+  /// body is assumed to contain a secret.
   private static let maskedBytes = 8 << 20
 
   private let masks: [SecretMask]
   private let isStrict: Bool
 
-  /// - Parameter isStrict: treats nearly every header as a credential, for requests that may go to any site.
+  /// - Parameter isStrict: Whether to treat nearly every header as a credential, for requests that may go to any site.
   package init(masks: [SecretMask] = [], isStrict: Bool = false) { (self.masks, self.isStrict) = (masks, isStrict) }
 
+  /// Returns whether credentials intended for `source` may also be sent to `target`.
   package static func extends(from source: ParsedURL, to target: ParsedURL) -> Bool {
     target.hasSameOrigin(as: source)
       || (source.scheme, target.scheme) == ("http", "https") && source.host == target.host
   }
 
-  /// Whether a header must not leave the scope.
+  /// Returns whether a header must not be sent outside the scope.
   package func confines(header name: String, value: String) -> Bool {
     if masks.contains(where: { $0.matches(value) }) { return true }
     return switch name.lowercased() {
@@ -30,7 +34,8 @@ package struct CredentialScope: Sendable {
     }
   }
 
-  /// Whether a body has a secret, or a field such as `password`.
+  /// Returns whether a body must not be sent outside the scope, because it contains a secret or a field such as
+  /// `password`.
   package func confines(body: [UInt8]) -> Bool {
     if masks.contains(where: { body.count > Self.maskedBytes || $0.matches(String(decoding: body, as: UTF8.self)) }) {
       return true
@@ -40,7 +45,10 @@ package struct CredentialScope: Sendable {
     return !scanner.ranges.isEmpty
   }
 
-  /// - Parameter hasProxy: the proxy stays the same, and it alone receives `Proxy-Authorization`.
+  /// Removes the headers that must not be sent outside the scope.
+  ///
+  /// - Parameter hasProxy: If true, `Proxy-Authorization` is kept, because the proxy does not change and is its only
+  ///   recipient.
   package func removeCredentials(from headers: inout HTTPHeaders, hasProxy: Bool) {
     for (name, value) in headers.all where confines(header: name, value: value) {
       if !hasProxy || name.lowercased() != "proxy-authorization" { headers.remove(name) }

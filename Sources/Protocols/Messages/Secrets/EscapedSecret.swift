@@ -1,10 +1,12 @@
 import HTTP
 import JSON
 
-/// Finds a secret whichever of its characters are escaped for a URL, JSON, HTML or Markdown. Encoders differ in what
-/// they escape, but leave ASCII letters and digits alone, so the search starts from the longest run of those.
+/// Finds a secret in text in which any of its characters may be escaped for a URL, JSON, HTML or Markdown.
+///
+/// Encoders differ in what they escape, but none escapes ASCII letters or digits. The search therefore starts from the
+/// secret's longest alphanumeric run (the anchor) and extends the match in both directions.
 struct EscapedSecret: Sendable, Equatable {
-  /// The spellings of one character, longest first.
+  /// The possible encodings of one character, longest first.
   private typealias Spellings = [[UInt8]]
 
   private static let entities: [Unicode.Scalar: [String]] = [
@@ -14,11 +16,11 @@ struct EscapedSecret: Sendable, Equatable {
   let anchor: [UInt8]
   private let before: [Spellings]
   private let after: [Spellings]
-  /// The bytes that may precede and follow the anchor; nil at an end of the secret.
+  /// The bytes that may directly precede and follow the anchor; nil if the anchor is at that end of the secret.
   private let preceding: [UInt8]?
   private let following: [UInt8]?
 
-  /// Nil for a secret with no letter or digit, or with nothing else.
+  /// Returns nil if the secret has no ASCII letters or digits, or consists only of them.
   init?(_ secret: String, knowsMarkdown: Bool) {
     let scalars = Array(secret.unicodeScalars)[...]
     let runs = scalars.split { !Self.isPlain($0) }
@@ -42,11 +44,11 @@ struct EscapedSecret: Sendable, Equatable {
   }
 
   private func match(in bytes: [UInt8], anchoredAt position: Int) -> Range<Int>? {
-    // A short anchor is common in ordinary text, and these tests allocate nothing.
+    // Reject most candidates without allocating, since a short anchor is common in ordinary text.
     let next = position + anchor.count
     if let following, next == bytes.count || !following.contains(bytes[next]) { return nil }
     if let preceding, position == 0 || !preceding.contains(bytes[position - 1]) { return nil }
-    // One spelling may begin another, as `%` begins `%25`, so all that fit are followed.
+    // One encoding can be a prefix of another, as `%` is of `%25`, so every matching alternative is tracked.
     var (starts, ends): (Set<Int>, Set<Int>) = ([position], [next])
     for spellings in after where !ends.isEmpty {
       ends = Set(ends.flatMap { end in spellings.filter { bytes[end...].starts(with: $0) }.map { end + $0.count } })
@@ -78,7 +80,8 @@ struct EscapedSecret: Sendable, Equatable {
     ]
     let json = String(decoding: JSONValue.string(text).bytes.dropFirst().dropLast(), as: UTF8.self)
     let once = numeric + numeric.map { $0.lowercased() } + entities[scalar, default: []] + [json]
-    // A login redirect puts the whole URL into a parameter, and single sign-on does that again.
+    // Include nested encodings: a login redirect puts the whole URL into a query parameter, and single sign-on encodes
+    // it once more.
     let encoded = once.map { PercentEncoding.encoded($0) }
     let nested =
       encoded + encoded.map { $0.replacing("%", with: "%25") } + once.map { $0.replacing("&", with: "&amp;") }

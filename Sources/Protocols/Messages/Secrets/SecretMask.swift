@@ -4,20 +4,21 @@ package import JSON
 
 /// Masks known secrets wherever a server echoes them: literally, escaped, or inside Base64.
 package struct SecretMask: Sendable, Equatable {
-  /// Shorter values would match ordinary text.
+  /// The minimum length of a secret that is searched for. Shorter values would match ordinary text.
   private static let shortest = 4
   private static let shortestInBase64 = 8
 
-  /// The spellings of the secrets, longest first.
+  /// The literal, percent-encoded, JSON-escaped and Base64 forms of the secrets, longest first.
   private let spellings: [[UInt8]]
   private let escapedSecrets: [EscapedSecret]
-  /// `escapedSecrets` without Markdown's escapes, because stored identities must not change.
+  /// The matchers for `identity(of:)`. They equal `escapedSecrets` without the Markdown escapes, because stored
+  /// identities must not change.
   private let identitySecrets: [EscapedSecret]
   private let basicEcho: BasicEcho?
-  /// JSON that has none of these bytes has no secret.
+  /// A prefilter: JSON that contains none of these byte sequences contains no secret.
   private let signs: [[UInt8]]
 
-  /// A mask for each secret that has a name.
+  /// A separate mask for each named secret, by name.
   private var named: [String: SecretMask] = [:]
 
   init(named secrets: [String: String]) {
@@ -44,13 +45,17 @@ package struct SecretMask: Sendable, Equatable {
     self.text(text) != text
   }
 
-  /// The names of the secrets that a text contains, sorted.
+  /// Returns the sorted names of the secrets that the text contains.
   package func names(in text: String) -> [String] { named.filter { $0.value.identity(of: text) != text }.keys.sorted() }
 
-  /// A text without the secrets' spellings. Download stores keep digests of it, so it cannot mask more.
+  /// Returns the text with its secrets masked, for use as a stable identity. Download stores persist digests of the
+  /// result, so this function must never be extended to mask more.
   package func identity(of text: String) -> String { masking(text, identitySecrets, mayBeCut: false, basicEcho: nil) }
 
-  /// - Parameter mayBeCut: also masks the start of a secret before an ellipsis, or at the end of the text.
+  /// Returns the text with its secrets masked.
+  ///
+  /// - Parameter mayBeCut: Whether the text may be truncated. If so, a prefix of a secret is also masked before an
+  ///   ellipsis or at the end of the text.
   package func text(_ text: String, mayBeCut: Bool = false) -> String {
     masking(text, escapedSecrets, mayBeCut: mayBeCut, basicEcho: basicEcho)
   }
@@ -73,7 +78,7 @@ package struct SecretMask: Sendable, Equatable {
     return ranges.isEmpty ? text : Redactor.masking(ranges, in: bytes)
   }
 
-  /// Masks strings and member names. A number that contains a secret becomes a string.
+  /// Masks secrets in the strings and member names of a JSON value. A number that contains a secret becomes a string.
   package func value(_ value: JSONValue) -> JSONValue {
     guard signs.contains(where: { value.bytes.firstMatch(of: $0) != nil }) else { return value }
     switch value.kind {
@@ -87,7 +92,8 @@ package struct SecretMask: Sendable, Equatable {
     }
   }
 
-  /// The characters that depend on the secret alone, for each of its three alignments, as in `Basic` credentials.
+  /// Returns the Base64 forms that a secret takes inside a longer value, such as `Basic` credentials. There is one for
+  /// each of the three byte alignments, limited to the characters that depend only on the secret.
   private static func base64Spellings(of secret: String) -> [String] {
     guard secret.utf8.count >= shortestInBase64 else { return [] }
     return (0..<3).map { shift in

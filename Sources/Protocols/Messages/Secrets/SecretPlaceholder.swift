@@ -1,7 +1,9 @@
 package import JSON
 
-/// `{{$secret.NAME}}`, which a node replaces with the secret. Only the user's template may contain one: if input data
-/// could, whoever wrote the data could have the secret sent anywhere.
+/// Detects and escapes `{{$secret.NAME}}` placeholders, which a node replaces with the secret's value.
+///
+/// Only the user's template may contain a placeholder. If input data could, the author of that data could have the
+/// secret sent anywhere.
 package enum SecretPlaceholder {
   package static let refusal = "the data contains a $secret placeholder, which is allowed only in a template or flag"
 
@@ -14,7 +16,7 @@ package enum SecretPlaceholder {
     return count
   }
 
-  /// Decodes strings first, because JSON escapes can hide a placeholder.
+  /// Counts the placeholders in a JSON value. Strings are decoded first, because JSON escapes can hide a placeholder.
   package static func occurrences(in value: JSONValue) -> Int {
     guard value.bytes.firstMatch(of: unicodeEscape) != nil else { return occurrences(in: value.bytes) }
     var count = value.string.map { occurrences(in: Array($0.utf8)[...]) } ?? 0
@@ -23,17 +25,19 @@ package enum SecretPlaceholder {
     return count
   }
 
-  /// For a message that quotes input and becomes a task's argument.
+  /// Breaks up any placeholder by inserting a space, so that it is not substituted. Used for a message that quotes
+  /// input and becomes a task's argument.
   package static func disarmed(_ message: String) -> String {
     String(decoding: replacing("$secret.", with: "$secret .", in: Array(message.utf8)[...]), as: UTF8.self)
   }
 
-  /// The same value with its placeholders in JSON escapes: members look for them in the bytes of a task.
+  /// Returns an equal JSON value in which the `$` of each placeholder is a JSON escape. This prevents substitution,
+  /// because coordinators and nodes search the raw bytes of a task.
   package static func disarmed(_ value: JSONValue) -> JSONValue {
     JSONValue(trusted: replacing("{{$secret.", with: #"{{\u0024secret."#, in: value.bytes))
   }
 
-  /// Compares bytes, as a node does. `String` would miss a match that is next to a combining character.
+  /// Replaces substrings by comparing bytes, as a node does. `String` would miss a match next to a combining character.
   private static func replacing(_ old: String, with new: String, in text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     let old = Array(old.utf8)
     var (replaced, rest) = ([UInt8](), text)

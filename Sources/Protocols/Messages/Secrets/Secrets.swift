@@ -1,17 +1,18 @@
 import HTTP
 package import JSON
 
-/// A batch's secrets by name. Tasks hold only placeholders, `{{$secret.NAME}}`, which a node fills in.
+/// The secrets of a batch of tasks, by name. Tasks contain only `{{$secret.NAME}}` placeholders, which the node that
+/// runs them replaces with the values.
 package struct Secrets: Sendable, Equatable, CustomStringConvertible {
-  /// Never quotes a value.
+  /// A validation error. Its message never includes a secret's value.
   package struct Invalid: Error, Equatable { package let message: String }
 
   package static let maximumCount = 64
   package static let maximumBytes = 64 << 10
-  /// Carries the secrets of a request whose body is NDJSON or empty, as percent-encoded JSON.
+  /// The header that carries the secrets, as percent-encoded JSON, when the request body is NDJSON or empty.
   package static let header = "Ignareo-Secrets"
 
-  /// Replaces each secret where a task is checked without them.
+  /// The dummy value that replaces each placeholder when a task is validated without its secrets.
   package static let standIn = "secret"
 
   private static let marker = SecretPlaceholder.marker
@@ -53,9 +54,10 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
     return rest
   }
 
-  // MARK: In a shard
+  // MARK: Wire format
 
-  /// Precedes the tasks.
+  /// The NDJSON line that carries the secrets to a node. It precedes the task lines of a shard (a group of tasks sent
+  /// in one request).
   package var line: [UInt8] { Self.linePrefix + json.bytes + Array("}\n".utf8) }
 
   package init?(line: ArraySlice<UInt8>) {
@@ -76,7 +78,10 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
     return names
   }
 
-  /// - Parameter isTemplate: the arguments are a flow's, which would take `{{` in a secret for a variable.
+  /// Returns the arguments with each placeholder replaced by its secret.
+  ///
+  /// - Parameter isTemplate: Whether the arguments belong to a flow (a multi-step task). If so, `{{` in a secret is
+  ///   escaped, because the flow would treat it as the start of a variable.
   package func fill(_ arguments: JSONValue, isTemplate: Bool = false) throws(Invalid) -> JSONValue {
     try Self.replacePlaceholders(in: arguments.bytes) { name, isEncoded throws(Invalid) in
       guard let value = values[name] else {
@@ -88,12 +93,13 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
 
   package static func escapedForTemplate(_ value: String) -> String { value.replacing("{{", with: "\\{{") }
 
-  /// For checking a task's arguments without its secrets.
+  /// Replaces each placeholder with `standIn`, so that a task's arguments can be validated without its secrets.
   package static func withStandIns(_ arguments: JSONValue) -> JSONValue {
     (try? replacePlaceholders(in: arguments.bytes) { _, _ in standIn }) ?? arguments
   }
 
-  /// In valid JSON, the marker can only be inside a string.
+  /// Replaces each placeholder with the result of `value`. It works on the raw bytes, since in valid JSON the marker
+  /// can occur only inside a string.
   private static func replacePlaceholders(
     in json: ArraySlice<UInt8>, with value: (_ name: String, _ isEncoded: Bool) throws(Invalid) -> String
   ) throws(Invalid) -> JSONValue {
@@ -107,7 +113,8 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
       }
       filled += rest[..<start]
       var text = try value(String(decoding: name, as: UTF8.self), isEncoded)
-      // A server reads `+` as a space, and a Base64 key has none. A percent-escape shows that it is encoded already.
+      // In a query value, a server decodes `+` as a space, which would corrupt a Base64 key. A secret that contains `%`
+      // is assumed to be percent-encoded already.
       if endsAtQueryValue(filled), !text.contains("%") { text = text.replacing("+", with: "%2B") }
       filled += JSONValue.string(text).bytes.dropFirst().dropLast()
       guard filled.count <= json.count + 16 * maximumBytes else {
@@ -118,7 +125,7 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
     return JSONValue(trusted: (filled + rest)[...])
   }
 
-  /// Whether the JSON text ends inside a URL, where the value of a query parameter begins.
+  /// Returns whether the JSON text ends inside a URL, at the start of a query parameter's value.
   private static func endsAtQueryValue(_ json: [UInt8]) -> Bool {
     guard json.last == UInt8(ascii: "="), let quote = json.lastIndex(of: UInt8(ascii: "\"")) else { return false }
     let url = json[(quote + 1)...]

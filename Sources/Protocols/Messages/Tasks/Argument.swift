@@ -1,19 +1,20 @@
 import Clockwork
 package import JSON
 
-/// An argument that its task type refuses.
+/// An error for a task argument that the task type rejects.
 package struct ArgumentError: Error, Equatable {
-  /// Begins with the pointer, unless that is empty.
+  /// The error message. It begins with `pointer`, unless that is empty.
   package let message: String
   package let pointer: String
 
   package init(_ message: String, pointer: String) { (self.message, self.pointer) = (message, pointer) }
 }
 
-/// One argument of a task under the pointer where it stands: reads it as what it should be, or says what it is instead.
+/// A task argument together with its JSON Pointer. Its typed accessors throw an `ArgumentError` that names the argument
+/// and says what was expected.
 package struct Argument {
   package let value: JSONValue
-  /// RFC 6901, from the arguments' root, which is the empty pointer.
+  /// The JSON Pointer (RFC 6901) from the root of the arguments; empty for the root itself.
   package let pointer: String
 
   package init(_ value: JSONValue, at pointer: String = "") {
@@ -38,7 +39,7 @@ package struct Argument {
     return number
   }
 
-  /// A number of seconds, fractions allowed.
+  /// Parses a number of seconds, which may be fractional.
   package func seconds(upTo longest: Duration, allowingZero: Bool = false) throws(ArgumentError) -> Duration {
     guard let seconds = value.double, seconds <= longest.inSeconds, allowingZero ? seconds >= 0 : seconds > 0 else {
       let least = allowingZero ? "from 0" : "above 0 and"
@@ -47,9 +48,9 @@ package struct Argument {
     return Duration(secondsClamped: seconds)
   }
 
-  /// The members of an object, in order. A name that comes twice is refused: which one was meant?
+  /// Returns the members of an object, in order. A duplicate name is rejected as ambiguous.
   ///
-  /// - Parameter subject: what the root is called in a message.
+  /// - Parameter subject: The name for the root object in error messages.
   package func members(
     called subject: String = "the arguments"
   ) throws(ArgumentError) -> [(name: String, argument: Argument)] {
@@ -64,7 +65,7 @@ package struct Argument {
       let isPlain = !name.utf8.contains { $0 == UInt8(ascii: "~") || $0 == UInt8(ascii: "/") }
       let token = isPlain ? "/" + name : JSONPointer(tokens: [name]).description
       let argument = Argument(member.value, at: pointer + token)
-      // Hashing pays only for many names.
+      // A linear search is faster than hashing unless there are many names.
       let isNew = members.count > 8 ? names.insert(name).inserted : !found.contains { $0.name == name }
       guard isNew else { throw argument.refused("is given twice") }
       found.append((name, argument))
@@ -89,11 +90,11 @@ package struct Argument {
 }
 
 extension JSONWriter {
-  /// An argument's schema, with what people read of it.
+  /// Writes the JSON Schema of an argument, adding a description and an example for documentation.
   ///
   /// - Parameters:
-  ///   - example: a value, as JSON.
-  ///   - schema: an object.
+  ///   - example: An example value, as JSON.
+  ///   - schema: The schema, as a JSON object.
   package mutating func described(_ name: String, _ description: String, _ example: String, raw schema: String) {
     object(name) { argument in
       JSONValue(trusted: Array(schema.utf8)[...]).forEachMember { argument.member($0.string, $1) }

@@ -1,4 +1,4 @@
-/// A tag that a task requires of its node.
+/// A name-value tag that a node must have in order to run a task.
 package struct NodeTag: Hashable, Sendable {
   package var name: String
   package var value: String

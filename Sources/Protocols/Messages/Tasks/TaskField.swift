@@ -1,6 +1,6 @@
 package import JSON
 
-/// The members that a task object may have.
+/// The members that a task's JSON object may have.
 package enum TaskField: String, CaseIterable, Sendable {
   case task, args, id, key, limit
   case timeout = "timeout_s"
@@ -11,8 +11,8 @@ package enum TaskField: String, CaseIterable, Sendable {
   case startAt = "start_at"
   case meta, once
 
-  /// Allocates no string, since it runs for every member of every task. A `switch` over the key would copy it for each
-  /// pattern.
+  /// Looks up a field without allocating a string, since this runs for every member of every task. A `switch` over the
+  /// key itself would copy it for each pattern.
   package init?(_ key: borrowing JSONKey) {
     switch true {
     case key == "task": self = .task
@@ -34,7 +34,7 @@ package enum TaskField: String, CaseIterable, Sendable {
     }
   }
 
-  /// Whether a coordinator acts on it, and removes it from the task that it sends to a node.
+  /// Whether only the coordinator uses the field, and removes it before sending the task to a node.
   package var isForCoordinator: Bool {
     switch self {
     case .deadline, .delay, .tags, .meta, .once: true

@@ -1,12 +1,16 @@
 package import Clockwork
 package import JSON
 
-/// The one parser of task objects, for nodes and coordinators. Every field is optional here, since a submission's
-/// defaults may omit any. Null counts as absent, except for `args`.
+/// The parsed fields of a task's JSON object. Nodes and coordinators share this parser.
+///
+/// Every field is optional here, because the type also represents a submission's defaults, which may omit any field.
+/// Null counts as absent, except for `args`.
 package struct TaskFields: Sendable {
+  /// The role that parses the task, which determines how strictly fields are validated.
   package enum Reader: Sendable {
     case node
-    /// Keeps names, keys and tags in its tables, and so also bounds them; counts time in milliseconds.
+    /// A coordinator stores names, keys and tags in its tables, so it also limits their size. It tracks time in
+    /// milliseconds, so a deadline must be at least 1 ms.
     case coordinator
   }
 
@@ -15,16 +19,16 @@ package struct TaskFields: Sendable {
   package static let defaultable = names.filter { $0 != TaskField.once.rawValue }
 
   private let reader: Reader
-  /// The object as it was written; null if its members were passed to `take`.
+  /// The original JSON object; null if the caller passed its members to `take` instead.
   package private(set) var source = JSONValue.null
   package private(set) var task: String?
   package private(set) var args: JSONValue?
-  /// A JSON string.
+  /// The submitter's ID for the task, as a JSON string.
   package private(set) var id: JSONValue?
   package private(set) var key: String?
   package private(set) var limit: TaskLimit?
   package private(set) var timeoutSeconds: Double?
-  /// Counted from the task's acceptance, as is the delay.
+  /// The deadline, measured from when the task was accepted, as is `delaySeconds`.
   package private(set) var deadlineSeconds: Double?
   package private(set) var delaySeconds: Double?
   package private(set) var tags: [NodeTag]?
@@ -32,16 +36,16 @@ package struct TaskFields: Sendable {
   package private(set) var isRepeatable: Bool?
   package private(set) var priority: Int?
   package private(set) var startAt: Timestamp?
-  /// Any JSON, which the task's result repeats.
+  /// Arbitrary JSON that is copied to the task's result.
   package private(set) var meta: JSONValue?
   package private(set) var once: OnceKey?
-  /// Whether the object has members that a node of the first release might refuse.
+  /// Whether the object has members that a node of the first release might reject.
   package private(set) var concernsCoordinator = false
   /// The first error that `take` found.
   package private(set) var error: TaskSpecError?
   private var hasNull = false
 
-  /// For a caller that parses the object itself and passes each member to `take`.
+  /// Creates an empty value, for a caller that parses the object itself and passes each member to `take`.
   package init(for reader: Reader) { self.reader = reader }
 
   package init(parsing bytes: ArraySlice<UInt8>, for reader: Reader = .coordinator) throws(TaskSpecError) {
@@ -59,6 +63,7 @@ package struct TaskFields: Sendable {
     try validate()
   }
 
+  /// Parses one member of the task object. The first error is stored in `error`, and later members are then ignored.
   package mutating func take(_ key: JSONKey, _ value: JSONValue) {
     guard error == nil else { return }
     guard let field = TaskField(key) else { return error = Self.unknown(key.shown) }
@@ -66,13 +71,14 @@ package struct TaskFields: Sendable {
       return error = TaskSpecError(
         at: JSONPointer(tokens: [field.rawValue]), "\(field.rawValue) appears twice; specify it once")
     }
-    // A released node refuses `start_at` even if it is null, and a field that follows its own null.
+    // An older node rejects `start_at` even if it is null, and also rejects a field that is repeated after a null
+    // value.
     if field.isForCoordinator || hasNull || field == .startAt && value.isNull { concernsCoordinator = true }
     guard !value.isNull || field == .args else { return hasNull = true }
     do { try read(field, value) } catch { self.error = error }
   }
 
-  /// Takes the fields that this task omits from `defaults`, except for `args`, which are merged.
+  /// Copies the fields that this task omits from `defaults`, except for `args`, which are merged separately.
   package mutating func inherit(from defaults: TaskFields) {
     (task, id, key, meta) = (task ?? defaults.task, id ?? defaults.id, key ?? defaults.key, meta ?? defaults.meta)
     (limit, tags, startAt) = (limit ?? defaults.limit, tags ?? defaults.tags, startAt ?? defaults.startAt)
@@ -167,7 +173,9 @@ package struct TaskFields: Sendable {
     return tags.sorted { $0.name < $1.name }
   }
 
-  /// - Parameter least: nil for any number above 0.
+  /// Parses a duration in seconds.
+  ///
+  /// - Parameter least: The minimum value; nil allows any number above 0.
   private static func seconds(
     _ value: JSONValue, _ field: TaskField, atLeast least: Double?
   ) throws(TaskSpecError) -> Double {
@@ -211,7 +219,7 @@ extension TaskLimit {
 }
 
 extension JSONValue.Kind {
-  /// The kind with its article, for messages.
+  /// The name of the kind as used in error messages, such as "an object".
   package var article: String {
     switch self {
     case .object: "an object"

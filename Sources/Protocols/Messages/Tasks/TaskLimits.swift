@@ -1,14 +1,14 @@
-/// The bounds of a task as its submitter writes it.
+/// The size and range limits for a submitted task and its fields.
 package enum TaskLimits {
-  /// A task's own bytes.
+  /// The maximum size of one task's JSON.
   package static let bytes = 1 << 20
   package static let attempts = 1...1_000
   package static let priority = -100...100
-  /// Thirty days.
+  /// The maximum timeout, deadline or delay: 30 days.
   package static let timeoutSeconds = 2_592_000.0
-  /// Tags that a task may want of its node.
+  /// The maximum number of node tags that a task may require.
   package static let tags = 16
-  /// In bytes of UTF-8.
+  /// The maximum length of a task type name, tag name or tag value, in UTF-8 bytes.
   package static let nameBytes = 256
   package static let keyBytes = 1_024
 }

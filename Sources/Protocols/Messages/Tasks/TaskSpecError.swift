@@ -1,15 +1,16 @@
 package import JSON
 
-/// What is wrong with a submitted task.
+/// A validation error in a submitted task.
 package struct TaskSpecError: Error, Equatable, Sendable {
   package enum Code: Sendable {
     case notJSON, invalid
-    /// More than `TaskLimits.bytes`.
+    /// The task is larger than `TaskLimits.bytes`.
     case tooLarge
   }
 
   package let code: Code
-  /// Into the task, or into what its submitter sent where `at` has put it there.
+  /// The location of the error. It is relative to the task, or to the enclosing submission after `inside` has been
+  /// applied.
   package var pointer: JSONPointer
   package let detail: String
 
@@ -19,7 +20,7 @@ package struct TaskSpecError: Error, Equatable, Sendable {
     self.detail = detail
   }
 
-  /// The same inside what `outer` points at.
+  /// Returns the same error with `outer` prepended to its pointer.
   package func inside(_ outer: JSONPointer) -> TaskSpecError {
     TaskSpecError(code, at: JSONPointer(tokens: outer.tokens + pointer.tokens), detail)
   }

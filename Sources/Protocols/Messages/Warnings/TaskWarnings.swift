@@ -1,6 +1,7 @@
 package import JSON
 
-/// Reasons to suspect that a result is not what the user wanted. A result has at most one warning of each code.
+/// The warnings attached to a task's result, each a reason to suspect that the result is not what the user wanted. A
+/// result has at most one warning per code.
 package struct TaskWarnings: Equatable, Sendable {
   package struct Code: Equatable, Sendable {
     package static let masked = Code(rawValue: "masked")
@@ -24,16 +25,16 @@ package struct TaskWarnings: Equatable, Sendable {
     package static let scriptPage = Code(rawValue: "script_page")
     package static let unfollowedPage = Code(rawValue: "unfollowed_page")
 
-    /// For a check that is ignored, overruled or unsure.
+    /// Returns the warning code for a `Check` that is ignored, overruled or inconclusive.
     package static func check(_ check: Check) -> Code { Code(rawValue: check.rawValue) }
 
     fileprivate let rawValue: String
   }
 
   package struct Warning: Equatable, Sendable {
-    /// A newer node may send codes that `Code` lacks.
+    /// The warning code. It is a string because a newer node may send codes that `Code` does not define.
     package let code: String
-    /// Shown to every reader of the batch, so it must not contain credentials.
+    /// The warning text. Every client that reads the batch sees it, so it must not contain credentials.
     package let message: String
   }
 
@@ -59,7 +60,7 @@ package struct TaskWarnings: Equatable, Sendable {
     all.append(Warning(code: code, message: String(decoding: message.utf8.prefix(Self.messageBytes), as: UTF8.self)))
   }
 
-  /// Writes the member `warnings`.
+  /// Writes the `warnings` member into an open object.
   package func write(into result: inout JSONWriter) {
     result.array("warnings") { list in
       for warning in all {

@@ -1,6 +1,6 @@
 package import JSON
 
-/// The warnings of many results, counted by code, with the first message of each.
+/// Counts of the warnings in many task results, by code, with the first message for each code as an example.
 package struct WarningCounts: Equatable, Sendable {
   package struct Entry: Equatable, Sendable {
     package let code: String
@@ -8,12 +8,14 @@ package struct WarningCounts: Equatable, Sendable {
     package let example: String
   }
 
-  /// In order of first occurrence.
+  /// The counts, in order of first occurrence.
   package private(set) var entries: [Entry] = []
 
   package init() {}
 
-  /// - Parameter document: a batch or its summary.
+  /// Reads the counts from the `warnings` member of a document.
+  ///
+  /// - Parameter document: The JSON of a batch or of its summary.
   package init(in document: JSONValue) {
     document["warnings"]?.forEachMember {
       add(Entry(code: $0.string, count: $1["count"]?.int ?? 0, example: $1["example"]?.string ?? ""))
@@ -26,7 +28,8 @@ package struct WarningCounts: Equatable, Sendable {
     for warning in warnings.all { add(Entry(code: warning.code, count: 1, example: warning.message)) }
   }
 
-  /// Warnings are a result's last member, so a line without any is not parsed.
+  /// Adds the warnings of a result line. `warnings` is always a result's last member, so a line that does not end in an
+  /// array is skipped without parsing.
   package mutating func add(ofResult line: ArraySlice<UInt8>) {
     guard line.dropLast(line.last == 0x0a ? 2 : 1).last == UInt8(ascii: "]"),
       let list = (try? JSONValue.parse(line, depthLimit: 2 * JSONLimits.depth))?["warnings"]
@@ -46,7 +49,7 @@ package struct WarningCounts: Equatable, Sendable {
     }
   }
 
-  /// Writes the member `warnings`, unless there are none.
+  /// Writes the `warnings` member into an open object, unless there are no warnings.
   package func write(into document: inout JSONWriter) {
     guard !entries.isEmpty else { return }
     document.object("warnings") { object in
