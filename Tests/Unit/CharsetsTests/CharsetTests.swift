@@ -4,7 +4,7 @@ import Testing
 
 @testable import Charsets
 
-/// The text of bytes in a charset, read in pieces of so many bytes.
+/// Decodes `bytes` from the charset named by `label`, in chunks of `piece` bytes.
 private func text(_ bytes: [UInt8], _ label: String, piece: Int = .max) throws -> String {
   let charset = try #require(Charset(label: Array(label.utf8)[...]))
   var reader = try #require(CharsetReader(bytes, from: 0, in: charset))
@@ -33,7 +33,7 @@ struct CharsetTests {
 
   @Test("each charset stands for what browsers take it for", arguments: words)
   func charset(label: String, bytes: [UInt8], expected: String) throws {
-    // Scalar by scalar: letters that are composed otherwise are equal as Strings.
+    // Compare scalars, because `String` equality treats composed and decomposed characters as equal.
     #expect(try Array(text(bytes, label).unicodeScalars) == Array(expected.unicodeScalars))
     #expect(try Array(text(bytes, label, piece: 1).unicodeScalars) == Array(expected.unicodeScalars))
   }
@@ -66,7 +66,8 @@ struct CharsetTests {
     #expect(try text(bytes, label) == expected)
   }
 
-  /// What the C library writes, which knows nothing of the tables here.
+  /// Encodes each scalar with the C library's `iconv`, which is independent of the tables under test. Omits scalars
+  /// that `iconv` cannot encode.
   private func bytes(of scalars: [Unicode.Scalar], in charset: String) -> [(bytes: [UInt8], scalar: Unicode.Scalar)] {
     guard let descriptor = iconv_open(charset, "UTF-8"), descriptor != iconv_t(bitPattern: -1) else { return [] }
     defer { iconv_close(descriptor) }
@@ -93,13 +94,13 @@ struct CharsetTests {
     ])
   func roundTrip(theirs: String, ours: String) throws {
     var generator = SplitMix64(seed: 12)
-    // Letters alone: of signs, some are written in a place where browsers read another.
+    // Use only letters: `iconv` encodes some symbols to bytes that browsers decode as a different symbol.
     let letters: [ClosedRange<UInt32>] = [0xc0...0x24f, 0x391...0x3c9, 0x410...0x44f, 0x4e00...0x9fa5, 0xac00...0xd7a3]
     let scalars = (0..<20_000).compactMap {
       Unicode.Scalar(UInt32.random(in: letters[$0 % letters.count], using: &generator))
     }
     let written = bytes(of: scalars, in: theirs)
-    // Small systems come without some of the tables.
+    // Minimal systems lack some of the `iconv` tables.
     guard !written.isEmpty else { return }
     let read = Array(try text(written.flatMap(\.bytes), ours, piece: 7).unicodeScalars)
     #expect(read.count == written.count)

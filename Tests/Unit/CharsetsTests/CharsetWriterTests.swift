@@ -2,7 +2,7 @@ import Charsets
 import Testing
 
 @Suite struct CharsetWriterTests {
-  /// The bytes are those of Python's codecs.
+  /// The expected bytes come from Python's codecs.
   @Test(
     arguments: [
       ("gbk", "a绿茶", [0x61, 0xc2, 0xcc, 0xb2, 0xe8]), ("shift_jis", "表ｱ한", [0x95, 0x5c, 0xb1, 0x3f]),
