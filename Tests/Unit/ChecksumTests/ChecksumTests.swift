@@ -1,7 +1,7 @@
 import Checksum
 import Testing
 
-/// With the processor's instruction, where it has one, and without.
+/// Tests both the hardware-accelerated implementation, where the CPU supports it, and the table-driven one.
 @Suite struct ChecksumTests {
   @Test(
     "the checksum is CRC-32C",
