@@ -17,14 +17,14 @@ extension ResolverConfiguration {
   }
 }
 
-/// A resolver and its name servers in virtual time, counted in milliseconds.
+/// A simulation of a resolver and its name servers. Time is virtual and counted in milliseconds.
 final class World {
   struct Sent {
     let packet: Packet
     /// The last byte of the server's address.
     let server: UInt8
     let overTCP: Bool
-    /// Queries that the servers were working on when this one arrived.
+    /// The number of queries that the servers were processing when this one arrived.
     let load: Int
   }
 
