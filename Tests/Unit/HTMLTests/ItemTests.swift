@@ -2,7 +2,7 @@ import Clockwork
 import HTML
 import Testing
 
-/// For each item, the field's values.
+/// Returns the values of `field` for each item that the selector `each` matches.
 private func fields(_ field: String, ofEach each: String, in page: String, limit: Int = .max, work: inout Int) throws
   -> [[String]?]
 {
@@ -42,7 +42,8 @@ private func cells(_ field: String, ofEach each: String, in page: String, limit:
     #expect(try cells(field, ofEach: "dt", in: shop) == expected)
   }
 
-  /// A page with only one item has the same matches, whatever is remembered of nested items.
+  /// Searching an item gives the same matches as searching a page that contains only that item, regardless of the
+  /// results cached for nested items.
   @Test(arguments: 0..<200 as Range<UInt64>)
   func aFieldHasTheMatchesOfItsItemAlone(seed: UInt64) throws {
     var random = SplitMix64(seed: seed)

@@ -10,9 +10,10 @@ import Testing
     return selector.values(in: document, limit: 1, work: &work)?.first
   }
 
-  /// Checks a page whose first checkpoint is at the end of `head`.
+  /// Checks that early stopping does not change the first match, on a page padded so that the parser's first checkpoint
+  /// is at the end of `head`.
   ///
-  /// - Returns: whether the parser has stopped early.
+  /// - Returns: whether the parser stopped early.
   @discardableResult private func check(_ text: String, _ head: String, _ rest: String) throws -> Bool {
     let selector = try Selector(text)
     let page = Array((String(filledWith: " ", count: Limits.firstCheckpoint - head.utf8.count) + head + rest).utf8)

@@ -6,7 +6,7 @@ private func select(_ selector: String, _ page: String, limit: Int = .max) throw
   return try Selector(selector).values(in: HTMLDocument(Array(page.utf8)), limit: limit, work: &work)
 }
 
-/// The two sides of ` => ` on each line.
+/// Splits each line of `table` into the text before and after ` => `.
 private func rows(_ table: String) -> [(String, String)] {
   table.split(separator: "\n").map { line in
     let sides = line.split(separator: " =>", omittingEmptySubsequences: false)

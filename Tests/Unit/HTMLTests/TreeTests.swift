@@ -1,7 +1,7 @@
 import HTML
 import Testing
 
-/// A node's children as markup, with every end tag and without escaping.
+/// Serializes a node's children as markup, with every end tag and without escaping.
 private func markup(_ document: HTMLDocument, _ parent: HTMLDocument.Node) -> String {
   sequence(state: document.firstChild(of: parent)) { next -> String? in
     guard let node = next else { return nil }

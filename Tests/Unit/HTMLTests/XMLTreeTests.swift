@@ -17,7 +17,7 @@ private func trees(_ text: String) throws -> PageTrees {
   PageTrees(xml: try #require(try HTMLDocument(xml: Array(text.utf8))), source: Array(text.utf8))
 }
 
-/// For each item, the first value of each field.
+/// Returns the first value of each field for each item that the selector `each` matches.
 private func rows(_ each: String, _ fields: [String], in text: String) throws -> [[String?]] {
   var (trees, work) = (try trees(text), Int.max)
   let columns = try fields.map { ItemRows.Field(try ItemSelector($0), limit: 1) }
@@ -36,7 +36,7 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
     ("enclosure", ["", ""]), ("item + item link::html", ["<link>http://h/b</link>"]),
     ("description", ["<p>One <b>cup</b></p>", "<p>Two <img src=b.png></p>"]),
     ("description::markdown", ["One **cup**", "Two ![](b.png)"]), ("author", []),
-    // These match only in the tree of the HTML parser.
+    // These selectors match only in the tree that the HTML parser builds.
     ("img::attr(src)", ["b.png"]), ("body channel > title", ["Tea"]), ("item + item::own-text", ["http://h/b"]),
   ])
   func selectors(selector: String, expected: [String]) throws {
