@@ -2,7 +2,8 @@ import Clockwork
 import JSON
 import Testing
 
-/// Strings of less than a block take the scalar parser, which is the reference here.
+/// Tests the vectorized string routines. Strings shorter than a block use the scalar parser, which serves as the
+/// reference.
 @Suite struct LongStringTests {
   private static let escapes = [
     #"\n"#, #"\\"#, #"\\\""#, #"\\\\\\"#, #"\/\b\f\r\t"#, #"\u00e9"#, #"\uD7FF"#, #"\ud83d\ude00"#, #"\ud83d"#,
