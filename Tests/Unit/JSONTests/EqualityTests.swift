@@ -1,7 +1,7 @@
 import JSON
 import Testing
 
-/// As it is defined, part by part.
+/// The reference implementation of equality: compares two values recursively.
 private func areEqual(_ left: JSONValue, _ right: JSONValue) -> Bool {
   guard left.kind == right.kind else { return false }
   switch left.kind {
@@ -23,7 +23,7 @@ private func lastMembers(_ value: JSONValue) -> [[UInt8]: JSONValue] {
   Dictionary(value.members!.map { (Array($0.key.string.utf8), $0.value) }) { $1 }
 }
 
-/// Values of few kinds, so that two of them are often equal, in several spellings.
+/// Generates random JSON texts from a small set of values, so that two texts are often equal but written differently.
 private struct ValueMaker {
   var state: UInt64
 

@@ -53,7 +53,7 @@ struct GrammarTests {
       [0xf0, 0x80, 0x80, 0x80], [0xf4, 0x90, 0x80, 0x80], [0xf5, 0x80, 0x80, 0x80], [0xff], [0xfe],
     ] as [[UInt8]])
   func invalidUTF8(_ sequence: [UInt8]) {
-    // In each place of an eight-byte stride, as the scanner takes eight at a time.
+    // Try every offset of an eight-byte stride, because the scanner reads eight bytes at a time.
     for padding in 0..<9 {
       let bytes = [0x22] + [UInt8](repeating: 0x61, count: padding) + sequence + [0x22]
       #expect(throws: JSONError(.badUTF8, at: 1 + padding)) { try JSONValue.parse(bytes) }
@@ -79,7 +79,7 @@ struct GrammarTests {
     _ = try JSONValue.parse(open + close)
     #expect(throws: JSONError(.tooDeep, at: JSONLimits.depth)) { try JSONValue.parse("[" + open + close + "]") }
     #expect(throws: JSONError(.tooDeep, at: 5)) { try JSONValue.parse(#"{"a":{}}"#, depthLimit: 1) }
-    // A hostile text of brackets alone costs no stack.
+    // Malicious input that consists only of brackets must not overflow the stack.
     #expect(throws: JSONError(.tooDeep, at: 256)) { try JSONValue.parse([UInt8](repeating: 0x5b, count: 1_000_000)) }
   }
 
