@@ -136,7 +136,7 @@ import Testing
       Issue.record("\(writer.bytes)")
       return
     }
-    // For a coordinator of the first release it is a line of load.
+    // A first-release coordinator parses this line as a load line.
     #expect(try JSONValue.parse(writer.bytes)["load"] != nil)
     guard case .end? = ShardLine(ShardLine.endLine.dropLast()) else {
       Issue.record("no end")
