@@ -3,7 +3,7 @@ import Testing
 
 @testable import Pattern
 
-/// Random patterns over a small alphabet, so that they often match.
+/// Generates random patterns and texts over a small alphabet, so that they often match.
 private struct PatternMaker {
   var random: SplitMix64
 

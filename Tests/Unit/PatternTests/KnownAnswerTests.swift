@@ -4,7 +4,8 @@ import Testing
 
 @testable import Pattern
 
-/// A pattern, a text, and what Python 3.11's `re.search` found: each group's place in bytes, or null.
+/// A test vector: a pattern, a text, and the result of Python 3.11's `re.search` as the byte range of each group. Nil
+/// means that the group, or the whole pattern, did not match.
 struct KnownAnswer: CustomTestStringConvertible {
   let pattern: String
   let text: String

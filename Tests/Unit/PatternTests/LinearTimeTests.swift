@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Searches that would never end elsewhere")
 struct LinearTimeTests {
-  /// The steps that a search takes, found by what budget it can do with.
+  /// Estimates the number of steps that a search takes, by binary search for the smallest sufficient budget.
   private func steps(_ pattern: String, _ text: [UInt8]) throws -> Int {
     var (low, high) = (0, PatternLimits.steps)
     let pattern = try Pattern(pattern)

@@ -1,17 +1,18 @@
 @testable import Pattern
 
-/// Backtracks over the syntax tree as Perl does: slow, and plainly right. Tests/Fuzzing/fuzz compiles it, too.
+/// A reference matcher that backtracks over the syntax tree as Perl does: slow, but obviously correct.
+/// Tests/Fuzzing/fuzz also compiles this file.
 struct NaiveMatcher {
   typealias Groups = [Range<Int>?]
 
   let scalars: [UInt32]
   let bytes: [UInt8]
   let groupCount: Int
-  /// Byte offsets of the scalars, and of the end.
+  /// The byte offset of each scalar, followed by the offset of the end of the text.
   let offsets: [Int]
   private let patience: Patience
 
-  /// What it may still try, for it can take time without end.
+  /// A budget of match attempts, because backtracking can take exponential time.
   final class Patience {
     private(set) var left: Int
 
@@ -29,7 +30,7 @@ struct NaiveMatcher {
     offsets = text.unicodeScalars.reduce(into: [0]) { $0.append($0.last! + UTF8.width($1)) }
   }
 
-  /// Means nothing once its patience is over.
+  /// Returns the groups of the leftmost match. The result is meaningless if `patience` is exhausted.
   func firstMatch(_ node: PatternNode) -> Groups? {
     let none = Groups(repeating: nil, count: groupCount + 1)
     for start in 0...scalars.count {
@@ -84,7 +85,7 @@ struct NaiveMatcher {
     func once() -> Groups? {
       if let most, most == 0 { return nil }
       return match(content, place, groups) { end, groups in
-        // What takes nothing is not done for ever.
+        // Stop after an empty iteration, which would otherwise repeat forever.
         if end == place, least <= 1 { return rest(end, groups) }
         return loop(content, max(0, least - 1), most.map { $0 - 1 }, isGreedy, end, groups, rest)
       }
@@ -104,7 +105,8 @@ struct NaiveMatcher {
 }
 
 extension PatternNode {
-  /// A loop over what can take nothing: there the order of preference is this engine's own.
+  /// Whether the pattern repeats a subexpression that can match the empty string. For such loops, this engine's match
+  /// priority can differ from a backtracking matcher's.
   var hasNullableLoop: Bool {
     switch self {
     case .empty, .assertion, .scalar, .set, .any: false

@@ -3,7 +3,8 @@ import Testing
 
 @testable import Pattern
 
-/// A class as it is defined: every member is looked at, for the scalar and for both its cases.
+/// The reference implementation of a character class: checks every member against the scalar and, with case folding,
+/// against its lowercase and uppercase forms.
 private struct NaiveSet {
   let ranges: [ClosedRange<UInt32>]
   let classes: [(kind: ScalarClass, isNegated: Bool)]
@@ -44,8 +45,8 @@ private struct NaiveSet {
 
 @Suite("Classes of scalars")
 struct ScalarSetTests {
-  /// ASCII, Latin, Greek and Cyrillic, where one case stands beside the other or far from it, and some of what has odd
-  /// cases: ǅ, ſ, ß, İ, the Kelvin sign, the iota below.
+  /// ASCII, Latin, Greek and Cyrillic, which include both adjacent and distant case pairs, and some characters with
+  /// irregular case mappings: ǅ, ſ, ß, İ, the Kelvin sign and the iota subscript.
   private let scalars: [UInt32] =
     Array(0..<0x500) + [0x1e9e, 0x2126, 0x212a, 0x2160, 0x2170, 0x24b6, 0xac00, 0xfffd, 0x1f600]
 
@@ -70,7 +71,7 @@ struct ScalarSetTests {
     }
   }
 
-  /// Every other letter from Ā on: no two of them touch.
+  /// Every second code point from Ā on, so that no two of them merge into a range.
   private let scattered = (0..<900).map { String(Unicode.Scalar(0x100 + 2 * UInt32($0))!) }.joined()
 
   @Test("beyond ASCII a class is searched by bisection, and what that costs is charged")
@@ -83,7 +84,7 @@ struct ScalarSetTests {
     let text = String(repeating: "ӿ", count: 1000)
     let (small, large) = (try steps("[ā]x", text), try steps("[\(scattered)]x", text))
     #expect(large - small >= 1000 * 8 && large - small <= 1000 * 16, "\(small) and \(large)")
-    // The tables of cases are dearer still.
+    // Case folding costs additional steps for its table lookups.
     #expect(try steps("(?i)[\(scattered)]x", text) - large >= 1000 * Letter.caseSteps)
     let ascii = String(repeating: "z", count: 1000)
     #expect(try steps("[\(scattered)]x", ascii) < 200)
@@ -99,7 +100,7 @@ struct ScalarSetTests {
     var left = PatternLimits.steps
     let pattern = try Pattern("[^\(scattered)]{999}x")
     #expect(try pattern.firstMatch(in: text.span, groups: 0, stepsLeft: &left) == nil)
-    // A step for each thread and scalar, and no more than some for the class.
+    // The cost is one step per thread and scalar, plus a few steps per scalar for the class lookup.
     #expect(PatternLimits.steps - left < 2000 * (1000 + 30))
   }
 
