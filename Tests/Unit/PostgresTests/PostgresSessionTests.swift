@@ -2,7 +2,8 @@ import Testing
 
 @testable import Postgres
 
-/// What a real server does not do on request: misbehave, or stop between two messages.
+/// Tests the session with scripted input, for cases that a real server cannot be made to produce: protocol violations
+/// and pauses between two messages.
 @Suite struct PostgresSessionTests {
   private struct Script {
     var session: PostgresSession
@@ -36,7 +37,7 @@ import Testing
 
     @discardableResult mutating func receive(_ bytes: [UInt8]) -> [PostgresSession.Effect] { feed(.received(bytes)) }
 
-    /// The message of the failure, if that is the only effect.
+    /// Feeds `bytes` to the session. Returns the error message if a failure is the only effect, and "" otherwise.
     mutating func refusal(of bytes: [UInt8]) -> String {
       let effects = receive(bytes)
       guard effects.count == 1, case .failed(let error) = effects[0] else { return "" }
