@@ -51,7 +51,8 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
 }
 
 @Suite("Places in a URL's query") struct QueryPlaceTests {
-  /// Fills `x` in for all places; those that are all of a parameter's value are shown in brackets.
+  /// Substitutes `x` for every placeholder except `link`. A placeholder that is a query parameter's entire value is
+  /// shown in brackets.
   private static func filled(_ url: String) throws -> String {
     struct Refusal: Error {}
     let pieces = try Template.pieces(of: url) { _ in Refusal() }
@@ -60,7 +61,7 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
       switch piece {
       case .literal(let literal): text += literal.utf8
       case .reference(let reference):
-        // What a variable holds may have a query of its own.
+        // A variable's value may itself contain a query string.
         let value = reference.name == "link" ? "http://h/?a=1" : "x"
         text += (Template.isQueryValue(place, of: pieces, after: text) ? "[\(value)]" : value).utf8
       }

@@ -1,11 +1,11 @@
 import Substitution
 import Testing
 
-/// A text cut at its substitutions.
+/// Tests how a template is split into literals and references.
 @Suite struct TemplateTests {
   private struct Refusal: Error { let text: String }
 
-  /// Literals as they are, references between angle brackets.
+  /// Splits `text`, and returns literals unchanged and references in angle brackets.
   private static func cut(_ text: String) throws -> [String] {
     try Template.pieces(of: text) { Refusal(text: $0) }.map {
       switch $0 {

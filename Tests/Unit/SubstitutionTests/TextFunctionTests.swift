@@ -19,7 +19,8 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
       ("a &amp;lt; b", "a &lt; b"), ("&#39;&#x2019;&#X41;&apos;", "'\u{2019}A'"), ("&eacute;&hellip;&euro;", "é…€"),
       ("&nbsp;|&ccaron;|&lpar;", "\u{a0}|č|("),
       ("AT&T &c &; &#; &#x; &nosuch; & x", "AT&T &c &; &#; &#x; &nosuch; & x"),
-      // Old pages: Windows' own numbers, and names without their semicolon, which a link's parameters only look like.
+      // Legacy pages use Windows-1252 code points in numeric references, and named references without a semicolon.
+      // Query parameters that resemble the latter must stay unchanged.
       ("it&#146;s &#150; &#128;", "it\u{2019}s \u{2013} €"), ("a&lt b &copy 1999", "a< b © 1999"),
       ("?a=1&copy=2&reg=x&amp;lt=3", "?a=1&copy=2&reg=x&lt=3"),
       ("?title=a&prop=4&pound=gbp", "?title=a&prop=4&pound=gbp"), ("&quot;a&quot,&quot;b&quot", #""a","b""#),
