@@ -1,4 +1,4 @@
-/// The bytes that JSON's grammar names.
+/// The ASCII bytes that are significant in the JSON grammar, and tests for its character classes.
 enum ASCII {
   static let quote: UInt8 = 0x22
   static let backslash: UInt8 = 0x5c
@@ -17,7 +17,7 @@ enum ASCII {
 
   @inline(__always) static func isDigit(_ byte: UInt8) -> Bool { byte &- zero < 10 }
 
-  /// RFC 8259, section 2: space, tab, line feed, carriage return.
+  /// Returns whether `byte` is JSON whitespace (RFC 8259, section 2): space, tab, line feed or carriage return.
   @inline(__always) static func isSpace(_ byte: UInt8) -> Bool {
     byte <= 0x20 && (byte == 0x20 || byte == 0x0a || byte == 0x0d || byte == 0x09)
   }

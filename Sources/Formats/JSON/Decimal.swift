@@ -1,12 +1,13 @@
-/// A JSON number in its one normal form: digits without zeros at either end, times a power of ten. Two numbers have the
-/// same value exactly when their normal forms are the same; zero has no digits and no sign.
+/// A JSON number in canonical form: significant digits, without leading or trailing zeros, times a power of ten.
+///
+/// Two numbers have the same value exactly when their canonical forms are equal. Zero has no digits and no sign.
 struct Decimal: Equatable {
   private var negative: Bool
-  /// Values 0 to 9.
+  /// The significant digits, as values from 0 to 9 rather than ASCII.
   private var digits: [UInt8] = []
   private var exponent = 0
 
-  /// Takes a checked number.
+  /// Normalizes the text of a number that `Grammar` has already validated.
   init(_ span: Span<UInt8>) {
     negative = span[0] == ASCII.minus
     var seenDot = false
@@ -32,7 +33,8 @@ struct Decimal: Equatable {
     }
   }
 
-  /// Saturates at 2 * 10^17, where digits alone can no longer bring a number back.
+  /// Parses the exponent that begins at `start`. Its magnitude saturates at about 2 * 10^17, which no mantissa has
+  /// enough digits to offset.
   private static func exponent(_ span: Span<UInt8>, from start: Int) -> Int {
     var value = 0
     for place in start..<span.count where ASCII.isDigit(span[place]) {
@@ -41,8 +43,9 @@ struct Decimal: Equatable {
     return span[start] == ASCII.minus ? -value : value
   }
 
+  /// Returns the value as an `Integer`, or nil if it has a fractional part or is out of range.
   func integer<Integer: FixedWidthInteger>() -> Integer? {
-    // Ten to the power of Integer.bitWidth overflows every Integer.
+    // 10 to the power of `Integer.bitWidth` overflows any integer type, so larger exponents are rejected early.
     guard exponent >= 0, exponent <= Integer.bitWidth, !negative || Integer.isSigned else { return nil }
     var value: Integer = 0
     for step in 0..<digits.count + exponent {

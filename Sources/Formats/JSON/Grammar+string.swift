@@ -1,5 +1,6 @@
 extension Grammar {
-  /// A string from its opening quote: escapes, surrogate pairs and UTF-8 checked.
+  /// Validates the string whose opening quote is at `start`, including its escapes, surrogate pairs and UTF-8. Returns
+  /// the offset after the closing quote.
   @inline(__always)
   static func string(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
     let stop = StringScan.plainRun(bytes, from: start &+ 1)
@@ -22,6 +23,7 @@ extension Grammar {
     }
   }
 
+  /// Validates the escape sequence at `start` and returns the offset after it. A surrogate pair is consumed as a whole.
   private static func escape(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
     guard start + 1 < bytes.count else { throw JSONError(.unexpectedEnd, at: start + 1) }
     switch bytes[start + 1] {
@@ -43,7 +45,7 @@ extension Grammar {
     }
   }
 
-  /// The four hexadecimal digits of the `\u` escape at `start`.
+  /// Returns the UTF-16 code unit given by the four hexadecimal digits of the `\u` escape at `start`.
   static func codeUnit(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> UInt32 {
     var unit: UInt32 = 0
     for place in start + 2..<start + 6 {
@@ -54,8 +56,8 @@ extension Grammar {
     return unit
   }
 
-  /// A sequence of two to four bytes as in table 3-7 of the Unicode standard: no overlong form, no surrogate, nothing
-  /// above U+10FFFF.
+  /// Validates a UTF-8 sequence of two to four bytes against table 3-7 of the Unicode Standard: no overlong forms, no
+  /// surrogates and nothing above U+10FFFF. Returns the offset after it.
   private static func multibyte(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
     let length: Int
     let second: ClosedRange<UInt8>

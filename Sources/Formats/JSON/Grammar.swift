@@ -1,8 +1,8 @@
-/// RFC 8259's grammar, checked in one pass without building anything.
+/// A recursive descent validator for the JSON grammar of RFC 8259. It makes one pass and builds no tree.
 ///
-/// Each function takes the place of a production's first byte and returns the place after its last one.
+/// Each function takes the offset of a production's first byte and returns the offset after its last byte.
 enum Grammar {
-  /// The one value of a text and its place in it, white space around it left off.
+  /// Validates a complete JSON text and returns the range of its value, without the surrounding whitespace.
   static func document(_ bytes: Span<UInt8>, depthLimit: Int) throws(JSONError) -> Range<Int> {
     let start = beginning(bytes)
     if bytes.count > 1, bytes[0] ^ bytes[1] == 1, bytes[0] >= 0xfe { throw JSONError(.utf16, at: 0) }
@@ -12,7 +12,9 @@ enum Grammar {
     return start..<end
   }
 
-  /// `depth` is how many more arrays and objects may be opened.
+  /// Validates a value of any type.
+  ///
+  /// - Parameter depth: The number of further levels of arrays and objects that are allowed.
   @inline(__always)
   static func value(_ bytes: Span<UInt8>, from start: Int, depth: Int) throws(JSONError) -> Int {
     guard start < bytes.count else { throw JSONError(.unexpectedEnd, at: start) }
@@ -32,8 +34,8 @@ enum Grammar {
     }
   }
 
-  /// Behind the byte order mark that Windows' editors begin a file with; RFC 8259 (section 8.1) lets a reader pass over
-  /// it.
+  /// Returns the offset of the first byte after a UTF-8 byte order mark, if any, and leading whitespace. Windows
+  /// editors write the mark, and RFC 8259, section 8.1, allows a parser to ignore it.
   @inline(__always)
   static func beginning(_ bytes: Span<UInt8>) -> Int {
     let isMarked = bytes.count > 2 && bytes[0] == 0xef && bytes[1] == 0xbb && bytes[2] == 0xbf
@@ -51,7 +53,9 @@ enum Grammar {
     try object(bytes, from: start, depth: depth) { _, _ in }
   }
 
-  /// - Parameter member: gets the place of each name, between its quotes, and of its value.
+  /// Validates an object and reports its members along the way.
+  ///
+  /// - Parameter member: Called with the range of each member's name, without the quotes, and the range of its value.
   @inline(__always)
   static func object(
     _ bytes: Span<UInt8>, from start: Int, depth: Int, member: (Range<Int>, Range<Int>) -> Void
@@ -94,7 +98,7 @@ enum Grammar {
   private static func literal(
     _ word: StaticString, _ bytes: Span<UInt8>, from start: Int
   ) throws(JSONError) -> Int {
-    // The program's own constant: it lives as long as the program.
+    // The pointer is to a string literal, which lives as long as the process.
     let letters = UnsafeBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
     for (step, letter) in letters.enumerated() {
       guard start + step < bytes.count else { throw JSONError(.unexpectedEnd, at: start + step) }
@@ -103,7 +107,7 @@ enum Grammar {
     return start + letters.count
   }
 
-  /// `-? (0 | [1-9][0-9]*) (. [0-9]+)? ([eE] [+-]? [0-9]+)?`
+  /// Validates a number: `-? (0 | [1-9][0-9]*) (. [0-9]+)? ([eE] [+-]? [0-9]+)?`.
   static func number(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
     var place = bytes[start] == ASCII.minus ? start + 1 : start
     let first = place

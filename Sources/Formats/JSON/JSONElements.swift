@@ -1,4 +1,4 @@
-/// Reads an array of any length element by element: what has not been asked for has cost nothing yet.
+/// A lazy parser for a top-level JSON array of any length. Each element is validated only when `next` reaches it.
 package struct JSONElements: Sendable {
   private enum State: Sendable { case start, elements, end }
 
@@ -8,15 +8,15 @@ package struct JSONElements: Sendable {
 
   package init(_ bytes: [UInt8]) { self.bytes = bytes[...] }
 
-  /// Whether the text can only be an array, by its first byte.
+  /// Whether the text starts with `[`. The rest of it is not validated.
   package var isArray: Bool {
     let start = Grammar.beginning(bytes.span)
     return start < bytes.count && bytes.span[start] == ASCII.openBracket
   }
 
-  /// The next element; nil when the array and the text have ended, as they must.
+  /// Returns the next element, or nil after the closing bracket, which only whitespace may follow.
   ///
-  /// - Throws: for what is not JSON up to there, at its offset in the whole text; nothing may be read after that.
+  /// - Throws: The first syntax error, with its offset in the whole text. Do not call `next` again after an error.
   package mutating func next() throws(JSONError) -> JSONValue? {
     let bytes = bytes
     let span = bytes.span

@@ -1,4 +1,4 @@
-/// Why a text is no JSON, and where.
+/// A syntax error in a JSON text or JSON Pointer, with its byte offset.
 package struct JSONError: Error, Equatable, Sendable {
   package enum Code: String, Sendable {
     case expectedValue, expectedKey, expectedColon, expectedCommaOrBrace, expectedCommaOrBracket, expectedDigit
@@ -8,7 +8,7 @@ package struct JSONError: Error, Equatable, Sendable {
   }
 
   package let code: Code
-  /// In bytes from the beginning of what was parsed; of a pointer's text for `badPointer`.
+  /// The byte offset of the error in the parsed input. For `badPointer`, that input is the text of the pointer.
   package let offset: Int
 
   package init(_ code: Code, at offset: Int) {
@@ -16,10 +16,10 @@ package struct JSONError: Error, Equatable, Sendable {
     self.offset = offset
   }
 
-  /// Where the offset lies in the bytes that were parsed.
+  /// Returns the line and column of the error in `bytes`, the input that was parsed.
   package func position(in bytes: [UInt8]) -> JSONPosition { JSONPosition(offset: offset, in: bytes) }
 
-  /// The cause alone, without the place.
+  /// The error message without the offset.
   package var cause: String {
     switch code {
     case .expectedValue: "expected a value: an object, an array, a string, a number, true, false or null"
@@ -47,13 +47,15 @@ extension JSONError: CustomStringConvertible {
   package var description: String { "\(cause) (at byte \(offset))" }
 }
 
-/// A place in a text as editors count it: lines from 1, columns from 1 in bytes.
+/// A line and column in a text. Both start at 1, as in editors, and columns are counted in bytes.
 package struct JSONPosition: Equatable, Sendable, CustomStringConvertible {
   package let line: Int
   package let column: Int
 
-  /// Of bytes and not of any collection of them: other modules would have that counted a hundred times slower, and a
-  /// document may have 64 MiB.
+  /// Computes the position of the byte at `offset`.
+  ///
+  /// The parameter is an array because a generic collection would be about 100 times slower when called from another
+  /// module, and a document can be as large as 64 MiB.
   package init(offset: Int, in bytes: [UInt8]) {
     var (line, start) = (1, 0)
     for place in 0..<min(offset, bytes.count) where bytes[place] == 0x0a { (line, start) = (line + 1, place + 1) }

@@ -1,4 +1,5 @@
-/// The name of an object's member as it was written, between its quotes; compared without making a String.
+/// The name of an object member, held as the raw bytes between its quotes. It can be compared without creating a
+/// `String`.
 ///
 ///     value.forEachMember { key, value in
 ///       switch key {
@@ -7,9 +8,10 @@
 ///       }
 ///     }
 @usableFromInline package struct JSONKey: Sendable {
-  /// The escapes still in it.
+  /// The bytes between the quotes, with escape sequences not yet decoded.
   package let raw: ArraySlice<UInt8>
-  /// The length in UTF-8, with escapes resolved. It rules out most names of a `switch` without a call.
+  /// The length of the unescaped name in UTF-8 bytes. Comparing it first rules out most cases of a `switch` without a
+  /// function call.
   @usableFromInline package let count: Int
 
   @inline(__always)
@@ -18,7 +20,8 @@
     self.raw = raw
   }
 
-  /// An escape is always longer than its character.
+  /// Whether `raw` contains an escape sequence. The lengths show this, since an escape is always longer than the
+  /// character it encodes.
   package var hasEscape: Bool { count != raw.count }
 
   package var string: String { Self.string(raw.span, hasEscape: hasEscape) }
@@ -28,7 +31,7 @@
     return raw.withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// For messages, where a name of megabytes would be one: its beginning.
+  /// The name for use in error messages, truncated to `shownBytes` because a name can be megabytes long.
   package var shown: String {
     guard raw.count > Self.shownBytes else { return string }
     var end = raw.startIndex + Self.shownBytes
@@ -61,7 +64,7 @@
   @usableFromInline
   func equals(_ text: UnsafeBufferPointer<UInt8>) -> Bool { Self.names(raw.span, hasEscape: hasEscape, text) }
 
-  /// Whether the contents of a JSON string mean `text`, which is UTF-8 without escapes.
+  /// Returns whether `raw`, the contents of a JSON string, equals `text` after unescaping. `text` is plain UTF-8.
   @inline(__always)
   static func names(_ raw: Span<UInt8>, hasEscape: Bool, _ text: UnsafeBufferPointer<UInt8>) -> Bool {
     if hasEscape { return escaped(raw, names: text) }
@@ -75,7 +78,7 @@
     raw.count > text.count && unescaped(raw).elementsEqual(text)
   }
 
-  /// What a checked string means, in UTF-8.
+  /// Decodes the escape sequences in the contents of a validated JSON string and returns the result as UTF-8.
   static func unescaped(_ span: Span<UInt8>) -> [UInt8] {
     [UInt8](unsafeUninitializedCapacity: span.count) { buffer, count in
       var place = 0
@@ -89,7 +92,7 @@
         }
         let scalar: UInt32
         (scalar, place) = unescape(span, at: place)
-        // An escape is never shorter than the UTF-8 of what it stands for, so the buffer suffices.
+        // An escape is never shorter than the UTF-8 of the character it encodes, so the buffer cannot overflow.
         for unit in UTF8.encode(Unicode.Scalar(scalar) ?? "\u{fffd}")! {
           buffer[count] = unit
           count += 1
@@ -116,7 +119,7 @@
 }
 
 extension StaticString {
-  /// A literal's bytes live as long as the program.
+  /// The UTF-8 bytes of the literal, which live as long as the process.
   @inlinable @inline(__always)
   var bytes: UnsafeBufferPointer<UInt8> { UnsafeBufferPointer(start: utf8Start, count: utf8CodeUnitCount) }
 }

@@ -1,15 +1,18 @@
-/// Reads JSON whose layout its writer is known to keep, piece by piece, several times as fast as a parser that must be
-/// ready for everything: where another piece comes, the reader starts again with `JSONValue.parse`.
+/// A fast-path reader for JSON whose exact layout is known in advance, because its producer always writes it the same
+/// way.
+///
+/// The caller consumes the expected tokens one by one, which is several times faster than general parsing. If the input
+/// does not match, the caller starts over with `JSONValue.parse`.
 package struct JSONLayout {
   private let bytes: ArraySlice<UInt8>
-  /// Behind what was read, from the first byte.
+  /// The offset of the next unread byte, relative to the start of `bytes`.
   private var place = 0
 
   package init(_ bytes: ArraySlice<UInt8>) { self.bytes = bytes }
 
   package var isAtEnd: Bool { place == bytes.count }
 
-  /// Steps over the text; false when it does not come next.
+  /// Consumes `text` if it comes next, and returns whether it did.
   package mutating func skip(_ text: StaticString) -> Bool { skip(text.bytes) }
 
   package mutating func skip(_ text: [UInt8]) -> Bool { text.withUnsafeBufferPointer { skip($0) } }
@@ -21,7 +24,7 @@ package struct JSONLayout {
     return true
   }
 
-  /// A string of ASCII without escapes.
+  /// Reads an ASCII string without escapes. Returns nil if anything else comes next.
   package mutating func plainString() -> JSONValue? {
     guard place < bytes.count, bytes.span[place] == ASCII.quote else { return nil }
     let end = StringScan.plainRun(bytes.span, from: place + 1)
@@ -29,7 +32,7 @@ package struct JSONLayout {
     return JSONValue(trusted: bytes[offsets: exchange(&place, with: end + 1)..<end + 1])
   }
 
-  /// A whole number from 0 of up to eighteen digits.
+  /// Reads a non-negative integer of up to 18 digits. Returns nil if there is no digit or there is a leading zero.
   package mutating func count() -> Int? {
     let bytes = bytes
     let span = bytes.span
@@ -50,7 +53,7 @@ package struct JSONLayout {
     return JSONValue(trusted: bytes[offsets: range]).double
   }
 
-  /// Any value, checked.
+  /// Reads and validates a value of any type. Returns nil if it is not valid.
   package mutating func value(depthLimit: Int) -> JSONValue? {
     guard let end = try? Grammar.value(bytes.span, from: place, depth: depthLimit) else { return nil }
     defer { place = end }

@@ -1,6 +1,6 @@
-/// What the reader of JSON refuses, so that a hostile text costs neither the stack nor the process.
+/// Limits of the JSON parser, which keep malicious input from overflowing the stack and crashing the process.
 package enum JSONLimits {
-  /// Arrays and objects that may be open at once. A task's arguments travel inside an envelope of up to three more, so
-  /// what is written is read again with room to spare.
+  /// The maximum nesting depth of arrays and objects. A task's arguments are sent inside an envelope that adds up to
+  /// three levels, so the limit leaves headroom for parsing the wrapped value again.
   package static let depth = 256
 }

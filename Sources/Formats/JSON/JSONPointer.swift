@@ -1,13 +1,16 @@
-/// A place inside a value: RFC 6901.
+/// A JSON Pointer (RFC 6901), which identifies a value inside a JSON document.
 ///
-/// The empty pointer is the whole value; otherwise each token follows a `/`, with `~1` for `/` and `~0` for `~`.
+/// The empty pointer refers to the whole document. Otherwise, each reference token follows a `/`, with `/` escaped as
+/// `~1` and `~` as `~0`.
 package struct JSONPointer: Hashable, Sendable, CustomStringConvertible {
-  /// Unescaped.
+  /// The reference tokens, unescaped.
   package private(set) var tokens: [String]
 
   package init(tokens: [String] = []) { self.tokens = tokens }
 
-  /// Throws `badPointer` with the offset in `text`.
+  /// Parses the string form of a pointer.
+  ///
+  /// - Throws: `badPointer`, with the offset of the error in `text`.
   package init(_ text: some StringProtocol) throws(JSONError) {
     tokens = []
     var token: [UInt8] = []
@@ -50,7 +53,7 @@ package struct JSONPointer: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension JSONValue {
-  /// What the pointer points at; nil when there is nothing.
+  /// Returns the value that `pointer` refers to, or nil if it does not exist.
   package func at(_ pointer: JSONPointer) -> JSONValue? {
     var value = self
     for token in pointer.tokens {
@@ -60,13 +63,15 @@ extension JSONValue {
     return value
   }
 
-  /// The same for a pointer's text; nil also when that is no pointer.
+  /// Parses `text` as a JSON Pointer and returns the value it refers to. Returns nil if the pointer is invalid or the
+  /// value does not exist.
   package func at(pointer text: String) -> JSONValue? {
     guard let pointer = try? JSONPointer(text) else { return nil }
     return at(pointer)
   }
 
-  /// RFC 6901, section 4: `0`, or digits without a leading zero.
+  /// Returns the array element at the index `token`, which must be `0` or digits without a leading zero (RFC 6901,
+  /// section 4).
   private func element(_ token: String) -> JSONValue? {
     guard token.utf8.allSatisfy(ASCII.isDigit), token == "0" || token.utf8.first != ASCII.zero,
       let index = Int(token)

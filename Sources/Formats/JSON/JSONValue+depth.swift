@@ -1,8 +1,9 @@
 extension JSONValue {
-  /// Whether more than `limit` arrays and objects are open at once somewhere inside, this one counted.
+  /// Returns whether arrays and objects are nested more than `limit` levels deep, counting this value as the first
+  /// level.
   package func isNested(deeperThan limit: Int) -> Bool {
     let span = bytes.span
-    // Each level costs its two brackets: most values need no look.
+    // Each level takes two brackets, so most values are too short to need a scan.
     guard span.count > 2 * limit else { return false }
     var place = 0
     var open = 0

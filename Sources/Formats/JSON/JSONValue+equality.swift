@@ -1,5 +1,6 @@
 extension JSONValue: Equatable {
-  /// Equality of meaning, in time linear in both texts. Of members with one name the last one counts.
+  /// Compares two values semantically, in time linear in the length of their texts. If an object has duplicate member
+  /// names, the last one wins.
   @usableFromInline package static func == (left: JSONValue, right: JSONValue) -> Bool {
     if left.isIdentical(to: right) { return true }
     let left = ComparedText(left.bytes)
@@ -7,18 +8,21 @@ extension JSONValue: Equatable {
     return left.isEqual(at: .start, to: right, at: .start) != nil
   }
 
-  /// Whether both have the same text.
+  /// Returns whether the two values have byte-for-byte the same text.
   package func isIdentical(to other: JSONValue) -> Bool {
     bytes.count == other.bytes.count
       && other.bytes.withUnsafeBufferPointer { StringScan.has($0, at: 0, in: bytes.span) }
   }
 }
 
-/// One side of a comparison. Both sides are walked together, each value is compared once, and the first difference ends
-/// the walk. Members stand in any order, so an object's are looked up before they are compared: to step over one costs
-/// nothing that depends on its size, or a value would be scanned once for each object around it.
+/// One operand of a semantic comparison: a JSON text with an index of where each array and object ends.
+///
+/// Both operands are traversed together, each value is compared once, and the first difference ends the traversal.
+/// Members can be in any order, so an object's members are matched by name before they are compared. The index lets
+/// that step skip an array or object in constant time; without it, a value would be scanned once for each enclosing
+/// object.
 private struct ComparedText {
-  /// A value's place, and how many arrays and objects have been opened before it.
+  /// The byte offset of a value, and the number of arrays and objects that were opened before it.
   struct Cursor {
     var place: Int
     var opened: Int
@@ -27,7 +31,7 @@ private struct ComparedText {
   }
 
   private let bytes: ArraySlice<UInt8>
-  /// By the order in which arrays and objects are opened: where the text goes on behind each.
+  /// The position after each array and object, in the order of their opening brackets.
   private let ends: [Cursor]
 
   init(_ bytes: ArraySlice<UInt8>) {
@@ -56,7 +60,8 @@ private struct ComparedText {
     return ends
   }
 
-  /// Behind both values, which are equal; nil when they are not.
+  /// Compares the value at `place` with the value at `there` in `other`. Returns the positions after both if they are
+  /// equal, or nil if they are not.
   func isEqual(
     at place: Cursor, to other: ComparedText, at there: Cursor
   ) -> (here: Cursor, there: Cursor)? {
@@ -79,7 +84,7 @@ private struct ComparedText {
     }
   }
 
-  /// The next element's place, or that of the bracket or brace that ends them all.
+  /// Returns the position of the next element or member, or of the closing bracket or brace if there is none.
   private func next(after cursor: Cursor) -> Cursor {
     let span = bytes.span
     let place = Grammar.space(span, from: cursor.place)
@@ -109,7 +114,7 @@ private struct ComparedText {
   private func members(
     at place: Cursor, equal other: ComparedText, at there: Cursor
   ) -> (here: Cursor, there: Cursor)? {
-    // By name the last member here, and what stands there under the same name: the last one again.
+    // Pair this object's members with those of `other` by name. On both sides, the last duplicate wins.
     var numbers: [MemberName: Int] = [:]
     var values: [Cursor] = []
     forEachMember(at: place) { name, value in
@@ -163,7 +168,8 @@ private struct ComparedText {
   }
 }
 
-/// Compared as bytes, after its escapes: Unicode's canonical equivalence is not JSON's.
+/// An unescaped member name that is compared byte by byte. `String` would compare by Unicode canonical equivalence,
+/// which does not apply to JSON.
 private struct MemberName: Hashable {
   private let bytes: ArraySlice<UInt8>
 

@@ -1,5 +1,6 @@
 extension JSONValue {
-  /// This object, followed by the members of another. It copies bytes, so it does not notice equal names.
+  /// Returns this object with the members of `other` appended. It only concatenates bytes, so duplicate names are not
+  /// detected.
   package func appending(membersOf other: JSONValue) -> JSONValue {
     guard other.hasMembers else { return self }
     guard hasMembers else { return other }
@@ -11,7 +12,8 @@ extension JSONValue {
     return JSONValue(trusted: joined[...])
   }
 
-  /// This object with the member replaced, or added at the end; nil removes it.
+  /// Returns this object with the member `name` set to `value`. A new member is added at the end, and nil removes the
+  /// member.
   package func setting(_ name: String, to value: JSONValue?) -> JSONValue {
     var unused = value
     return .object { object in

@@ -1,21 +1,25 @@
 extension JSONValue {
-  /// The number as an Int; nil when it is no whole number or does not fit. `3`, `3.0` and `3e0` are the same number.
+  /// The number as an `Int`, or nil if the value is not an integer or is out of range. `3`, `3.0` and `3e0` all yield
+  /// 3.
   package var int: Int? { integer(as: Int.self) }
 
+  /// Returns the number as the given integer type, or nil if the value is not an integer or is out of range.
   package func integer<Integer: FixedWidthInteger>(as type: Integer.Type) -> Integer? {
     guard kind == .number else { return nil }
     return Self.plainInteger(bytes.span) ?? Decimal(bytes.span).integer()
   }
 
-  /// The nearest double; nil for what is no number or lies beyond the doubles, such as `1e400`, whose bytes are kept.
+  /// The nearest `Double`, or nil if the value is not a number or overflows, as `1e400` does. `bytes` still holds the
+  /// original text of such a number.
   package var double: Double? {
     guard kind == .number else { return nil }
     if let exact = Self.exactDouble(bytes.span) { return exact }
-    // The standard library's conversion rounds correctly and takes every form that the grammar allows.
+    // The standard library's conversion rounds correctly and accepts every form that the JSON grammar allows.
     guard let value = Double(text), value.isFinite else { return nil }
     return value
   }
 
+  /// The fast path for a number without a fraction or exponent. Returns nil for any other form and on overflow.
   private static func plainInteger<Integer: FixedWidthInteger>(_ span: Span<UInt8>) -> Integer? {
     let negative = span[0] == ASCII.minus
     guard !negative || Integer.isSigned else { return nil }
@@ -32,8 +36,9 @@ extension JSONValue {
     return value
   }
 
-  /// Clinger's fast path: up to 2^53 times or over a power of ten that a double holds exactly is rounded once, hence
-  /// right. Nil when the number is not of that shape.
+  /// Converts a number with Clinger's fast path. A mantissa of at most 2^53 is divided by a power of ten that a
+  /// `Double` represents exactly, so the result is rounded only once and is therefore correct. Returns nil if the
+  /// number has an exponent or too many digits.
   static func exactDouble(_ span: Span<UInt8>) -> Double? {
     var mantissa: UInt64 = 0
     var (digits, fraction) = (0, 0)

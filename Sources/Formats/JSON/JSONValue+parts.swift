@@ -1,6 +1,6 @@
 extension JSONValue {
-  /// Calls `body` for each member in the order they were written, doubles included; does nothing unless this is an
-  /// object.
+  /// Calls `body` for each member in document order, including members with duplicate names. Does nothing if the value
+  /// is not an object.
   package func forEachMember<Failure: Error>(
     _ body: (JSONKey, JSONValue) throws(Failure) -> Void
   ) throws(Failure) {
@@ -13,7 +13,7 @@ extension JSONValue {
     }
   }
 
-  /// Calls `body` for each element; does nothing unless this is an array.
+  /// Calls `body` for each element in order. Does nothing if the value is not an array.
   package func forEachElement<Failure: Error>(_ body: (JSONValue) throws(Failure) -> Void) throws(Failure) {
     guard kind == .array else { return }
     var place = Grammar.space(bytes.span, from: 1)
@@ -24,14 +24,15 @@ extension JSONValue {
     }
   }
 
-  /// The members to look many up: each lookup in the value itself steps over all of it, however long.
+  /// The members as a dictionary. Use it for repeated lookups, because each subscript on the value scans the whole
+  /// object.
   package var fields: [String: JSONValue] {
     var fields: [String: JSONValue] = [:]
     forEachMember { fields[$0.string] = $1 }
     return fields
   }
 
-  /// The members in the order they were written; nil unless this is an object.
+  /// The members in document order, or nil if the value is not an object.
   package var members: [(key: JSONKey, value: JSONValue)]? {
     guard kind == .object else { return nil }
     var members: [(key: JSONKey, value: JSONValue)] = []
@@ -39,7 +40,7 @@ extension JSONValue {
     return members
   }
 
-  /// Nil unless this is an array.
+  /// The elements, or nil if the value is not an array.
   package var elements: [JSONValue]? {
     guard kind == .array else { return nil }
     var elements: [JSONValue] = []
@@ -47,8 +48,9 @@ extension JSONValue {
     return elements
   }
 
-  /// The last member of that name; nil when there is none or this is no object. Each lookup walks the object: to read
-  /// many members, walk once with `forEachMember` or `fields`.
+  /// Returns the value of the last member named `key`, or nil if there is none or the value is not an object.
+  ///
+  /// Each lookup scans the whole object. To read many members, make a single pass with `forEachMember` or `fields`.
   package subscript(key: String) -> JSONValue? {
     guard kind == .object else { return nil }
     var key = key
@@ -65,6 +67,7 @@ extension JSONValue {
     return found.map { self[offsets: $0] }
   }
 
-  /// The value at these offsets from its first byte, as a `MemberCursor` gives them.
+  /// Returns the nested value at `range`, given as offsets from this value's first byte, as `MemberCursor` reports
+  /// them.
   package subscript(offsets range: Range<Int>) -> JSONValue { JSONValue(trusted: bytes[offsets: range]) }
 }

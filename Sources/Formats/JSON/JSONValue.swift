@@ -1,18 +1,20 @@
-/// One JSON value as the bytes it was written in, checked once and never copied.
+/// A JSON value (RFC 8259), stored as a zero-copy slice of its source text, which is validated once.
 ///
-/// Nothing is decoded before it is asked for: a lookup steps over the bytes, and a part is a slice of the whole. A
-/// slice keeps the whole text alive, so what is kept for long should be kept as its `detached` copy. Where an object
-/// names a member twice the last one counts. Two values are equal when they mean the same: numbers by value, objects
-/// whatever the order of their members, strings after their escapes.
+/// Decoding is lazy: a lookup scans the bytes and returns a nested value as a slice of the same buffer. A slice keeps
+/// the whole buffer alive, so use `detached` for a value that is stored for a long time. If an object has duplicate
+/// member names, the last one wins.
+///
+/// Equality is semantic: numbers are compared by value, objects regardless of member order, and strings after
+/// unescaping.
 @usableFromInline package struct JSONValue: Sendable {
-  /// Without white space around it; inside it the author's spacing stays.
+  /// The UTF-8 text of the value, without surrounding whitespace. Whitespace inside the value is preserved.
   @usableFromInline package let bytes: ArraySlice<UInt8>
 
   @usableFromInline package enum Kind: String, Sendable {
     case object, array, string, number, bool, null
   }
 
-  /// Checks that the bytes are one value (RFC 8259) in UTF-8, white space around it allowed.
+  /// Parses `bytes` as exactly one JSON value (RFC 8259) in UTF-8. Surrounding whitespace is allowed.
   package static func parse(
     _ bytes: ArraySlice<UInt8>, depthLimit: Int = JSONLimits.depth
   ) throws(JSONError) -> JSONValue {
@@ -20,10 +22,10 @@
     return JSONValue(trusted: bytes[offsets: range])
   }
 
-  /// The same, and gives an object's members while it checks them, which saves a second walk over the bytes.
+  /// Parses `bytes` and, if the value is an object, reports its members during validation, which saves a second pass.
   ///
-  /// - Parameter member: what it is given counts once the whole is checked: when this throws, some of an object's
-  ///   members may have been given.
+  /// - Parameter member: Called for each top-level member. If parsing throws, it may already have been called for some
+  ///   members, and the caller must discard those.
   package static func parse(
     _ bytes: ArraySlice<UInt8>, depthLimit: Int = JSONLimits.depth, eachMember member: (JSONKey, JSONValue) -> Void
   ) throws(JSONError) -> JSONValue {
@@ -47,7 +49,8 @@
     try parse(Array(text.utf8)[...], depthLimit: depthLimit)
   }
 
-  /// Takes bytes that were checked before and have no white space around them; a lie here traps later.
+  /// Wraps `bytes` without validating them. They must be one valid JSON value without surrounding whitespace; otherwise
+  /// a later access may trap.
   @inlinable package init(trusted bytes: ArraySlice<UInt8>) { self.bytes = bytes }
 
   @inlinable package var kind: Kind {
@@ -63,10 +66,10 @@
 
   @inlinable package var isNull: Bool { bytes[bytes.startIndex] == UInt8(ascii: "n") }
 
-  /// Nil unless the value is `true` or `false`.
+  /// The Boolean value, or nil if the value is neither `true` nor `false`.
   package var bool: Bool? { kind == .bool ? bytes[bytes.startIndex] == UInt8(ascii: "t") : nil }
 
-  /// The text of a string with its escapes resolved; nil for every other kind.
+  /// The unescaped contents of a string, or nil if the value is not a string.
   package var string: String? {
     guard case .string = kind else { return nil }
     let span = bytes.span
@@ -74,7 +77,7 @@
     return JSONKey.string(span.extracting(1..<span.count - 1), hasEscape: hasEscape)
   }
 
-  /// Is it the string `text`? Without making a String.
+  /// Returns whether the value is a string equal to `text`, without creating a `String`.
   package func isString(_ text: StaticString) -> Bool {
     guard case .string = kind else { return false }
     let span = bytes.span
@@ -82,7 +85,7 @@
     return JSONKey.names(span.extracting(1..<span.count - 1), hasEscape: hasEscape, text.bytes)
   }
 
-  /// A copy that keeps nothing else alive.
+  /// A copy with its own storage, which does not keep the source buffer alive.
   package var detached: JSONValue { JSONValue(trusted: Array(bytes)[...]) }
 
   /// A copy without the whitespace between tokens.
@@ -98,10 +101,10 @@
     return JSONValue(trusted: tokens[...])
   }
 
-  /// Whether there is no line break in it. A line break can only be whitespace.
+  /// Whether the text contains no line break. In valid JSON, a line break can only be whitespace between tokens.
   package var isOneLine: Bool { !StringScan.hasLineBreak(bytes.span) }
 
-  /// The bytes as text, for messages.
+  /// The JSON text of the value as a `String`, for use in messages.
   package var text: String { String(decoding: bytes, as: UTF8.self) }
 }
 

@@ -28,7 +28,7 @@ extension JSONWriter {
     self.value(value)
   }
 
-  /// Copies the name of a member that was read, with its escapes normalized.
+  /// Writes a member whose name comes from parsed JSON. Escape sequences in the name are normalized.
   package mutating func member(_ name: JSONKey, _ value: JSONValue) {
     guard !name.hasEscape else { return member(name.string, value) }
     name.raw.withUnsafeBufferPointer { self.value(value, named: $0) }
@@ -39,14 +39,14 @@ extension JSONWriter {
     array { for value in values { $0.string(value) } }
   }
 
-  /// `value` is one JSON value already.
+  /// Writes a member whose `value` is already serialized. It must be exactly one valid JSON value.
   @_disfavoredOverload
   package mutating func member(_ name: String, raw value: some Collection<UInt8>) {
     key(name)
     raw(value)
   }
 
-  /// The closure writes exactly one value.
+  /// Writes a member whose value is written by `body`, which must write exactly one value.
   package mutating func member<Failure: Error>(
     _ name: String, _ body: (inout JSONWriter) throws(Failure) -> Void
   ) throws(Failure) {
@@ -54,7 +54,7 @@ extension JSONWriter {
     try body(&self)
   }
 
-  /// A member that is an object.
+  /// Writes a member whose value is an object.
   package mutating func object<Failure: Error>(
     _ name: String, _ body: (inout JSONWriter) throws(Failure) -> Void
   ) throws(Failure) {
@@ -62,7 +62,7 @@ extension JSONWriter {
     try object(body)
   }
 
-  /// A member that is an array.
+  /// Writes a member whose value is an array.
   package mutating func array<Failure: Error>(
     _ name: String, _ body: (inout JSONWriter) throws(Failure) -> Void
   ) throws(Failure) {
@@ -70,7 +70,7 @@ extension JSONWriter {
     try array(body)
   }
 
-  /// No member at all for nil.
+  /// Writes the member, or omits it if `value` is nil.
   package mutating func member(_ name: String, ifPresent value: String?) {
     if let value { member(name, value) }
   }
@@ -88,7 +88,7 @@ extension JSONWriter {
   }
 }
 
-/// Members with a literal's name and a value that is written often.
+/// Fast paths for members with a string literal as their name and a value of a common type. The name is not escaped.
 extension JSONWriter {
   package mutating func member(_ name: StaticString, _ value: String) { string(value, named: name.bytes) }
   package mutating func member(_ name: StaticString, _ value: Int) { int(value, named: name.bytes) }
@@ -100,7 +100,7 @@ extension JSONWriter {
 extension JSONValue {
   package static let null = JSONValue(trusted: Array("null".utf8)[...])
 
-  /// The one value that the closure writes.
+  /// Returns the value that `body` writes. `body` must write exactly one value.
   package static func writing<Failure: Error>(
     _ body: (inout JSONWriter) throws(Failure) -> Void
   ) throws(Failure) -> JSONValue {
@@ -109,7 +109,9 @@ extension JSONValue {
     return JSONValue(trusted: writer.bytes[...])
   }
 
-  /// - Parameter capacity: the expected size in bytes.
+  /// Returns an object with the members that `body` writes.
+  ///
+  /// - Parameter capacity: The expected size in bytes.
   package static func object<Failure: Error>(
     capacity: Int = 56, _ body: (inout JSONWriter) throws(Failure) -> Void
   ) throws(Failure) -> JSONValue {

@@ -1,4 +1,4 @@
-/// Writes JSON into bytes, with the commas where they belong.
+/// A JSON serializer that appends to a byte array and inserts the commas automatically.
 ///
 ///     var writer = JSONWriter()
 ///     writer.object {
@@ -6,18 +6,18 @@
 ///       $0.member("args") { $0.array { $0.string("a") } }
 ///     }
 ///
-/// What it writes has no line break, so that a value is a line of NDJSON after `endLine()`.
+/// The writer emits no line breaks within a value, so a value followed by `endLine()` is one line of NDJSON.
 package struct JSONWriter: Sendable {
-  /// A member's name that needs no escapes.
+  /// A member name that needs no escaping.
   typealias Name = UnsafeBufferPointer<UInt8>
 
   package var bytes: [UInt8] = []
-  /// A value was written where the next one needs a comma.
+  /// Whether the next value or member must be preceded by a comma.
   private var follows = false
 
   package init() {}
 
-  /// Continues behind what the bytes hold already.
+  /// Creates a writer that appends to the existing contents of `bytes`.
   package init(appendingTo bytes: consuming [UInt8]) { self.bytes = bytes }
 
   package mutating func object<Failure: Error>(
@@ -42,10 +42,10 @@ package struct JSONWriter: Sendable {
     follows = true
   }
 
-  /// A member's name; exactly one value must follow.
+  /// Writes a member name. Exactly one value must follow.
   ///
-  /// Disfavoured, as all that take such names: a literal, which needs no look for what must be escaped, is else taken
-  /// for a String.
+  /// This overload is disfavored, like the others that take the name as a `String`, so that a literal selects the
+  /// `StaticString` overload, which skips the scan for characters to escape.
   @_disfavoredOverload
   package mutating func key(_ name: String) {
     string(name)
@@ -53,7 +53,7 @@ package struct JSONWriter: Sendable {
     follows = false
   }
 
-  /// The same for a literal, which must hold nothing that is to be escaped.
+  /// Writes a member name given as a literal, which must not contain characters that need escaping.
   package mutating func key(_ name: StaticString) {
     write(named: name.bytes, capacity: 0) { _ in }
     follows = false
@@ -73,7 +73,7 @@ package struct JSONWriter: Sendable {
     }
   }
 
-  /// In lower case, without leading zeros.
+  /// Writes `value` as a string of lowercase hexadecimal digits without leading zeros.
   package mutating func string(hexadecimal value: UInt64) {
     write(named: nil, capacity: TokenBuffer.numberBytes) { buffer in
       buffer.append(ASCII.quote)
@@ -85,12 +85,12 @@ package struct JSONWriter: Sendable {
     }
   }
 
-  /// Which characters a text uses.
+  /// Whether a text is pure ASCII or also contains other Unicode characters.
   package enum Repertoire: Sendable { case ascii, unicode }
 
-  /// Validates and escapes a text in one pass.
+  /// Writes `text` as a string, validating its UTF-8 and escaping it in one pass.
   ///
-  /// - Returns: nil if it is not UTF-8; nothing is written then.
+  /// - Returns: The repertoire of the text, or nil if it is not valid UTF-8, in which case nothing is written.
   @discardableResult
   package mutating func string(validating text: [UInt8]) -> Repertoire? {
     let start = bytes.count
@@ -117,8 +117,8 @@ package struct JSONWriter: Sendable {
     write(named: name, capacity: TokenBuffer.numberBytes) { $0.append(integer: value) }
   }
 
-  /// The shortest text that reads back as the same double; a whole one without `.0`. JSON has no word for infinity and
-  /// not-a-number: they become `null`.
+  /// Writes the shortest decimal representation that round-trips to `value`, without `.0` for an integer. JSON cannot
+  /// represent infinity or NaN, so they are written as `null`.
   package mutating func double(_ value: Double) { double(value, named: nil) }
 
   mutating func double(_ value: Double, named name: Name?) {
@@ -127,7 +127,7 @@ package struct JSONWriter: Sendable {
     if millionths == nil { floating(value) }
   }
 
-  /// As `double`, with the fewer digits that a Float needs.
+  /// Writes a `Float` like `double`, but with only as many digits as a `Float` needs to round-trip.
   package mutating func float(_ value: Float) {
     begin()
     floating(value)
@@ -137,7 +137,7 @@ package struct JSONWriter: Sendable {
 
   package mutating func null() { raw("null") }
 
-  /// The value's own bytes, without their line breaks: a checked value holds those only where they mean nothing.
+  /// Writes the text of `value` with its line breaks removed. In valid JSON, they can only be insignificant whitespace.
   package mutating func value(_ value: JSONValue) { self.value(value, named: nil) }
 
   mutating func value(_ value: JSONValue, named name: Name?) {
@@ -145,7 +145,7 @@ package struct JSONWriter: Sendable {
     raw(value.bytes, named: name)
   }
 
-  /// Bytes that are one JSON value already, as they are.
+  /// Appends `value` verbatim. It must be exactly one valid JSON value.
   package mutating func raw(_ value: some Collection<UInt8>) {
     begin()
     bytes.append(contentsOf: value)
@@ -158,10 +158,10 @@ package struct JSONWriter: Sendable {
     value.withUnsafeBufferPointer { text in write(named: name, capacity: text.count) { $0.append(text) } }
   }
 
-  /// Text that is one JSON value already, as it is.
+  /// Appends the literal verbatim. It must be exactly one valid JSON value.
   package mutating func raw(_ value: StaticString) { raw(value.bytes) }
 
-  /// Ends a line of NDJSON; the next value stands by itself.
+  /// Ends a line of NDJSON. The next value is not preceded by a comma.
   package mutating func endLine() {
     bytes.append(0x0a)
     follows = false
@@ -177,7 +177,7 @@ package struct JSONWriter: Sendable {
     follows = true
   }
 
-  /// Appends a comma if one is due, the name, and a value of at most `capacity` bytes.
+  /// Appends a comma if one is needed, the member name if there is one, and a value of at most `capacity` bytes.
   @inline(__always)
   private mutating func write(named name: Name?, capacity: Int, _ value: (inout TokenBuffer) -> Void) {
     let needsComma = exchange(&follows, with: true)

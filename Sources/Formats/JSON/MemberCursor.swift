@@ -1,12 +1,13 @@
-/// Walks the members of a checked object by their offsets. Unlike slices, those cost no reference counting.
+/// An iterator over the members of a validated JSON object. It yields byte offsets, which unlike slices need no
+/// reference counting.
 package struct MemberCursor {
   package struct Member {
-    /// Between the quotes.
+    /// The range of the name, without the quotes.
     package let name: Range<Int>
     package let hasEscape: Bool
     package let value: Range<Int>
 
-    /// - Parameter text: UTF-8 without escapes.
+    /// Returns whether the unescaped name equals `text`, which is plain UTF-8.
     package func isNamed(_ text: UnsafeBufferPointer<UInt8>, in bytes: Span<UInt8>) -> Bool {
       JSONKey.names(bytes.extracting(name), hasEscape: hasEscape, text)
     }
@@ -14,7 +15,7 @@ package struct MemberCursor {
 
   private var place: Int
 
-  /// - Parameter start: the offset of the opening brace.
+  /// Creates a cursor for the object whose opening brace is at the offset `start`.
   @inline(__always)
   package init(at start: Int, in bytes: Span<UInt8>) { place = Grammar.space(bytes, from: start &+ 1) }
 

@@ -1,15 +1,17 @@
-/// What a misspelt name was meant to be.
+/// Spelling suggestions for "did you mean" hints in error messages.
 package enum NearestName {
-  /// Nil where none is near: a wrong hint is worse than none.
+  /// Returns the entry of `names` that `name` is probably a misspelling of. Returns nil if none is close, because a
+  /// wrong hint is worse than no hint.
   package static func of(_ name: String, among names: [String]) -> String? {
     let letters = Array(name.utf8.prefix(40))
     let near = names.map { ($0, distance(letters, Array($0.utf8))) }.min { $0.1 < $1.1 }
     if let (found, distance) = near, distance <= max(1, letters.count / 3) { return found }
-    // `timeout` for `timeout_s`, `max_body` for `max_body_bytes`.
+    // Fall back to a prefix match, so that `timeout` suggests `timeout_s` and `max_body` suggests `max_body_bytes`.
     return letters.count > 2 ? names.first { $0.hasPrefix(name) } : nil
   }
 
-  /// Letters that are wrong, missing or too many; two that changed places count once.
+  /// Returns the edit distance (optimal string alignment): each substitution, insertion, deletion or transposition of
+  /// adjacent bytes counts as one.
   private static func distance(_ left: [UInt8], _ right: [UInt8]) -> Int {
     var before: [Int] = []
     var last = Array(0...right.count)

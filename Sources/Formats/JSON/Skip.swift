@@ -1,4 +1,6 @@
-/// Steps over values that `Grammar` has checked already; on anything else it may trap, never read out of bounds.
+/// Functions that skip over JSON that `Grammar` has already validated, and return the offset after it.
+///
+/// On invalid input they may trap, but they never read out of bounds.
 enum Skip {
   @inline(__always)
   static func value(_ bytes: Span<UInt8>, from start: Int) -> Int {
@@ -14,13 +16,16 @@ enum Skip {
     restOfString(bytes, from: StringScan.plainRun(bytes, from: start &+ 1, isUTF8: true))
   }
 
-  /// - Parameter stop: the offset of an escape or of the closing quote.
+  /// Skips the remainder of a string, including its closing quote.
+  ///
+  /// - Parameter stop: The offset of an escape sequence or of the closing quote.
   @inline(__always)
   static func restOfString(_ bytes: Span<UInt8>, from stop: Int) -> Int {
     bytes[stop] == ASCII.quote ? stop &+ 1 : escapes(bytes, from: stop)
   }
 
-  /// From the end of a member or element to the next one, or to the closing bracket.
+  /// Skips the whitespace and comma after a member or element. Returns the offset of the next one, or of the closing
+  /// bracket or brace.
   @inline(__always)
   static func comma(_ bytes: Span<UInt8>, from end: Int) -> Int {
     let place = Grammar.space(bytes, from: end)
@@ -42,7 +47,7 @@ enum Skip {
     while true {
       let byte = bytes[place]
       place = byte == ASCII.quote ? string(bytes, from: place) : place &+ 1
-      // A bracket differs from its brace only in this bit.
+      // `[` and `]` differ from `{` and `}` only in bit 0x20.
       if byte | 0x20 == ASCII.openBrace { open &+= 1 }
       guard byte | 0x20 == ASCII.closeBrace else { continue }
       open &-= 1

@@ -1,14 +1,15 @@
 import JSONScan
 
-/// Vectorized scans of strings. `JSONScan.h` has their contracts.
+/// Swift wrappers for the SIMD string scanning functions in `JSONScan.h`, which documents their contracts.
 enum StringScan {
-  /// Fewer bytes are left to scalar code.
+  /// The minimum number of remaining bytes for `validate` and `skip` to use SIMD. Shorter input is left to scalar code.
   private static let block = 64
   private static let stackBytes = 1_024
 
-  /// The offset of the first quote, backslash, control character or non-ASCII byte.
+  /// Returns the offset of the first quote, backslash, control character or non-ASCII byte at or after `start`, or
+  /// `bytes.count` if there is none.
   ///
-  /// - Parameter isUTF8: the text is known to be valid, so non-ASCII bytes are skipped.
+  /// - Parameter isUTF8: Whether the text is known to be valid UTF-8, in which case non-ASCII bytes are skipped.
   @inline(__always)
   static func plainRun(_ bytes: Span<UInt8>, from start: Int, isUTF8: Bool = false) -> Int {
     bytes.withUnsafeBufferPointer { jsonscan_plain_run($0.baseAddress, $0.count, start, !isUTF8) }
@@ -38,18 +39,19 @@ enum StringScan {
     return bytes.withUnsafeBufferPointer { jsonscan_skip($0.baseAddress, $0.count, start) }
   }
 
-  /// Appends the text with escapes and without quotes.
+  /// Appends `text` to `bytes` with JSON escaping and without surrounding quotes.
   ///
-  /// - Returns: nil if it is not UTF-8; a part of it may have been appended then.
+  /// - Returns: The repertoire of the text, or nil if it is not valid UTF-8, in which case part of it may already have
+  ///   been appended.
   @discardableResult
   static func escape(_ text: UnsafeBufferPointer<UInt8>, into bytes: inout [UInt8]) -> JSONWriter.Repertoire? {
     var state = jsonscan_escaping()
     while !state.is_done {
       let left = text.count - state.consumed
-      // An eighth more is enough for most pages.
+      // One eighth of extra capacity covers the escapes of most web pages.
       let capacity = left + left / 8 + Int(jsonscan_escape_capacity)
       if capacity <= stackBytes {
-        // Short values are kept by the million, and must not carry the spare capacity.
+        // Short values are retained by the million, so a stack buffer keeps them from carrying spare capacity.
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: stackBytes) { buffer in
           bytes += buffer[..<jsonscan_escape(text.baseAddress, text.count, buffer.baseAddress, buffer.count, &state)]
         }
@@ -66,7 +68,7 @@ enum StringScan {
 }
 
 extension JSONWriter.Repertoire {
-  /// Nil unless the bytes are UTF-8.
+  /// Classifies `bytes`. Returns nil if they are not valid UTF-8.
   package init?(of bytes: Span<UInt8>) {
     var hasNonASCII = false
     guard bytes.withUnsafeBufferPointer({ jsonscan_is_utf8($0.baseAddress, $0.count, &hasNonASCII) }) else {

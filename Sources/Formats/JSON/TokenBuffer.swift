@@ -1,7 +1,9 @@
-/// Reserved space at the end of a `JSONWriter`'s bytes. An array checks its uniqueness and capacity on every append,
-/// so the parts of a member are written here and appended together.
+/// A write cursor over capacity reserved at the end of a `JSONWriter`'s byte array.
+///
+/// An array checks its uniqueness and capacity on every append, so the tokens of a member are written here and appended
+/// in one step.
 struct TokenBuffer {
-  /// The capacity that any number needs.
+  /// The capacity in bytes that is enough for any number written to this buffer.
   static var numberBytes: Int { 20 }
 
   /// The writer owns the memory, and keeps it valid for as long as this value is used.
@@ -30,11 +32,13 @@ struct TokenBuffer {
     append(digitsOf: integer.magnitude)
   }
 
-  /// Nil for a number with more than six decimals, or from a billion on. Only a search finds its shortest text.
+  /// Returns `value` as an exact number of millionths, for fast formatting. Returns nil if it has more than six decimal
+  /// places, has a magnitude of 10^9 or more, or is negative zero. Such a value needs the general shortest round-trip
+  /// algorithm.
   static func millionths(of value: Double) -> Int? {
     guard abs(value) < 1e9, value != 0 || value.sign == .plus else { return nil }
-    // A text of up to fifteen digits is the only one of its length for its double: if the double is the nearest one to
-    // these millionths, these are its digits.
+    // Distinct decimals of up to 15 significant digits map to distinct doubles. So if `scaled` converts back to
+    // `value`, its digits are the shortest representation.
     let scaled = Int(value * 1e6 + (value < 0 ? -0.5 : 0.5))
     return Double(scaled) / 1e6 == value ? scaled : nil
   }
@@ -50,7 +54,7 @@ struct TokenBuffer {
     }
   }
 
-  /// - Parameter value: at most 2^63, so the next power of ten does not overflow.
+  /// Appends the decimal digits of `value`, which must be at most 2^63 so that the next power of ten does not overflow.
   @inline(__always)
   private mutating func append(digitsOf value: UInt) {
     var (length, power, rest) = (1, 10 as UInt, value)

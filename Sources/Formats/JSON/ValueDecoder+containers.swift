@@ -1,10 +1,10 @@
-/// An object's members, gathered once.
+/// The keyed decoding container of `ValueDecoder`. It collects the members of a JSON object once, on creation.
 struct KeyedValues<Key: CodingKey>: KeyedDecodingContainerProtocol {
-  /// Up to so many members a search costs less than making a String and a hash of each.
+  /// The maximum number of members for which a linear search is cheaper than creating and hashing a `String` per name.
   private static var searchLimit: Int { 16 }
 
   private let members: [(key: JSONKey, value: JSONValue)]
-  /// For larger objects alone.
+  /// The members by name. Empty unless there are more than `searchLimit` members.
   private var index: [String: JSONValue] = [:]
   private let userInfo: [CodingUserInfoKey: Any]
   let codingPath: [any CodingKey]
@@ -55,14 +55,14 @@ struct KeyedValues<Key: CodingKey>: KeyedDecodingContainerProtocol {
     try child(key).unkeyedContainer()
   }
 
-  /// A class hierarchy's part: the member `super`, or null where there is none.
+  /// Returns a decoder for the superclass's data: the member `super`, or `null` if it is missing.
   func superDecoder() throws -> any Decoder {
     decoder(find("super") ?? .null, PathKey(stringValue: "super"))
   }
 
   func superDecoder(forKey key: Key) throws -> any Decoder { decoder(find(key.stringValue) ?? .null, key) }
 
-  /// Of members with one name the last counts.
+  /// Returns the value of the member `name`. Among duplicate names, the last one wins.
   private func find(_ name: String) -> JSONValue? {
     guard index.isEmpty else { return index[name] }
     for place in members.indices.reversed() where members[place].key == name { return members[place].value }
@@ -82,7 +82,7 @@ struct KeyedValues<Key: CodingKey>: KeyedDecodingContainerProtocol {
   }
 }
 
-/// An array's elements, read one after the other.
+/// The unkeyed decoding container of `ValueDecoder`, which reads the elements of a JSON array in order.
 struct UnkeyedValues: UnkeyedDecodingContainer {
   private let elements: [JSONValue]
   private let userInfo: [CodingUserInfoKey: Any]
@@ -98,7 +98,7 @@ struct UnkeyedValues: UnkeyedDecodingContainer {
   var count: Int? { elements.count }
   var isAtEnd: Bool { currentIndex == elements.count }
 
-  /// Steps over the element only when it is null.
+  /// Returns whether the current element is `null`, and advances only if it is.
   mutating func decodeNil() throws -> Bool {
     let isNull = try element(Never.self).decodeNil()
     if isNull { currentIndex += 1 }
@@ -141,7 +141,7 @@ struct UnkeyedValues: UnkeyedDecodingContainer {
   }
 }
 
-/// A step of a coding path that no type has a key for.
+/// A coding key for path components that have no key type of their own: array indices and `super`.
 struct PathKey: CodingKey {
   let stringValue: String
   let intValue: Int?

@@ -1,7 +1,10 @@
 extension JSONValue {
-  /// Reads a Decodable out of the value; throws the `DecodingError` that Codable code expects, with its coding path.
+  /// Decodes an instance of `type` from this value.
   ///
-  /// Foundation's types are read as their own `Decodable` says: a Date is a number, Data an array of bytes.
+  /// Foundation types use their default `Decodable` representation: a `Date` is a number, and `Data` is an array of
+  /// bytes.
+  ///
+  /// - Throws: A standard `DecodingError`, with its coding path.
   package func decode<Value: Decodable>(
     _ type: Value.Type, userInfo: [CodingUserInfoKey: Any] = [:]
   ) throws -> Value {
@@ -10,7 +13,8 @@ extension JSONValue {
 }
 
 extension JSONValue: Decodable {
-  /// A member declared as JSONValue takes whatever stands there. Only JSON's own decoder knows the bytes.
+  /// Captures the JSON at the decoder's position, whatever its type. Throws unless the decoder is a `ValueDecoder`,
+  /// because other decoders do not expose the source bytes.
   @usableFromInline package init(from decoder: any Decoder) throws {
     guard let decoder = decoder as? ValueDecoder else {
       throw DecodingError.dataCorrupted(
@@ -20,14 +24,14 @@ extension JSONValue: Decodable {
   }
 }
 
-/// Codable's view of one value.
+/// The `Decoder` implementation for a `JSONValue`.
 struct ValueDecoder: Decoder {
   let value: JSONValue
   let parentPath: [any CodingKey]
   let key: (any CodingKey)?
   let userInfo: [CodingUserInfoKey: Any]
 
-  /// Joined only when it is asked for, by an error or a container: a scalar needs none.
+  /// The coding path, built on demand for errors and containers. Decoding a scalar does not need it.
   var codingPath: [any CodingKey] { key.map { parentPath + [$0] } ?? parentPath }
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
@@ -42,7 +46,7 @@ struct ValueDecoder: Decoder {
   func singleValueContainer() throws -> any SingleValueDecodingContainer { self }
 
   func unbox<Value: Decodable>(_ type: Value.Type) throws -> Value {
-    // The standard library's witness would go through four more generic calls to come to the same.
+    // This shortcut avoids four more generic calls through the standard library's witness, which give the same result.
     if type == JSONValue.self, let value = value as? Value { return value }
     return try Value(from: self)
   }
@@ -75,7 +79,7 @@ extension ValueDecoder: SingleValueDecodingContainer {
 
   func decode(_ type: Float.Type) throws -> Float {
     guard value.kind == .number else { throw mismatch(type, "a number") }
-    // From the text, not from the double: rounding twice may miss the nearest float.
+    // Parse the text directly, because rounding to `Double` first can miss the nearest `Float`.
     guard let float = Float(value.text), float.isFinite else { throw outOfRange(type) }
     return float
   }

@@ -1,4 +1,4 @@
-/// An object in the making.
+/// The keyed encoding container of `ValueEncoder`, which adds members to an object node.
 struct KeyedNodes<Key: CodingKey>: KeyedEncodingContainerProtocol {
   private let node: EncodedNode
   private let userInfo: [CodingUserInfoKey: Any]
@@ -52,12 +52,12 @@ struct KeyedNodes<Key: CodingKey>: KeyedEncodingContainerProtocol {
     ValueEncoder(node: add(key, .nothing), codingPath: codingPath + [key], userInfo: userInfo)
   }
 
-  /// A scalar needs no encoder of its own.
+  /// Appends a member and returns its node. Scalars are added directly, because they need no encoder of their own.
   @discardableResult
   private func add(_ key: any CodingKey, _ content: EncodedNode.Content) -> EncodedNode {
     let child = EncodedNode(content)
     if case .object(var members) = node.content {
-      // Emptied first, so that the append finds the array unshared and does not copy it.
+      // Clear the node first, so that the array is uniquely referenced and `append` does not copy it.
       node.content = .nothing
       members.append((key.stringValue, child))
       node.content = .object(members)
@@ -66,7 +66,7 @@ struct KeyedNodes<Key: CodingKey>: KeyedEncodingContainerProtocol {
   }
 }
 
-/// An array in the making.
+/// The unkeyed encoding container of `ValueEncoder`, which adds elements to an array node.
 struct UnkeyedNodes: UnkeyedEncodingContainer {
   private let node: EncodedNode
   private let userInfo: [CodingUserInfoKey: Any]
@@ -98,7 +98,7 @@ struct UnkeyedNodes: UnkeyedEncodingContainer {
     let child = EncodedNode()
     let index = count
     if case .array(var nodes) = node.content {
-      // Emptied first, so that the append finds the array unshared and does not copy it.
+      // Clear the node first, so that the array is uniquely referenced and `append` does not copy it.
       node.content = .nothing
       nodes.append(child)
       node.content = .array(nodes)

@@ -1,8 +1,11 @@
 extension JSONValue {
-  /// Writes an Encodable; throws `EncodingError` for infinity and not-a-number, which JSON cannot say, and what the
-  /// type's own `encode(to:)` throws.
+  /// Encodes `value` as JSON.
   ///
-  /// Foundation's types are written as their own `Encodable` says: a Date is a number, Data an array of bytes.
+  /// Foundation types use their default `Encodable` representation: a `Date` is a number, and `Data` is an array of
+  /// bytes.
+  ///
+  /// - Throws: `EncodingError` for infinity and NaN, which JSON cannot represent, or any error from the type's own
+  ///   `encode(to:)`.
   package static func encoding<Value: Encodable>(
     _ value: Value, userInfo: [CodingUserInfoKey: Any] = [:]
   ) throws -> JSONValue {
@@ -16,7 +19,8 @@ extension JSONValue {
 }
 
 extension JSONValue: Encodable {
-  /// Only JSON's own encoder takes the bytes as they are.
+  /// Embeds this value's JSON text in the output. Throws unless the encoder is a `ValueEncoder`, because other encoders
+  /// do not accept raw JSON.
   @usableFromInline package func encode(to encoder: any Encoder) throws {
     guard let encoder = encoder as? ValueEncoder else {
       throw EncodingError.invalidValue(
@@ -28,10 +32,11 @@ extension JSONValue: Encodable {
   }
 }
 
-/// One value in the making. A tree, because Codable lets a type fill several nested containers by turns.
+/// A node in the tree of values being encoded. The output cannot be streamed, because `Encodable` lets a type
+/// interleave writes to several nested containers.
 final class EncodedNode {
   enum Content {
-    /// Nothing was encoded: `{}` at the top, as an empty `encode(to:)` means a value without members.
+    /// Nothing was encoded. This is written as `{}`, because an empty `encode(to:)` means a value without members.
     case nothing
     case value(JSONValue)
     case string(String)
@@ -72,14 +77,15 @@ final class EncodedNode {
   }
 }
 
-/// Codable's view of one value in the making. Three words, which an existential holds without a box of its own.
+/// The `Encoder` implementation, which stores one value in an `EncodedNode`. It is three words in size, so it fits
+/// inline in an existential without a heap allocation.
 struct ValueEncoder: Encoder {
   let node: EncodedNode
   let codingPath: [any CodingKey]
   let userInfo: [CodingUserInfoKey: Any]
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
-    // Asked for twice by a subclass that shares its parent's container.
+    // Keep an existing object, because a subclass that shares its superclass's container requests it a second time.
     if case .object = node.content {} else { node.content = .object([]) }
     return KeyedEncodingContainer(KeyedNodes<Key>(encoder: self))
   }
