@@ -1,6 +1,6 @@
-/// A set of ASCII scalars, which are most of every text: one bit for each.
+/// A bitmap of the 128 ASCII characters. It is the fast path for character classes, since most text is ASCII.
 struct ASCIISet: Sendable {
-  /// Scalars 0 to 63, and 64 to 127.
+  /// The bits for code points 0 to 63 (`low`) and 64 to 127 (`high`).
   private(set) var words: (low: UInt64, high: UInt64) = (0, 0)
 
   init(_ classes: ClassBits) {
@@ -13,7 +13,7 @@ struct ASCIISet: Sendable {
     words.high |= Self.bits(from: Int(range.lowerBound) - 64, through: Int(range.upperBound) - 64)
   }
 
-  /// Every letter beside the same one in its other case.
+  /// Adds the opposite case of every letter in the set.
   mutating func insertOtherCases() {
     let capitals = Self.bits(from: 1, through: 26)
     words.high |= (words.high & capitals) << 32 | (words.high & capitals << 32) >> 32
@@ -21,13 +21,13 @@ struct ASCIISet: Sendable {
 
   mutating func invert() { words = (~words.low, ~words.high) }
 
-  /// For scalars below 128.
+  /// Returns whether the set contains `scalar`, which must be less than 128.
   @inline(__always)
   func contains(_ scalar: UInt32) -> Bool {
     (scalar < 64 ? words.low : words.high) >> UInt64(scalar & 63) & 1 == 1
   }
 
-  /// Of a word the bits in this range, as far as they lie in it.
+  /// Returns a mask with the bits `first` through `last` set. Positions outside 0 to 63 are ignored.
   private static func bits(from first: Int, through last: Int) -> UInt64 {
     guard first < 64, last >= 0 else { return 0 }
     return (UInt64.max << UInt64(max(0, first))) & (UInt64.max >> UInt64(63 - min(63, last)))

@@ -1,22 +1,23 @@
-/// A pattern as instructions for `PikeMachine`.
+/// A regular expression compiled to a program for the Pike VM in `PikeMachine`.
 struct CompiledPattern: Sendable {
   enum Instruction: Sendable {
-    /// The first group takes one scalar and goes on behind itself, or ends its thread.
+    /// Matches the given scalar. This and the next four instructions consume one scalar and continue at the next
+    /// instruction, or kill the thread on a mismatch.
     case scalar(UInt32)
-    /// In lower case: takes the scalar in either case.
+    /// Matches a scalar case-insensitively. The operand is lowercase.
     case folded(UInt32)
     case notLineFeed
     case everything
     case set(Int32)
-    /// Goes on at both, the first preferred.
+    /// Forks the thread to continue at both targets. The first has the higher priority.
     case split(Int32, Int32)
     case jump(Int32)
-    /// Notes the position: slot 2n is where group n begins, 2n + 1 where it ends.
+    /// Saves the input offset in a capture slot. Slot 2n is the start of group n, and slot 2n + 1 is its end.
     case save(Int32)
     case assert(PatternNode.Assertion)
     case match
 
-    /// The same in another place of the program, so much further on.
+    /// Returns this instruction relocated by `shift`, with its jump targets adjusted.
     func moved(by shift: Int32) -> Instruction {
       switch self {
       case .split(let first, let second): .split(first + shift, second + shift)
@@ -28,21 +29,25 @@ struct CompiledPattern: Sendable {
 
   let instructions: [Instruction]
   let sets: [ScalarSet]
-  /// The sets' ASCII parts, which decide nearly always; the sets themselves are costly to touch.
+  /// The ASCII bitmap of each entry in `sets`. These decide almost every lookup, and are much cheaper to access than
+  /// the full sets.
   let asciiSets: [ASCIISet]
-  /// Instructions, and the ranges of all classes: what it costs to keep.
+  /// The number of instructions plus the number of ranges in all character classes, as a measure of memory use.
   let size: Int
-  /// What is asked about a letter of the text besides its scalar.
+  /// Whether matching needs the case mappings (`foldsCase`) and the Perl classes (`asksClasses`) of each input
+  /// character.
   let foldsCase: Bool
   let asksClasses: Bool
-  /// Instructions at which a thread can wait for a scalar: as many threads there can be.
+  /// The number of instructions at which a thread can wait for input, which is also the maximum number of threads.
   let consumerCount: Int
-  /// A match can begin at the text's start only.
+  /// Whether a match can begin only at the start of the text.
   private(set) var isAnchored = false
-  /// Bytes that a match can begin with; nil when it may begin with any, or take nothing at all.
+  /// The bytes that a match can begin with, or nil if it can begin with any byte or be empty.
   private(set) var firstBytes: ByteSet?
 
-  /// - Throws: `programTooLarge` when its size would be above the limit.
+  /// Compiles a syntax tree.
+  ///
+  /// - Throws: `programTooLarge` if `size` would exceed `sizeLimit`.
   init(_ node: PatternNode, sizeLimit: Int) throws(PatternError) {
     var compiler = Compiler(sizeLimit: sizeLimit)
     try compiler.compile(.group(0, node))
@@ -61,7 +66,7 @@ struct CompiledPattern: Sendable {
     (firstBytes, isAnchored) = FirstBytes.of(self)
   }
 
-  /// Of ASCII, what an instruction takes.
+  /// Returns the ASCII characters that `instruction` matches.
   func asciiTaken(by instruction: Instruction) -> ASCIISet {
     var taken = ASCIISet([])
     switch instruction {

@@ -1,9 +1,11 @@
-/// Writes the instructions of a syntax tree. Repeats with numbers are written out, so their size is bounded here.
+/// The compiler from a regular expression's syntax tree to Pike VM instructions.
+///
+/// Counted repetitions such as `x{2,5}` are unrolled, so the compiler enforces a limit on the program size.
 struct Compiler {
   let sizeLimit: Int
   private(set) var instructions: [CompiledPattern.Instruction] = []
   private(set) var sets: [ScalarSet] = []
-  /// Instructions and ranges of classes.
+  /// The program size so far: the number of instructions plus the number of character class ranges.
   private(set) var size = 0
 
   init(sizeLimit: Int) { self.sizeLimit = sizeLimit }
@@ -60,7 +62,7 @@ struct Compiler {
       return try loop(content, &block, isOptional: least == 0, isGreedy: isGreedy)
     }
     for _ in 0..<least { try write(content, &block) }
-    // Each optional part stands inside the one before: x{0,2} is (?:x(?:x)?)?.
+    // Each optional copy is nested in the previous one: `x{0,2}` compiles as `(?:x(?:x)?)?`.
     var splits: [Int] = []
     for _ in least..<most {
       splits.append(try reserve())
@@ -69,8 +71,10 @@ struct Compiler {
     for split in splits { instructions[split] = fork(split, isGreedy: isGreedy) }
   }
 
-  /// Compiles a part the first time, which fills in where its instructions stand, and copies them every other time: so
-  /// a part is compiled once whatever counts stand around it, and its sets are shared.
+  /// Emits one copy of a repeated subexpression.
+  ///
+  /// The first call compiles `content` and records the range of its instructions in `block`; later calls copy that
+  /// range. A subexpression is thus compiled once regardless of the counts around it, and the copies share its sets.
   private mutating func write(_ content: PatternNode, _ block: inout Range<Int>?) throws(PatternError) {
     guard let block else {
       let start = instructions.count
@@ -78,13 +82,13 @@ struct Compiler {
       block = start..<instructions.count
       return
     }
-    // What jumps inside a part jumps to a place inside it, or right behind it.
+    // All jumps in the block target the block itself or the instruction after it, so one shift relocates them.
     let shift = place - Int32(block.lowerBound)
     for at in block { try emit(instructions[at].moved(by: shift)) }
   }
 
-  /// `x+`. And `x*` is `(?:x+)?`: where x can match nothing, a loop that is entered through its test would prefer the
-  /// branches of x in another order than Perl does.
+  /// Emits `x+`, or `x*` as `(?:x+)?` if `isOptional` is true. If `x` can match the empty string, a loop that starts
+  /// with its split would prioritize the alternatives of `x` differently from Perl.
   private mutating func loop(
     _ content: PatternNode, _ block: inout Range<Int>?, isOptional: Bool, isGreedy: Bool
   ) throws(PatternError) {
@@ -96,15 +100,16 @@ struct Compiler {
     if let split { instructions[split] = fork(split, isGreedy: isGreedy) }
   }
 
-  /// Where the next instruction will stand.
+  /// The index of the next instruction to be emitted.
   private var place: Int32 { Int32(instructions.count) }
 
-  /// Into what follows the split, or past all that was written since.
+  /// Returns the instruction for the reserved index `split`, which either enters the code that follows it or skips
+  /// everything emitted since. A greedy split prefers to enter.
   private func fork(_ split: Int, isGreedy: Bool) -> CompiledPattern.Instruction {
     isGreedy ? .split(Int32(split + 1), place) : .split(place, Int32(split + 1))
   }
 
-  /// The place of an instruction whose target is not known yet.
+  /// Emits a placeholder for an instruction whose target is not known yet, and returns its index for backpatching.
   private mutating func reserve() throws(PatternError) -> Int {
     try emit(.match)
     return instructions.count - 1

@@ -1,19 +1,21 @@
-/// One scalar of UTF-8. A byte that is no part of well-formed UTF-8 (table 3-7 of the Unicode standard) is U+FFFD by
-/// itself, so that every text can be searched.
+/// A Unicode scalar decoded from UTF-8, with its length in bytes.
+///
+/// Each byte that is not part of a well-formed sequence (table 3-7 of the Unicode Standard) decodes to one U+FFFD, so
+/// any input can be searched.
 struct Decoded {
   static let replacement: UInt32 = 0xfffd
 
   let scalar: UInt32
   let length: Int
 
-  /// The scalar that begins at `place`, which lies inside the text.
+  /// Decodes the scalar that starts at the offset `place`, which must be less than `bytes.count`.
   @inline(__always)
   static func after(_ place: Int, in bytes: Span<UInt8>) -> Decoded {
     let first = bytes[place]
     return first < 0x80 ? Decoded(scalar: UInt32(first), length: 1) : multibyte(place, bytes)
   }
 
-  /// The scalar that ends at `place`; nil at the text's start.
+  /// Returns the scalar that ends at the offset `place`, or nil at the start of the text.
   static func before(_ place: Int, in bytes: Span<UInt8>) -> UInt32? {
     guard place > 0 else { return nil }
     for start in stride(from: place - 1, through: max(0, place - 4), by: -1) where bytes[start] & 0xc0 != 0x80 {

@@ -15,10 +15,13 @@ struct ByteSet: Sendable {
   func contains(_ byte: UInt8) -> Bool { words[Int(byte >> 6)] >> UInt64(byte & 63) & 1 == 1 }
 }
 
-/// What a match can begin with: where no thread is alive, the machine skips to such a byte.
+/// An analysis of the bytes that a match can begin with. When no thread is alive, the VM skips ahead to the next such
+/// byte.
 enum FirstBytes {
-  /// - Returns: the bytes, nil when a match may begin with any or take nothing; and whether the text's start is the
-  ///   only place where one can begin.
+  /// Follows all paths from the start of `program` that consume no input.
+  ///
+  /// - Returns: The possible first bytes (nil if a match can begin with any byte or be empty), and whether a match can
+  ///   begin only at the start of the text.
   static func of(_ program: CompiledPattern) -> (bytes: ByteSet?, isAnchored: Bool) {
     var bytes: ByteSet? = ByteSet()
     var isAnchored = true
@@ -54,7 +57,7 @@ enum FirstBytes {
       return
     }
     bytes?.insert(program.asciiTaken(by: instruction))
-    // What lies beyond ASCII is not worth telling apart here.
+    // Conservatively accept all non-ASCII bytes, since a precise set is not worth computing.
     bytes?.insertBeyondASCII()
   }
 }

@@ -1,20 +1,26 @@
-/// A scalar of the text with what a program's instructions ask about it: found out once, however many threads stand
-/// before it, because Unicode's tables are far dearer to ask than a step may be.
+/// An input character with the Unicode properties that the program's instructions test.
+///
+/// The properties are looked up once per character and shared by all threads, because a Unicode table lookup takes much
+/// longer than one VM step.
 struct Letter {
-  /// Steps that Unicode's tables take beyond ASCII, for the letter's cases and for the classes of one scalar.
+  /// The steps charged for Unicode table lookups on a non-ASCII character: `caseSteps` for its case mappings, and
+  /// `classSteps` for the classes of one scalar.
   static let (caseSteps, classSteps) = (16, 4)
 
   let scalar: UInt32
-  /// The scalar itself where nobody asks.
+  /// The lowercase and uppercase mappings. Both equal `scalar` if the program does not fold case.
   let lower: UInt32
   let upper: UInt32
-  /// Of the scalar, and of any of its cases; empty where nobody asks.
+  /// The Perl classes of the scalar (`classes`) and of all its case variants (`foldedClasses`). Both are empty if they
+  /// were not looked up.
   let classes: ClassBits
   let foldedClasses: ClassBits
 
+  /// Looks up the properties of `scalar` that the program needs.
+  ///
   /// - Parameters:
-  ///   - foldsCase: are its cases asked for?
-  ///   - asksClasses: are its classes? Of ASCII they never are: sets have bits for it.
+  ///   - foldsCase: Whether to look up the case mappings.
+  ///   - asksClasses: Whether to look up the Perl classes. This is skipped for ASCII, which sets test with a bitmap.
   @inline(__always)
   init(_ scalar: UInt32, foldsCase: Bool, asksClasses: Bool) {
     self.scalar = scalar
@@ -31,7 +37,7 @@ struct Letter {
   }
 }
 
-/// Simple case mapping: a scalar that becomes several, such as `ß` in capitals, stays itself.
+/// One-to-one Unicode case mapping. A scalar that would map to several, such as `ß` in uppercase, maps to itself.
 enum LetterCase {
   static func lower(_ scalar: UInt32) -> UInt32 {
     if scalar < 128 { return scalar &- 0x41 < 26 ? scalar | 0x20 : scalar }

@@ -1,39 +1,43 @@
-/// A regular expression whose search takes time linear in the text, so that no pattern and no text can hold up a loop.
+/// A compiled regular expression. A search takes time linear in the length of the text, so no pattern or input can
+/// stall an event loop.
 ///
-/// Syntax: `.`, `[a-z]`, `[^…]`, `\d \w \s \b` and their negations, `^ $ \A \z`, `(…)`, `(?:…)`, `(?<name>…)`, `|`,
-/// `* + ? {m,n}` and their lazy forms, `(?i)`, `(?m)`, `(?s)`, `\n \t \r \f \v \xhh \uhhhh \u{…}`. It works on Unicode
-/// scalars. Of all matches it finds the one that Perl would: the leftmost, and there the one whose choices come first.
-/// Two things are told apart from Perl: an iteration that takes nothing does not end a loop whose body has other
-/// choices, and `$` with `\Z` mean what they mean in Python.
+/// The syntax is `.`, `[a-z]`, `[^…]`, `\d \w \s \b` and their negations, `^ $ \A \z`, `(…)`, `(?:…)`, `(?<name>…)`,
+/// `|`, `* + ? {m,n}` and their non-greedy forms, `(?i)`, `(?m)`, `(?s)` and `\n \t \r \f \v \xhh \uhhhh \u{…}`.
+///
+/// Matching operates on Unicode scalars and has Perl's leftmost-first semantics, with two differences:
+/// - An iteration that matches the empty string does not end a loop whose body has other alternatives.
+/// - `$` and `\Z` behave as in Python.
 package struct Pattern: Sendable {
   package let text: String
-  /// By number, the whole match being 0; nil for a group without a name.
+  /// The names of the capturing groups by group number, with nil for an unnamed group. Group 0 is the whole match.
   package let groupNames: [String?]
   private let program: CompiledPattern
 
-  /// - Parameter sizeLimit: what `size` may be at most.
-  /// - Throws: `PatternError` with the offset in the pattern: back-references and look-around cannot be had in linear
-  ///   time, and what is larger than `PatternLimits` allows.
+  /// Parses and compiles `text`.
+  ///
+  /// - Parameter sizeLimit: The maximum allowed `size`.
+  /// - Throws: `PatternError`, with the offset in the pattern, if the syntax is invalid, the pattern exceeds
+  ///   `PatternLimits`, or it uses backreferences or lookaround, which this linear-time engine cannot match.
   package init(_ text: String, sizeLimit: Int = PatternLimits.programSize) throws(PatternError) {
     let (node, groupNames) = try PatternParser.parse(text)
     (self.text, self.groupNames) = (text, groupNames)
     program = try CompiledPattern(node, sizeLimit: sizeLimit)
   }
 
-  /// Instructions and ranges of classes, about a dozen bytes each.
+  /// The program size: the number of instructions and character class ranges, which take about 12 bytes each.
   package var size: Int { program.size }
 
-  /// Capturing groups, the whole match not counted.
+  /// The number of capturing groups, not counting the whole match.
   package var groupCount: Int { groupNames.count - 1 }
 
-  /// The first match, with the places of its groups.
+  /// Returns the leftmost match with the ranges of its capturing groups, or nil if there is no match.
   ///
   /// - Parameters:
-  ///   - bytes: UTF-8 of at most 2 GiB; what is none matches as U+FFFD, byte by byte.
-  ///   - start: where a match may begin at the earliest; `^` and `\b` still see what lies before.
-  ///   - groups: how many groups are wanted; the fewer, the faster. nil: all.
-  ///   - stepsLeft: the budget, of which every scalar takes a few; what is left of it comes back.
-  /// - Throws: `tooManySteps` when the budget is used up.
+  ///   - bytes: The UTF-8 text, shorter than 2 GiB. Each invalid byte is matched as U+FFFD.
+  ///   - start: The earliest offset at which a match may begin. `^` and `\b` still see the text before it.
+  ///   - groups: The number of groups to capture, or nil for all. Capturing fewer is faster.
+  ///   - stepsLeft: The step budget, of which each scalar uses a few steps. On return, it holds the remainder.
+  /// - Throws: `tooManySteps` if the budget is exhausted.
   package func firstMatch(
     in bytes: Span<UInt8>, from start: Int = 0, groups: Int? = nil, stepsLeft: inout Int
   ) throws(PatternError) -> PatternMatch? {
@@ -44,7 +48,7 @@ package struct Pattern: Sendable {
     return try machine.search(bytes, from: start).map { PatternMatch(slots: $0) }
   }
 
-  /// The same with a budget of its own.
+  /// Returns the leftmost match, using a budget of `steps` for this search alone.
   package func firstMatch(
     in bytes: Span<UInt8>, from start: Int = 0, groups: Int? = nil, steps: Int = PatternLimits.steps
   ) throws(PatternError) -> PatternMatch? {
@@ -52,15 +56,16 @@ package struct Pattern: Sendable {
     return try firstMatch(in: bytes, from: start, groups: groups, stepsLeft: &stepsLeft)
   }
 
-  /// Is there a match at all?
+  /// Returns whether the pattern matches anywhere in `bytes`.
   package func matches(_ bytes: Span<UInt8>, steps: Int = PatternLimits.steps) throws(PatternError) -> Bool {
     try firstMatch(in: bytes, groups: 0, steps: steps) != nil
   }
 }
 
-/// Where a pattern matched, in bytes from the text's start.
+/// The result of a successful search, as byte ranges from the start of the text.
 package struct PatternMatch: Sendable, Equatable {
-  /// By number, the whole match being 0; nil for a group that took no part.
+  /// The range of each group by group number, with nil for a group that did not participate in the match. Group 0 is
+  /// the whole match.
   package let groups: [Range<Int>?]
 
   init(slots: [Int32]) {

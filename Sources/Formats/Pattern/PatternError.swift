@@ -1,4 +1,4 @@
-/// Why a pattern is refused or a search was given up, and where.
+/// An error from compiling a regular expression or from aborting a search, with its byte offset.
 package struct PatternError: Error, Equatable, Sendable {
   package enum Code: String, Sendable {
     case backreference, lookAround, atomicGroup, possessive, unknownGroup
@@ -11,7 +11,7 @@ package struct PatternError: Error, Equatable, Sendable {
   }
 
   package let code: Code
-  /// In bytes of the pattern's UTF-8; for `tooManySteps` of the text that was searched.
+  /// The UTF-8 offset of the error in the pattern or, for `tooManySteps`, in the searched text.
   package let offset: Int
 
   package init(_ code: Code, at offset: Int) {
@@ -19,7 +19,7 @@ package struct PatternError: Error, Equatable, Sendable {
     self.offset = offset
   }
 
-  /// The cause and the way out, without the place.
+  /// The error message, including any suggested fix, without the offset.
   package var cause: String {
     switch code {
     case .backreference: "back-references are not supported: they cannot be matched in linear time"

@@ -1,18 +1,19 @@
-/// What a pattern and a search may cost. A pattern beyond it is refused before anything is searched, a search beyond
-/// it is given up: both are errors, never a wait.
+/// Resource limits for regular expressions. A pattern that exceeds them is rejected at compile time, and a search that
+/// exceeds them is aborted, so the caller gets an error instead of a stall.
 package enum PatternLimits {
-  /// A pattern's text in UTF-8.
+  /// The maximum length of a pattern in UTF-8 bytes.
   package static let patternBytes = 4096
-  /// The largest number in `{m,n}`.
+  /// The maximum count in `{m,n}`.
   package static let repeatCount = 1000
-  /// Instructions after every `{m,n}` was written out, and ranges of classes. A search comes at most once for each
-  /// scalar to each instruction.
+  /// The maximum number of instructions, after unrolling every `{m,n}`, plus character class ranges. A search runs each
+  /// instruction at most once per input scalar.
   package static let programSize = 10_000
-  /// Groups inside groups.
+  /// The maximum nesting depth of groups.
   package static let nesting = 64
-  /// Capturing groups.
+  /// The maximum number of capturing groups.
   package static let groups = 64
-  /// Instructions that one search may run, and what else it does in as many: it makes its memory ready, copies groups,
-  /// asks Unicode's tables. The worst pattern that was found takes 25 ns a step, hence a quarter of a second of a core.
+  /// The default step budget of one search. A step is one instruction; initializing memory, copying captures and
+  /// Unicode table lookups are charged as an equivalent number of steps. The worst known pattern takes 25 ns per step,
+  /// so the budget amounts to 0.25 s of CPU time.
   package static let steps = 10_000_000
 }

@@ -1,28 +1,28 @@
-/// A pattern as its parser understood it.
+/// A node in the syntax tree of a regular expression.
 indirect enum PatternNode: Sendable {
   case empty
   case scalar(UInt32, foldsCase: Bool)
   case set(ScalarSet)
   case any(includingLineFeed: Bool)
   case assertion(Assertion)
-  /// A capturing group; what groups without capturing is its content alone.
+  /// A capturing group with its number. A non-capturing group has no node and is represented by its content.
   case group(Int, PatternNode)
   case sequence([PatternNode])
-  /// In order of preference.
+  /// Alternatives, in priority order.
   case alternation([PatternNode])
-  /// `most` is nil for no bound.
+  /// A quantified subexpression. `most` is nil if there is no upper bound.
   case repetition(PatternNode, least: Int, most: Int?, isGreedy: Bool)
 
-  /// What holds between two scalars.
+  /// A zero-width assertion about the position between two scalars.
   enum Assertion: Sendable {
     case textStart, textEnd
-    /// The end of the text, or before the line feed that ends it.
+    /// The end of the text, or the position before a final line feed.
     case textEndOrLastLineFeed
     case lineStart, lineEnd
     case wordBoundary, noWordBoundary
   }
 
-  /// Can it match without taking a scalar?
+  /// Whether the node can match the empty string.
   var isNullable: Bool {
     switch self {
     case .empty, .assertion: true

@@ -1,5 +1,5 @@
 extension PatternParser {
-  /// What follows an opening bracket, up to and with the closing one.
+  /// Parses a character class, from after its opening bracket through its closing bracket.
   mutating func set(from start: Int) throws(PatternError) -> PatternNode {
     let isNegated = take("^")
     var members = ScalarSet.Members()
@@ -12,12 +12,12 @@ extension PatternParser {
     return .set(ScalarSet(members, isNegated: isNegated, foldsCase: flags.foldsCase))
   }
 
-  /// One class, scalar or range.
+  /// Parses one item of a character class: a Perl class such as `\d`, a single character or a range.
   private mutating func member(into members: inout ScalarSet.Members, from start: Int) throws(PatternError) {
     let first = place
     if follows("[:") { throw error(.posixClass) }
     guard let low = try classScalar(into: &members, from: start) else {
-      // A class ends no range; the hyphen behind it stands for itself only before the closing bracket.
+      // A Perl class cannot be a range endpoint. A hyphen after it is literal only before the closing bracket.
       if follows("-"), !follows("-]") { throw error(.badRange, at: first) }
       return
     }
@@ -32,7 +32,8 @@ extension PatternParser {
     members.ranges.append(low...high)
   }
 
-  /// A scalar, or nil when it was a class, which is added.
+  /// Parses one character of a class and returns it. For a Perl class such as `\d`, adds it to `members` and returns
+  /// nil.
   private mutating func classScalar(
     into members: inout ScalarSet.Members, from start: Int
   ) throws(PatternError) -> UInt32? {
@@ -45,7 +46,7 @@ extension PatternParser {
       members.classes.formUnion(kind.bit(isNegated: isNegated))
       return nil
     }
-    // Between brackets a backspace; outside a word's boundary.
+    // Inside a character class, `\b` is a backspace rather than a word boundary.
     return take("b") ? 0x08 : try escapedScalar(from: first)
   }
 }

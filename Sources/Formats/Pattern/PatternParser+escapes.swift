@@ -1,5 +1,5 @@
 extension PatternParser {
-  /// What follows a backslash outside a class.
+  /// Parses an escape sequence outside a character class. The backslash at `start` has already been consumed.
   mutating func escape(from start: Int) throws(PatternError) -> PatternNode {
     guard let letter = next else { throw error(.trailingBackslash, at: start) }
     if let (kind, isNegated) = Self.namedClass(letter) {
@@ -36,7 +36,8 @@ extension PatternParser {
     }
   }
 
-  /// One scalar written as an escape: a sign by itself, a control character by its letter, any by its digits.
+  /// Parses an escape that denotes a single character: escaped punctuation, a control character such as `\n`, or a
+  /// hexadecimal code point.
   mutating func escapedScalar(from start: Int) throws(PatternError) -> UInt32 {
     guard next != nil else { throw error(.trailingBackslash, at: start) }
     switch advance() {
@@ -59,7 +60,7 @@ extension PatternParser {
     }
   }
 
-  /// So many hexadecimal digits, or any number of them in braces.
+  /// Parses a code point written as exactly `digits` hexadecimal digits, or as one to eight digits in braces.
   private mutating func codePoint(digits: Int, from start: Int) throws(PatternError) -> UInt32 {
     let inBraces = take("{")
     var value: UInt32 = 0

@@ -1,6 +1,6 @@
 extension PatternParser {
-  /// What follows an opening parenthesis, up to and with the closing one. `(?i)` alone is empty and changes the flags
-  /// of the rest of the group around it.
+  /// Parses a group, from after its opening parenthesis through its closing parenthesis. A bare flag group such as
+  /// `(?i)` yields an empty node and sets the flags for the rest of the enclosing group.
   mutating func group(from start: Int, depth: Int) throws(PatternError) -> PatternNode {
     let outer = flags
     guard take("?") else {
@@ -34,7 +34,7 @@ extension PatternParser {
     if follows("P=") { throw error(.backreference, at: start) }
   }
 
-  /// The name behind `(?<`, with the `>` that ends it.
+  /// Parses the group name after `(?<` or `(?P<`, and consumes the closing `>`.
   private mutating func name() throws(PatternError) -> String {
     let start = place
     var name = ""
@@ -45,7 +45,7 @@ extension PatternParser {
     return name
   }
 
-  /// `i`, `m`, `s`, and behind a `-` those to switch off.
+  /// Parses the flags `i`, `m` and `s`. Flags after a `-` are cleared instead of set.
   private mutating func readFlags(from start: Int) throws(PatternError) {
     var turnsOn = true
     let first = place

@@ -5,11 +5,11 @@ extension PatternParser {
     let start: Int
   }
 
-  /// A part with the quantifier that follows it, if one does.
+  /// Applies the quantifier that follows `part`. Returns `part` unchanged if there is none.
   mutating func repeated(_ part: PatternNode) throws(PatternError) -> PatternNode {
     guard let quantifier = try quantifier() else { return part }
     switch part {
-    // What takes nothing by itself, such as `^` or `(?i)`, is not meant to be repeated: a slip of the pen.
+    // Repeating a zero-width item such as `^` or `(?i)` is treated as a typo.
     case .assertion, .empty: throw error(.nothingToRepeat, at: quantifier.start)
     default: break
     }
@@ -24,7 +24,8 @@ extension PatternParser {
     return .repetition(part, least: quantifier.least, most: quantifier.most, isGreedy: isGreedy)
   }
 
-  /// Takes `*`, `+`, `?`, `{m}`, `{m,}`, `{m,n}` or `{,n}`; a brace that begins none of these is a brace.
+  /// Consumes `*`, `+`, `?`, `{m}`, `{m,}`, `{m,n}` or `{,n}`, or returns nil. A brace that starts none of these is
+  /// left to be parsed as a literal.
   mutating func quantifier() throws(PatternError) -> Quantifier? {
     let start = place
     if take("*") { return Quantifier(least: 0, most: nil, start: start) }
@@ -40,7 +41,7 @@ extension PatternParser {
     return Quantifier(least: least ?? 0, most: most, start: start)
   }
 
-  /// Saturates far above the limit.
+  /// Parses a decimal repeat count. It saturates far above `PatternLimits.repeatCount` to avoid overflow.
   private mutating func number() -> Int? {
     var value: Int?
     while let scalar = next, ("0"..."9").contains(scalar) {

@@ -1,18 +1,19 @@
-/// Reads a pattern's text. The syntax is Perl's as far as it can be searched for in linear time.
+/// A recursive descent parser for regular expressions. It accepts a subset of Perl syntax that can be matched in linear
+/// time.
 struct PatternParser {
-  /// What `(?i)`, `(?m)` and `(?s)` switch until their group ends.
+  /// The flags set by `(?i)`, `(?m)` and `(?s)`, which apply until the end of the enclosing group.
   struct Flags {
     var foldsCase = false
-    /// `^` and `$` hold at every line.
+    /// Whether `^` and `$` match at the start and end of every line.
     var isMultiline = false
-    /// `.` takes line feeds too.
+    /// Whether `.` also matches a line feed.
     var dotTakesLineFeed = false
   }
 
   private let scalars: [Unicode.Scalar]
   private(set) var place = 0
   var flags = Flags()
-  /// By number; the whole match is number 0 and has none.
+  /// The names of the capturing groups by group number. Group 0 is the whole match and has no name.
   private(set) var groupNames: [String?] = [nil]
 
   static func parse(_ text: String) throws(PatternError) -> (node: PatternNode, groupNames: [String?]) {
@@ -27,7 +28,7 @@ struct PatternParser {
 
   private init(scalars: [Unicode.Scalar]) { self.scalars = scalars }
 
-  // MARK: Branches, sequences, atoms
+  // MARK: Alternations, sequences and atoms
 
   mutating func alternation(depth: Int) throws(PatternError) -> PatternNode {
     guard depth <= PatternLimits.nesting else { throw error(.nestedTooDeep) }
@@ -65,19 +66,20 @@ struct PatternParser {
     return .scalar(hasCase ? LetterCase.lower(scalar) : scalar, foldsCase: hasCase)
   }
 
-  // MARK: The text
+  // MARK: Scanning
 
   var next: Unicode.Scalar? { place < scalars.count ? scalars[place] : nil }
 
   func follows(_ text: String) -> Bool { scalars[place...].starts(with: text.unicodeScalars) }
 
-  /// Takes the next scalar, which must be there.
+  /// Consumes and returns the next scalar. The input must not be at its end.
   @discardableResult
   mutating func advance() -> Unicode.Scalar {
     defer { place += 1 }
     return scalars[place]
   }
 
+  /// Consumes `text` if it comes next, and returns whether it did.
   mutating func take(_ text: String) -> Bool {
     guard follows(text) else { return false }
     place += text.unicodeScalars.count
@@ -93,6 +95,7 @@ struct PatternParser {
     return groupNames.count - 1
   }
 
+  /// Returns an error at the given scalar index, or at the current one, converted to a UTF-8 offset.
   func error(_ code: PatternError.Code, at place: Int? = nil) -> PatternError {
     let passed = scalars[..<(place ?? self.place)]
     return PatternError(code, at: passed.reduce(0) { $0 + UTF8.width($1) })

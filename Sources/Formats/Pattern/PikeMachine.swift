@@ -1,41 +1,46 @@
-/// Searches with all threads of a program at once, one scalar after the other: R. Pike's machine, as in R. Cox,
-/// "Regular Expression Matching: the Virtual Machine Approach" (2009).
+/// A Pike VM, which runs all threads of a regular expression program in lockstep, one input scalar at a time. See Russ
+/// Cox, "Regular Expression Matching: the Virtual Machine Approach" (2009).
 ///
-/// No two threads stand at one instruction, so a scalar costs at most as many steps as the program has instructions,
-/// whatever the pattern. The threads are kept in order of preference; each carries what its groups captured. A step
-/// takes some nanoseconds: what takes longer is asked once for each scalar, and charged as the steps that it takes.
+/// At most one thread exists per instruction, so a scalar costs at most as many steps as the program has instructions,
+/// whatever the pattern. Threads are kept in priority order, and each carries its own capture slots. A step takes a few
+/// nanoseconds. Slower work, such as a Unicode table lookup, is done once per scalar and charged to the budget as an
+/// equivalent number of steps.
 struct PikeMachine {
-  /// Bytes that are skipped in about the time of one step.
+  /// The number of bytes that `skip` scans in about the time of one step.
   private static let skippedForOneStep = 16
-  /// Words of its own memory that are made ready, or copied for a thread, in about the time of one step.
+  /// The number of words that can be initialized, or copied for a thread, in about the time of one step.
   private static let wordsForOneStep = 8
-  /// Before anything is searched: half a dozen allocations.
+  /// The fixed setup cost of a search, in steps, which covers about six allocations.
   private static let stepsToBegin = 32
 
   private let program: CompiledPattern
   private let slotCount: Int
-  /// What the copies of its slots cost for a thread that waits.
+  /// The cost, in steps, of copying the capture slots of a thread that is added to `next`.
   private let stepsForSlots: Int
-  /// What is left of the search's budget.
+  /// The remaining step budget of the search.
   private(set) var stepsLeft: Int
-  /// The threads of the position that is being stepped over, and of the one behind it.
+  /// The thread lists for the current input position and for the next one (`clist` and `nlist` in Cox's article).
   private var current: Threads
   private var next: Threads
-  /// By instruction: the generation in which a thread last came there. A position is one generation.
+  /// For each instruction, the last generation in which a thread reached it. The generation increases with each input
+  /// position.
   private var seen: [UInt32]
   private var generation: UInt32 = 1
   private var open: [Open] = []
-  /// By class: twice the generation in which it was asked last, and one more if it took the letter.
+  /// The cached result of the last lookup in each character class: the generation shifted left by one, with the low bit
+  /// set if the character matched.
   private var answers: [UInt64]
-  /// Where a word's boundary was looked for last.
+  /// The offset and result of the last word boundary test, cached for other threads at the same offset.
   private var boundary = (place: -1, isThere: false)
-  /// What the thread that is being followed has captured; -1 for nothing.
+  /// The capture slots of the thread being followed, with -1 for an unset slot.
   private var captured: [Int32]
-  /// The slots of the best match so far.
+  /// The capture slots of the best match so far.
   private var match: [Int32]
   private var hasMatched = false
 
-  /// - Parameter slotCount: how many of the program's slots are noted; each costs every thread.
+  /// Creates a VM for one search.
+  ///
+  /// - Parameter slotCount: The number of capture slots to track. Each slot adds to the cost of every thread.
   init(_ program: CompiledPattern, slotCount: Int, steps: Int) {
     (self.program, self.slotCount, stepsLeft) = (program, slotCount, steps)
     current = Threads(most: program.consumerCount, slotCount: slotCount)
@@ -49,7 +54,7 @@ struct PikeMachine {
     stepsForSlots = slotCount / Self.wordsForOneStep
   }
 
-  /// The slots of the leftmost match that Perl would prefer; nil when there is none.
+  /// Returns the capture slots of the leftmost-first (Perl) match, or nil if there is no match.
   mutating func search(_ bytes: Span<UInt8>, from start: Int) throws(PatternError) -> [Int32]? {
     let instructions = program.instructions
     let code = instructions.span
@@ -74,7 +79,7 @@ struct PikeMachine {
     }
   }
 
-  /// To where a match can begin.
+  /// Returns the first offset at or after `start` where a match can begin, judging by the program's `firstBytes`.
   private mutating func skip(_ bytes: Span<UInt8>, from start: Int) -> Int {
     guard let firstBytes = program.firstBytes, !program.isAnchored else { return start }
     var place = start
@@ -92,7 +97,8 @@ struct PikeMachine {
     return Letter(scalar, foldsCase: program.foldsCase, asksClasses: program.asksClasses)
   }
 
-  /// Every thread takes the scalar, or ends. One that has matched ends all that are less preferred.
+  /// Advances each thread in `current` over `letter`, which is nil at the end of the text. A thread that does not match
+  /// the character dies. A thread that has reached `match` cuts off all lower-priority threads.
   private mutating func step(
     over letter: Letter?, behind place: Int, in bytes: Span<UInt8>, _ code: Span<CompiledPattern.Instruction>
   ) {
@@ -123,7 +129,8 @@ struct PikeMachine {
     }
   }
 
-  /// Many threads may wait at copies of one class: it is asked for the first of them.
+  /// Returns whether the character class `set` contains `letter`. The result is cached per generation, because many
+  /// threads can be at copies of the same class.
   private mutating func ask(_ set: Int, _ letter: Letter) -> Bool {
     if answers[set] >> 1 == UInt64(generation) { return answers[set] & 1 == 1 }
     stepsLeft &-= program.sets[set].steps
@@ -143,8 +150,9 @@ struct PikeMachine {
     return boundary.isThere == (assertion == .wordBoundary)
   }
 
-  /// Follows a thread to all the instructions that it can reach without a scalar, in order of preference, into `next`.
-  /// Where another thread, a more preferred one, has been before, it ends.
+  /// Adds to `next` a thread for each instruction that is reachable from `start` without consuming input, in priority
+  /// order (`addthread` in Cox's article). A path ends at an instruction that a higher-priority thread has already
+  /// reached.
   @inline(__always)
   private mutating func follow(
     _ start: Int, at place: Int, in bytes: Span<UInt8>, _ code: Span<CompiledPattern.Instruction>
@@ -189,17 +197,19 @@ struct PikeMachine {
 }
 
 extension PikeMachine {
-  /// What is still to be done for the thread that is being followed.
+  /// An entry on the explicit stack that `follow` uses instead of recursion: a branch to explore, or a capture slot to
+  /// restore.
   private enum Open {
     case follow(Int32)
     case restore(slot: Int32, Int32)
   }
 
-  /// In order of preference. The arrays are as long as they can ever have to be, so that nothing grows in a search.
+  /// A list of threads in priority order. The arrays are allocated at their maximum size, so they never grow during a
+  /// search.
   private struct Threads {
     var count = 0
     private(set) var places: [Int32]
-    /// `slotCount` of them for each thread.
+    /// The capture slots of all threads, `slotCount` per thread.
     private(set) var slots: [Int32]
 
     init(most: Int, slotCount: Int) {

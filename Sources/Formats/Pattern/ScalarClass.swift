@@ -1,5 +1,5 @@
-/// The classes that an escape names, as Unicode sees them: `\d` is every decimal digit, `\w` every letter, every
-/// number and `_`, `\s` white space.
+/// A Perl character class, with Unicode semantics: `\d` matches any decimal digit, `\w` any letter, number or `_`, and
+/// `\s` any whitespace.
 enum ScalarClass: UInt8, Sendable {
   case word, digit, space
 
@@ -8,8 +8,10 @@ enum ScalarClass: UInt8, Sendable {
   func contains(_ scalar: UInt32) -> Bool { ClassBits(of: scalar).contains(bit(isNegated: false)) }
 }
 
-/// To which classes a scalar belongs, and from which it is missing: a bit for each, three of them set. Of a set, which
-/// of these bits lets a scalar in.
+/// A bit set over the three Perl classes and their negations.
+///
+/// For a scalar, exactly three bits are set: for each class, either its own bit or that of its negation. For a
+/// `ScalarSet`, the bits are the classes that it includes, so a scalar matches if the two values intersect.
 struct ClassBits: OptionSet, Sendable {
   let rawValue: UInt8
 

@@ -1,20 +1,20 @@
-/// A set of Unicode scalars: what `[…]`, `\d`, `\w` and `\s` stand for.
+/// A character class: the set of Unicode scalars that `[…]`, `\d`, `\w` or `\s` matches.
 ///
-/// ASCII is looked up in bits. Beyond it the ranges are searched by bisection, so that a class of two thousand letters
-/// costs a dozen looks and not two thousand.
+/// ASCII is looked up in a bitmap. Other scalars use a binary search over the ranges, so a class of 2,000 characters
+/// costs about a dozen comparisons.
 struct ScalarSet: Sendable {
-  /// Ranges and classes of which each adds to the set.
+  /// The ranges and Perl classes whose union forms the set.
   struct Members: Sendable {
     var ranges: [ClosedRange<UInt32>] = []
     var classes: ClassBits = []
   }
 
   let ascii: ASCIISet
-  /// Rising, with a gap between any two.
+  /// The ranges in ascending order. No two overlap or are adjacent.
   private let ranges: [ClosedRange<UInt32>]
   private let classes: ClassBits
   private let isNegated: Bool
-  /// A scalar belongs to it, too, when it does in lower or upper case.
+  /// Whether a scalar also matches if its lowercase or uppercase form is in the set.
   let foldsCase: Bool
 
   init(_ members: Members, isNegated: Bool, foldsCase: Bool) {
@@ -31,13 +31,13 @@ struct ScalarSet: Sendable {
     ScalarSet(Members(classes: kind.bit(isNegated: isNegated)), isNegated: false, foldsCase: false)
   }
 
-  /// Ranges after those that touch were joined: what the set costs to keep.
+  /// The number of ranges after merging, as a measure of the set's memory use.
   var rangeCount: Int { ranges.count }
 
-  /// Has to be known, beyond ASCII, to which classes a letter belongs?
+  /// Whether testing a non-ASCII character requires its Perl classes.
   var asksClasses: Bool { !classes.isEmpty }
 
-  /// What it costs to look a letter up beyond ASCII: the looks of the bisections.
+  /// The cost, in VM steps, of testing a non-ASCII character: the comparisons of its binary searches.
   var steps: Int { (1 + (Int.bitWidth - ranges.count.leadingZeroBitCount)) * (foldsCase ? 3 : 1) }
 
   func contains(_ letter: Letter) -> Bool {
