@@ -1,13 +1,14 @@
 package import JSON
 
-/// What a place is filled with, on its way through the place's functions.
+/// The value of a template placeholder as it passes through the placeholder's functions, as in `{{price|trim|number}}`.
 package struct Filling: Sendable {
   package private(set) var text: [UInt8]
-  /// The text is surely a number: of 1.234 in JSON nobody asks what the point means.
+  /// Whether the text is known to be a JSON number. If so, `number` does not reparse it, since `1.234` is unambiguous
+  /// in JSON.
   private var isNumber: Bool
   private var keepsType = false
 
-  /// - Parameter text: of a string its own text, of anything else its JSON.
+  /// Creates a value from `text`: the contents of a string, or the JSON text of any other type.
   package init(_ text: [UInt8], isNumber: Bool) { (self.text, self.isNumber) = (text, isNumber) }
 
   package init(_ value: JSONValue) {
@@ -22,14 +23,14 @@ package struct Filling: Sendable {
     text = changed
   }
 
-  /// A number behind `number`, else a text.
+  /// The result: a JSON number if the last function was `number`, and a JSON string otherwise.
   package var value: JSONValue {
     keepsType ? JSONValue(trusted: text[...]) : .string(String(decoding: text, as: UTF8.self))
   }
 }
 
 extension Reference {
-  /// What its functions make of the value.
+  /// Returns the result of applying this reference's functions to `value`.
   package func changed(_ value: JSONValue) throws(TextFunction.Failure) -> JSONValue {
     var filling = Filling(value)
     for function in functions { try filling.apply(function) }

@@ -1,18 +1,19 @@
-/// Percent-encoding: RFC 3986, section 2.
+/// Percent-encoding and decoding (RFC 3986, section 2) of values that are substituted into URLs.
 package enum PercentCode {
-  /// All but the unreserved characters.
+  /// Percent-encodes every byte except the unreserved characters.
   package static func encoded(_ text: [UInt8]) -> [UInt8] { encoded(text) { _ in false } }
 
-  /// For a text that is all of a query parameter's value. What would cut it short there is encoded, and what no URL may
-  /// have; what may be encoded already, `+` and `%20`, stays as it is.
+  /// Encodes `text` as the entire value of a query parameter. Delimiters that would end the value and characters that
+  /// are invalid in a URL are encoded. `+` and escapes such as `%20` are preserved, because the text may already be
+  /// encoded.
   package static func queryValue(_ text: [UInt8]) -> [UInt8] {
     encoded(text) { place in
       text[place] == UInt8(ascii: "%") ? isEscape(text, at: place) : staysInQuery.contains(text[place])
     }
   }
 
-  /// For input data, which the server must read as it is written, `+` included. Only a text that is percent-encoded
-  /// throughout, such as `caf%C3%A9+au+lait`, is taken to be encoded already.
+  /// Encodes a cell of input data as a query value, so that the server reads it literally, including any `+`. Only text
+  /// that is fully percent-encoded, such as `caf%C3%A9+au+lait`, is assumed to be encoded already and left unchanged.
   package static func queryValue(cell text: [UInt8]) -> [UInt8] {
     if text.contains(UInt8(ascii: "%")), queryValue(text) == text { return text }
     return encoded(text) { !"+=".utf8.contains(text[$0]) && staysInQuery.contains(text[$0]) }
@@ -28,7 +29,8 @@ package enum PercentCode {
     return result
   }
 
-  /// Whether a server would decode a part of a text that no encoder has written, such as `10%deal` or `5%25 off`.
+  /// Returns whether `text` appears to be unencoded but contains a sequence that a server would decode, as `10%deal`
+  /// and `5%25 off` do.
   static func hasAccidentalEscape(_ text: [UInt8]) -> Bool {
     let escaped = text.indices.compactMap { escapedByte(text, at: $0) }
     guard !escaped.isEmpty else { return false }
@@ -41,7 +43,8 @@ package enum PercentCode {
     return UInt8(String(decoding: text[(index + 1)...(index + 2)], as: UTF8.self), radix: 16)
   }
 
-  /// `;` is not among them: older servers take it for `&`.
+  /// The reserved characters that can stay unencoded in a query value. `;` is excluded because older servers treat it
+  /// like `&`.
   private static let staysInQuery = Set("+!$'()*,:@/?=".utf8)
 
   @inline(__always)

@@ -1,17 +1,19 @@
 package import JSON
 
-/// A variable, or a part of one: `name`, `name.member`, `name/json/pointer`, `name.member/json/pointer`. Behind it may
-/// stand what is done to its value: `name|trim|url`.
+/// The parsed contents of a template placeholder: a reference to a variable or to a value inside it.
+///
+/// The forms are `name`, `name.member`, `name/json/pointer` and `name.member/json/pointer`. Functions to apply to the
+/// value may follow, as in `name|trim|url`.
 package struct Reference: Sendable {
   package let name: String
-  /// Where it leads inside the variable.
+  /// The path inside the variable, as JSON Pointer reference tokens.
   package var tokens: [String]
-  /// From left to right.
+  /// The functions to apply, from left to right.
   package private(set) var functions: [TextFunction] = []
-  /// As it was written, without functions.
+  /// The source text of the reference without its functions.
   private var path: String
 
-  /// As it was written, for messages.
+  /// The source text of the reference with its functions, for error messages.
   package var text: String { path + functions.map { "|\($0.rawValue)" }.joined() }
 
   package enum Problem: Error {
@@ -21,7 +23,10 @@ package struct Reference: Sendable {
     case manyFunctions
   }
 
-  /// - Parameter extended: reads functions too, and names with a `$` before them, which stand for what nobody sets.
+  /// Parses the text of a placeholder, without its braces.
+  ///
+  /// - Parameter extended: Whether to accept functions and the names of generated values, which start with `$`, such as
+  ///   `$uuid`.
   package init(_ text: String, extended: Bool = false) throws(Problem) {
     let (path, functions) = extended ? try Self.cut(text) : (text, [])
     try self.init(path: path, mayBeDrawn: extended)
@@ -42,15 +47,17 @@ package struct Reference: Sendable {
   package func appending(_ pointer: JSONPointer) -> Reference {
     var reference = self
     reference.tokens += pointer.tokens
-    // A second pointer joins the first one as it stands; both begin with a slash or are empty.
+    // The pointer can be appended verbatim, because a JSON Pointer is either empty or starts with a slash.
     reference.path += pointer.description
     return reference
   }
 
-  /// The same place with its functions' names as part of the last name: a column may be called `image|url`.
+  /// The reference reparsed with its functions as part of the last member name, because a column can be named
+  /// `image|url`. Nil if it has no functions or no member name.
   package var asOneName: Reference? { functions.isEmpty || tokens.isEmpty ? nil : try? Reference(text) }
 
-  /// A letter or `_`, then letters, digits, `_` and `-`, all of ASCII.
+  /// Returns whether `text` is a valid variable name: an ASCII letter or `_`, followed by ASCII letters, digits, `_`
+  /// and `-`.
   package static func isName(_ text: some Collection<UInt8>) -> Bool {
     guard let first = text.first, isLetter(first) else { return false }
     return text.allSatisfy { isLetter($0) || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "-") }
@@ -60,10 +67,10 @@ package struct Reference: Sendable {
 }
 
 extension Reference {
-  /// Parts a place from its functions.
+  /// Splits the text of a placeholder into its path and its functions.
   ///
-  /// A variable's own name has no `|`, but a member's may: `row.min|max` is a column. There, only what is a function's
-  /// name counts as one, and what was clearly meant to be one is refused.
+  /// A variable name cannot contain `|`, but a member name can: `row.min|max` refers to a column. After a member name,
+  /// therefore, only a known function name counts as a function, and an obvious misspelling of one is an error.
   private static func cut(_ text: String) throws(Problem) -> (path: String, [TextFunction]) {
     var parts = text.split(separator: "|", omittingEmptySubsequences: false)
     guard parts.count > 1 else { return (text, []) }

@@ -1,25 +1,28 @@
 internal import JSON
 
-/// A number as pages show it, alone or with its currency: `$19.99`, `1,234.50`, `1 234,50 €`, `CHF 1’234.–`, `-5`.
+/// A parser for numbers as web pages display them, with an optional currency: `$19.99`, `1,234.50`, `1 234,50 €`, `CHF
+/// 1’234.–`, `-5`.
 ///
-/// Which mark parts the thousands and which the decimals is read off the text itself:
-/// - Blanks and apostrophes part thousands.
-/// - A point or comma that comes once parts the decimals if it stands behind another kind of mark, as in `1,234.50`, or
-///   cannot part thousands: `12.5`, `0,125`, `1234,567`. One that comes several times parts thousands.
-/// - `1,234` and `1.234` may be either. They are refused: a price that is a thousandfold wrong is worse than none.
-/// - Thousands are parted into groups of three digits, or of two before the last one, as in India: `12,34,567`.
+/// The thousands separator and the decimal separator are inferred from the text:
+/// - Spaces and apostrophes are thousands separators.
+/// - A point or comma that occurs once is the decimal separator if it follows a different separator, as in `1,234.50`,
+///   or cannot be a thousands separator, as in `12.5`, `0,125` and `1234,567`. If it occurs several times, it is the
+///   thousands separator.
+/// - `1,234` and `1.234` are ambiguous and are rejected, because a price that is off by a factor of 1,000 is worse than
+///   no price.
+/// - Digit groups have three digits. In the Indian numbering system, groups before the last one have two: `12,34,567`.
 ///
-/// Nothing else may stand there: of `12k`, `20 %`, `3 for $5` and `12:30` nobody can say which number is meant.
+/// Any other text is rejected, because it is unclear which number is meant by `12k`, `20 %`, `3 for $5` or `12:30`.
 struct ShownNumber {
   private enum Mark { case point, comma, apostrophe, blank }
 
   private static let longest = 100
 
-  /// Digits; between each two of them stands a mark.
+  /// The digit groups. `marks` holds the separator between each two consecutive groups.
   private var groups = [""]
   private var marks: [Mark] = []
 
-  /// - Returns: a JSON number with all its digits and no needless zeros.
+  /// Parses `text` and returns it as a JSON number, with all significant digits and no redundant zeros.
   static func json(of text: [UInt8]) throws(TextFunction.Failure) -> [UInt8] {
     let shown = String(decoding: text.prefix(longest), as: UTF8.self)
     func refused(_ why: String) -> TextFunction.Failure {
@@ -29,7 +32,7 @@ struct ShownNumber {
     guard text.count <= longest, let first = scalars.firstIndex(where: isDigit),
       let last = scalars.lastIndex(where: isDigit)
     else { throw refused("is not a number") }
-    // As programs write it: 1.5e-7.
+    // Accept scientific notation such as `1.5e-7` as it is.
     if let value = try? JSONValue.parse(text), value.kind == .number, shown.contains(where: { "eE".contains($0) }) {
       return Array(value.bytes)
     }
@@ -44,9 +47,9 @@ struct ShownNumber {
     return Array((value == "0" ? value : sign + value).utf8)
   }
 
-  // MARK: What the marks mean
+  // MARK: Interpreting separators
 
-  /// Both that it may be; nil when it can be only one.
+  /// The two interpretations of an ambiguous number, for the error message, or nil if it is unambiguous.
   private var readings: String? {
     guard marks == [.point] || marks == [.comma], groups[1].utf8.count == 3, Self.areThousands(groups[...]) else {
       return nil
@@ -73,9 +76,9 @@ struct ShownNumber {
     return first <= 3 && inner.allSatisfy { $0 == 3 } || first <= 2 && inner.allSatisfy { $0 == 2 }
   }
 
-  // MARK: Reading
+  // MARK: Parsing
 
-  /// The digits and what stands between them.
+  /// Parses the digits and the separators between them. Returns false on any other character.
   private mutating func read(_ scalars: ArraySlice<Unicode.Scalar>) -> Bool {
     for scalar in scalars {
       if Self.isDigit(scalar) {
@@ -90,13 +93,14 @@ struct ShownNumber {
     return true
   }
 
-  /// - Returns: the sign; nil where anything stands that does not belong to a number.
+  /// Parses the text before the first digit. Returns the sign (`-` or empty), or nil if the text is not a valid prefix
+  /// of a number.
   private mutating func read(before scalars: ArraySlice<Unicode.Scalar>) -> String? {
     let signs = scalars.filter { "+-\u{2212}".unicodeScalars.contains($0) }
     let others = scalars.filter { !signs.contains($0) }
     guard signs.count <= 1 else { return nil }
     if !Self.isCurrency(others[...]) {
-      // $.99
+      // The number may start with its decimal separator, as in `$.99`.
       guard let last = others.last, last == "." || last == ",", Self.isCurrency(others.dropLast()) else { return nil }
       marks.append(.point)
       groups.append("")
@@ -104,12 +108,13 @@ struct ShownNumber {
     return signs.isEmpty || signs == ["+"] ? "" : "-"
   }
 
+  /// Parses the text after the last digit, and returns whether it is a valid suffix of a number.
   private mutating func read(behind scalars: ArraySlice<Unicode.Scalar>) -> Bool {
     var rest = scalars
     if let first = rest.first, first == "." || first == "," {
       rest.removeFirst()
       let dashes = rest.prefix { "-\u{2013}\u{2014}".unicodeScalars.contains($0) }
-      // `12,-` has no cents. A mark without dashes ended the sentence from which the number was taken.
+      // `12,-` means zero cents. A point or comma without dashes is punctuation from the surrounding sentence.
       if !dashes.isEmpty {
         marks.append(first == "." ? .point : .comma)
         groups.append("")
@@ -132,14 +137,14 @@ struct ShownNumber {
 
   // MARK: Currencies
 
-  /// Blanks and names of currencies, or nothing at all.
+  /// Returns whether `scalars` contains nothing but whitespace, currency symbols and currency names.
   private static func isCurrency(_ scalars: ArraySlice<Unicode.Scalar>) -> Bool {
     scalars.split { $0.properties.isWhitespace }.allSatisfy { word in
       var word = word
-      // A cent is no unit of what the others count.
+      // The cent sign is rejected, because it denotes a subunit while the other symbols denote a main unit.
       if let last = word.last, last != "\u{a2}", last.properties.generalCategory == .currencySymbol {
         word.removeLast()
-        // US$, R$
+        // The symbol may have a country prefix, as in `US$` or `R$`.
         return word.count <= 3 && word.allSatisfy { ("A"..."Z").contains($0) }
       }
       var name = String.UnicodeScalarView()

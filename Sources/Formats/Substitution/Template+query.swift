@@ -1,7 +1,8 @@
 extension Template {
-  /// Whether the place is all of a query parameter's value, as in `?q={{q}}&page=2`: then nothing in it may end that.
+  /// Returns whether the placeholder `pieces[place]` is the entire value of a query parameter, as in `?q={{q}}&page=2`.
+  /// If so, delimiters in its value must be encoded so that they do not end the parameter.
   ///
-  /// - Parameter written: the URL so far.
+  /// - Parameter written: The part of the URL that has been rendered so far.
   package static func isQueryValue(_ place: Int, of pieces: [Piece], after written: [UInt8]) -> Bool {
     guard place > 0, case .literal = pieces[place - 1], written.last == UInt8(ascii: "=") else { return false }
     if place + 1 < pieces.count {
@@ -17,9 +18,9 @@ extension Template {
 }
 
 extension Reference {
-  /// What it found, for such a place.
+  /// Percent-encodes this reference's `value` for use as the entire value of a query parameter.
   package func queryValue(_ value: [UInt8]) -> [UInt8] {
-    // In base64 a + is no blank that was encoded already.
+    // In base64, `+` is data rather than an encoded space, so it must be escaped.
     functions.last == .base64 ? PercentCode.encoded(value) : PercentCode.queryValue(value)
   }
 }

@@ -1,9 +1,10 @@
 package import JSON
 
-/// A JSON value with places that are filled in when it is rendered.
+/// A JSON value with `{{…}}` placeholders that are substituted when it is rendered.
 package indirect enum Template: Sendable {
   case constant(JSONValue)
-  /// A string that is one substitution: becomes the variable's value, whatever its type.
+  /// A string that consists of a single placeholder. It renders as the referenced value and keeps that value's JSON
+  /// type.
   case whole(Reference)
   case text([Piece])
   case array([Template])
@@ -26,10 +27,11 @@ package indirect enum Template: Sendable {
     }
   }
 
-  /// Cuts a text at its substitutions. `\{{` is the two braces themselves.
+  /// Splits `text` into literals and placeholders. `\{{` is the escape for a literal `{{`.
   ///
-  /// - Parameter extended: as in `Reference`.
-  /// - Throws: what is wrong with a substitution, as the end of a sentence.
+  /// - Parameter extended: Whether to accept functions and `$` names, as in `Reference`.
+  /// - Throws: The error that `refused` creates from a description of the syntax error. The description is a sentence
+  ///   without its subject, such as "has a {{ that is never closed".
   package static func pieces<Failure: Error>(
     of text: String, extended: Bool = false, _ refused: (String) -> Failure
   ) throws(Failure) -> [Piece] {
@@ -43,7 +45,8 @@ package indirect enum Template: Sendable {
         rest = rest[(opening + 2)...]
         continue
       }
-      // Of three braces the inner two are meant: {"a":{{{name}}}} is an object around a substitution.
+      // In a run of braces, the innermost two open the placeholder: `{"a":{{{name}}}}` is an object around a
+      // placeholder.
       var start = opening + 2
       while start < rest.endIndex, rest[start] == openBrace { start += 1 }
       literal += rest[..<(start - 2)]
@@ -68,7 +71,7 @@ package indirect enum Template: Sendable {
   private static let openBrace = UInt8(ascii: "{")
   private static let closeBrace = UInt8(ascii: "}")
 
-  /// Where the byte stands twice in a row for the first time.
+  /// Returns the index of the first two consecutive occurrences of `byte`.
   private static func pair(_ byte: UInt8, in bytes: ArraySlice<UInt8>) -> Int? {
     guard bytes.count > 1 else { return nil }
     return (bytes.startIndex..<bytes.endIndex - 1).first { bytes[$0] == byte && bytes[$0 + 1] == byte }

@@ -1,28 +1,30 @@
 import Digests
 internal import HTML
 
-/// What a place may do to its value before that is filled in: `{{name|trim|url}}`.
+/// A function that transforms a placeholder's value before it is substituted, as in `{{name|trim|url}}`.
 package enum TextFunction: String, CaseIterable, Sendable {
-  /// Percent-encodes all but letters, digits, `-`, `.`, `_` and `~`, so that it fits anywhere in a URL.
+  /// Percent-encodes everything except ASCII letters, digits, `-`, `.`, `_` and `~`, so that the result is safe
+  /// anywhere in a URL.
   case url
-  /// Reads the entities of HTML, once.
+  /// Decodes one level of HTML character references.
   case unescape
-  /// Of the value's bytes.
+  /// Encodes the value's bytes as base64.
   case base64
-  /// Takes blanks away at both ends, those that only look like a space too.
+  /// Removes leading and trailing Unicode whitespace, including no-break spaces and U+FEFF.
   case trim
-  /// Makes a number of the text that a page shows: see `ShownNumber`.
+  /// Parses a number as a web page displays it. See `ShownNumber`.
   case number
-  /// Puts the text into a URL unchanged and unchecked: see `URLSlot`.
+  /// Inserts the text into a URL without encoding or validation. See `URLSlot`.
   case raw
 
-  /// Each may make its text longer: a chain that never ends would make it endless.
+  /// The maximum number of functions in one placeholder. Each can lengthen the text, so an unbounded chain could grow
+  /// it without limit.
   package static let most = 8
 
-  /// Why a text has no such form, as a sentence that names the text.
+  /// An error for input that a function cannot convert. `cause` is a sentence that quotes the input.
   package struct Failure: Error { package let cause: String }
 
-  /// The text after it. That of `number` is a JSON number.
+  /// Returns the result of applying the function to `text`. The result of `number` is a JSON number.
   package func applied(to text: [UInt8]) throws(Failure) -> [UInt8] {
     switch self {
     case .url: PercentCode.encoded(text)
@@ -42,10 +44,10 @@ package enum TextFunction: String, CaseIterable, Sendable {
   }
 }
 
-// MARK: Names
+// MARK: Spelling suggestions
 
 extension TextFunction {
-  /// What somebody meant who wrote this.
+  /// Returns the function whose name is most similar to `name`.
   package static func nearest(to name: String) -> TextFunction {
     func unlikeness(_ function: TextFunction) -> Int {
       100 * function.distance(to: name) / max(function.rawValue.utf8.count, name.utf8.count)
@@ -53,14 +55,16 @@ extension TextFunction {
     return allCases.min { unlikeness($0) < unlikeness($1) } ?? .url
   }
 
-  /// Whether this must be one of them, misspelt or by the name that it has elsewhere (`urlencode`).
+  /// Returns whether `name` is evidently meant to be a function: a misspelling, or a name that other tools use, such as
+  /// `urlencode`.
   static func isMeant(by name: String) -> Bool {
-    // Too many words, such as `row`, are one letter away from `raw`.
+    // `raw` is excluded because too many words, such as `row`, are one edit away from it.
     let function = nearest(to: name)
     return function != .raw && function.distance(to: name) <= (name.utf8.count < 5 ? 1 : 2)
   }
 
-  /// How many letters were left out, added, changed, or swapped with the next one; 1 for a name that goes on.
+  /// Returns the edit distance to `name`, counting deletions, insertions, substitutions and adjacent transpositions. A
+  /// longer name that starts with this function's name has distance 1.
   private func distance(to name: String) -> Int {
     let (own, other) = (Array(rawValue.utf8), name.utf8.prefix(32).map { $0 | 0x20 })
     if other.count > own.count, other.starts(with: own) { return 1 }
@@ -81,7 +85,8 @@ extension TextFunction {
 }
 
 extension TextFunction {
-  /// Whether a placeholder in the text seems to apply it. The text is not parsed.
+  /// Returns whether a placeholder in `text` appears to use this function. This is a heuristic that does not parse the
+  /// template.
   package func isUsed(in text: ArraySlice<UInt8>) -> Bool {
     var rest = text
     while let bar = rest.firstIndex(of: UInt8(ascii: "|")) {

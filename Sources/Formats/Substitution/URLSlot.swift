@@ -1,14 +1,18 @@
-/// The position of a placeholder in a URL, which decides what its value may contain.
+/// The position of a placeholder in a URL template, which determines how its value is encoded and validated.
 ///
-/// A delimiter that can only be data is percent-encoded. A value that may be either data or URL syntax is refused if
-/// the request has side effects. Every other value keeps its bytes, because a job's identity depends on them.
+/// A delimiter that can only be data is percent-encoded. A value that could be either data or URL syntax is rejected if
+/// the request has side effects. Every other value is inserted unchanged, because a job's identity depends on those
+/// bytes.
 package struct URLSlot {
-  /// Never quotes the value, which may be a password.
+  /// An error for a value that could change which resource the URL refers to. Its message never quotes the value, which
+  /// may be a password.
   package struct Ambiguity: Error {
     fileprivate let cause: String
     fileprivate var fix: TextFunction? = .url
 
-    /// - Parameter placeholder: as the user wrote it, without braces.
+    /// Returns the error message with a suggested fix.
+    ///
+    /// - Parameter placeholder: The placeholder as the user wrote it, without braces.
     package func message(about placeholder: String) -> String {
       let advice = fix.map { "Write {{\(placeholder)|\($0)}} to \($0 == .trim ? "remove it" : "send it as one name")" }
       return "{{\(placeholder)}} \(cause), so a request with side effects could reach the wrong resource. "
@@ -19,21 +23,23 @@ package struct URLSlot {
 
   private enum Part { case start, authority, path, query, fragment }
 
-  /// Bounds the work for a URL with many placeholders.
+  /// The maximum number of following template pieces to examine, which bounds the work for a URL with many
+  /// placeholders.
   private static let lookahead = 8
 
   private let part: Part
-  /// The text of that part before the placeholder.
+  /// The text of the URL component `part` that precedes the placeholder.
   private let before: ArraySlice<UInt8>
-  /// The template after it, up to its fragment, with a letter for each placeholder.
+  /// The template text after the placeholder, up to the fragment, with each later placeholder replaced by `x`.
   private let after: ArraySlice<UInt8>
 
-  /// The text to insert for the placeholder `pieces[index]`.
+  /// Returns the text to insert for the placeholder `pieces[index]`.
   ///
   /// - Parameters:
-  ///   - written: the URL so far.
-  ///   - name: of the column or variable. One that ends in `path` declares its slashes to be separators.
-  ///   - isFromServer: the server that gets the request chose the value, so its slashes are separators too.
+  ///   - written: The part of the URL that has been rendered so far.
+  ///   - name: The name of the column or variable. If it ends in `path`, slashes in the value are path separators.
+  ///   - isFromServer: Whether the value came from the server that receives the request. If so, slashes in the value
+  ///     are also path separators.
   package static func fill(
     _ index: Int, of pieces: [Template.Piece], after written: [UInt8], with value: [UInt8], isNull: Bool,
     name: @autoclosure () -> String, hasSideEffects: Bool, isFromServer: @autoclosure () -> Bool = false
@@ -41,7 +47,7 @@ package struct URLSlot {
     guard case .reference(let reference) = pieces[index], !reference.functions.contains(.raw) else { return value }
     if Template.isQueryValue(index, of: pieces, after: written) {
       let encoded = reference.queryValue(value)
-      // Only a percent-escape shows that an encoder wrote the `+` for a space.
+      // A `+` is trusted to be an encoded space only if the value has a percent-escape and is fully encoded.
       if hasSideEffects, encoded.contains(.plus), !value.contains(.percent) || encoded != value {
         throw Ambiguity(cause: "contains '+', which a server reads as a space")
       }
@@ -59,7 +65,7 @@ package struct URLSlot {
     case .authority, .path:
       if isNull { throw Ambiguity(cause: "is null", fix: nil) }
       try slot.check(path: value, isWhole: isPath, allowsSlashes: value.contains { $0 != .slash } && isFromServer())
-      // Servlet containers cut a segment at `;`, where its matrix parameters begin.
+      // Servlet containers split a segment at `;`, which starts its matrix parameters.
       guard !isPath, value.contains(.semicolon) else { break }
       if value.contains(.equals) { try slot.refuse(";", in: value) }
       return value.flatMap { $0 == .semicolon ? Array("%3B".utf8) : [$0] }
@@ -73,7 +79,7 @@ package struct URLSlot {
     let rest = following.flatMap { if case .literal(let text) = $0 { Array(text.utf8) } else { [UInt8.letter] } }
     after = Self.masked(rest).prefix { $0 != .hash }
     let url = Self.masked(written)
-    // A base URL that the node fills in may have a path and a query.
+    // A leading placeholder is a base URL that the node substitutes later. It may include a path and a query.
     let hasUnknownBase = written.starts(with: "{{".utf8)
     if url.contains(.hash) {
       (part, before) = (.fragment, [])
@@ -87,7 +93,8 @@ package struct URLSlot {
     }
   }
 
-  /// Replaces the placeholders that are left for the node, whose names may contain delimiters.
+  /// Replaces each placeholder that is left for the node to substitute with `x`, because its name may contain URL
+  /// delimiters.
   private static func masked(_ text: [UInt8]) -> [UInt8] {
     guard text.contains(UInt8(ascii: "{")) else { return text }
     var (masked, rest) = ([UInt8](), text[...])
@@ -98,13 +105,13 @@ package struct URLSlot {
     return masked + rest
   }
 
-  // MARK: What the value means
+  // MARK: Classifying the value
 
   private var followsWord: Bool { before.last?.isAlphanumeric == true }
   private var pathContinues: Bool { after.prefix { $0 != .question }.contains(.slash) }
   private var isInUserInfo: Bool { after.prefix { $0 != .slash && $0 != .question }.contains(.at) }
 
-  /// Whether the value is a path, and not the name of one segment.
+  /// Returns whether the value is a path rather than a single path segment.
   private func takesPath(_ value: [UInt8], name: String) -> Bool {
     guard part == .path || part == .authority && !isInUserInfo else { return false }
     if followsWord || before.last == UInt8(ascii: "]"), value.first == .slash || value.first == .question {
@@ -114,20 +121,21 @@ package struct URLSlot {
     return before == [.slash] && !pathContinues || name.prefix { $0 != "|" }.lowercased().hasSuffix("path")
   }
 
-  /// As syntax, its `#` or `?` would begin nothing, or would cut off the template's own path.
+  /// Returns whether a `#` or `?` in the value must be data. As URL syntax, it would start an empty fragment or query,
+  /// or cut off the rest of the template's path.
   private func isCertainlyName(_ value: [UInt8]) -> Bool {
     guard part == .path, let mark = value.firstIndex(where: \.endsPath), mark > 0, value.first(of: "/\\=%") == nil
     else { return false }
     return pathContinues || mark == value.count - 1 && after.first?.isAlphanumeric != true
   }
 
-  // MARK: Requests with side effects
+  // MARK: Validation for requests with side effects
 
   private func refuse(_ delimiters: String, in value: [UInt8], fix: TextFunction? = .url) throws(Ambiguity) {
     if let byte = value.first(of: delimiters) { throw Ambiguity(cause: "contains '\(Unicode.Scalar(byte))'", fix: fix) }
   }
 
-  /// A URL or path must not turn the rest of the template into its fragment or query.
+  /// Rejects a base URL or path that would turn the rest of the template into its fragment or query.
   private func check(base value: [UInt8]) throws(Ambiguity) {
     guard let next = after.first else { return }
     try refuse("/?.".utf8.contains(next) ? "#?" : "#", in: value, fix: nil)
@@ -136,7 +144,7 @@ package struct URLSlot {
   private func check(authority value: [UInt8]) throws(Ambiguity) {
     if isInUserInfo { return try refuse("/\\?#", in: value) }
     let beginsHost = before.isEmpty || before.last == .at
-    // In `https://example.com{{path}}`, a value without its slash would extend the host or the port.
+    // In `https://example.com{{path}}`, a value without a leading slash would extend the host or the port.
     let isForPath = followsWord && after.isEmpty && before.first(of: ".:") != nil
     if value.isEmpty, isForPath || before.last == .colon || beginsHost && after.first?.isAlphanumeric != true {
       throw Ambiguity(cause: "is empty", fix: nil)
@@ -147,10 +155,10 @@ package struct URLSlot {
   }
 
   private func check(path value: [UInt8], isWhole: Bool, allowsSlashes: Bool) throws(Ambiguity) {
-    // After a word, an empty value is an optional suffix.
+    // After a letter or digit, the placeholder is an optional suffix and may be empty.
     if value.isEmpty, !followsWord { throw Ambiguity(cause: "is empty", fix: nil) }
     let scalars = String(decoding: value, as: UTF8.self).unicodeScalars
-    // The client trims a URL.
+    // The HTTP client trims the URL, which would silently drop trailing whitespace.
     if after.isEmpty, let last = scalars.last?.properties, last.isWhitespace || last.generalCategory == .format {
       throw Ambiguity(cause: "ends with whitespace", fix: .trim)
     }
@@ -167,7 +175,8 @@ package struct URLSlot {
     if !isWhole, PercentCode.hasAccidentalEscape(path) { try refuse("%", in: path) }
   }
 
-  /// nginx decodes `%2F` before it resolves `..`, so encoding the slash does not keep a value in its directory.
+  /// Returns whether inserting `path` creates a `.` or `..` segment, even a percent-encoded one. nginx decodes `%2F`
+  /// before it resolves `..`, so encoding the slash does not prevent path traversal.
   private func hasDotSegment(with path: [UInt8]) -> Bool {
     func segments(of text: [UInt8]) -> [[UInt8]] {
       text.split { $0 == .slash || $0 == UInt8(ascii: "\\") }.map(Array.init)
@@ -179,7 +188,7 @@ package struct URLSlot {
     }
   }
 
-  /// The value is a part of a parameter, or holds whole parameters.
+  /// Validates a value in the query, where it is either part of one parameter or a list of whole parameters.
   private func check(query value: [UInt8]) throws(Ambiguity) {
     let parameter = before[(before.lastIndex(of: .ampersand) ?? before.startIndex)...]
     let isPart = parameter.contains(.equals) && value.first != .ampersand || after.first == .equals
