@@ -1,24 +1,25 @@
-/// Streams the locations of a sitemap or a sitemap index (sitemaps.org, 0.9).
+/// A streaming parser that extracts the `<loc>` URLs from a sitemap or sitemap index (sitemaps.org protocol 0.9).
 package struct SitemapScanner: Sendable {
-  /// Known once the root element has been read.
+  /// Whether the document is a sitemap index. Valid once the root element has been read.
   package private(set) var isIndex = false
   private var scanner = XMLScanner()
-  /// The root's namespace prefix. Extensions such as `image:loc` have another.
+  /// The namespace prefix of the root element. Extension elements such as `image:loc` have a different prefix and are
+  /// ignored.
   private var prefix: [UInt8] = []
-  /// Of the open `<loc>`.
+  /// The text read so far of the open `<loc>` element, or nil outside one.
   private var location: [UInt8]?
-  /// nil outside a `<url>` or `<sitemap>`.
+  /// Whether the open `<url>` or `<sitemap>` element has a `<loc>` so far, or nil outside such an element.
   private var entryHasLocation: Bool?
 
   package init() {}
 
-  /// Call it only after `next` has returned nil.
+  /// Appends more input. Call this only after `next` has returned nil.
   package mutating func append(_ bytes: [UInt8]) { scanner.append(bytes) }
 
   /// Verifies that the sitemap is complete.
   package func end() throws(XMLError) { try scanner.end() }
 
-  /// - Returns: the text of a `<loc>`, which is empty for a `<url>` without one; nil when more input is needed.
+  /// Returns the text of the next `<loc>`, an empty array for a `<url>` that has none, or nil if more input is needed.
   package mutating func next() throws(XMLError) -> [UInt8]? {
     while let event = try scanner.next() {
       switch event {

@@ -1,10 +1,10 @@
-/// Why a document cannot be read.
+/// An error for an XML document that is malformed, unsupported or too large.
 package struct XMLError: Error, Equatable, Sendable {
   package let message: String
 
   static func malformed(_ cause: String) -> XMLError { XMLError(message: "the XML is not valid: \(cause)") }
 
-  /// A name inside a message, which it must not fill.
+  /// Quotes a name for an error message, truncated to 80 bytes.
   static func quoted(_ text: ArraySlice<UInt8>) -> String {
     "'\(String(decoding: text.prefix(80), as: UTF8.self))\(text.count > 80 ? "…" : "")'"
   }

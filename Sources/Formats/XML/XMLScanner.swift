@@ -1,16 +1,17 @@
-/// A streaming parser for the XML of workbooks, sitemaps and feeds, in UTF-8.
+/// A streaming pull parser for the UTF-8 XML of spreadsheet workbooks, sitemaps and feeds.
 ///
-/// It checks that tags match. It refuses or skips a DTD, so no entity can expand or refer to another file.
+/// It checks that start and end tags match. A DTD is rejected or skipped, so neither entity expansion nor external
+/// entities (XXE) are possible.
 package struct XMLScanner: Sendable {
   package enum Event: Equatable, Sendable {
-    /// An empty element gives `start` and `end`.
+    /// A start tag. An empty-element tag produces both `start` and `end`.
     case start(XMLTag)
     case end(XMLTag)
-    /// Character data or a CDATA section, decoded. One element may have several.
+    /// Decoded character data, or a CDATA section. One element can produce several of these events.
     case text([UInt8])
   }
 
-  /// Of one tag or text.
+  /// The maximum size in bytes of one tag or run of text.
   static let tokenBytes = 1 << 20
   private static let depthLimit = 64
 
@@ -21,12 +22,15 @@ package struct XMLScanner: Sendable {
   private var hasRoot = false
   private let skipsDoctype: Bool
   private let decode: (@Sendable (ArraySlice<UInt8>) -> [UInt8])?
-  /// Where the last event is in the input, if that was appended in one piece.
+  /// The byte range of the last event in the input. Meaningful only if the whole input was appended at once.
   package private(set) var tokenRange = 0..<0
 
+  /// Creates a scanner without input.
+  ///
   /// - Parameters:
-  ///   - skipsDoctype: references to the entities that it declares then stay as they are written.
-  ///   - decode: resolves the references in character data, in place of XML's own rules.
+  ///   - skipsDoctype: Whether to skip a DTD instead of rejecting it. References to the entities that it declares are
+  ///     left unexpanded.
+  ///   - decode: A function that resolves the references in character data, replacing the standard XML rules.
   package init(skipsDoctype: Bool = false, decode: (@Sendable (ArraySlice<UInt8>) -> [UInt8])? = nil) {
     self.skipsDoctype = skipsDoctype
     self.decode = decode
@@ -35,7 +39,7 @@ package struct XMLScanner: Sendable {
   /// The number of open elements, including one that has just started and excluding one that has just ended.
   package var depth: Int { open.count }
 
-  /// Call it only after `next` has returned nil.
+  /// Appends more input. Call this only after `next` has returned nil.
   package mutating func append(_ bytes: [UInt8]) {
     buffer = buffer[offset...] + bytes
     offset = 0
@@ -46,7 +50,7 @@ package struct XMLScanner: Sendable {
     guard hasRoot, open.isEmpty else { throw .malformed("it ends before its root element is closed") }
   }
 
-  /// - Returns: nil when more input is needed.
+  /// Returns the next event, or nil if more input is needed.
   package mutating func next() throws(XMLError) -> Event? {
     if closesEmptyElement {
       closesEmptyElement = false
@@ -69,7 +73,7 @@ package struct XMLScanner: Sendable {
   private static let comment = Array("<!--".utf8)
   private static let instruction = Array("<?".utf8)
 
-  /// The offset after the token at `offset`; nil while it is incomplete.
+  /// Returns the offset after the token at `offset`, or nil if the token is incomplete.
   private func tokenEnd() throws(XMLError) -> Int? {
     let rest = buffer[offset...]
     guard rest.first == UInt8(ascii: "<") else { return rest.firstIndex(of: UInt8(ascii: "<")) }
@@ -105,7 +109,8 @@ package struct XMLScanner: Sendable {
     }
   }
 
-  /// Declarations nest inside a `DOCTYPE`. Their literals, comments and instructions may contain any angle brackets.
+  /// Returns the offset after the `DOCTYPE` at `offset`, or nil if it is incomplete. Declarations nest inside it, and
+  /// their literals, comments and processing instructions can contain unbalanced angle brackets.
   private func doctypeEnd() -> Int? {
     var depth = 0
     var next: Int? = offset
@@ -128,7 +133,8 @@ package struct XMLScanner: Sendable {
     return nil
   }
 
-  /// The offset after the first such delimiter. The generic `firstRange(of:)` takes many times as long.
+  /// Returns the offset after the first `delimiter` at or after `start`. The generic `firstRange(of:)` is many times
+  /// slower.
   private func end(of delimiter: StaticString, from start: Int) -> Int? {
     delimiter.withUTF8Buffer { bytes in
       let first = buffer.indices.dropFirst(start).first { buffer[$0] == bytes[0] && buffer[$0...].starts(with: bytes) }

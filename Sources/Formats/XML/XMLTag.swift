@@ -1,11 +1,11 @@
-/// A start tag. Its attributes are parsed on demand.
+/// An XML start tag. Its attributes are parsed on demand.
 package struct XMLTag: Equatable, Sendable {
-  /// With its namespace prefix.
+  /// The qualified name, including any namespace prefix.
   package let name: ArraySlice<UInt8>
   private let localName: ArraySlice<UInt8>
   private let attributes: ArraySlice<UInt8>
 
-  /// - Parameter inside: the bytes between the angle brackets.
+  /// Creates a tag from `inside`, the bytes between the angle brackets.
   init(_ inside: ArraySlice<UInt8>) {
     name = inside.prefix { $0 > 0x20 }
     (localName, attributes) = (Self.local(name), inside[name.endIndex...])
@@ -13,10 +13,10 @@ package struct XMLTag: Equatable, Sendable {
 
   var prefix: ArraySlice<UInt8> { name[..<localName.startIndex] }
 
-  /// Compares the local name, because producers choose their own namespace prefixes.
+  /// Returns whether the local name is `local`. The namespace prefix is ignored, because each producer chooses its own.
   package func isNamed(_ local: StaticString) -> Bool { Self.equal(localName, local) }
 
-  /// The decoded value of the attribute with this local name.
+  /// Returns the decoded value of the attribute with the local name `local`, or nil if there is none.
   package func attribute(_ local: StaticString) throws(XMLError) -> String? {
     var rest = attributes
     while let (name, value) = try Self.nextAttribute(in: &rest) {
@@ -27,7 +27,7 @@ package struct XMLTag: Equatable, Sendable {
     return nil
   }
 
-  /// Gives each name with its prefix, and each value as it is written.
+  /// Calls `body` with the qualified name and the undecoded value of each attribute.
   package func forEachAttribute(_ body: (_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) -> Void)
     throws(XMLError)
   {
@@ -62,7 +62,7 @@ package struct XMLTag: Equatable, Sendable {
   }
 }
 
-/// Character data of XML.
+/// The decoder for XML character data and attribute values.
 enum XMLText {
   private static let entities: [String: Unicode.Scalar] = ["amp": "&", "lt": "<", "gt": ">", "quot": "\"", "apos": "'"]
 
