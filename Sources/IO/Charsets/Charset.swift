@@ -1,15 +1,15 @@
-/// How bytes stand for letters. Names and meanings are those of the Encoding Standard (WHATWG): what a page calls
-/// `latin1` is windows-1252, and its `gb2312` is gb18030, because that is how browsers read them.
+/// A character encoding, with the labels and mappings of the WHATWG Encoding Standard. As in browsers, the label
+/// `latin1` means windows-1252 and `gb2312` means gb18030.
 package enum Charset: Sendable, Equatable {
   case utf8
   case utf16(isBigEndian: Bool)
-  /// Only JSON comes in it.
+  /// UTF-32, which is supported only for JSON.
   case utf32(isBigEndian: Bool)
-  /// A letter a byte: what the upper 128 stand for.
+  /// A single-byte encoding, with the code points of the bytes 0x80 to 0xFF.
   case letters([UInt16])
   case pairs(PairCharset)
 
-  /// ASCII is in it as it is.
+  /// Whether the encoding is ASCII-compatible, meaning that it encodes ASCII text as the same bytes.
   package var hasBytesForLetters: Bool {
     switch self {
     case .utf8, .letters, .pairs: true
@@ -19,10 +19,11 @@ package enum Charset: Sendable, Equatable {
 
   package static let windows1252 = Charset(label: Array("windows-1252".utf8)[...])!
 
-  /// Nil for a name that says nothing, and for the charsets that browsers refuse to read (`utf-7`, `iso-2022-cn`,
-  /// `hz-gb-2312`): their escapes hide from a filter what a reader sees.
+  /// Looks up an encoding by its label. Only ASCII letters and digits are compared, so `UTF_8` and `windows1251` are
+  /// also recognized.
   ///
-  /// Only letters and digits of a name count, so that `UTF_8` and `windows1251` are understood too.
+  /// Returns nil for an unknown label, and for the encodings that browsers refuse to decode (`utf-7`, `iso-2022-cn`,
+  /// `hz-gb-2312`) because their escape sequences can hide content from a filter.
   package init?(label: ArraySlice<UInt8>) {
     var name: [UInt8] = []
     for byte in label {
@@ -31,7 +32,7 @@ package enum Charset: Sendable, Equatable {
       case UInt8(ascii: "A")...UInt8(ascii: "Z"): name.append(byte | 0x20)
       default: break
       }
-      // No name is as long, and this one may be a page.
+      // No known label is this long, and the input could be as large as a whole page.
       guard name.count < 40 else { return nil }
     }
     if name.elementsEqual("utf8".utf8) {
@@ -62,5 +63,5 @@ package enum Charset: Sendable, Equatable {
   }()
 }
 
-/// The charsets in which a letter has two bytes and more.
+/// The legacy multi-byte encodings for Chinese, Japanese and Korean.
 package enum PairCharset: Sendable { case gb18030, big5, korean, shiftJIS, japaneseEUC, japaneseMail }

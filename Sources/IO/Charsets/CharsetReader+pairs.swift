@@ -1,9 +1,9 @@
-/// The charsets of East Asia, in which a letter has two bytes and more.
+/// Decoders for the legacy multi-byte Chinese, Japanese and Korean encodings.
 extension CharsetReader {
   mutating func readPairs(
     to end: Int, _ charset: PairCharset, _ table: PairTable, into output: inout UTF8Output
   ) {
-    // A copy of the reference: reading it in place would keep this from moving on.
+    // Borrow the span from a local copy of the array reference. Borrowing from `self` would forbid mutating `place`.
     let input = self.bytes
     let bytes = input.span
     while place < end {
@@ -17,7 +17,7 @@ extension CharsetReader {
       var character = charset == .japaneseEUC ? 0 : table.character(lead, trail)
       var length = 2
       if character == 0 {
-        // Of a pair that stands for nothing, a second byte that is ASCII stays: it may be the quote that ends a value.
+        // If an invalid pair has an ASCII trail byte, that byte is not consumed: it may be the quote that ends a value.
         length = trail < 0x80 ? 1 : 2
         switch charset {
         case .gb18030: readRest(lead, trail, &character, &length)
@@ -33,7 +33,7 @@ extension CharsetReader {
 
   private static func halfwidth(_ byte: UInt8) -> UInt32 { 0xff61 + UInt32(byte - 0xa1) }
 
-  /// Shift_JIS's letters of one byte.
+  /// Decodes the non-ASCII single-byte characters of Shift_JIS: 0x80 and half-width katakana.
   private static func readSingle(_ byte: UInt8, _ character: inout UInt32, _ length: inout Int) {
     switch byte {
     case 0x80: (character, length) = (0x80, 1)
@@ -55,7 +55,8 @@ extension CharsetReader {
     }
   }
 
-  /// JIS X 0208's rows of 94 characters, of which Shift_JIS has two behind each lead.
+  /// Looks up a JIS X 0208 character by its zero-based row and cell in the Shift_JIS table, where each lead byte covers
+  /// two rows of 94 cells. Returns 0 if it is unmapped.
   private static func japanese(row: UInt8, cell: UInt8, _ table: PairTable) -> UInt32 {
     guard row < 94, cell < 94 else { return 0 }
     let lead = row / 2 + (row < 62 ? 0x81 : 0xc1)
@@ -63,7 +64,7 @@ extension CharsetReader {
     return table.character(lead, trail)
   }
 
-  /// What GB 18030 says in one byte, and in four.
+  /// Decodes the one-byte (euro sign) and four-byte sequences of gb18030.
   private func readRest(_ first: UInt8, _ second: UInt8, _ character: inout UInt32, _ length: inout Int) {
     if first == 0x80 { return (character, length) = (0x20ac, 1) }
     guard (0x30...0x39).contains(second), first < 0xff, place + 3 < bytes.count else { return }
@@ -81,6 +82,7 @@ extension CharsetReader {
 
   // MARK: ISO-2022-JP
 
+  /// The state of the ISO-2022-JP decoder: the character set that the last escape sequence selected.
   enum MailMode { case latin, roman, katakana, pairs }
 
   mutating func readMail(to end: Int, _ table: PairTable, into output: inout UTF8Output) {

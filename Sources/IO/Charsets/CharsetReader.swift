@@ -1,21 +1,21 @@
 internal import Glibc
 
-/// Turns bytes of a known charset into UTF-8, a piece at a time, as the Encoding Standard (WHATWG) does. What stands
-/// for nothing becomes U+FFFD.
+/// A decoder that converts a buffer in a known encoding to UTF-8, one chunk at a time, following the WHATWG Encoding
+/// Standard. Invalid and unmapped sequences become U+FFFD.
 package struct CharsetReader {
   package let bytes: [UInt8]
   private let charset: Charset
   private let pairs: PairTable?
   var place: Int
   package private(set) var text: [UInt8] = []
-  /// How often U+FFFD was written.
+  /// The number of replacement characters (U+FFFD) written so far.
   package private(set) var flaws = 0
-  /// No text has a zero.
+  /// Whether the input contained a NUL character, which indicates binary data rather than text.
   package private(set) var hasNull = false
-  /// What the bytes of ISO-2022-JP stand for until the next escape.
+  /// The ISO-2022-JP decoder state, which applies until the next escape sequence.
   var mail = MailMode.latin
 
-  /// Nil where this system knows no such charset.
+  /// Creates a decoder that starts at the offset `start`. Returns nil if the C library has no table for the encoding.
   package init?(_ bytes: [UInt8], from start: Int, in charset: Charset) {
     (self.bytes, place, self.charset) = (bytes, start, charset)
     if case .pairs(let charset) = charset {
@@ -28,13 +28,14 @@ package struct CharsetReader {
 
   package var isAtEnd: Bool { place >= bytes.count }
 
-  /// Reads about so many bytes.
+  /// Decodes about `count` more bytes and appends the result to `text`.
   package mutating func read(_ count: Int) {
     let end = place + min(bytes.count - place, count)
     if charset == .utf8 { return readUTF8(to: end) }
-    // Up to three bytes of a letter may be read beyond the end.
+    // The last character may extend up to three bytes past `end`, and each input byte yields at most three bytes of
+    // UTF-8.
     text += [UInt8](unsafeUninitializedCapacity: (end - place + 4) * 3) { memory, used in
-      // Guarded by: the capacity, which is not 0.
+      // Guarded by: the capacity, which is never 0, so the base address is not nil.
       var output = UTF8Output(memory.baseAddress!)
       switch charset {
       case .utf8: break
@@ -57,7 +58,7 @@ package struct CharsetReader {
 
   private mutating func lookForNull(to end: Int) {
     guard !hasNull, place < end else { return }
-    // Guarded by: the range, which is not empty.
+    // Guarded by: the check above that the range is not empty, so the base address is not nil.
     hasNull = bytes[place..<end].withUnsafeBytes { memchr($0.baseAddress!, 0, $0.count) != nil }
   }
 
@@ -70,12 +71,12 @@ package struct CharsetReader {
     place = end
   }
 
-  // MARK: Unicode's own
+  // MARK: Unicode encodings
 
   private mutating func readUTF8(to end: Int) {
     lookForNull(to: end)
     var end = end
-    // Not within a character; of no character are more than three bytes in a row that go on.
+    // Move the end back to a character boundary. A character has at most three continuation bytes.
     for _ in 0..<3 where end < bytes.count && end > place + 1 && bytes[end] & 0xc0 == 0x80 { end -= 1 }
     let piece = String(decoding: bytes[place..<end], as: UTF8.self)
     var next = text.count

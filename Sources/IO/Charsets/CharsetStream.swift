@@ -1,15 +1,18 @@
-/// A text in a known charset that comes in pieces, as UTF-8.
+/// A streaming decoder that converts chunks of text in a legacy encoding to UTF-8.
 package struct CharsetStream {
-  /// No row of a file is longer; of what is, a letter may be cut in two.
+  /// The maximum number of bytes held back while waiting for a line feed. No row of an input file is expected to be
+  /// longer; in a longer line, a character may be split between chunks.
   private static let longestLine = 1 << 20
 
   private let charset: Charset
-  /// What stands behind the last line break, where a letter has several bytes: some may still be to come.
+  /// The bytes after the last line feed, held back in a multi-byte encoding because their last character may be
+  /// incomplete.
   private var rest: [UInt8] = []
-  /// How many bytes stood for nothing.
+  /// The number of invalid or unmapped sequences that were replaced with U+FFFD.
   package private(set) var flaws = 0
 
-  /// - Returns: nil where this system has no table for the charset, or it is Unicode's own, which tells itself.
+  /// Creates a decoder. Returns nil if the C library has no table for the encoding, and for the Unicode encodings,
+  /// which callers detect from the data.
   package init?(_ charset: Charset) {
     switch charset {
     case .utf8, .utf16, .utf32: return nil
@@ -20,7 +23,9 @@ package struct CharsetStream {
     self.charset = charset
   }
 
-  /// - Parameter piece: empty at the end.
+  /// Decodes the next chunk and returns the UTF-8 that is complete so far.
+  ///
+  /// - Parameter piece: The next chunk, or an empty array at the end of the input to flush the remaining bytes.
   package mutating func read(_ piece: [UInt8]) -> [UInt8] {
     var bytes = rest + piece
     rest = []

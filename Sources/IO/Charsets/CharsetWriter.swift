@@ -1,15 +1,16 @@
 internal import Glibc
 
-/// Turns text into the bytes of a charset other than Unicode's, as browsers do for a URL's query: a character that the
-/// charset lacks is replaced.
+/// An encoder from text to a legacy (non-Unicode) encoding. As browsers do for a URL's query, it replaces characters
+/// that the encoding cannot represent.
 ///
-/// Guarded by: its creator's thread, which may wait for the disk while the C library loads a table.
+/// Guarded by: confinement to the thread that creates it, which may block on disk I/O while the C library loads a
+/// table.
 package final class CharsetWriter {
   private let letters: [UInt16]
-  /// Owned by this object, and closed with it.
+  /// The `iconv` descriptor for a multi-byte encoding. This object owns it and closes it in `deinit`.
   private let descriptor: iconv_t?
 
-  /// Nil for UTF-8, UTF-16 and UTF-32, and where this system knows no such charset.
+  /// Creates an encoder. Returns nil for UTF-8, UTF-16 and UTF-32, and if the C library does not support the encoding.
   package init?(_ charset: Charset) {
     switch charset {
     case .utf8, .utf16, .utf32: return nil
@@ -24,7 +25,9 @@ package final class CharsetWriter {
 
   deinit { if let descriptor { iconv_close(descriptor) } }
 
-  /// - Parameter replacement: ASCII for a character that the charset lacks.
+  /// Encodes `text`.
+  ///
+  /// - Parameter replacement: Returns the ASCII text to substitute for a character that the encoding cannot represent.
   package func bytes(of text: Substring, replacement: (Unicode.Scalar) -> String) -> [UInt8] {
     guard let descriptor else {
       return text.unicodeScalars.flatMap { scalar -> [UInt8] in
@@ -41,7 +44,10 @@ package final class CharsetWriter {
     return bytes
   }
 
-  /// - Parameter utf8: one character, or none to return to the initial state, as ISO-2022-JP must at its end.
+  /// Appends the encoded form of one character to `bytes`, and returns whether `iconv` succeeded.
+  ///
+  /// - Parameter utf8: One character, or an empty array to return to the initial shift state, as ISO-2022-JP requires
+  ///   at the end of the text.
   @discardableResult
   private static func convert(_ utf8: [UInt8], by descriptor: iconv_t, into bytes: inout [UInt8]) -> Bool {
     var input = utf8.map { CChar(bitPattern: $0) }
@@ -56,7 +62,7 @@ package final class CharsetWriter {
     }
   }
 
-  /// The variants that agree with `PairTable`.
+  /// Returns the `iconv` name of the variant of `charset` that is consistent with `PairTable`.
   private static func name(of charset: PairCharset) -> String {
     switch charset {
     case .gb18030: "GB18030"

@@ -1,11 +1,14 @@
-/// The charsets with a letter a byte: their names in the letters and digits that count, and what the bytes from 0x80 on
-/// stand for, or from 0xa0 on where the others are controls.
+/// The labels and indexes (byte-to-code-point tables) of the single-byte encodings.
 ///
-/// Tables of our own: small systems come without the C library's, and that joins what it reads of windows-1255 and
-/// windows-1258 to other letters than browsers show.
+/// The tables are built in rather than taken from `iconv` for two reasons. Minimal systems lack the C library's tables,
+/// and for windows-1255 and windows-1258, `iconv` composes combining marks into different characters than browsers
+/// produce.
 enum LetterTable {
-  /// `а‥я` are all letters from one to the other, `_` is the no-break space, `-` the soft hyphen; `�` stands for
-  /// nothing, and below 0xa0 for the control character of that number.
+  /// Each encoding's labels, reduced to letters and digits, and its characters for the bytes from 0x80, or from 0xA0 if
+  /// the bytes before that are the C1 controls.
+  ///
+  /// `а‥я` is an inclusive range, `_` is the no-break space and `-` is the soft hyphen. `�` marks an unmapped byte or,
+  /// below 0xA0, the control character with the same value.
   static let all: [(labels: String, letters: String)] = [
     (
       "ibm866 866 cp866 csibm866",
@@ -127,7 +130,7 @@ enum LetterTable {
       "xmaccyrillic xmacukrainian",
       "А‥Я†°Ґ£§•¶І®©™Ђђ≠Ѓѓ∞±≤≥іµґЈЄєЇїЉљЊњјЅ¬√ƒ≈∆«»…_ЋћЌќѕ–—“”‘’÷„ЎўЏџ№Ёёяа‥ю€"
     ),
-    // No browser knows these: DOS had them, and some programs write their exports so to this day.
+    // These DOS code pages are not in the Encoding Standard, but some programs still export files in them.
     (
       "ibm437 437 cp437",
       "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐"
@@ -145,6 +148,7 @@ enum LetterTable {
     ),
   ]
 
+  /// Expands the notation used in `all` to the 128 code points for the bytes 0x80 to 0xFF.
   static func parsed(_ text: String) -> [UInt16] {
     var letters: [UInt16] = []
     var isRun = false

@@ -1,14 +1,16 @@
 internal import Glibc
 internal import Loop
 
-/// What two bytes stand for, learned from the C library's `iconv` when the charset is first met.
+/// A table from lead and trail byte to code point for a multi-byte encoding, built from the C library's `iconv` on
+/// first use.
 ///
-/// `iconv` is only ever shown every possible pair, and never a body: what it does with wrong bytes, between two pieces
-/// of a text and at its end differs from charset to charset and from version to version.
+/// `iconv` is used only to enumerate all byte pairs, never to decode a body, because its handling of invalid bytes,
+/// chunk boundaries and the end of input varies between encodings and library versions.
 package struct PairTable: Sendable {
   private static let trails = 0x40...0xfe
   private static let leads = 0x81...0xfe
-  /// Characters: 0 for none; a second one from bit 21 on.
+  /// The code point for each byte pair, or 0 if it is unmapped. If a pair maps to two code points, the second is stored
+  /// from bit 21 upward.
   private let characters: [UInt32]
 
   func character(_ lead: UInt8, _ trail: UInt8) -> UInt32 {
@@ -16,12 +18,12 @@ package struct PairTable: Sendable {
     return lead < 0x81 || lead == 0xff || trail < 0x40 || trail == 0xff ? 0 : characters[place]
   }
 
-  /// Nil where the C library has no such table: Debian's `libc-gconv-modules-extra` and Fedora's `glibc-gconv-extra`
-  /// are left out of small images.
+  /// Builds the table for the `iconv` encoding `charset`. Returns nil if the C library lacks it: small container images
+  /// omit Debian's `libc-gconv-modules-extra` and Fedora's `glibc-gconv-extra`.
   ///
   /// - Parameters:
-  ///   - prefix: a byte in front of each pair.
-  ///   - symbols: another charset, for the leads up to 0xa3 where that knows them.
+  ///   - prefix: A byte that precedes each pair.
+  ///   - symbols: An encoding whose mappings, where it has them, take precedence for the lead bytes 0xA1 to 0xA3.
   private init?(_ charset: String, prefix: UInt8? = nil, symbols: String? = nil) {
     guard let known = CharacterSource(charset) else { return nil }
     let better = symbols.flatMap { CharacterSource($0) }
@@ -34,20 +36,22 @@ package struct PairTable: Sendable {
         var character: UInt32 = 0
         if let better, (0xa1...0xa3).contains(lead) { character = better.character(sequence, count: 2) }
         if character == 0 { character = known.character(sequence, count: prefix == nil ? 2 : 3) }
-        // GB 18030 has a second wide blank, which the library keeps for private use.
+        // gb18030 has a second ideographic space (U+3000), which the C library maps to the private use code point
+        // U+E5E5.
         characters.append(character == 0xe5e5 ? 0x3000 : character)
       }
     }
     self.characters = characters
   }
 
-  // Each is learned once, by whoever needs it first, while others wait for it: some milliseconds.
+  // Each table is built once, on first access. That takes a few milliseconds, during which other threads that need it
+  // block.
   private static let gb18030 = PairTable("GB18030")
-  // With Hong Kong's characters, but the symbols as Windows has them.
+  // Big5 includes the Hong Kong supplement (HKSCS), but maps symbols as Windows does.
   private static let big5 = PairTable("BIG5-HKSCS", symbols: "CP950")
   private static let korean = PairTable("UHC")
   private static let japanese = PairTable("CP932")
-  /// JIS X 0212, which EUC-JP reaches with a third byte in front.
+  /// The table for JIS X 0212, which EUC-JP encodes as three bytes with the prefix 0x8F.
   static let japaneseSupplement = PairTable("EUC-JP", prefix: 0x8f)
 
   static func of(_ charset: PairCharset) -> PairTable? {
@@ -61,10 +65,10 @@ package struct PairTable: Sendable {
 
   private static let learned = Lock<Set<PairCharset>>([])
 
-  /// Whether `of` answers at once.
+  /// Returns whether `learn` has loaded the tables for `charset`, so that `of` does not block.
   package static func isLearned(_ charset: PairCharset) -> Bool { learned.withLock { $0.contains(charset) } }
 
-  /// For a thread that may wait for the disk.
+  /// Loads all tables for `charset`. Call this only on a thread that may block on disk I/O.
   package static func learn(_ charset: PairCharset) {
     _ = of(charset)
     switch charset {
@@ -75,8 +79,8 @@ package struct PairTable: Sendable {
     learned.withLock { _ = $0.insert(charset) }
   }
 
-  /// GB 18030's four bytes from 81308130 on, in their order, which stand for what is left of the first 65,536
-  /// characters.
+  /// The code points of the four-byte gb18030 sequences, in order from 0x81308130. They cover the part of the Basic
+  /// Multilingual Plane that has no shorter sequence.
   static let gb18030Rest: [UInt16] = {
     guard let known = CharacterSource("GB18030") else { return [] }
     return (0..<39_420).map { (number: UInt32) in
@@ -87,9 +91,9 @@ package struct PairTable: Sendable {
   }()
 }
 
-/// One character at a time from the C library.
+/// A wrapper around `iconv` that decodes one byte sequence at a time.
 private final class CharacterSource {
-  /// Owned by this object, and closed with it.
+  /// The `iconv` descriptor. This object owns it and closes it in `deinit`.
   private let descriptor: iconv_t
 
   init?(_ charset: String) {
@@ -99,9 +103,10 @@ private final class CharacterSource {
 
   deinit { iconv_close(descriptor) }
 
-  /// 0 for none; a second one from bit 21 on.
+  /// Returns the code point for a sequence of `count` bytes, or 0 if it is unmapped. A second code point, if any, is
+  /// stored from bit 21 upward.
   ///
-  /// - Parameter sequence: up to four bytes, the first one lowest.
+  /// - Parameter sequence: Up to four bytes, with the first in the least significant position.
   func character(_ sequence: UInt32, count: Int) -> UInt32 {
     var (input, output) = (sequence.littleEndian, (UInt32(0), UInt32(0), UInt32(0), UInt32(0)))
     var (inputLeft, outputLeft) = (count, 16)
@@ -110,7 +115,7 @@ private final class CharacterSource {
         var from = input.bindMemory(to: CChar.self).baseAddress
         var to = output.bindMemory(to: CChar.self).baseAddress
         let result = iconv(descriptor, &from, &inputLeft, &to, &outputLeft)
-        // What it has kept back to join it with a next one; and it forgets all of this one.
+        // Flush any character that `iconv` is holding back to combine with the next one, and reset its state.
         iconv(descriptor, nil, nil, &to, &outputLeft)
         return result != -1
       }

@@ -1,9 +1,10 @@
-/// Characters as UTF-8 in memory that has room for them: three bytes for each byte that is read.
+/// A UTF-8 writer over preallocated memory. It does not check bounds, so the caller must reserve three bytes for each
+/// input byte.
 struct UTF8Output {
-  /// Owned by the array that is being made of it, and valid until that is done.
+  /// The storage of the array being initialized. The array owns it, and it is valid until the initializer returns.
   private let memory: UnsafeMutablePointer<UInt8>
   private(set) var count = 0
-  /// How often U+FFFD was written.
+  /// The number of replacement characters (U+FFFD) written so far.
   private(set) var flaws = 0
 
   init(_ memory: UnsafeMutablePointer<UInt8>) { self.memory = memory }
@@ -14,12 +15,14 @@ struct UTF8Output {
     count += 1
   }
 
+  /// Records a decoding error and writes U+FFFD.
   mutating func flaw() {
     flaws += 1
     write(0xfffd)
   }
 
-  /// A character, and a second one from bit 21 on; 0 is none, and becomes U+FFFD.
+  /// Appends the code point in the low 21 bits of `character`, followed by a second one if the higher bits are not
+  /// zero. The value 0 means unmapped and is written as U+FFFD.
   @inline(__always)
   mutating func append(_ character: UInt32) {
     if character == 0 || character == 0xfffd { return flaw() }
