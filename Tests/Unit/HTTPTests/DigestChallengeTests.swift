@@ -10,7 +10,8 @@ struct DigestChallengeTests {
     return DigestChallenge(headers)
   }
 
-  /// What was hashed, and how: what a hash is, others know.
+  /// Returns the `Authorization` value and each hash's algorithm and input. The stub hash returns the number of the
+  /// call, because the hash functions themselves are not under test here.
   private func answer(_ challenge: DigestChallenge?, user: String = "me") -> (field: String, hashed: [String])? {
     var hashed: [String] = []
     let field = challenge?.answer(user: user, password: "secret", method: "GET", target: "/a?b", own: "mine") {

@@ -35,7 +35,7 @@ struct LocationTests {
     #expect(try follow("?x".utf8, from: "http://h") == "http://h?x")
     #expect(try follow("\\x\\y".utf8, from: base) == "http://h:81/x/y#part")
     #expect(try follow(" /a b\tc ".utf8, from: base) == "http://h:81/a%20bc#part")
-    // `/café?é` in Latin-1, in UTF-8, and encoded already.
+    // The next three cases have an `é` in Latin-1, in UTF-8, and already percent-encoded.
     #expect(try follow([0x2f, 0x63, 0x61, 0x66, 0xe9, 0x3f, 0xe9], from: "http://h/") == "http://h/caf%E9?%E9")
     #expect(try follow("/café".utf8, from: "http://h/") == "http://h/caf%C3%A9")
     #expect(try follow("/caf%e9".utf8, from: "http://h/") == "http://h/caf%e9")

@@ -68,7 +68,7 @@ struct RequestParserTests {
         .head("GET /2 http11 none keeps:true expects:false\nHost: h"), .end(""),
         .head("POST /3 http11 chunked keeps:true expects:false\nHost: h\nTransfer-Encoding: chunked"), .body("abc"),
         .end("X: y"),
-        // What follows a request that ends the connection is read over.
+        // Input after a request that closes the connection is ignored.
         .head("GET /4 http10 none keeps:false expects:false\n"), .end(""),
       ])
   }

@@ -67,7 +67,7 @@ struct RequestURLTests {
 
   @Test("the quick look and the reader agree on what needs no change")
   func quickLook() throws {
-    // Each byte at each place of URLs around the sixteen bytes that are looked at together.
+    // Try each byte value at each offset, with URL lengths around the 16 bytes that the fast path checks at a time.
     for length in [1, 7, 8, 16, 24] {
       for place in 0..<length {
         for byte in UInt8(0x20)...0xff where byte != 0x7f {

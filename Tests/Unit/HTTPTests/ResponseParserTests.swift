@@ -40,12 +40,12 @@ struct ResponseParserTests {
         .end("T: v"),
       ]
     ),
-    // Malformed chunk extensions, which a request may not have.
+    // Malformed chunk extensions are tolerated in a response, unlike in a request.
     (
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2;\r\nab\r\n1;a=\"b\r\nc\r\n0; \r\n\r\n", ["GET"],
       [.head("200 OK chunked keeps:true\nTransfer-Encoding: chunked"), .body("abc"), .end("")]
     ),
-    // What some servers send is mended: line feeds alone, folded lines, one length said twice.
+    // Common server errors are tolerated: bare line feeds, folded lines and a repeated `Content-Length` value.
     (
       "HTTP/1.1 200 OK\nA: b\n c\nContent-Length: 2, 2\n\nhi", ["GET"],
       [.head("200 OK length(2) keeps:true\nA: b  c\nContent-Length: 2, 2"), .body("hi"), .end("")]
@@ -59,7 +59,7 @@ struct ResponseParserTests {
       [.head("200 OK none keeps:true\nContent-Length: 9"), .end("")]
     ),
     ("", ["GET"], []),
-    // Where the end is in doubt, nothing follows it.
+    // If the framing is ambiguous, the connection is not kept alive.
     (
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: identity\r\n\r\nto the end", ["GET"],
       [.head("200 OK untilClose keeps:false\nTransfer-Encoding: identity"), .body("to the end"), .end("")]
@@ -90,7 +90,7 @@ struct ResponseParserTests {
       "ICY 200 OK\r\nicy-name: x\r\n\r\nmusic", ["GET"],
       [.head("200 OK untilClose keeps:false\nicy-name: x"), .body("music"), .end("")]
     ),
-    // Lines that are no fields are passed over, and a name is a name with a blank behind it.
+    // Lines that are not valid fields are skipped, and whitespace around a field name is trimmed.
     (
       "HTTP/1.1 200 OK\r\n A : b\r\nno field\r\n: c\r\nD(e): f\r\nG: h\u{1}i\r\nContent-Length : 1\r\n\r\nx", ["GET"],
       [.head("200 OK length(1) keeps:false\nA: b\nG: h i\nContent-Length: 1"), .body("x"), .end("")]

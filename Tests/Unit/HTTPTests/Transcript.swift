@@ -1,6 +1,6 @@
 import HTTP
 
-/// What a parser said of some bytes, in a form to compare.
+/// An event or error from an HTTP parser, in a form that tests can compare.
 enum Said: Equatable, CustomStringConvertible {
   case informational(Int)
   case head(String)
@@ -19,7 +19,7 @@ enum Said: Equatable, CustomStringConvertible {
   }
 }
 
-/// How a text is cut into the pieces that a parser is given.
+/// The way in which input is split before it is fed to a parser.
 enum Pieces {
   case whole, single
   case sizes([Int])
@@ -42,7 +42,7 @@ enum Pieces {
   }
 }
 
-/// A body's parts said as one, because pieces cut it.
+/// Appends an event, merging consecutive body events so that the result does not depend on how the input was split.
 func append(_ said: Said, to all: inout [Said]) {
   if case .body(let more) = said, case .body(let text) = all.last {
     all[all.count - 1] = .body(text + more)
@@ -80,7 +80,7 @@ func readRequests(_ text: String, _ pieces: Pieces = .whole, limits: HTTPLimits 
   readRequests(Array(text.utf8), pieces, limits: limits)
 }
 
-/// The head that the text begins with, its empty line included.
+/// Parses the request head at the start of `text`, which must include the empty line that ends the head.
 func head(_ text: String) throws -> HTTPRequestHead {
   var parser = HTTPRequestParser()
   var place = 0

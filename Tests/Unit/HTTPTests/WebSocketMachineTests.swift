@@ -4,14 +4,14 @@ import Testing
 
 @Suite("A side of a WebSocket")
 struct WebSocketMachineTests {
-  /// Two machines and what is on its way between them.
+  /// A client and a server state machine, and the bytes in flight between them.
   private struct Pair {
     var server = WebSocketMachine(role: .server)
     var client = WebSocketMachine(role: clientRole)
     var toServer: [UInt8] = []
     var toClient: [UInt8] = []
 
-    /// What each side hears until both are silent.
+    /// Delivers bytes in both directions until none are in flight, and returns the events of each side.
     mutating func settle() -> (server: [WebSocketMachine.Event], client: [WebSocketMachine.Event]) {
       var heard: (server: [WebSocketMachine.Event], client: [WebSocketMachine.Event]) = ([], [])
       while !toServer.isEmpty || !toClient.isEmpty {

@@ -137,7 +137,7 @@ struct WebSocketReaderTests {
     let empty = frame(.continuation, isFinal: false)
     #expect(said(ten + empty + empty + frame(.continuation)) == [text("0123456789")])
     #expect(said(ten + empty + empty + empty + frame(.continuation)) == [.failed(.messageTooBig)])
-    // A control frame is no part of a message.
+    // A control frame does not count toward the message limits.
     let ping = frame(.ping, [UInt8](repeating: 0, count: 125))
     #expect(said(ten + ping + frame(.continuation, "01234")).count == 2)
     #expect(said(frame(.text, "0123456789") + frame(.text, "0123456789")).count == 2)

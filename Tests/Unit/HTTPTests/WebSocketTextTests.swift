@@ -4,7 +4,8 @@ import Testing
 
 @Suite("WebSocket texts are UTF-8")
 struct WebSocketTextTests {
-  /// The byte at which a text frame that never ends is refused.
+  /// Feeds `bytes` as the start of an unfinished text frame. Returns the payload offset at which they are rejected as
+  /// invalid UTF-8, or nil if they are not.
   private func refusal(_ bytes: [UInt8]) -> Int? {
     var reader = WebSocketReader(role: .server)
     for (index, byte) in (frame(.text, [UInt8](repeating: 0, count: 100), key: 0)[..<6] + bytes).enumerated() {
@@ -47,7 +48,7 @@ struct WebSocketTextTests {
       #expect(readFrames(torn) == [.failed(.invalidText)])
     }
     #expect(readFrames(frame(.text, [0xc3], isFinal: false) + frame(.ping) + frame(.continuation, [0x28])).count == 2)
-    // Each message begins anew.
+    // The validation state does not carry over from one message to the next.
     #expect(readFrames(frame(.text, "é") + frame(.text, [0xa9])) == [text("é"), .failed(.invalidText)])
   }
 

@@ -2,11 +2,11 @@ import Clockwork
 
 @testable import HTTP
 
-/// What a reader said of some bytes, its error last.
+/// An event or error from a `WebSocketReader`, in a form that tests can compare.
 enum Heard: Equatable {
   case event(WebSocketEvent)
   case failed(WebSocketCloseCode)
-  /// It left input behind, or did not throw its error again.
+  /// The reader broke its contract: it left input unconsumed, or did not throw the same error on the next call.
   case confused
 }
 
@@ -34,7 +34,7 @@ func readFrames(
 
 let clientRole = WebSocketRole.client(maskingKeys: SplitMix64(seed: 7))
 
-/// A client's frame.
+/// Returns a serialized frame, by default masked like a client's.
 func frame(
   _ opcode: WebSocketFrame.Opcode, _ payload: [UInt8] = [], isFinal: Bool = true, key: UInt32? = 0x3706_fa21
 ) -> [UInt8] {

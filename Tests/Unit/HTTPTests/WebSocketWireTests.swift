@@ -49,7 +49,7 @@ struct WebSocketWireTests {
         #expect(bytes == [UInt8](repeating: 0xee, count: payloadStart) + expected)
       }
     }
-    // The second fragment of a message: its payload begins behind the first one's bytes.
+    // The payload of a message's second fragment starts after the bytes of the first.
     var behind: [UInt8] = [1, 2, 3] + plain
     WebSocketMask.apply(key, to: &behind, from: 3, payloadStart: 3)
     #expect(behind == [1, 2, 3] + expected)

@@ -63,7 +63,7 @@ struct WireTests {
 
   @Test("a queue that chunks and heads are appended to grows as any array does, and is not moved for each of them")
   func growth() {
-    /// How often a queue moves while something is appended to it many times.
+    /// Returns the number of distinct capacities, and thus allocations, that a buffer has over 10,000 appends.
     func moves(_ append: (inout [UInt8]) -> Void) -> Int {
       var queue: [UInt8] = []
       var capacities: Set<Int> = []

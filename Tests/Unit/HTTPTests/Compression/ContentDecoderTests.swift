@@ -46,7 +46,7 @@ import Testing
     let (zlib, gzip) = (ContentVector.zlib, GzipVector.fixed)
     #expect(ContentReading(zlib, "gzip").text == ContentVector.text)
     #expect(ContentReading(gzip.bytes, "deflate").text == gzip.text)
-    // Packed once, and named twice on its way.
+    // The body is compressed once, but `Content-Encoding` lists two codings.
     #expect(ContentReading(gzip.bytes, "gzip, gzip").text == gzip.text)
     #expect(ContentReading(gzip.bytes, "gzip, deflate").text == gzip.text)
     let image: [UInt8] = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a, 0]
@@ -139,7 +139,7 @@ import Testing
     #expect(
       cause(GzipVector.fixed.bytes, "gzip", 8) == .checksum && cause(GzipVector.fixed.bytes, "gzip", 1) == .length)
     #expect(cause(ContentVector.zlib, "deflate", 1) == .checksum)
-    // Of a cut-off one what there is of it.
+    // The bytes that are present of a truncated checksum are still verified.
     #expect(cause(GzipVector.fixed.bytes.dropLast(6), "gzip", 1) == .checksum)
   }
 
@@ -162,7 +162,7 @@ import Testing
 
   @Test("a coding that yields nothing of the one within lets others have a turn")
   func fruitless() throws {
-    // A megabyte of blocks of no length.
+    // Build a megabyte of empty stored blocks.
     var blocks: [UInt8] = [0, 0, 0, 0xff, 0xff]
     for _ in 0..<18 { blocks += blocks }
     let within = DeflateWriter.gzipHeader + blocks

@@ -1,13 +1,13 @@
 import HTTP
 
-/// What a decoder makes of a body: what it holds, as far as it can be read, and why no further.
+/// The result of running a `ContentDecoder` over a body: the output so far, and the error that stopped it, if any.
 struct ContentReading: Equatable {
   var text: [UInt8] = []
   var error: ContentError?
 
   /// - Parameters:
-  ///   - sizes: of the pieces in which the bytes come, over and over.
-  ///   - pauses: the reader wants no more after each piece.
+  ///   - sizes: the sizes of the input pieces, repeated cyclically.
+  ///   - pauses: whether the consumer pauses decoding after each output chunk.
   init(
     _ bytes: [UInt8], _ coding: String = "gzip", sizes: [Int] = [.max], pauses: Bool = false,
     endsWithConnection: Bool = false,

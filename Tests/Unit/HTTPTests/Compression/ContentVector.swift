@@ -1,8 +1,8 @@
-/// One page as zlib 1.2.13 packs it for `Content-Encoding: deflate`.
+/// Test vectors for `Content-Encoding: deflate`: one HTML page, compressed by zlib 1.2.13.
 enum ContentVector {
   static let text = Array("<!DOCTYPE html><title>As the web is</title><p>as it was, as it is, as it will be</p>".utf8)
 
-  /// As the standard has it.
+  /// The page in the zlib format, as the standard requires.
   static let zlib = GzipVector(
     "zlib",
     """
@@ -11,7 +11,7 @@ enum ContentVector {
     """, text
   ).bytes
 
-  /// Without a wrapping, as old servers send it.
+  /// The page as raw DEFLATE without the zlib wrapper, as old servers send it.
   static let bare = GzipVector(
     "bare",
     """
@@ -20,7 +20,7 @@ enum ContentVector {
     """, text
   ).bytes
 
-  /// The first, by gzip once more.
+  /// The `zlib` vector, compressed again with gzip.
   static let twice = GzipVector(
     "twice",
     """

@@ -1,4 +1,4 @@
-/// Writes DEFLATE bit by bit, behind a header of gzip if nothing else is said.
+/// A bit-level writer of DEFLATE streams. By default, the stream is preceded by a gzip header.
 struct DeflateWriter {
   static let gzipHeader: [UInt8] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3]
 
@@ -7,7 +7,7 @@ struct DeflateWriter {
 
   init(behind header: [UInt8] = gzipHeader) { bytes = header }
 
-  /// The lowest bit first.
+  /// Writes `count` bits of `value`, least significant bit first.
   mutating func bits(_ value: Int, _ count: Int) {
     for place in 0..<count {
       if free == 0 {
@@ -28,23 +28,25 @@ struct DeflateWriter {
     bytes += text
   }
 
-  /// A code, whose highest bit comes first.
+  /// Writes a Huffman code, most significant bit first.
   mutating func code(_ code: (value: Int, length: Int)) {
     for place in (0..<code.length).reversed() { bits(code.value >> place & 1, 1) }
   }
 
-  /// The head of the last block, with codes of its own: how many bits each symbol has, 0 for none.
+  /// Writes the header of a final block with dynamic Huffman codes. The arrays give each symbol's code length in bits,
+  /// or 0 for an unused symbol.
   mutating func dynamicHead(literals: [Int], distances: [Int]) {
     bits(0b101, 3)
     bits(literals.count - 257, 5)
     bits(distances.count - 1, 5)
-    // The lengths 0 to 15 have four bits each, repeats have none.
+    // The code lengths 0 to 15 get four-bit codes, and the repeat symbols 16 to 18 are unused.
     bits(19 - 4, 4)
     for symbol in [16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15] { bits(symbol < 16 ? 4 : 0, 3) }
     for length in literals + distances { code((length, 4)) }
   }
 
-  /// The same with repeats where the lengths have them and chance wants them.
+  /// Writes the header of a block with dynamic Huffman codes, randomly using repeat symbols where the code lengths
+  /// allow it.
   mutating func dynamicHead(
     literals: [Int], distances: [Int], isLast: Bool, repeats dice: inout some RandomNumberGenerator
   ) {
@@ -52,7 +54,7 @@ struct DeflateWriter {
     bits(literals.count - 257, 5)
     bits(distances.count - 1, 5)
     bits(19 - 4, 4)
-    // Six codes of five bits, and 13 of four.
+    // The code length alphabet has six five-bit codes and 13 four-bit codes.
     let own = (0..<19).map { $0 < 6 ? 5 : 4 }
     for symbol in [16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15] { bits(own[symbol], 3) }
     let (codes, lengths) = (Self.codes(own), literals + distances)
@@ -78,7 +80,7 @@ struct DeflateWriter {
     return count
   }
 
-  /// The codes of RFC 1951, section 3.2.2.
+  /// Returns the canonical Huffman codes for the given code lengths (RFC 1951, section 3.2.2).
   static func codes(_ lengths: [Int]) -> [(value: Int, length: Int)] {
     var codes = [(value: Int, length: Int)](repeating: (0, 0), count: lengths.count)
     var next = 0

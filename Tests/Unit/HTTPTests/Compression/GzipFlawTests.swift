@@ -1,21 +1,21 @@
 import HTTP
 import Testing
 
-/// Each way in which bytes can be no gzip, by itself.
+/// Tests each kind of invalid gzip input in isolation.
 @Suite struct GzipFlawTests {
   private func cause(_ bytes: [UInt8]) -> GzipError.Cause? { GzipReading(bytes).error?.cause }
 
   private func flaw(_ write: (inout DeflateWriter) -> Void) -> GzipError.Cause? {
     var writer = DeflateWriter()
     write(&writer)
-    // What follows must not be needed to see it.
+    // Only zero padding follows, because detecting the error must not depend on the rest of the stream.
     writer.bits(0, 32)
     let cause = cause(writer.bytes)
     #expect(GzipReading(writer.bytes, size: 1).error?.cause == cause)
     return cause
   }
 
-  /// Changes one byte of a file that is well, counted from its end where it is below zero.
+  /// Changes one byte of a valid file and returns the resulting error. A negative offset counts from the end.
   private func changed(_ vector: GzipVector, _ place: Int, _ byte: UInt8) -> GzipError.Cause? {
     var bytes = vector.bytes
     bytes[place < 0 ? bytes.count + place : place] = byte
@@ -53,7 +53,8 @@ import Testing
 
   @Test("symbols and distances that mean nothing are refused")
   func symbols() {
-    // 286 and 287 have codes among the fixed ones, and so have the distances 30 and 31.
+    // The fixed Huffman codes include the reserved length symbols 286 and 287 and the reserved distance symbols 30 and
+    // 31.
     for code in [0b1100_0110, 0b1100_0111] {
       #expect(
         flaw {
@@ -105,7 +106,7 @@ import Testing
     func head(_ lengths: [Int: Int], _ distances: [Int]) -> GzipError.Cause? {
       flaw {
         $0.dynamicHead(literals: literals(lengths), distances: distances)
-        // The end of the block, which is the code 1 or 0.
+        // Write the end-of-block symbol.
         $0.code(DeflateWriter.codes(literals(lengths))[256])
       }
     }
@@ -114,14 +115,15 @@ import Testing
     #expect(head([65: 1, 256: 1], [1, 1, 1]) == .data(.badCode))
     #expect(head([65: 1, 256: 1], [2, 2]) == .data(.badCode))
     #expect(head([65: 1, 66: 1], [0]) == .data(.noEnd))
-    // Of these the trailer alone is missing.
+    // These blocks are valid, so the only error is the incomplete trailer.
     for distances in [[0], [1], [1, 1]] { #expect(head([65: 1, 256: 1], distances) == .torn) }
     #expect(head([256: 1], [0]) == .torn)
   }
 
   @Test("code lengths that repeat what is not there, or beyond their end, are refused")
   func repeats() {
-    /// The length code has symbols 16 and 18 alone, of one bit each.
+    /// Writes a block header whose code length alphabet has only the symbols 16 and 18, with one bit each, then calls
+    /// `write`. Returns the resulting error.
     func head(_ write: (inout DeflateWriter) -> Void) -> GzipError.Cause? {
       flaw {
         $0.bits(0b101, 3)

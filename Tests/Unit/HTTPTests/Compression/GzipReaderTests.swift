@@ -23,7 +23,7 @@ import Testing
 
   @Test("codes of every length are read, for literals as for distances")
   func longCodes() {
-    // 1, 2, 3, … 14, 15, 15 bits.
+    // The code lengths are 1, 2, 3, … 14, 15, 15 bits.
     let lengths = (0..<16).map { min($0 + 1, 15) }
     var literals = [Int](repeating: 0, count: 286)
     let symbols = Array(65..<72) + [256, 257, 264, 265, 269, 277, 284, 285, 66 + 10]
@@ -38,7 +38,7 @@ import Testing
       text.append(UInt8(symbol))
     }
     for _ in 0..<60 { for symbol in symbols where symbol < 256 { literal(symbol) } }
-    // Symbol, extra bits, length without these: RFC 1951, section 3.2.5.
+    // Each tuple is a length symbol, its number of extra bits and its base length (RFC 1951, section 3.2.5).
     let copies = [(257, 0, 3), (264, 0, 10), (265, 1, 11), (269, 2, 19), (277, 4, 67), (284, 5, 227), (285, 0, 258)]
     for (number, copy) in copies.enumerated() {
       for place in 0..<16 {
@@ -80,7 +80,7 @@ import Testing
     "a flipped bit is found, or is one that tells of no text",
     arguments: [GzipVector.stored, .fixed, .dynamic, .header, .empty])
   func flipped(_ vector: GzipVector) {
-    // Of the large one some of them, which are of all kinds.
+    // In the large vector, flip only every 37th bit, which still covers all eight bit positions.
     for place in stride(from: 0, to: 8 * vector.bytes.count, by: vector.bytes.count > 100 ? 37 : 1) {
       var bytes = vector.bytes
       bytes[place / 8] ^= 1 << UInt8(place % 8)

@@ -1,11 +1,11 @@
 import HTTP
 
-/// What a reader says of some bytes: what they hold, as far as they can be read, and why no further.
+/// The result of running a `GzipReader` over some bytes: the output so far, and the error that stopped it, if any.
 struct GzipReading: Equatable {
   var text: [UInt8] = []
   var error: GzipError?
 
-  /// - Parameter size: of the pieces in which the bytes come.
+  /// - Parameter size: the size of the input pieces.
   init(_ bytes: [UInt8], size: Int = .max) {
     let reader = GzipReader()
     do throws(GzipError) {

@@ -1,6 +1,6 @@
 import Testing
 
-/// Files made by zlib 1.2.13, and what they hold.
+/// A test vector: a gzip file made by zlib 1.2.13, and its uncompressed contents.
 struct GzipVector: Sendable, CustomTestStringConvertible {
   let name: String
   let bytes: [UInt8]
@@ -31,7 +31,7 @@ struct GzipVector: Sendable, CustomTestStringConvertible {
     1f8b08000000000000034b4c4a4e44453a0a8979290a890a258999390a251989250a99c50a9925c50af9e57900ba5d7a152e000000
     """, Array("abcabcabcabcabcabc, and a tail that is its own".utf8))
 
-  /// One block with codes of its own.
+  /// One block with dynamic Huffman codes.
   static let dynamic = GzipVector(
     "dynamic",
     """
@@ -73,7 +73,7 @@ struct GzipVector: Sendable, CustomTestStringConvertible {
     07002ab8425c0f000000
     """, Array("with everything".utf8))
 
-  /// Nothing, in one block.
+  /// One empty block.
   static let empty = GzipVector(
     "empty",
     """
@@ -105,7 +105,7 @@ struct GzipVector: Sendable, CustomTestStringConvertible {
     0000000000000000000000000000000000000000000000000000000000000000003e031cea38a700001000
     """, [UInt8](repeating: 0, count: 1 << 20))
 
-  /// Numbers and blanks by chance, the small ones often.
+  /// Returns `count` bytes of pseudorandom, mostly small numbers, separated by whitespace.
   private static func numbers(_ count: Int) -> [UInt8] {
     var (state, text): (UInt64, [UInt8]) = (1, [])
     while text.count < count {

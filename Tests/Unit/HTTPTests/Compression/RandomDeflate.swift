@@ -1,20 +1,20 @@
 import Clockwork
 
-/// Blocks of all kinds by chance, and what they hold: a second opinion that no packer gives, since packers use neither
-/// every length of a code nor every distance.
+/// A random DEFLATE stream with blocks of all types, and its uncompressed contents. It covers cases that real
+/// compressors do not produce, since they use neither every code length nor every distance.
 struct RandomDeflate {
   private(set) var text: [UInt8] = []
   private var writer: DeflateWriter
   private var dice: SplitMix64
 
-  /// - Parameter header: what stands before the blocks.
+  /// - Parameter header: the bytes that precede the blocks.
   init(seed: UInt64, behind header: [UInt8] = DeflateWriter.gzipHeader) {
     dice = SplitMix64(seed: seed)
     writer = DeflateWriter(behind: header)
     for left in (0..<Int.random(in: 1...5, using: &dice)).reversed() { block(isLast: left == 0) }
   }
 
-  /// With the trailer of gzip.
+  /// The stream followed by a gzip trailer.
   var gzip: [UInt8] {
     var writer = writer
     writer.trailer(text)
@@ -41,7 +41,8 @@ struct RandomDeflate {
     }
   }
 
-  /// The lengths of a code for some of the symbols, one of them for sure. A code grows by splitting what there is.
+  /// Returns the code lengths of a random Huffman code for a subset of `count` symbols that always includes `symbol`.
+  /// The code tree is grown by splitting leaves.
   private mutating func lengths(_ count: Int, with symbol: Int) -> [Int] {
     var codes = [1, 1]
     let (wanted, isDeep) = (Int.random(in: 1...count, using: &dice), Bool.random(using: &dice))
@@ -54,7 +55,7 @@ struct RandomDeflate {
     var symbols = (0..<count).filter { $0 != symbol }.shuffled(using: &dice)
     symbols.insert(symbol, at: 0)
     var lengths = [Int](repeating: 0, count: count)
-    // One symbol alone has a code of one bit.
+    // If there is only one symbol, it gets a one-bit code.
     for (symbol, length) in zip(symbols, codes.shuffled(using: &dice)) { lengths[symbol] = length }
     return lengths
   }
@@ -79,14 +80,14 @@ struct RandomDeflate {
     writer.code(codes[256])
   }
 
-  /// Writes extra bits by chance.
+  /// Writes random extra bits, and returns the length or distance that they encode.
   private mutating func number(_ range: (base: Int, extra: Int), upTo most: Int = .max) -> Int {
     let extra = Int.random(in: 0...min((1 << range.extra) - 1, most - range.base), using: &dice)
     writer.bits(extra, range.extra)
     return range.base + extra
   }
 
-  /// RFC 1951, section 3.2.5.
+  /// Returns the base length and the number of extra bits of a length symbol (RFC 1951, section 3.2.5).
   private static func length(_ symbol: Int) -> (base: Int, extra: Int) {
     let place = symbol - 257
     if place < 8 || place == 28 { return (place == 28 ? 258 : 3 + place, 0) }

@@ -23,7 +23,7 @@ struct CookieLimitsTests {
     for number in 0..<29 { visitor.meets("short\(number)=1; Max-Age=1", at: "https://a.example/") }
     visitor.wait(seconds: 2)
     for number in 0..<149 { visitor.meets("n\(number)=1; Path=/n", at: "https://a.example/") }
-    // One too many: only what had expired is gone.
+    // The domain exceeded its limit by one cookie, and only the expired cookies were evicted.
     #expect(visitor.store.count == 1 + 3 + 149)
     for number in 149..<177 { visitor.meets("n\(number)=1; Path=/n", at: "https://a.example/") }
     _ = visitor.sends(to: "https://a.example/x")

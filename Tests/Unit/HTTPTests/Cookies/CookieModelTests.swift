@@ -3,7 +3,7 @@ import Testing
 
 @testable import HTTP
 
-/// The rules of RFC 6265, section 5.4, over a plain list: what the store must say, too.
+/// A reference model for `CookieStore` that applies the rules of RFC 6265, section 5.4, to a plain list.
 private struct PlainList {
   struct Line {
     var (name, value, domain, path): (String, String, String, String)

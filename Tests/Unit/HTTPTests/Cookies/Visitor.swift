@@ -2,7 +2,8 @@ import Clockwork
 
 @testable import HTTP
 
-/// A store with a clock and a short list of public suffixes, told and asked by URL.
+/// A test fixture that wraps a `CookieStore` with a fake clock and a short public suffix list, and takes URLs as
+/// strings.
 struct Visitor {
   var store = CookieStore()
   /// 2026-01-01T00:00:00Z.
@@ -15,7 +16,7 @@ struct Visitor {
     store.take(headers, from: Self.place(url), at: now, suffixes: suffixes)
   }
 
-  /// What a request to there sends; nil: no field.
+  /// Returns the `Cookie` field of a request to `url`, or nil if there is none.
   mutating func sends(to url: String) -> String? {
     store.field(for: Self.place(url), at: now).map { String(decoding: $0, as: UTF8.self) }
   }
