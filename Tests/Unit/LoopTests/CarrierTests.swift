@@ -21,7 +21,7 @@ private final class Piece: Carried, @unchecked Sendable {
   func wasCarried() { carrier = nil }
 }
 
-/// What the pieces note down. Guarded by: the loop's thread.
+/// The state that the test's jobs record. Guarded by: the loop's thread.
 private final class Notes: @unchecked Sendable {
   var order: [Int] = []
   var carriers: Set<Carrier> = []
@@ -49,7 +49,7 @@ private final class Notes: @unchecked Sendable {
       }
       while notes.order.count < 1000 { await loop.yield() }
       #expect(notes.order == Array(0..<1000))
-      // A turn's bound lets the first rest, and the next turn takes it up again.
+      // The per-iteration limit makes the task go idle, and the next iteration reuses it.
       #expect(notes.carriers.count == 1)
     }
   }

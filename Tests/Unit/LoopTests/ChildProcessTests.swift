@@ -4,7 +4,7 @@ import Loop
 import Optimized
 import Testing
 
-/// Hears what a child process says; everything is on the loop of the test.
+/// A delegate that records a child process's output and exit. It is used only on the test's event loop.
 private final class Listener: ChildProcessDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private(set) var output: [UInt8] = []
@@ -56,7 +56,7 @@ private func onLoop(_ body: @escaping @Sendable (EventLoop) async throws -> Void
   try await loop.spawn { () async throws -> Void in try await body(loop) }.value
 }
 
-/// A shell's line with all three streams as pipes.
+/// Starts a shell command with stdin, stdout and stderr connected to pipes.
 private func shell(
   _ line: String, _ loop: EventLoop, setting variables: [(name: String, value: String)] = [],
   watchesExit: Bool = true, change: (inout ProcessCommand) -> Void = { _ in }
@@ -70,7 +70,7 @@ private func shell(
   return (child, listener)
 }
 
-/// Whether a process of that number is there; a zombie is.
+/// Returns whether a process with this PID exists, including as a zombie.
 private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
 
 @Suite(.timeLimit(.minutes(1))) struct ChildProcessTests {
@@ -148,7 +148,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
       await listener.wait { $0.end != nil }
       #expect(listener.end == .exited(status: 0))
       let grandchild = try #require(Int32(listener.outputText.dropLast()))
-      // It is another's to reap, but runs no more.
+      // The orphaned grandchild is reaped by another process, so only wait until it has stopped running.
       while isRunning(grandchild) { try await loop.sleep(for: .milliseconds(2)) }
     }
   }
@@ -175,7 +175,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
       child.terminate(patience: .milliseconds(20))
       await listener.wait { $0.end != nil }
       #expect(listener.outputText == "ready\n" && !exists(child.pid))
-      child.send(SIGKILL)  // Nobody's by now; nothing happens.
+      child.send(SIGKILL)  // The child was reaped, so this does nothing.
     }
   }
 
@@ -214,7 +214,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
         setting: [("MARK", "ä b")])
       await listener.wait { $0.end != nil }
       let lines = listener.outputText.split(separator: "\n")
-      // The C library has signals 32 and 33 for itself.
+      // The C library reserves signals 32 and 33.
       for mask in lines.prefix(2) { #expect(UInt64(mask, radix: 16).map { $0 & 0x7fff_ffff } == 0, "\(mask)") }
       #expect(lines.dropFirst(2) == ["0", "1", "2", "ä b"])
     }
@@ -273,7 +273,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
         $0.input = .null
         $0.signalAtOurEnd = SIGTERM
       }
-      // What the kernel does when this program ends: it closes the one pipe that we could write to.
+      // Simulate the death of this process by closing the only new pipe that it can write to, as the kernel would.
       let lifeline = try #require(writingPipes().subtracting(before).first)
       let null = open("/dev/null", O_WRONLY)
       dup2(null, lifeline)
@@ -294,7 +294,8 @@ private func isRunning(_ pid: Int32) -> Bool {
   return text.split(separator: ")").last?.first { $0 != " " } != "Z"
 }
 
-/// Descriptors of the kinds that a process needs; other tests of this program open others.
+/// Counts the open pipes and pidfds. Other kinds of descriptors are ignored, because other tests in this process open
+/// them.
 private func openDescriptors() -> Int { descriptors { $0.hasPrefix("pipe:") || $0.contains("pidfd") }.count }
 
 private func writingPipes() -> Set<Int32> {

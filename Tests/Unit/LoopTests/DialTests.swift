@@ -84,7 +84,7 @@ import Testing
     }
   }
 
-  /// Open descriptors of this process that are sockets.
+  /// The number of sockets that this process has open.
   private static var descriptors: Int {
     (0..<1024).count { descriptor in
       var status = stat()
@@ -134,7 +134,7 @@ import Testing
     let loop = try EventLoop.start(name: "inbox-test")
     defer { loop.stop() }
     let (threads, perThread) = (8, 5000)
-    // Guarded by: the loop's thread, until the last of them has come.
+    // Guarded by: the loop's thread, until the last job has run.
     final class Seen: @unchecked Sendable { var numbers: [[Int]] = Array(repeating: [], count: 8) }
     let seen = Seen()
     await withTaskGroup(of: Void.self) { group in
@@ -142,7 +142,7 @@ import Testing
         group.addTask { for number in 0..<perThread { loop.execute { seen.numbers[thread].append(number) } } }
       }
     }
-    // Left after all the others, so it runs after them.
+    // This job is submitted after all the others, so it runs last.
     await withUnsafeContinuation { (done: UnsafeContinuation<Void, Never>) in loop.execute { done.resume() } }
     #expect(seen.numbers == Array(repeating: Array(0..<perThread), count: threads))
   }

@@ -1,7 +1,7 @@
 import Glibc
 import Testing
 
-/// A listener whose queue is full: a further connect is neither answered nor refused.
+/// A TCP listener whose accept queue is full, so that a further connection attempt is neither accepted nor refused.
 final class FullListener {
   let port: UInt16
   private var descriptors: [Int32] = []

@@ -1,8 +1,8 @@
 import Loop
 import Testing
 
-/// What an `await` costs on the loop, counted in jobs. A growth here is a regression of the whole data plane: off the
-/// budgeted path a resumed continuation travels through the global pool and back, 25 times as slow.
+/// Tests the cost of an `await` on the event loop, counted in enqueued jobs. Any increase slows down the whole data
+/// plane: off the fast path, a resumed continuation hops to the global thread pool and back, which is 25 times as slow.
 @Suite struct HopBudgetTests {
   private static let rounds = 1000
 
@@ -13,7 +13,7 @@ import Testing
     func bump() { count += 1 }
   }
 
-  /// Enqueues on the loop that `body` costs, beyond those of starting and ending its task.
+  /// Returns the number of jobs that `body` enqueues on the loop, excluding those that start and end its task.
   private func enqueues(_ body: @escaping @Sendable (EventLoop) async throws -> Void) async throws -> (
     all: Int, foreign: Int
   ) {
@@ -79,7 +79,7 @@ import Testing
         }
       }
     }
-    // One more resumes the waiter.
+    // One additional enqueue resumes the waiting task.
     #expect(counts.all == Self.rounds + 1)
     #expect(counts.foreign == 0)
   }

@@ -17,14 +17,14 @@ import Testing
   func cpu() {
     let before = ProcessUsage().cpuSeconds
     var after = before
-    // The clock counts in nanoseconds what this very loop takes.
+    // The CPU clock has nanosecond resolution, so this loop's own work advances it.
     while after <= before { after = ProcessUsage().cpuSeconds }
     #expect(after > before && before > 0)
   }
 
   @Test("open descriptors are counted")
   func descriptors() {
-    // Many, so that what other tests open and close meanwhile does not matter.
+    // Open many descriptors, so that those that concurrent tests open and close do not affect the result.
     let opened = (0..<500).map { _ in open("/dev/null", O_RDONLY | O_CLOEXEC) }
     let more = ProcessUsage().openDescriptors
     for descriptor in opened { close(descriptor) }

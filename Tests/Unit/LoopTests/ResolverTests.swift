@@ -12,7 +12,7 @@ private final class LocalNameServer: TCPConnectionDelegate {
   var address: SocketAddress { udp!.localAddress }
 
   init(_ loop: EventLoop) throws {
-    // A free TCP port may be taken for UDP.
+    // A port that is free for TCP may be in use for UDP, so retry until both can be bound.
     while udp == nil {
       tcp?.close()
       tcp = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { [unowned self] in
@@ -64,7 +64,7 @@ private final class LocalNameServer: TCPConnectionDelegate {
     }.value
   }
 
-  /// Each host's first address, or its error.
+  /// Returns each host's first address, or its error message.
   private func resolve(_ hosts: [String], by resolver: Resolver) async -> [String] {
     await withUnsafeContinuation { continuation in
       var (texts, left) = (hosts, hosts.count)

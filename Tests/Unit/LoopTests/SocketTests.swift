@@ -3,7 +3,7 @@ import Optimized
 import Testing
 
 @Suite struct SocketTests {
-  /// A connection as a story: waits for what its delegate is told.
+  /// A connection delegate that records its callbacks and lets a test wait for a condition on them.
   private final class Probe: TCPConnectionDelegate, @unchecked Sendable {
     // Guarded by: the loop's thread.
     private(set) var received: [UInt8] = []
@@ -102,7 +102,7 @@ import Testing
       let connection = try await Self.connect(echo.listener.localAddress, loop)
       let probe = Probe()
       connection.delegate = probe
-      // More than the kernel's buffers take, so that one slice is cut.
+      // The payload exceeds the kernel's socket buffers, so one slice is only partially written.
       let payload = [UInt8](count: 8_000_000) { $0 / 7 }
       var rest = payload[...]
       while !rest.isEmpty {

@@ -4,7 +4,7 @@ import Testing
 @testable import Loop
 
 @Suite("Standard error") struct StandardErrorTests {
-  /// What can be read from a descriptor without waiting.
+  /// Returns everything that can be read from a descriptor without blocking.
   private func read(_ descriptor: Int32) -> String {
     var text: [UInt8] = []
     var buffer = [UInt8](repeating: 0, count: 1 << 16)

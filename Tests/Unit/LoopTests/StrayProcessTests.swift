@@ -17,7 +17,8 @@ import Testing
         environment: [mark.entry, "PATH=/bin:/usr/bin"])
       (command.input, command.mark) = (.pipe, mark)
       let stray = try ChildProcess(command, on: loop)
-      // It goes on once it has its mark, as a worker does with its first task.
+      // The child waits for this line, so it continues only after it is marked, like a worker that waits for its first
+      // task.
       stray.write { $0 += "go\n".utf8 }
       let keeper = try StrayKeeper(of: mark, on: loop)
       keeper.beginEnd()

@@ -5,7 +5,7 @@ import Testing
 @testable import Loop
 
 @Suite("The getaddrinfo thread pool") struct SystemResolverTests {
-  /// A lookup that takes as long as a gate is closed, and counts who stands there.
+  /// A fake `getaddrinfo` that blocks until the gate is opened, and counts the threads that are blocked in it.
   private final class Gate: Sendable {
     struct State {
       var isOpen = false

@@ -40,7 +40,7 @@ import Testing
           seen.events.append("rest of the turn")
           loop.schedule(after: .zero) { loop.schedule(after: .zero) { continuation.resume() } }
         }
-        // From a timer, so that no pass of this turn has delayed the next one.
+        // Start from a later timer, so that no urgent poll in the current iteration has postponed the next poll.
         loop.schedule(after: LoopLimits.urgentInterval * 10) {
           for work in [long, last] {
             if backlog == .jobs { loop.execute(work) } else { loop.schedule(at: loop.now, work) }
