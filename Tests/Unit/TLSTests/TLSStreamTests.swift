@@ -25,7 +25,7 @@ struct TLSStreamTests {
   func resumption() throws {
     var first = try Pair(to: "localhost")
     try first.shakeHands()
-    // A server sends its tickets behind the handshake; they come in with the first bytes.
+    // The server sends its session tickets after the handshake, so they arrive with the first application data.
     #expect(try first.answer([1]) == [1])
     let ticket = try #require(first.client.tickets.last)
     #expect(!first.client.isResumed)
@@ -111,7 +111,7 @@ struct TLSStreamTests {
     var pair = try Pair(to: "localhost")
     try pair.shakeHands()
     let failure = #expect(throws: TLSFailure.self) {
-      // The server cannot read this, and says so.
+      // The server cannot decrypt this record and responds with an alert.
       _ = try? pair.receive([23, 3, 3, 0, 32] + [UInt8](repeating: 1, count: 32), pair.server)
       _ = try pair.deliver(to: pair.client, from: pair.server)
     }
@@ -158,7 +158,7 @@ struct TLSStreamTests {
       SSL_renegotiate(pair.server.ssl)
       SSL_do_handshake(pair.server.ssl)
       _ = try pair.deliver(to: pair.client, from: pair.server)
-      // What is to be sent meanwhile waits.
+      // Application data cannot be sent during a renegotiation.
       #expect(try pair.client.seal([1].span.bytes) == false)
       for _ in 0..<3 {
         _ = try pair.deliver(to: pair.server, from: pair.client)
@@ -232,12 +232,12 @@ struct TLSStreamTests {
   }
 }
 
-/// A client and a server whose bytes the test carries.
+/// A TLS client and server whose bytes the test passes between them in memory.
 private struct Pair {
   let contexts: (client: TLSContext, server: TLSContext)
   let client: TLSStream
   let server: TLSStream
-  /// Bytes that are handed over at a time.
+  /// The number of bytes delivered at a time.
   var piece = 65_536
 
   init(to host: String, _ issued: TestAuthority.Issued? = nil, believing authority: TestAuthority = TestAuthority())
