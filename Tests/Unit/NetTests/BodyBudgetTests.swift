@@ -13,7 +13,8 @@ import Testing
     var configuration = HTTPClientConfiguration()
     configuration.bodies = bodies
     try await withClient(engines, configuration) { loop, client in
-      // No body ends before the budget was seen full. Else all could come and go between two looks.
+      // The last byte of each body is withheld until the budget has been seen full. Otherwise all bodies could complete
+      // between two polls.
       var peak = 0
       var endings: [() -> Void] = []
       let server = try ScriptedServer(loop) { connection, request in
@@ -36,7 +37,7 @@ import Testing
         while peak >= limit, let end = endings.popLast() { end() }
         return ended.whole == count
       }
-      // Each may have read one piece more before it was told to wait, and the oldest goes on.
+      // Each transfer may have read one more chunk before it was paused, and the oldest one is never paused.
       #expect(peak >= limit && peak <= limit + size + count * (128 << 10), "\(peak)")
       #expect(bodies.heldBytes == 0)
     }
@@ -55,11 +56,11 @@ import Testing
       defer { server.close() }
       var answers: [HTTPClientResponse] = []
       for _ in 0..<3 { answers.append(try await client.fetch(HTTPClientRequest(server.url("/")))) }
-      // The last few bytes of each are not worth counting.
+      // Up to 64 KiB of each body may be uncounted.
       #expect(3 * (size - 64 << 10)...3 * size ~= bodies.heldBytes, "\(bodies.heldBytes)")
       let shares = answers.compactMap(\.share)
       #expect(shares.count == 3 && shares[0].holdIfRoom(2 * size))
-      // One of them goes on though there is no room: else none might ever end.
+      // One reservation may exceed the limit; otherwise none might ever complete.
       #expect(shares[1].holdIfRoom(7 * size) && !shares[2].holdIfRoom(7 * size))
       // A replayed body reserves twice, and must not wait for its own excess.
       #expect(shares[1].holdIfRoom(8 * size))
@@ -104,7 +105,7 @@ import Testing
       defer { server.close() }
       for _ in 0..<count { loop.spawn { _ = try? await client.fetch(HTTPClientRequest(server.url())) } }
       try await eventually(loop, "the overdraft is used up") { bodies.isOverdrawn }
-      // Each may have read one piece more, and the last exempt one its whole body.
+      // Each transfer may have read one more chunk, and the last one exempted from the limit its whole body.
       #expect(bodies.heldBytes <= total + 2 * size + count * (128 << 10))
     }
   }

@@ -54,7 +54,7 @@ struct ClientConcurrencyTests {
       }
       try await eventually(loop, "all are answered") { done == 30 }
       #expect(peak == 3 && server.connections.count == 3)
-      // Three run at a time, so that a place is shifted by two at most.
+      // Three requests run at a time, so each arrives at most two positions out of order.
       for (place, target) in order.enumerated() { #expect(abs(Int(target.dropFirst())! - place) <= 2) }
     }
   }
@@ -77,7 +77,7 @@ struct ClientConcurrencyTests {
         for _ in 0..<10 { client.start(HTTPClientRequest(server.url()), onBody: { _ in }, onEnd: { _ in done += 1 }) }
       }
       try await eventually(loop, "all are answered") { done == 30 }
-      // Were they served in the order they came, the last server would wait for twenty others.
+      // In FIFO order, the third server's requests would wait for twenty others.
       #expect(Set(order.prefix(8)).count == 3)
     }
   }

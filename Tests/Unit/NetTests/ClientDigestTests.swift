@@ -6,7 +6,8 @@ import Testing
 
 @Suite("HTTP client and passwords by digest")
 struct ClientDigestTests {
-  /// To the question below, for `me` and `secret`: RFC 7616, section 3.4, without `qop`, so that it is always the same.
+  /// The expected digests by method, for the challenge in `server`, the user `me` and the password `secret` (RFC 7616,
+  /// section 3.4). The challenge has no `qop`, so the digests are deterministic.
   private static let answers = [
     "GET": "97a1e59ec0667a9f77b096d390454801", "POST": "5dfae501ddcee275f02c2a53ea0d3729",
   ]

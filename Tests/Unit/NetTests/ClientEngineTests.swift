@@ -5,7 +5,8 @@ import Testing
 
 @testable import Net
 
-/// What no user of the client can see: which engine ran, and how one hands over to the other.
+/// Tests of the client's internals: which engine runs a request, and how the HTTP/1.1 engine relays a response to
+/// libcurl.
 @Suite("HTTP client engines")
 struct ClientEngineTests {
   @Test(
@@ -35,7 +36,8 @@ struct ClientEngineTests {
     #expect(seen[.both] == seen[.libcurl] && seen[.both]?.isEmpty == false)
   }
 
-  /// What a server gets for a request by that engine, at an address that does not tell them apart.
+  /// Returns the bytes that a server receives for `request`, without the parts that are expected to differ between
+  /// engines: the server's address and `Accept-Encoding`.
   private func bytes(
     of request: HTTPClientRequest, _ acceptsCompression: Bool, _ engines: Engines
   ) async throws -> [UInt8] {
@@ -50,7 +52,7 @@ struct ClientEngineTests {
       _ = try await client.fetch(request)
       #expect(client.own.opened == (engines == .both ? 1 : 0))
       ears.forget(authority)
-      // libcurl asks for every coding that it reads.
+      // libcurl advertises every content coding that it supports, so this header differs between the engines.
       ears.forget("Accept-Encoding: gzip, deflate")
       ears.forget("Accept-Encoding: deflate, gzip, br, zstd")
     }
@@ -75,10 +77,10 @@ struct ClientEngineTests {
     }
   }
 
-  /// More fields than the own engine reads: libcurl reads such an answer on.
+  /// More header fields than the HTTP/1.1 engine accepts, so that it relays the response to libcurl.
   private static let manyFields = String(repeating: "X: y\r\n", count: 1100)
 
-  /// A request that asks for what libcurl alone reads.
+  /// Returns a request that accepts only Brotli, which makes the client send it with libcurl.
   private func libcurls(_ url: String) -> HTTPClientRequest {
     var request = HTTPClientRequest(url, headers: ["Accept-Encoding": "br"])
     request.acceptsCompression = true
@@ -110,10 +112,10 @@ struct ClientEngineTests {
       var libcurls = libcurls(server.url("/warm"))
       _ = try await client.fetch(libcurls)
       #expect(client.own.opened == 0 && client.connectionCounts.open == 1)
-      // Of another shape than the one before: libcurl's handle is set up anew.
+      // This request has different options from the previous one, so libcurl's handle is reconfigured.
       _ = try await client.fetch(HTTPClientRequest(server.url("/login"), method: "POST"))
       #expect(client.own.opened == 1)
-      // Neither is the way between the engines taken for a connection to the server afterwards.
+      // libcurl must not reuse the relay connection afterwards as if it led to the server.
       libcurls.method = "PUT"
       _ = try await client.fetch(libcurls)
       #expect(server.requests.map(\.target) == ["/warm", "/login", "/warm"] && server.connections.count == 2)
@@ -187,7 +189,7 @@ struct ClientEngineTests {
     sendNext()
   }
 
-  /// Guarded by: the loop's thread, which makes and runs it.
+  /// A closure wrapper that can be passed as `@Sendable`. Guarded by: the loop's thread, which creates and runs it.
   private final class Later: @unchecked Sendable {
     private let work: () -> Void
     init(_ work: @escaping () -> Void) { self.work = work }
@@ -220,7 +222,7 @@ struct ClientEngineTests {
         }
         defer { server.close() }
         var request = HTTPClientRequest(server.url(path), method: "POST", body: .bytes([1]))
-        // Long enough for the first bytes, however busy the machine is.
+        // The timeout is long enough for the first bytes to arrive on a busy machine.
         if path == "/stuck" { request.idleTimeout = .milliseconds(500) }
         var (received, result): (Int, Result<HTTPClientTiming, HTTPClientError>?) = (0, nil)
         let transfer = client.start(request, onBody: { received += $0.count }, onEnd: { result = $0 })
@@ -249,7 +251,7 @@ struct ClientEngineTests {
       _ = try await client.fetch(HTTPClientRequest(server.url("/")))
       client.trustConnections(to: server.url())
       let request = HTTPClientRequest(server.url("/order"), method: "POST")
-      // One is left: for the relay to listen on, and none to dial it with.
+      // One file descriptor is left: the relay can listen, but libcurl cannot connect to it.
       let error = try await Descriptors.withRoom(for: 1) { try await failure(of: request, on: client) }
       #expect(error.code == .closed && !error.surelyNoEffect, "\(error)")
       #expect(error.message.contains("too many open files"))
@@ -306,7 +308,7 @@ struct ClientEngineTests {
         defer { last = queued() }
         return queued() == last
       }
-      // What lies between: the kernel's buffers and the relay's own bound.
+      // Only the kernel's buffers and the relay's bounded buffer hold data between the server and the reader.
       #expect(queued() > size / 2)
       transfer.resume()
       try await eventually(loop, "the rest has come") { result != nil }
@@ -333,7 +335,8 @@ extension HTTPClientRequest: CustomTestStringConvertible {
   public var testDescription: String { "\(method) \(url.prefix(40)) with \(headers.count) fields" }
 }
 
-/// Keeps every byte of the first request and answers it. Guarded by: the loop's thread, until its client is closed.
+/// A server that records every byte of the first request and responds with 204. Guarded by: the loop's thread, until
+/// its client is closed.
 private final class Ears: TCPConnectionDelegate, @unchecked Sendable {
   private(set) var bytes: [UInt8] = []
   private var connections: [TCPConnection] = []
@@ -356,7 +359,7 @@ private final class Ears: TCPConnectionDelegate, @unchecked Sendable {
     connection.write(Array("HTTP/1.1 204 OK\r\n\r\n".utf8))
   }
 
-  /// Takes out what differs from server to server.
+  /// Replaces the first occurrence of the given text in the recorded bytes with a fixed placeholder.
   func forget(_ authority: String) {
     guard let place = bytes.firstRange(of: Array(authority.utf8)) else { return }
     bytes.replaceSubrange(place, with: Array("here".utf8))

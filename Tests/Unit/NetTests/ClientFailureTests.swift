@@ -158,7 +158,7 @@ struct ClientFailureTests {
   func notSentTwice(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
-        // The first request of a connection is answered, the second one kills it.
+        // The server responds to the first request on a connection, and closes the connection on the second.
         if connection.requestCount == 1 { connection.send(body: "x") } else { connection.tcp.close() }
       }
       defer { server.close() }
@@ -182,7 +182,7 @@ struct ClientFailureTests {
     try await withClient(engines) { loop, client in
       var server: ScriptedServer?
       server = try ScriptedServer(loop) { connection, _ in
-        // The first request is answered, the second one is the server's last.
+        // The server responds to the first request, and shuts down on the second.
         if connection.requestCount == 1 { connection.send(body: "x") } else { server?.close() }
       }
       let url = try #require(server).url("/order")
@@ -191,7 +191,7 @@ struct ClientFailureTests {
       let error = try await failure(of: HTTPClientRequest(url, method: method), on: client)
       #expect(!error.surelyNoEffect && error.code == (method == "POST" ? .closed : .connect), "\(error)")
       #expect(server?.requests.count == 2)
-      // Now nothing can have been sent.
+      // The server is gone, so this request cannot have been sent.
       let refused = try await failure(of: HTTPClientRequest(url, method: method), on: client)
       #expect(refused.code == .connect && refused.surelyNoEffect)
     }

@@ -23,7 +23,7 @@ struct ClientFramingTests {
       Framing("HTTP/1.1 200\r\nContent-Length: 3\r\n\r\nabc", "abc", isKept: true),
       Framing("HTTP/1.1 200 OK\nContent-Length: 3\n\nabc", "abc", isKept: true),
       Framing("HTTP/1.1 200 OK\r\nContent-Length: 3, 3\r\nContent-Length: 3\r\n\r\nabc", "abc", isKept: true),
-      // Whose end is in doubt.
+      // The framing of the next three responses is ambiguous, so their connections are not reused.
       Framing("HTTP/1.1 200 OK\r\nTransfer-Encoding: identity\r\nContent-Length: 3\r\n\r\nabc", "abc", isKept: false),
       Framing(
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nContent-Length: 9\r\n\r\n3  \r\nabc\r\n0\r\n\r\n", "abc",
@@ -303,7 +303,7 @@ struct ClientFramingTests {
   }
 }
 
-/// Answers as soon as a request's first bytes are there, reads no more, and closes.
+/// A server that responds as soon as the first bytes of a request arrive, and then closes the connection.
 private final class EarlyServer: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   var response = "HTTP/1.1 413 No\r\nConnection: close\r\nContent-Length: 8\r\n\r\ntoo much"

@@ -57,7 +57,7 @@ struct ClientHandshakeTests {
       defer { server.close() }
       var request = HTTPClientRequest(server.url())
       request.verifiesTLS = false
-      // This one speaks it badly: what counts is who was let in.
+      // The server does not implement HTTP/2, so both requests fail. Only the ALPN results matter here.
       for _ in 0..<2 { _ = try await failure(of: request, on: client) }
       #expect(server.streams.map(\.applicationProtocol) == [nil, "h2", "h2"])
     }
@@ -177,7 +177,7 @@ struct ClientHandshakeTests {
   }
 }
 
-/// Answers requests under TLS; how, their path says.
+/// An HTTPS server whose response is selected by the request's path.
 private final class TLSServer: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private(set) var streams: [TLSStream] = []

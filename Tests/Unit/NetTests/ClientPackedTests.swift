@@ -4,9 +4,9 @@ import Testing
 
 @testable import Net
 
-/// Packed answers that the loop's own engine reads.
+/// Tests of compressed responses that the HTTP/1.1 engine decompresses.
 @Suite("HTTP client and packed answers", .timeLimit(.minutes(1))) struct ClientPackedTests {
-  /// A mebibyte of zeros.
+  /// One mebibyte of zeros, compressed with gzip.
   private static let zeros: [UInt8] =
     [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3, 0xed, 0xc1, 0x31, 1, 0, 0, 0, 0xc2, 0xa0, 0xf5, 0x4f, 0x6d, 8, 0x5f, 0xa0]
     + [UInt8](repeating: 0, count: 1_016) + [0x3e, 3, 0x1c, 0xea, 0x38, 0xa7, 0, 0, 0x10, 0]

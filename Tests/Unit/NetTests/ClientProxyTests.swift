@@ -8,7 +8,7 @@ import Testing
 
 @Suite("HTTP client through a proxy")
 struct ClientProxyTests {
-  /// A proxy that also plays the site at the other end of each tunnel.
+  /// Returns a proxy that also acts as the origin server at the other end of each tunnel.
   private static func proxy(
     _ loop: EventLoop, _ authority: TestAuthority = TestAuthority(),
     respond: @escaping (ScriptedConnection, ScriptedServer.Request) -> Void = { site, _ in site.send(body: "x") }

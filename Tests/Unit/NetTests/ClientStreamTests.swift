@@ -175,7 +175,7 @@ struct ClientStreamTests {
       configuration.engines = engines
       let client = HTTPClient(loop: loop, configuration: configuration)
       let server = try ScriptedServer(loop) { connection, _ in
-        // The two that run end in the same moment where the end is what closes.
+        // In the "end" case, the two running transfers receive their complete responses at the same time.
         connection.send("HTTP/1.1 200 OK\r\nContent-Length: \(place == "end" ? 3 : 10)\r\n\r\nabc")
       }
       defer { server.close() }

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Net
 
-/// The loop's own engine finds these by itself; here it is libcurl that does.
+/// Tests of the TLS errors that libcurl detects. The HTTP/1.1 engine detects the same errors with its own code.
 @Suite("HTTP client over libcurl: why a server is not believed")
 struct ClientTLSCauseTests {
   private static let root = TestAuthority("root")
@@ -15,7 +15,7 @@ struct ClientTLSCauseTests {
   enum Flaw: CaseIterable {
     case expired, early, otherName, unknownAuthority, missingLink, selfSigned
 
-    /// A certificate with that flaw, and its key.
+    /// Returns a certificate with this defect and its private key, in PEM format.
     func identity() throws -> String {
       switch self {
       case .expired: return root.issue(from: -7200, to: -3600).text
@@ -96,7 +96,7 @@ struct ClientTLSCauseTests {
   }
 }
 
-/// Answers whatever comes under TLS.
+/// An HTTPS server that responds with 200 to any data.
 private final class TLSAnswers: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private var connections: [TCPConnection] = []

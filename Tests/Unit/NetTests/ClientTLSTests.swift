@@ -50,7 +50,7 @@ struct ClientTLSTests {
   }
 }
 
-/// `openssl s_server` with a certificate of its own; ends with this object.
+/// An `openssl s_server` process with a self-signed certificate. It is killed when this object is released.
 private final class TLSServer: Sendable {
   let port: UInt16
   private let process = Process()
@@ -80,7 +80,7 @@ private final class TLSServer: Sendable {
   }
 
   deinit {
-    // Not SIGTERM, which it inherits as blocked from the thread that started it.
+    // SIGTERM would not work: the process inherits a signal mask that blocks it from the thread that spawned it.
     kill(process.processIdentifier, SIGKILL)
   }
 }

@@ -6,12 +6,13 @@ import Testing
 
 @testable import Net
 
-/// A server whose every answer is a script of raw bytes, so that it can break off wherever a test wants.
+/// An HTTP/1.1 test server whose responses are raw bytes written by the test, so that they can be malformed or
+/// truncated anywhere.
 final class ScriptedServer: @unchecked Sendable {
   struct Request {
     let method: String
     let target: String
-    /// The head as it came.
+    /// The request line and header fields as received.
     let head: String
     let body: [UInt8]
 
@@ -29,7 +30,7 @@ final class ScriptedServer: @unchecked Sendable {
   private(set) var requests: [Request] = []
   private var listener: TCPListener!
   var onAccept: ((ScriptedConnection) -> Void)?
-  /// Called with each whole request; without one the server only reads.
+  /// The callback for each complete request. The default sends no response.
   fileprivate let answer: (ScriptedConnection, Request) -> Void
 
   init(
@@ -63,9 +64,9 @@ final class ScriptedConnection: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   let tcp: TCPConnection
   private unowned let server: ScriptedServer
-  /// What has come and is no whole request yet; of the one that is awaited, the body alone.
+  /// The received bytes that do not yet form a complete request. While `awaited` is set, they start at its body.
   private(set) var bytes: [UInt8] = []
-  /// A request whose body is still to come.
+  /// The request whose head has arrived but whose body is incomplete.
   private(set) var awaited: ScriptedServer.Request?
   private(set) var peerHasClosed = false
   private(set) var requestCount = 0
@@ -138,10 +139,10 @@ final class ScriptedConnection: TCPConnectionDelegate, @unchecked Sendable {
   }
 }
 
-/// What every test of the client's behaviour runs against: libcurl alone, and the loop's own engine beside it.
+/// The engine configurations that the client's tests run against: libcurl alone, or libcurl and the HTTP/1.1 engine.
 typealias Engines = HTTPClientConfiguration.Engines
 
-/// Runs a test on a loop of its own, with a client that is closed behind it.
+/// Runs `body` on a new event loop with a new client, and closes the client afterwards.
 func withClient(
   _ engines: Engines = .both, _ configuration: HTTPClientConfiguration = HTTPClientConfiguration(),
   _ body: @escaping @Sendable (EventLoop, HTTPClient) async throws -> Void
@@ -157,8 +158,8 @@ func withClient(
   }.value
 }
 
-/// Waits until something holds that the loop's events bring about. The deadline is patience for a busy machine, and
-/// never the length of anything that is asserted.
+/// Polls until the condition is true, letting the event loop run in between. The deadline only allows for a busy
+/// machine; no test uses it to assert a duration.
 func eventually(
   _ loop: EventLoop, _ what: Comment, sourceLocation: SourceLocation = #_sourceLocation, _ holds: () -> Bool
 ) async throws {
@@ -169,7 +170,7 @@ func eventually(
   }
 }
 
-/// The error of a request that must fail.
+/// Sends a request that must fail, and returns its error.
 func failure(
   of request: HTTPClientRequest, on client: HTTPClient, sourceLocation: SourceLocation = #_sourceLocation
 ) async throws -> HTTPClientError {
@@ -191,7 +192,8 @@ extension String {
 }
 
 extension HTTPClient {
-  /// As if connections to that server had been seen to live on between two requests, so that a POST takes one, too.
+  /// Records that an idle connection to this server stayed open between two requests, so that a POST also reuses
+  /// connections.
   func trustConnections(to url: String) {
     (try? origins.origin(of: url))?.keepAlive.survived(.seconds(1))
   }

@@ -178,7 +178,7 @@ struct ClientTests {
       }
       defer { server.close() }
       var request = HTTPClientRequest(server.url())
-      // Who wants another coding than these two has to say so.
+      // Only gzip and deflate are accepted by default; other content codings must be requested explicitly.
       if coding.utf8.count == 2 || coding == "zstd" { request.headers["Accept-Encoding"] = coding }
       request.acceptsCompression = true
       #expect(try await client.fetch(request).body == Array("hello".utf8))
@@ -223,7 +223,7 @@ struct ClientTests {
     arguments: Engines.allCases)
   func nameIsLookedUp(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
-      // The machine's own name has an address without any name server; where it has none, there is nothing to test.
+      // The machine's host name resolves without a DNS server. If it does not resolve, there is nothing to test.
       var bytes = [CChar](repeating: 0, count: 256)
       gethostname(&bytes, 255)
       let name = String(decoding: bytes.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)

@@ -39,7 +39,7 @@ struct ClientTimeoutTests {
       defer { server.close() }
       var request = HTTPClientRequest(server.url("/trickle"))
       request.timeout = nil
-      // So many times the pause between two bytes, since the machine may be busy.
+      // The timeout is 50 times the interval between two bytes, because the machine may be busy.
       request.idleTimeout = .seconds(1)
       #expect(try await client.fetch(request).body.count == 60)
       request.url = server.url("/silent")
@@ -86,7 +86,7 @@ struct ClientTimeoutTests {
         released = transfer
       }
       #expect(released == nil)
-      // Another request runs out of the same time behind it.
+      // A second request with the same idle timeout expires after any leftover timer of the first would have fired.
       #expect(try await failure(of: request, on: client).code == .timeout)
       #expect(ends == 1)
     }
@@ -128,7 +128,7 @@ struct ClientTimeoutTests {
   }
 }
 
-/// A listener whose queue is full: a further connect is neither answered nor refused.
+/// A listener whose backlog is full, so that a further connection attempt is neither accepted nor refused.
 private final class FullListener {
   let port: UInt16
   private var descriptors: [Int32] = []

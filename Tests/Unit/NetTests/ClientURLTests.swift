@@ -4,7 +4,7 @@ import Testing
 
 @testable import Net
 
-/// URLs as people have them, all the way to a server.
+/// End-to-end tests of URLs as users write them, checked against the request that a server receives.
 @Suite("HTTP client URLs")
 struct ClientURLTests {
   @Test("a URL as people have it is asked for as browsers do")
@@ -39,7 +39,7 @@ struct ClientURLTests {
       let url = "http://ann:open%20sesame@127.0.0.1:\(server.port)/x"
       #expect(try await client.fetch(HTTPClientRequest(url)).url == server.url("/x"))
       #expect(server.requests[0].header("authorization") == "Basic YW5uOm9wZW4gc2VzYW1l")
-      // What the request says itself counts more.
+      // An explicit `Authorization` header takes precedence over the URL's credentials.
       _ = try await client.fetch(HTTPClientRequest(url, headers: ["Authorization": "Bearer own"]))
       #expect(server.requests[1].header("authorization") == "Bearer own")
       _ = try await client.fetch(HTTPClientRequest(server.url("/x")))

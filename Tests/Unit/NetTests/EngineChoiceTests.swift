@@ -4,7 +4,7 @@ import Testing
 
 @testable import Net
 
-/// Which requests the loop's own engine takes. Nobody else can tell.
+/// Tests of which requests the HTTP/1.1 engine handles. The choice is not visible to the client's callers.
 @Suite("The choice of an HTTP client engine")
 struct EngineChoiceTests {
   @Test("any spelling of a URL and any header field are the loop's own engine's")
@@ -34,7 +34,8 @@ struct EngineChoiceTests {
       request.acceptsCompression = true
       _ = try await client.fetch(request)
       #expect(client.own.opened == 0 && server.requests[0].header("accept-encoding") == codings)
-      // Who decodes the answer himself gets it as it is, from whom it may be.
+      // A caller that decompresses the response itself gets the raw body, so the HTTP/1.1 engine can handle the
+      // request.
       request.acceptsCompression = false
       _ = try await client.fetch(request)
       #expect(client.own.opened == 1 && server.requests[1].header("accept-encoding") == codings)

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("HTTP/2 requests that meet no answer")
 struct HTTP2ResendTests {
-  /// What a connection that has answered before says to two requests.
+  /// The ways in which a server refuses one or both of two requests, on a connection that has already served one.
   enum Fate: CaseIterable {
     case refused, refusedByFarewell, refusedByFarewellAndEnd, secondRefused, secondRefusedAndEnd, wantsHTTP1
 
@@ -91,7 +91,7 @@ struct HTTP2ResendTests {
       let client = HTTPClient(loop: server.loop)
       defer { client.close() }
       var request = server.request("POST")
-      // More than a server takes before it is asked for more.
+      // The body is larger than the initial flow-control window, which this server never extends.
       request.body = .bytes([UInt8](repeating: 7, count: 1 << 20))
       let response = try await client.fetch(request)
       #expect(response.status == 400 && response.body == Array("too much".utf8))
@@ -117,7 +117,7 @@ struct HTTP2ResendTests {
 
   @Test("an answer is heard that comes before a small body, with the word that the server takes none")
   func answerBeforeBody() async throws {
-    // Of its own: it answers while the client still sends.
+    // The server runs on its own event loop, so that it can respond while the client is still sending.
     let serverLoop = try EventLoop.start(name: "server-test")
     defer { serverLoop.stop() }
     let (server, request) = try await serverLoop.spawn {
@@ -130,7 +130,7 @@ struct HTTP2ResendTests {
       return (server, server.request("POST"))
     }.value
     try await withClient { loop, _ in
-      // The first request on a connection goes out in another way than those behind it.
+      // The first request on a connection is sent differently from later ones, so each round uses a new client.
       for _ in 0..<20 {
         let client = HTTPClient(loop: loop)
         defer { client.close() }
@@ -172,7 +172,8 @@ struct HTTP2ResendTests {
 }
 
 extension ScriptedHTTP2Server {
-  /// Of two requests on one connection, which `meet` decides upon when both have come. All others are answered.
+  /// Sends two requests on an established connection and returns their results. `meet` decides how the server reacts
+  /// once both have arrived. All other requests get a normal response.
   fileprivate func outcomes(
     of method: String, _ meet: @escaping (ScriptedHTTP2Connection, [Int]) -> Void
   ) async throws -> [Result<HTTPClientResponse.Head, HTTPClientError>] {

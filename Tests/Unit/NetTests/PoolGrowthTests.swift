@@ -7,7 +7,8 @@ import Testing
 struct PoolGrowthTests {
   private let now = Instant.zero + .seconds(100)
 
-  /// The size that the pool has grown to, after one response with that latency and then so much silence.
+  /// Returns the size that the pool grows to after one response with the given `latency`, followed by no response for
+  /// `silence`.
   private func size(requests: Int, latency: Duration, patience: Duration, silence: Duration = .zero) -> Int {
     var growth = PoolGrowth()
     growth.responseDidEnd(latency: latency, at: now)

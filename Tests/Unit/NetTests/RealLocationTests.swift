@@ -4,7 +4,7 @@ import Testing
 
 @testable import Net
 
-/// What sites send that other clients have stumbled over, as their users reported it.
+/// Tests of `Location` headers from real sites that other HTTP clients mishandled, according to their users' reports.
 @Suite("Redirects of real sites")
 struct RealLocationTests {
   @Test("what a site sends leads where it leads a browser", arguments: Engines.allCases)
@@ -19,18 +19,18 @@ struct RealLocationTests {
       defer { server.close() }
       let host = "127.0.0.1:\(server.port)"
       let sent: [(location: String, target: String)] = [
-        // What is encoded stays, to the letter: signatures and other pages hang on it.
+        // Existing percent-encoding is preserved exactly, because signatures and the identity of pages depend on it.
         ("/t?next=http%3A//e.example/", "/t?next=http%3A//e.example/"),
         ("/file/foo%27bar%2Etxt", "/file/foo%27bar%2Etxt"),
         ("/?sign=qZ0%2BPP2g%3D&type=application%2Fgzip", "/?sign=qZ0%2BPP2g%3D&type=application%2Fgzip"),
         ("/wiki/A_%26_B:_The_Spider(fly)", "/wiki/A_%26_B:_The_Spider(fly)"), ("/a%2Fb%25", "/a%2Fb%25"),
         ("/?id=584&makers[]=524", "/?id=584&makers[]=524"),
-        // What is not is encoded once, from its bytes.
+        // Unencoded characters are percent-encoded once, byte by byte.
         ("/josé?from=1", "/jos%C3%A9?from=1"), ("/ブログ/", "/%E3%83%96%E3%83%AD%E3%82%B0/"), ("//\(host)/?Š", "/?%C5%A0"),
         ("/aida-JFC_7 0080S", "/aida-JFC_7%200080S"),
         ("/oauth?scope=openid profile&id=a", "/oauth?scope=openid%20profile&id=a"),
         ("/a\tb", "/ab"),
-        // Slashes too many and too few.
+        // These locations have extra or missing slashes.
         ("http:///\(host)/x", "/x"), ("///\(host)/x", "/x"), ("http://\(host)?test=1", "/?test=1"), ("\\x\\y", "/x/y"),
         ("//\(host)", "/"), ("next", "/old/next"), ("../next#part", "/next"), ("?page=2", "/old/page?page=2"),
       ]

@@ -4,8 +4,8 @@ import TLS
 
 @testable import Net
 
-/// A server of HTTP/2 whose every frame is a test's own. It reads no header: requests are told apart by their number.
-/// Who speaks HTTP/1.1 is answered, too.
+/// An HTTP/2 test server whose response frames are chosen by the test. It does not decode headers, so requests are
+/// identified by their stream ID. An HTTP/1.1 client gets an empty 200 response.
 final class ScriptedHTTP2Server: @unchecked Sendable {
   // Guarded by: the loop's thread.
   let loop: EventLoop
@@ -13,12 +13,13 @@ final class ScriptedHTTP2Server: @unchecked Sendable {
   private(set) var requests = 0
   private let connectionsAreSecure: Bool
   private var listener: TCPListener!
-  /// Answers a request's head, and does not wait for its body.
+  /// Whether the server responds to a request's HEADERS frame without waiting for its body.
   var isHasty = false
-  /// Called when a request has come whole, with the number of its stream.
+  /// The callback for each request, which receives the stream ID. It runs when the request is complete, unless
+  /// `isHasty` is set.
   var answer: (ScriptedHTTP2Connection, Int) -> Void = { $0.answer($1) }
 
-  /// - Parameter isOverTLS: only then does libcurl send several requests at a time on one connection.
+  /// - Parameter isOverTLS: whether to use TLS. libcurl multiplexes requests on one connection only over TLS.
   init(_ loop: EventLoop, isOverTLS: Bool = true) throws {
     let identity = try TLSIdentity(pem: TestAuthority().issue().text)
     (self.loop, connectionsAreSecure) = (loop, isOverTLS)
@@ -73,11 +74,11 @@ final class ScriptedHTTP2Connection: TCPConnectionDelegate, @unchecked Sendable 
     tcp.startReading()
   }
 
-  // MARK: What a test says
+  // MARK: Sending frames
 
-  /// - Parameter status: its place in the static table: 0x88 is 200, 0x8c is 400.
+  /// - Parameter status: the `:status` field as an index into the HPACK static table: 0x88 is 200, 0x8c is 400.
   func answer(_ stream: Int, _ body: String = "ok", status: UInt8 = 0x88) {
-    // `content-length`, whose name is the 28th there.
+    // 0x0f 0x0d encodes index 28 of the static table, which is the name `content-length`.
     let length = Array(String(body.utf8.count).utf8)
     send(Frame.headers, flags: 4, stream, [status, 0x0f, 0x0d, UInt8(length.count)] + length)
     send(Frame.data, flags: 1, stream, Array(body.utf8))
@@ -95,7 +96,7 @@ final class ScriptedHTTP2Connection: TCPConnectionDelegate, @unchecked Sendable 
     (0..<4).map { UInt8(truncatingIfNeeded: value >> (24 - 8 * $0)) }
   }
 
-  // MARK: What comes
+  // MARK: Receiving frames
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
     bytes.withUnsafeBufferPointer { self.bytes.append(contentsOf: $0) }

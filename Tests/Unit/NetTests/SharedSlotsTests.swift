@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Places shared by several clients")
 struct SharedSlotsTests {
-  /// A server on a loop of its own that keeps each request for a moment, and clients on loops of theirs.
+  /// A fixture with a server that delays each response, and several clients. Each runs on its own event loop.
   private final class Bench: @unchecked Sendable {
     let home: EventLoop
     let loops: [EventLoop]
@@ -18,7 +18,7 @@ struct SharedSlotsTests {
     private(set) var running = 0
     private(set) var peak = 0
     private(set) var order: [String] = []
-    /// Answers that wait until the test wants them; nil: none does.
+    /// The responses that are withheld until the test releases them, or nil if responses are not withheld.
     private var heldBack: [() -> Void]?
 
     init(clients count: Int) throws {
@@ -91,7 +91,7 @@ struct SharedSlotsTests {
     let fetches = (0..<3).map { bench.fetch(20, by: $0) }
     for fetch in fetches { #expect(await fetch.value == 20) }
     #expect(await bench.onHome { $0.peak } <= limit)
-    // What was lent has come back.
+    // Every borrowed slot must be returned.
     let deadline = MonotonicClock.now + .seconds(10)
     while await bench.onHome({ $0.shared?.hostCount ?? 0 }) > 0 { #expect(MonotonicClock.now < deadline) }
     await bench.close()
@@ -103,7 +103,7 @@ struct SharedSlotsTests {
     try await bench.open(limit: 1, holding: .milliseconds(1))
     await bench.onHome { $0.holdBack() }
     let busy = bench.fetch(40, by: 0)
-    // One is answered for as long as it takes until both have asked for the next place.
+    // The first response is withheld until both clients are waiting for the shared slot.
     while await bench.onHome({ $0.shared?.waitingCount ?? 0 }) < 1 {}
     let other = bench.fetch(1, by: 1)
     while await bench.onHome({ $0.shared?.waitingCount ?? 0 }) < 2 {}

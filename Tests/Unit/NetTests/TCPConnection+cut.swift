@@ -3,7 +3,7 @@ import Glibc
 @testable import Loop
 
 extension TCPConnection {
-  /// Sends what is queued and ends this direction as a cable would that was cut: TLS says nothing of it.
+  /// Flushes the queued data and shuts down the write side of the socket, without sending a TLS close_notify.
   func endWithoutWord() {
     flush()
     shutdown(descriptor, Int32(SHUT_WR))

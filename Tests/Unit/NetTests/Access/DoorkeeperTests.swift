@@ -16,7 +16,8 @@ import Testing
     try TokenList(tokens.map { TokenList.line($0.token, name: "my-\($0.role)", role: $0.role) }.joined())
   }
 
-  /// Answers who asks; what it says nothing of takes the role `operate`.
+  /// Runs `body` against a server that requires a token and responds with the caller's name. Its handler declares no
+  /// roles, so every request needs the default role, `operate`.
   private func withLock(
     _ body: @escaping @Sendable (_ url: String, HTTPClient, HTTPServer) async throws -> Void
   ) async throws {
@@ -87,7 +88,7 @@ import Testing
     #expect(zip(pauses, pauses.dropFirst()).allSatisfy { $0 <= $1 } && pauses.last == .seconds(5))
     #expect(failures.note(SocketAddress(ip: "192.0.2.2", port: 1)!, at: now).pause == .zero)
     #expect(failures.note(address, at: now + .seconds(601)).pause == .zero)
-    // Of IPv6, whoever has one address has his whole network.
+    // IPv6 failures are counted per network prefix, because a client usually controls its whole prefix.
     for host in 1...4 { _ = failures.note(SocketAddress(ip: "2001:db8::\(host)", port: 1)!, at: now) }
     #expect(failures.note(SocketAddress(ip: "2001:db8::99", port: 1)!, at: now).pause > .zero)
   }
@@ -138,7 +139,7 @@ import Testing
       let stranger = try CertificateAuthority(named: "theirs").issue(to: "boss", hosts: [])
       request.clientCertificate = stranger.certificate + stranger.key
       #expect(try await failure(of: request, on: client).code == .tls)
-      // Who speaks no TLS is told so.
+      // A plaintext client gets an HTTP error response.
       let plain = try await client.fetch(HTTPClientRequest("http://127.0.0.1:\(port)/"))
       #expect(plain.status == 400)
     }

@@ -80,7 +80,7 @@ import Testing
         let error = try await failure(of: HTTPClientRequest(url), on: client)
         #expect(error.code == .forbidden && error.message.contains("--deny-target"), "\(error)")
       }
-      // The cluster's own calls are its own affair.
+      // The target rules do not apply to the cluster's internal requests.
       var own = HTTPClientRequest("http://localhost:\(port)/")
       own.isOfCluster = true
       #expect(try await client.fetch(own).status == 200)

@@ -5,7 +5,8 @@ import Testing
 @testable import Net
 
 @Suite("Metrics of a server and a client", .timeLimit(.minutes(1))) struct ServerMetricsTests {
-  /// Answers `/metrics` with its server's, `/NUMBER` with that status as its second route, all else as none of them.
+  /// A handler that serves its server's metrics at `/metrics` (route 0) and responds to `/NUMBER` with that status
+  /// (route 1). Any other path gets 404 and has no route.
   private final class Site: HTTPHandler, @unchecked Sendable {
     // Guarded by: the loop's thread.
     var server: HTTPServer!
@@ -100,7 +101,7 @@ import Testing
       ("application/json", "text/plain; version=0.0.4; charset=utf-8"),
       ("application/openmetrics-text", "application/openmetrics-text; version=1.0.0; charset=utf-8"),
       (
-        // Prometheus 2.42.
+        // This is the `Accept` header that Prometheus 2.42 sends.
         "application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,"
           + "text/plain;version=0.0.4;q=0.5,*/*;q=0.1", "application/openmetrics-text; version=1.0.0; charset=utf-8"
       ),

@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(1))) struct DecodedBodyTests {
   private static let letters = 300_000
-  /// So many times the letter a, as gzip makes it.
+  /// The character "a" repeated `letters` times, compressed with gzip.
   private static let gzip: [UInt8] = {
     let hex = """
       1f8b0800000000000203edc1010d000000c2a0acef5fc21e0e280000000000000000000000000000000000000000000000000000
@@ -52,7 +52,7 @@ import Testing
         #expect(await client.take(endingWith: "whole").hasPrefix("HTTP/1.1 200"))
         #expect(notes.left == times * Self.letters)
       }
-      // Nothing comes between a pause and its end.
+      // No chunk is delivered between a pause and the following resume.
       #expect(notes.events.count >= 8)
       for (place, event) in notes.events.enumerated() {
         #expect(event == (place.isMultiple(of: 2) ? "paused" : "resumed"))

@@ -4,7 +4,8 @@ import Net
 import Testing
 
 @Suite("Requests of web pages", .timeLimit(.minutes(1))) struct ForeignPageTests {
-  /// One request with an untyped body, as a page's `fetch(url, {mode: "no-cors", body: new Blob([…])})` sends it.
+  /// Returns a request with a body but no `Content-Type`, as a page's `fetch(url, {mode: "no-cors", body: new
+  /// Blob([…])})` sends it.
   private func request(_ method: String, origin: String?) -> String {
     "\(method) /x HTTP/1.1\r\nHost: node.example:55568\r\n" + (origin.map { "Origin: \($0)\r\n" } ?? "")
       + "Content-Length: 2\r\n\r\nok"

@@ -3,7 +3,7 @@ import Loop
 import Net
 import Testing
 
-/// What a slow or silent peer costs, and what it may not cost.
+/// Tests of the backpressure, timeouts and limits that bound the resources used by a slow or silent client.
 @Suite(.timeLimit(.minutes(2))) struct HTTPServerPressureTests {
   @Test("a streamed answer is chunked, and its writer is held back by a reader that stalls")
   func streaming() async throws {

@@ -76,7 +76,7 @@ import Testing
     }
   }
 
-  /// A request that is none, and the status that says so.
+  /// A malformed request and the expected response status.
   struct Malformed: CustomTestStringConvertible {
     let testDescription: String
     let status: Int
@@ -126,7 +126,7 @@ import Testing
       announced.send("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 200000\r\n\r\n")
       let early = await announced.take(endingWith: "}")
       #expect(early.hasPrefix("HTTP/1.1 413 ") && !early.contains("Connection: close"))
-      // Of one that is longer than what is passed over, the rest ends the connection: its sender is told.
+      // If the body is too long to read and discard, the server closes the connection and says so in the response.
       let longer = try await RawClient.connect(server.localAddress, loop)
       longer.send("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2000000\r\n\r\n")
       #expect(await longer.take(endingWith: "}").contains("\r\nConnection: close\r\n"))

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Loop
 
-/// A client that says exactly the bytes it is given, and waits for exactly the bytes it expects.
+/// A TCP test client that sends raw bytes and waits for the expected bytes in return.
 final class RawClient: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let connection: TCPConnection
@@ -30,13 +30,13 @@ final class RawClient: TCPConnectionDelegate, @unchecked Sendable {
   func goOnReading() { connection.startReading() }
   var queuedBytes: Int { connection.queuedBytes }
   func close() { connection.close() }
-  /// Says that it sends nothing more, and reads on.
+  /// Half-closes the connection: stops sending, but continues to read.
   func endSending() { connection.endWithoutWord() }
   func reset() { connection.reset() }
 
   var text: String { String(decoding: received, as: UTF8.self) }
 
-  /// Waits until the received text ends with `suffix`, and takes it.
+  /// Waits until the received text ends with `suffix` or the connection ends, then returns and clears that text.
   func take(endingWith suffix: String) async -> String {
     await wait { $0.isEnded || $0.received.suffix(suffix.utf8.count).elementsEqual(suffix.utf8) }
     defer { received = [] }
@@ -48,7 +48,7 @@ final class RawClient: TCPConnectionDelegate, @unchecked Sendable {
     return received
   }
 
-  /// Everything until the server closes.
+  /// Waits until the server closes the connection, then returns and clears the received text.
   func takeAll() async -> String {
     await wait { $0.isEnded }
     defer { received = [] }

@@ -27,7 +27,7 @@ struct SecureServerTests {
         let body = [UInt8](count: size) { $0 * 31 }
         let url = "https://localhost:\(server.localAddress.port)/"
         var request = HTTPClientRequest(url, method: "PUT", body: .bytes(body))
-        // libcurl's own way to believe an authority is a test of its own.
+        // A separate test covers custom CAs with libcurl.
         request.verifiesTLS = engines == .both
         request.authorities = authority.certificate
         #expect(try await client.fetch(request).body == body)
@@ -43,7 +43,7 @@ struct SecureServerTests {
     (limits.headTimeout, limits.connections) = (.milliseconds(200), 60)
     try await withServer(limits: limits, security: security, echo) { (server, loop) async throws in
       let address = server.localAddress
-      // The beginning of a greeting, of which the rest never comes.
+      // Each of these clients sends only the first bytes of a ClientHello.
       var silent: [RawClient] = []
       for _ in 0..<50 {
         let client = try await RawClient.connect(address, loop)

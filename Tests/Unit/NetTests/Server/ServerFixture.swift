@@ -3,7 +3,7 @@ import Loop
 import Net
 import TLS
 
-/// What a handler saw, for the test to look at.
+/// A record of the events that a handler observed, for the test to inspect.
 final class Notes: @unchecked Sendable {
   // Guarded by: the loop's thread.
   var events: [String] = []
@@ -11,7 +11,7 @@ final class Notes: @unchecked Sendable {
   var exchanges: [HTTPExchange] = []
 }
 
-/// A handler made of a closure.
+/// An `HTTPHandler` that calls a closure.
 private final class Closure: HTTPHandler, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let body: (HTTPExchange) -> Void
@@ -35,7 +35,7 @@ func withServer(
   }.value
 }
 
-/// Answers with the method, the path and the body.
+/// A handler that responds with the request's method, path and body, followed by "!".
 let echo: @Sendable (HTTPExchange) -> Void = { exchange in
   exchange.collectBody(upTo: 100_000) { result in
     switch result {
@@ -48,7 +48,7 @@ let echo: @Sendable (HTTPExchange) -> Void = { exchange in
 }
 
 extension HTTPExchange {
-  /// The whole body, for a handler that is a task.
+  /// Returns the whole request body; the async form of `collectBody`.
   func body(upTo limit: Int) async throws -> [UInt8] {
     let result = await withUnsafeContinuation { (continuation: UnsafeContinuation<Result<[UInt8], HTTPError>, Never>) in
       collectBody(upTo: limit) { continuation.resume(returning: $0) }
@@ -56,7 +56,7 @@ extension HTTPExchange {
     return try result.get()
   }
 
-  /// Suspends while the answer is congested. False when the peer is gone.
+  /// Suspends while the response is congested. Returns false if the client has disconnected.
   func writable() async -> Bool {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       onDrain { continuation.resume() }

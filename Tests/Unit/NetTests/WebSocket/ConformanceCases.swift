@@ -98,7 +98,8 @@ extension ConformanceCase {
     ]
   }
 
-  /// Characters cut between fragments; and a wrong byte, after which the rest is not waited for.
+  /// Cases with characters split across fragments, and with an invalid byte that must be rejected before the rest of
+  /// the message arrives.
   private static let cutTexts: [ConformanceCase] = [
     ConformanceCase(
       "cut everywhere",
@@ -167,7 +168,7 @@ extension ConformanceCase {
         (0..<1000).map { .binary(filler(16 + $0 % 3)) }),
     ]
 
-  /// Printable, and not the same everywhere.
+  /// Returns `count` printable ASCII bytes in a repeating pattern.
   private static func filler(_ count: Int) -> [UInt8] { [UInt8](count: count) { 0x20 + $0 % 95 } }
 
   private static func fragmented(_ payload: [UInt8], by size: Int, isWhole: Bool = true) -> [UInt8] {

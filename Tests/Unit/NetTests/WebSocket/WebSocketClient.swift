@@ -5,7 +5,7 @@ import Net
 import Optimized
 import Testing
 
-/// What a client was sent, frame headers and reasons aside.
+/// A message or control frame that the client received, without its frame header or close reason.
 enum Heard: Equatable {
   case text([UInt8])
   case binary([UInt8])
@@ -17,7 +17,7 @@ enum Heard: Equatable {
   static func pong(_ text: String) -> Heard { .pong(Array(text.utf8)) }
 }
 
-/// A WebSocket's client that says exactly the bytes it is given. It answers pings and a Close, unless told not to.
+/// A WebSocket test client that sends raw bytes. It replies to Ping and Close frames unless `answers` is false.
 final class WebSocketClient: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let connection: TCPConnection
@@ -43,7 +43,7 @@ final class WebSocketClient: TCPConnectionDelegate, @unchecked Sendable {
     ("GET /socket HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
       + "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n").utf8)
 
-  /// Connects, and sends the handshake with `frames` right behind it.
+  /// Connects, and sends the handshake followed immediately by `frames`.
   static func open(
     _ address: SocketAddress, _ loop: EventLoop, behind frames: [UInt8] = []
   ) async throws -> WebSocketClient {
@@ -73,7 +73,7 @@ final class WebSocketClient: TCPConnectionDelegate, @unchecked Sendable {
     await withUnsafeContinuation { waiter = (condition, $0) }
   }
 
-  /// Waits until so much was heard, or the end.
+  /// Waits until `count` events have been received in total or the connection ends, and returns all received events.
   func hear(_ count: Int) async -> [Heard] {
     await wait { $0.isEnded || $0.heard.count >= count }
     return heard
@@ -132,7 +132,8 @@ enum Opcode: UInt8 {
   case ping, pong
 }
 
-/// A frame's bytes, right or wrong: the opcode's byte, the length as it is said, the mask or none.
+/// Builds a frame that may be invalid. `first` is the byte with FIN, the reserved bits and the opcode; `length`
+/// overrides the encoded payload length.
 func rawFrame(_ first: UInt8, _ payload: [UInt8] = [], isMasked: Bool = true, length: [UInt8]? = nil) -> [UInt8] {
   let mask: UInt8 = isMasked ? 0x80 : 0
   let count = payload.count
@@ -156,7 +157,7 @@ func closeFrame(_ code: UInt16, _ reason: String = "") -> [UInt8] {
   frame(.close, [UInt8(code >> 8), UInt8(code & 0xff)] + Array(reason.utf8))
 }
 
-/// A server that opens a WebSocket for every request, and what has become of them.
+/// Runs `body` with a server that upgrades every request to a WebSocket echo, and with the list of those echoes.
 func withEchoes(
   limits: HTTPServerLimits = HTTPServerLimits(), _ prepare: @escaping @Sendable (WebSocketEcho) -> Void = { _ in },
   _ body: @escaping @Sendable (HTTPServer, EventLoop, WebSocketEchoes) async throws -> Void

@@ -3,8 +3,8 @@ import Loop
 import Net
 import Testing
 
-/// The cases of the Autobahn test suite's categories, against a live endpoint that echoes: each case as one piece, and
-/// byte by byte where it is short.
+/// Test cases in the categories of the Autobahn test suite, run against a live echo server. Each case is sent in one
+/// write and, if it is short, also byte by byte.
 @Suite("WebSocket conformance", .timeLimit(.minutes(5)))
 struct WebSocketConformanceTests {
   @Test("1: messages of every length form come back", arguments: ConformanceCase.framing)
@@ -42,8 +42,8 @@ struct WebSocketConformanceTests {
   }
 }
 
-/// Bytes that a client sends behind its handshake, and all that it hears until the connection ends. Where the bytes do
-/// not end it, a Close of the client's own is sent behind them.
+/// The bytes that a client sends after its handshake, and the events that it must receive until the connection ends. If
+/// the bytes do not end the connection, a Close frame is appended to them.
 struct ConformanceCase: CustomTestStringConvertible, Sendable {
   let testDescription: String
   let sent: [UInt8]

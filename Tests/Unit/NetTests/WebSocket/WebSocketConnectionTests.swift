@@ -71,7 +71,7 @@ struct WebSocketConnectionTests {
     (limits.bodyTimeout, limits.writeTimeout) = (.milliseconds(30), .milliseconds(30))
     try await withEchoes(limits: limits) { server, loop, _ in
       let client = try await WebSocketClient.open(server.localAddress, loop)
-      // Connections that came later, and whose deadlines have passed.
+      // These connections are opened later, so once they time out, the WebSocket's HTTP deadlines have passed too.
       for _ in 0..<3 {
         let idle = try await RawClient.connect(server.localAddress, loop)
         #expect(await idle.takeAll() == "")
@@ -172,7 +172,7 @@ struct WebSocketConnectionTests {
           _ = await client.hear(number)
         }
       }.value
-      // The test's own wait, on the server's loop, for that task.
+      // The allowance covers the test itself, which awaits the client's task on the server's loop.
       #expect(loop.enqueueCounts.all - before <= 2)
     }
   }

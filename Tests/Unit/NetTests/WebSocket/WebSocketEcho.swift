@@ -2,7 +2,7 @@ import HTTP
 import Loop
 import Net
 
-/// Sends every message back as it came, and notes what else happens.
+/// A WebSocket delegate that echoes every message and records all other events.
 final class WebSocketEcho: WebSocketDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private(set) var messages: [WebSocketMessage] = []
@@ -10,9 +10,9 @@ final class WebSocketEcho: WebSocketDelegate, @unchecked Sendable {
   private(set) var mustEnd = false
   private(set) var end: (code: WebSocketCloseCode, reason: String)?
   private(set) weak var socket: WebSocketConnection?
-  /// Called for each message in the place of echoing it.
+  /// If set, this is called for each message instead of echoing it.
   var whenReceived: ((WebSocketConnection, WebSocketMessage) -> Void)?
-  /// A draining server's wish is heeded at once, unless a test says otherwise.
+  /// Whether the socket is closed as soon as a draining server calls `socketMustEnd`.
   var endsWhenTold = true
   var keepsMessages = true
 
@@ -48,7 +48,7 @@ final class WebSocketEchoes: @unchecked Sendable {
 
   init(_ prepare: @escaping (WebSocketEcho) -> Void = { _ in }) { self.prepare = prepare }
 
-  /// Opens what asks for it.
+  /// Upgrades the exchange to a WebSocket echo, or responds with an error if it is not a valid handshake.
   func open(_ exchange: HTTPExchange) {
     do throws(WebSocketHandshake.Refusal) {
       try exchange.openWebSocket { [self] socket in

@@ -3,7 +3,7 @@ import Loop
 import Net
 import Testing
 
-/// What a slow or silent peer of a WebSocket costs, and what it may not cost.
+/// Tests of the backpressure, timeouts and limits that bound the resources used by a slow or silent WebSocket client.
 @Suite("Slow WebSockets", .timeLimit(.minutes(2)))
 struct WebSocketPressureTests {
   @Test("a client that is given up while a long message leaves still gets that, and the reason")
@@ -66,7 +66,7 @@ struct WebSocketPressureTests {
       for _ in 0..<100 { await loop.yield() }
       let heard = echo.messages.count
       #expect(heard < count && client.queuedBytes > 0)
-      // One message's echo is all that goes beyond what congestion is.
+      // The queue exceeds the congestion threshold by at most one echoed message.
       #expect(echo.socket?.queuedBytes ?? .max < 2 * Self.large.count)
       client.goOnReading()
       #expect(await client.hear(count) == Array(repeating: .text(Self.large), count: count))
@@ -84,7 +84,8 @@ struct WebSocketPressureTests {
       for _ in 0..<8 { client.send(flood) }
       while echoes.all[0].socket?.isCongested != true { await loop.yield() }
       for _ in 0..<100 { await loop.yield() }
-      // The kernel's buffers may have grown to hold all of that.
+      // The kernel's socket buffers may have grown to hold all those pings, so the client sends more until it is
+      // blocked.
       var floods = 8
       while client.queuedBytes == 0, floods < 64 {
         client.send(flood)
