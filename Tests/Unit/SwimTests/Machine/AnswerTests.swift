@@ -36,7 +36,7 @@ struct AnswerTests {
   @Test("one that pings and is held for dead or gone is told so, since it must have started again", arguments: [0, 1])
   func backAgain(by accuser: Int) throws {
     var lab = Lab(others: 2)
-    // Who says it of itself has left.
+    // A dead message from the member itself (n1) marks it as left; one from any other member marks it as dead.
     lab.hear(.dead(Lab.accusation("n1", by: "n\(accuser)")))
     let told = Message.dead(Lab.accusation("n1", by: "me"))
     let sent = lab.hear(.ping(Lab.ping(5, by: 1)), from: 1).sent
@@ -53,7 +53,7 @@ struct AnswerTests {
     sequence: 900, target: Lab.address(7), node: "n7", wantsNack: true,
     source: Source(name: "n1", address: Lab.address(1)))
 
-  /// The relayed ping's own number.
+  /// Delivers an indirect ping request and returns the sequence number of the relayed ping.
   private func ask(_ lab: inout Lab, _ request: IndirectPing = request) throws -> UInt32 {
     let sent = try #require(lab.hear(.indirectPing(request)).sent.first)
     guard case .ping(let ping) = sent.messages[0] else { throw Unexpected() }
@@ -74,8 +74,8 @@ struct AnswerTests {
     #expect(effects.messages.first == .ack(Ack(sequence: 900)))
   }
 
-  /// The requester's interval ends at twice the time-out after its own ping, one time-out after its request: a nack at
-  /// the time-out itself would come a round trip too late for it.
+  /// The requester's probe interval ends two probe timeouts after its own ping, which is one timeout after its indirect
+  /// ping request. A nack sent only at the timeout would arrive one round trip too late.
   @Test("silence is reported before the probe time-out, and an answer is relayed until then")
   func nack() throws {
     var lab = Lab()
@@ -114,7 +114,7 @@ struct AnswerTests {
     var lab = Lab(others: 1)
     var stranger = Self.request
     stranger.source = Source(name: "n1", address: Lab.address(50))
-    // Strangers have a share, and it is not the members'.
+    // Non-members have a lower limit, so they cannot use up the capacity that members need.
     for _ in 0..<Swim.Limits.relaysForStrangers { #expect(lab.hear(.indirectPing(stranger)).ignored.isEmpty) }
     #expect(lab.hear(.indirectPing(stranger)) == [.ignored(.tooManyRelays)])
     let rest = Swim.Limits.relays - Swim.Limits.relaysForStrangers

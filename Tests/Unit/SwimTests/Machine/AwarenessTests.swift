@@ -4,7 +4,8 @@ import Testing
 
 @Suite("self-awareness")
 struct AwarenessTests {
-  /// A failed probe in which so many of the three asked said nack.
+  /// Returns the local health multiplier after a failed probe during which `nacks` nacks arrived. An indirect probe
+  /// uses up to three relays.
   private func awareness(afterNacks nacks: Int, others: Int = 5) throws -> Int {
     var lab = Lab(others: others)
     let (ping, _) = try lab.passUntilPing()

@@ -3,7 +3,7 @@ import Swim
 import Testing
 
 @Suite("Challenging an accused member") struct ChallengeTests {
-  /// n1 is suspect or dead at the challenger, and knows nothing of that.
+  /// Returns a challenger that lists n1 as suspect or dead, and n1 itself, which is unaware of that.
   private func pair(isDead: Bool) -> (challenger: Lab, accused: Lab) {
     var challenger = Lab(others: 2)
     let accusation = Lab.accusation("n1", by: "n2")

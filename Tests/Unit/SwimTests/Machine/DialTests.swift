@@ -25,7 +25,8 @@ struct DialTests {
       })
   }
 
-  /// Lets time pass while every stream is refused; the dials and the complaints with their times.
+  /// Advances time while refusing every push/pull. Returns the dials with their times, and the times of the
+  /// `joinFailing` events.
   private func refuse(_ lab: inout Lab, for duration: Duration) -> (dials: [(Duration, Swim.Address)], told: [Duration])
   {
     let start = lab.now
@@ -107,7 +108,7 @@ struct DialTests {
         if case .ping(let ping) = messages[0] { lab.hear(.ack(Ack(sequence: ping.sequence)), from: 1) }
       }
     }
-    // Soon at first, and then once a minute or so.
+    // The retries are frequent at first, then back off to about one a minute.
     #expect(14...24 ~= tries)
   }
 
@@ -142,7 +143,7 @@ struct DialTests {
       lab.hear(.alive(Lab.alive(number)))
       lab.hear(.dead(Lab.accusation(name, by: "x")))
     }
-    // The protocol forgets them at the end of the round.
+    // The dead members are reaped from the member table at the end of the probe round.
     answerProbes(&lab, for: .seconds(60), 1...4)
     for number in 1...4 { lab.hear(.dead(Lab.accusation("n\(number)", by: "x"))) }
     _ = refuse(&lab, for: .seconds(3600))
@@ -151,7 +152,7 @@ struct DialTests {
     #expect(dialled.count <= 4 * Swim.Limits.redialsAtOnce, "at a low rate all the same")
   }
 
-  /// Lets time pass while these members answer their pings and nobody opens a stream.
+  /// Advances time while `members` ack their pings. Streams get no response.
   private func answerProbes(_ lab: inout Lab, for duration: Duration, _ members: ClosedRange<Int>) {
     let start = lab.now
     while lab.now - start < duration {

@@ -51,7 +51,7 @@ struct GossipTests {
     var sent = lab.hear(.ping(Lab.ping(9, by: 40))).sent
     for round in 0..<100 {
       sent += lab.hear(.ping(Ping(sequence: 9, node: "me"))).sent + lab.hear(.ping(Lab.ping(9, by: 40))).sent
-      // The name of a member at another address than the member's.
+      // This ping uses a member's name with a different address.
       sent += lab.hear(.ping(Ping(sequence: 9, node: "me", source: Source(name: "n1", address: Lab.address(40))))).sent
       if round < 10 { sent += lab.hear(.indirectPing(request)).sent }
     }
@@ -70,7 +70,8 @@ struct GossipTests {
     let sizes = sent.map { Packet.encode($0.messages, within: configuration.payloadBytes).count }
     #expect(sizes.max()! <= 1400 - 29)
     #expect(sizes.max()! > 1200)
-    // While much waits, more goes in one than it holds as it is: whoever reads it finds all of that.
+    // With a long broadcast queue, a compressed packet carries more messages than would fit uncompressed. All of them
+    // must decode.
     let dense = sent.filter { Packet.encode($0.messages).count > 1400 }
     #expect(!dense.isEmpty)
     for packet in dense.prefix(20) {

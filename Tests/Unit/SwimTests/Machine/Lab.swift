@@ -1,7 +1,8 @@
 import Clockwork
 import Swim
 
-/// One machine on a bench: inputs by hand, its timer served, its effects kept with their times.
+/// A test harness for one `Swim` state machine. It feeds in inputs, fires the timer on a simulated clock, and returns
+/// the effects with their times.
 struct Lab {
   var swim: Swim
   private(set) var now = Instant.zero + .seconds(1000)
@@ -18,7 +19,7 @@ struct Lab {
     if started { self(.start) }
   }
 
-  /// Members n1 to nN, alive at incarnation 1.
+  /// Creates a started member with `others` peers named n1, n2 and so on, all alive at incarnation 1.
   init(_ configuration: Swim.Configuration = .lan, others: Int, seed: UInt64 = 1) {
     self.init(configuration, seed: seed)
     for number in 1...others { hear(.alive(Self.alive(number))) }
@@ -29,7 +30,7 @@ struct Lab {
     Alive(incarnation: incarnation, node: "n\(number)", address: address(number), meta: meta, versions: versions)
   }
 
-  /// To us, from a member or whoever calls itself one.
+  /// Returns a ping to the local member from the peer with this number, which need not be a known member.
   static func ping(_ sequence: UInt32, by number: Int) -> Ping {
     Ping(sequence: sequence, node: "me", source: Source(name: "n\(number)", address: address(number)))
   }
@@ -51,7 +52,7 @@ struct Lab {
     self(.datagram(messages, from: Self.address(number)))
   }
 
-  /// Lets time pass and serves the timer whenever it asks.
+  /// Advances the clock by `duration`, firing the timer whenever it is due.
   @discardableResult
   mutating func pass(_ duration: Duration) -> [(after: Duration, effect: Swim.Effect)] {
     let start = now
@@ -67,7 +68,7 @@ struct Lab {
 
   struct NothingCame: Error {}
 
-  /// Time passes until an effect matches; throws if none does within ten minutes.
+  /// Advances the clock until an effect matches. Throws if none does within ten minutes.
   mutating func pass<Found>(until match: (Swim.Effect) -> Found?) throws -> (found: Found, after: Duration) {
     let start = now
     while let time = wakeAt, time <= start + .seconds(600) {
@@ -78,10 +79,10 @@ struct Lab {
     throw NothingCame()
   }
 
-  /// Time passes in which the shell serves nothing, as in a stopped process.
+  /// Advances the clock without firing the timer, as if the process were suspended.
   mutating func stall(_ duration: Duration) { now += duration }
 
-  /// Time passes until a direct ping goes out.
+  /// Advances the clock until a direct ping is sent.
   mutating func passUntilPing() throws -> (ping: Ping, to: Swim.Address) {
     try pass { effect -> (ping: Ping, to: Swim.Address)? in
       guard case .send(let messages, let address) = effect, case .ping(let ping) = messages[0] else { return nil }
@@ -103,7 +104,7 @@ extension [Swim.Effect] {
 
 extension [(after: Duration, effect: Swim.Effect)] {
   var effects: [Swim.Effect] { map(\.effect) }
-  /// The messages about a member that were gossiped.
+  /// Returns the alive, suspect and dead messages that were sent about the named member.
   func news(of name: String) -> [Message] {
     effects.messages.filter {
       switch $0 {

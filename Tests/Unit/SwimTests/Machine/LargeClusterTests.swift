@@ -7,7 +7,7 @@ import Testing
 struct LargeClusterTests {
   private static func merged(_ count: Int) -> Lab {
     var configuration = Swim.Configuration.lan
-    // Nobody answers here, and nobody shall die of it.
+    // No peer responds in this test, so the intervals are long enough that no probe fails.
     configuration.probeInterval = .seconds(36_000)
     configuration.pushPullInterval = .seconds(36_000)
     var lab = Lab(configuration)
@@ -20,7 +20,7 @@ struct LargeClusterTests {
     return lab
   }
 
-  /// Seconds of this thread's own work for so many messages about random members, and for their gossip.
+  /// Returns the CPU seconds needed to handle and gossip `messages` alive messages about random members.
   private func work(_ lab: inout Lab, members: Int, messages: Int) -> Double {
     var generator = SplitMix64(seed: 3)
     let start = Self.secondsWorked
@@ -32,7 +32,7 @@ struct LargeClusterTests {
     return Self.secondsWorked - start
   }
 
-  /// What this thread has computed, however much else the machine does.
+  /// The CPU time of this thread in seconds, which excludes other load on the machine.
   private static var secondsWorked: Double {
     var time = timespec()
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
@@ -52,16 +52,16 @@ struct LargeClusterTests {
   @Test("a message costs about the same as among one hundred")
   func cost() {
     var (small, large) = (Self.merged(100), Self.merged(10_000))
-    // Until the news of all these members has been told.
+    // Drains the broadcasts of the initial joins.
     small.pass(.seconds(1200))
     large.pass(.seconds(1200))
-    // Alternating and by the best of three, since other work shares the caches.
+    // Alternates the runs and takes the best of three, because other processes share the CPU caches.
     var best = (small: Double.infinity, large: Double.infinity)
     for _ in 0..<3 {
       best.small = min(best.small, work(&small, members: 100, messages: 1500))
       best.large = min(best.large, work(&large, members: 10_000, messages: 1500))
     }
-    // A walk through all members for each message would make it a hundredfold.
+    // A linear scan of the members for each message would make the ratio about 100.
     #expect(best.large < 12 * best.small, "\(best.large) s against \(best.small) s")
   }
 }

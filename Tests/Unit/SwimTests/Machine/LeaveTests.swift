@@ -16,7 +16,7 @@ struct LeaveTests {
   @Test("where datagrams do not get through, a few hear the good-bye on a stream, and the leave waits for them")
   func onStreams() {
     var lab = Lab(others: 6)
-    // Whoever is probed answers on the stream alone.
+    // Every probed member acks only the TCP fallback ping.
     var unreached: Set<String> = []
     for _ in 0..<150 where unreached.count < 6 {
       for case .openStreamPing(let exchange, _, let ping) in lab.pass(.milliseconds(100)).effects {
@@ -31,7 +31,7 @@ struct LeaveTests {
     #expect(told.count == 4)
     #expect(told.allSatisfy { $0.1.states.first { $0.name == "me" }?.state == .left })
     for (exchange, _) in told.dropFirst() { lab(.pushPullAnswered(exchange, PushPull(isJoin: false, states: []))) }
-    // One of them never answers: the leave has its bound.
+    // One peer never responds, so the leave ends at its timeout.
     let happened = lab.pass(.seconds(6))
     let end = happened.first { $0.effect == .left }?.after
     #expect(end! > .seconds(2) && end! <= Swim.Limits.leave + .milliseconds(100))
@@ -118,14 +118,14 @@ struct LeaveTests {
     live(150)
     #expect(Set(lab.swim.members(at: lab.now).map(\.name)) == ["me", "n3"])
     #expect(events.count { if case .forgotten = $0 { true } else { false } } == 2)
-    // Forgotten, it may begin again at 1.
+    // Once it is forgotten, the member can rejoin with incarnation 1.
     lab.hear(.alive(Lab.alive(1)))
     #expect(lab.state("n1") == .alive)
   }
 }
 
 extension Lab {
-  /// Whether a leave opens streams.
+  /// Whether a leave would start a push/pull.
   fileprivate var isToldOnStreams: Bool {
     var lab = self
     return lab(.leave).contains { if case .openPushPull = $0 { true } else { false } }

@@ -2,7 +2,7 @@ import Clockwork
 import Swim
 import Testing
 
-/// What is left out for an experiment is left out, and nothing else.
+/// Checks that each Lifeguard component can be disabled for an experiment without affecting the others.
 @Suite("Lifeguard in parts")
 struct LifeguardTests {
   private static func lab(_ lifeguard: Swim.Lifeguard, others: Int = 5) -> Lab {

@@ -29,7 +29,8 @@ struct OwnNameTests {
     for message in [Message.suspect(Lab.accusation("me", by: "n1", 5)), .dead(Lab.accusation("me", by: "n1", 5))] {
       #expect(lab.hear(message, from: 1) == [.ignored(.oldIncarnation), .send([.alive(claim)], to: Lab.address(1))])
     }
-    // One that passes on what it heard, and a stranger: it could make us send to whom it likes.
+    // Neither a member that only forwards the message nor a non-member gets a reply. Otherwise a sender could direct
+    // the local member's packets to any target.
     for number in [2, 9] {
       let effects = lab.hear(.suspect(Lab.accusation("me", by: "n1", 5)), from: number)
       #expect(effects == [.ignored(.oldIncarnation)])
@@ -85,13 +86,13 @@ struct OwnNameTests {
     let exchange = Swim.IncomingExchange(number: 1)
     for _ in 1...3 { lab(.pushPullReceived(answer(Lab.address(70)), exchange: exchange)) }
     let reclaim = lab.swim.configuration.deadNodeReclaim
-    // Longer than its refutation is gossiped.
+    // Waits until the first refutation is no longer being gossiped.
     lab.pass(reclaim)
     let happened = lab.pass(.seconds(2))
     #expect(
       happened.news(of: "me").contains { if case .alive(let claim) = $0 { claim.address == Lab.home } else { false } })
     #expect(!claims(happened).isEmpty, "it asks whether it is believed")
-    // Where it may never be taken over, it need not be tried.
+    // If dead members' names can never be reclaimed, the member does not announce itself again.
     var patient = Lab(.lan, others: 2)
     patient(.pushPullReceived(answer(Lab.address(70)), exchange: exchange))
     patient.pass(reclaim)

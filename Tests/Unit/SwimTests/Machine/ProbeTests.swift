@@ -178,7 +178,7 @@ struct ProbeTests {
       effects.messages.count { if case .indirectPing(let request) = $0 { request.target == address } else { false } }
         == 2)
     #expect(effects.contains { if case .openStreamPing(_, address, ping) = $0 { true } else { false } })
-    // The time-out that passes meanwhile asks nobody again, nor does a request to a relay that fails as well.
+    // Neither a second send failure nor the probe timeout sends the indirect pings again.
     #expect(lab(.datagramUnsent(to: address)).ignored == [.nothingToDo])
     let asked = lab.pass(.milliseconds(999)).effects.messages
     #expect(asked.allSatisfy { if case .indirectPing = $0 { false } else { true } })

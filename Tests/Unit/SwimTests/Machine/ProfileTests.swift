@@ -1,7 +1,8 @@
 import Swim
 import Testing
 
-/// memberlist's own defaults, as its three presets have them: members of both kinds must agree on time.
+/// Checks the profiles against memberlist's three default configurations. Members of a mixed cluster must agree on
+/// timing.
 @Suite("profiles")
 struct ProfileTests {
   @Test("the LAN profile has memberlist's figures")

@@ -108,7 +108,7 @@ struct PushPullTests {
     arguments: [(20, 30), (40, 60), (100, 90)])
   func interval(_ others: Int, _ seconds: Int) throws {
     var configuration = Swim.Configuration.lan
-    // So that nobody dies meanwhile.
+    // The long probe interval keeps members from being declared dead during the test.
     configuration.probeInterval = .seconds(3600)
     var lab = Lab(configuration, others: others)
     func next() throws -> (exchange: Swim.OutgoingExchange, at: Instant) {

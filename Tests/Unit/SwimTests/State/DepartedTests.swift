@@ -17,12 +17,12 @@ struct DepartedTests {
     var departed = Departed()
     for number in 0..<limit { #expect(departed.insert(member(number)) == nil) }
     #expect(departed.insert(member(0)) == nil)
-    // The next but one goes next: it was taken out, and so nobody has to make room for the first newcomer.
+    // Removing n2 frees a slot, so the next insertion evicts nothing, and later evictions skip n2.
     _ = departed.remove("n2")
     #expect(departed.insert(member(limit)) == nil)
     #expect(departed.insert(member(limit + 1))?.name == "n1")
     #expect(departed.insert(member(limit + 2))?.name == "n3")
-    // A search through all for each of these takes minutes.
+    // A linear search for each of these insertions would exceed the suite's time limit.
     for number in limit + 3..<10 * limit { #expect(departed.insert(member(number, .left)) != nil) }
     #expect(departed.count == limit && departed.deadCount == 0)
     #expect(departed.listed("n\(10 * limit - 1)") != nil && departed.listed("n\(9 * limit - 1)") == nil)

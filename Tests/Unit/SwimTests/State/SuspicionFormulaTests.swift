@@ -8,14 +8,14 @@ struct SuspicionFormulaTests {
   @Test(
     "it is memberlist's, shortened by each new accuser up to those wanted",
     arguments: [
-      // Two members: nobody could confirm, so the shortest from the start.
+      // With two members no confirmation is possible, so the timeout starts at the minimum.
       (Swim.Configuration.lan, 2, "x", 4000),
       (.lan, 5, "x", 24_000), (.lan, 5, "xy", 11_381), (.lan, 5, "xyz", 4000), (.lan, 5, "xyzw", 4000),
-      // The same accuser twice is one.
+      // Repeated suspect messages from the same member count once.
       (.lan, 5, "xxx", 24_000),
       (.lan, 3, "x", 4000), (.lan, 4, "x", 24_000),
       (.local, 5, "x", 18_000), (.local, 5, "xy", 3000), (.local, 2, "x", 3000),
-      // log10 of 100 and of 30, the latter cut to 1.477.
+      // The timeout scales with log10 of the cluster size: 2 for 100 members, and 1.477 (truncated) for 30.
       (.lan, 100, "xyz", 8000), (.lan, 30, "xyz", 5908), (.lan, 30, "x", 35_448),
       (.wan, 10, "xyzvw", 30_000), (.wan, 10, "x", 180_000),
     ])

@@ -12,30 +12,30 @@ struct BadInputTests {
       ("00", WireError(.truncated, at: 1)),
       ("00a0", WireError(.notAMap, at: 1)),
       ("0081a5", WireError(.truncated, at: 3)),
-      // SeqNo of 33 bits; negative; a text where a number belongs; a text that is not UTF-8.
+      // A SeqNo of 33 bits; a negative one; a string instead of a number; a string that is not UTF-8.
       ("0081a55365714e6fcf0000000100000000", WireError(.outOfRange, at: 8)),
       ("0081a55365714e6fff", WireError(.outOfRange, at: 8)),
       ("0081a55365714e6fa161", WireError(.wrongKind(0xa1), at: 8)),
       ("0081a44e6f6465a1ff", WireError(.badText, at: 7)),
-      // A raw string, an array and a map that announce gigabytes.
+      // A raw string, a map and an array that declare lengths of gigabytes.
       ("0081a44e6f6465dbffffffff", WireError(.tooLarge, at: 7)),
       ("00dfffffffff", WireError(.tooLarge, at: 1)),
       ("0081a178ddffffffff", WireError(.truncated, at: 9)),
-      // An alive whose address has 3 bytes, and one whose vector has 5.
+      // An alive message with a 3-byte address, and one with a 5-byte version vector.
       ("0481a441646472a3010203", WireError(.badLength, at: 1)),
       ("0482a441646472a401020304a356736ea50102030405", WireError(.badLength, at: 16)),
-      // Types of streams, and a checksum within a compound.
+      // Stream-only message types; a checksum inside a compound message; a truncated and a wrong checksum.
       ("0680", WireError(.misplacedType(6), at: 0)),
       ("0d80", WireError(.misplacedType(13), at: 0)),
       ("070100070c0000000008ff", WireError(.misplacedType(12), at: 4)),
       ("0c00000000", WireError(.truncated, at: 5)),
       ("0c0000000008", WireError(.badChecksum, at: 1)),
-      // Compounds without parts, without lengths, with a part that is empty or runs past the end.
+      // Compound messages with no parts, with missing lengths, with an empty part, and with a truncated part.
       ("0700", WireError(.empty, at: 1)),
       ("07020001", WireError(.truncated, at: 4)),
       ("07010000", WireError(.emptyPart, at: 4)),
       ("070100050b", WireError(.truncated, at: 5)),
-      // Another compression; LZW that never ends; that begins with a table code; that expands to nothing.
+      // An unknown compression algorithm; LZW data that has no end code, starts with a table code, or is empty.
       ("0982a4416c676f01a3427566a100", WireError(.unknownCompression, at: 1)),
       ("0981a3427566a20002", WireError(.badCompression, at: 2)),
       ("0981a3427566a20303", WireError(.badCompression, at: 2)),
@@ -71,7 +71,7 @@ struct BadInputTests {
 
   @Test("a datagram that expands beyond the limit is refused")
   func bomb() {
-    // Some 360 codes in 430 bytes.
+    // About 360 LZW codes in 430 bytes.
     let bytes = Self.compressed(.bomb(words: 364))
     #expect(bytes.count < 500 && CodeWriter.bomb(words: 364).expandedBytes < 66_000)
     let contents = Packet.decode(bytes)
@@ -92,7 +92,7 @@ struct BadInputTests {
       [7, 100] + (0..<100).flatMap { _ in [0, UInt8(part.count)] } + (0..<100).flatMap { _ in part })
     #expect(whole.messages.count == Swim.Limits.packetBytesExpanded / Swim.Limits.packetPartBytesExpanded)
     #expect(Set(whole.faults.map(\.code)) == [.tooLarge])
-    // What did not expand leaves nothing for the next.
+    // A part that exceeds the budget uses it up, so the next part is rejected too.
     let bomb = Self.compressed(.bomb(words: 3837))
     let lengths = [bomb.count, part.count].flatMap { [UInt8($0 >> 8), UInt8($0 & 0xff)] }
     let after = Packet.decode([7, 2] + lengths + bomb + part)
@@ -123,7 +123,7 @@ struct BadInputTests {
     #expect(decoder.heldBytes >= 500 * (state.count + MemoryLayout<PushPull.State>.stride))
   }
 
-  /// A compress message around these codes.
+  /// Returns a compress message that contains the writer's LZW codes.
   private static func compressed(_ writer: CodeWriter) -> [UInt8] {
     [9, 0x81, 0xa3, 0x42, 0x75, 0x66, 0xda] + writer.lengthAndBytes
   }
@@ -171,8 +171,8 @@ private struct CodeWriter {
 
   private(set) var expandedBytes = 0
 
-  /// 0x07 and 0x00, a compound that cannot be read, again and again: each word one byte longer than the last. The table
-  /// is full with 3838 codes.
+  /// Returns a decompression bomb: a compound message with one empty part, followed by runs of zeros. Each code expands
+  /// to one byte more than the previous one. The code table is full after 3838 codes.
   static func bomb(words: Int) -> CodeWriter {
     var writer = CodeWriter()
     writer.literal(7)

@@ -5,10 +5,10 @@ import Testing
 @testable import Swim
 
 @Suite("Compression") struct CompressionTests {
-  /// Every compressed message among the vectors, and the message within.
+  /// The compress messages among the test vectors, without their label header and checksum.
   static let compressed: [(name: String, bytes: [UInt8])] = Vector.readable.compactMap { vector in
     guard let (_, rest) = try? LabelHeader.split(vector.bytes[...]) else { return nil }
-    // A checksum may be around it.
+    // The message may be wrapped in a checksum message (type 12).
     let inner = rest.first == 12 ? rest.dropFirst(5) : rest
     return inner.first == 9 ? (vector.file, Array(inner)) : nil
   }

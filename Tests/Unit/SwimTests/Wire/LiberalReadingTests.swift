@@ -13,18 +13,18 @@ struct LiberalReadingTests {
     "a ping reads the same in every form",
     arguments: [
       "82a44e6f6465a161a55365714e6f07",
-      // The keys the other way round; with an unknown one that holds a map; followed by more bytes.
+      // Keys in reverse order; an unknown key whose value is a map; trailing bytes.
       "82a55365714e6f07a44e6f6465a161",
       "83a17881a179cb0000000000000000a44e6f6465a161a55365714e6f07",
       "82a44e6f6465a161a55365714e6f07ffff",
-      // Text and keys as str8, str16 and bin8; numbers of 8 to 64 bits, signed ones too.
+      // Strings and keys as str8, str16 and bin8; signed and unsigned integers of 8 to 64 bits.
       "82d9044e6f6465d90161c4055365714e6fcc07",
       "82da00044e6f6465da000161a55365714e6fcd0007",
       "82a44e6f6465c40161a55365714e6fce00000007",
       "82a44e6f6465c5000161a55365714e6fcf0000000000000007",
       "82a44e6f6465db0000000161a55365714e6fd007",
       "82a44e6f6465a161a55365714e6fd30000000000000007",
-      // map16; an array in the order of declaration; optional fields as nil.
+      // A map16; an array with the fields in declaration order; optional fields as nil.
       "de0002a44e6f6465a161a55365714e6f07",
       "9207a161",
       "85a44e6f6465a161a55365714e6f07aa536f7572636541646472c0aa536f757263654e6f6465c0aa536f75726365506f7274c0",

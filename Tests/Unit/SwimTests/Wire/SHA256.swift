@@ -1,4 +1,4 @@
-/// FIPS 180-4, for the long payloads whose digest alone stands in the vectors' index.
+/// SHA-256 (FIPS 180-4). The test vector index lists long payloads only by their digest.
 enum SHA256 {
   private static let primes: [Double] = (2...311).filter { n in (2..<n).allSatisfy { n % $0 != 0 } }.map { Double($0) }
 
@@ -42,7 +42,7 @@ enum SHA256 {
     UInt32(truncatingIfNeeded: UInt64((root - root.rounded(.down)) * 4_294_967_296))
   }
 
-  /// The first 32 bits behind the point, found exactly: the largest r with r³ ≤ n·2⁹⁶.
+  /// Returns the first 32 fractional bits of the cube root, computed exactly from the largest r with r³ ≤ n·2⁹⁶.
   private static func fraction(ofCubeRootOf number: UInt64) -> UInt32 {
     var root: UInt64 = 0
     for bit in (0..<36).reversed() {

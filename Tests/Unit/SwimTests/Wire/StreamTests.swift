@@ -16,15 +16,15 @@ struct StreamTests {
       ("07", WireError(.misplacedType(7), at: 0)), ("0c", WireError(.misplacedType(12), at: 0)),
       ("63", WireError(.unknownType(0x63), at: 0)),
       ("f400", WireError(.badLabel, at: 1)),
-      // Lengths beyond the limits: encrypted, members, user state.
+      // Out-of-range lengths of an encrypted frame and of the member list.
       ("0a7fffffff", WireError(.tooLarge, at: 1)), ("0a00000005", WireError(.badLength, at: 1)),
       ("0681a54e6f646573ce000186a2", WireError(.tooLarge, at: 8)),
-      // A member without a name, and one that is no map.
+      // A member without a name; a member that is not a map; oversized user state; an oversized user message.
       ("0681a54e6f6465730180", WireError(.nameless, at: 9)),
       ("0681a54e6f64657301a161", WireError(.notAMap, at: 9)),
       ("0681ac5573657253746174654c656ece7fffffff", WireError(.tooLarge, at: 15)),
       ("0881aa557365724d73674c656ece7fffffff", WireError(.tooLarge, at: 13)),
-      // A compressed message that is cut off inside.
+      // A compress message whose inner message is truncated.
       ("0981a3427566a4000d0404", WireError(.truncated, at: 1)),
     ])
   func refused(_ hex: String, _ fault: WireError) {
@@ -34,7 +34,8 @@ struct StreamTests {
   @Test(
     "one odd member of a push-pull is left out and told, in whatever pieces it comes, and the others are read",
     arguments: [
-      // {"Name": "b"} with no address, an address of one byte, a vector of five; a name that is not UTF-8; state 9.
+      // {"Name": "b"} with no address, a 1-byte address, or a 5-byte version vector; a name that is not UTF-8; the
+      // invalid states 9 and 256.
       ("81a44e616d65a162", WireError.Code.badLength), ("82a44e616d65a162a441646472a101", .badLength),
       ("83a44e616d65a162a441646472a47f000002a356736ea50102030405", .badLength),
       ("82a44e616d65a1ffa441646472a47f000002", .badText),

@@ -2,7 +2,7 @@ import Foundation
 import Swim
 import Testing
 
-/// One message captured from real memberlist or serf nodes, and what an independent decoder made of it.
+/// A test vector: a message captured from real memberlist or Serf nodes, with the output of an independent decoder.
 struct Vector: CustomTestStringConvertible {
   let file: String
   let isStream: Bool
@@ -23,7 +23,8 @@ struct Vector: CustomTestStringConvertible {
 
   static let readable = all.filter { !$0.isEncrypted }
 
-  /// What the encrypted ones hold, by their file: opening them is tested where the cipher is, against this same list.
+  /// The encrypted vectors with their plaintext, matched by file name. `KeyringTests` checks the decryption itself
+  /// against the same list.
   static let opened: [(vector: Vector, plain: [UInt8])] = {
     let list = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
       .deletingLastPathComponent().appending(path: "GossipTests/Vectors/encrypted.txt")
@@ -52,7 +53,7 @@ struct Vector: CustomTestStringConvertible {
   }
 }
 
-/// No meta is written as nil by some senders and as no bytes by others, and means the same.
+/// Normalizes empty metadata to null. Some senders encode it as nil and others as zero bytes, with the same meaning.
 private func unifyingEmptyMeta(_ object: [String: Any]) -> [String: Any] {
   var object = object
   if object["Meta"] as? String == "hex:" { object["Meta"] = NSNull() }

@@ -1,7 +1,7 @@
 import Foundation
 import Swim
 
-// Decoded messages as the vectors' index writes them.
+// Renders decoded messages as JSON in the format of the test vector index.
 
 extension Message {
   var json: String {
