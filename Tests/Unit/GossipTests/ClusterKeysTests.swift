@@ -10,7 +10,7 @@ import Testing
 @testable import Gossip
 
 @Suite("A running cluster's keys", .timeLimit(.minutes(2))) struct ClusterKeysTests {
-  /// Three members with a key file each, and what they are asked.
+  /// A cluster of three members, each with its own key file. Key requests go through the first member.
   private struct Three {
     let old = GossipKey.generate()
     let new = GossipKey.generate()
@@ -51,7 +51,7 @@ import Testing
     let three = try await Three()
     try three.heldEverywhere([three.old], await three.report())
     try three.heldEverywhere([three.old, three.new], try await three.make(.install(three.new)))
-    // Again: a change that failed halfway is simply made once more.
+    // Changes are idempotent, so one that failed halfway can be repeated.
     try three.heldEverywhere([three.old, three.new], try await three.make(.install(three.new)))
     try three.heldEverywhere([three.new, three.old], try await three.make(.use(three.new.fingerprint)))
     try three.heldEverywhere([three.new], try await three.make(.remove(three.old.fingerprint)))
@@ -84,7 +84,7 @@ import Testing
   @Test("a member whose key file cannot be written keeps its keys and says so; the others make the change")
   func unwritable() async throws {
     let three = try await Three()
-    // Gone, as a folder that was unmounted.
+    // The key file disappears, as if its directory had been unmounted.
     three.files[1].remove()
     let report = try await three.make(.install(three.new))
     #expect(!report.isWhole)
@@ -94,7 +94,7 @@ import Testing
       return
     }
     #expect(reason.contains("cannot be written"))
-    // It still holds what it held, so that it may not begin to be spoken to with the new one.
+    // Member b still has only the old key, so the new key must not become the primary key.
     await #expect(throws: UnsafeKeyChange.notEverywhere(["b"])) { try await three.make(.use(three.new.fingerprint)) }
     try await three.parties[0].sees("a", "b", "c")
     await three.end()
@@ -105,16 +105,16 @@ import Testing
     let three = try await Three()
     _ = try await three.make(.install(three.new))
     await three.parties[2].kill()
-    // Still thought alive, or suspect: nobody answers at its port.
+    // Member c is still listed as alive or suspect, but its port is closed.
     await #expect(throws: UnsafeKeyChange.unknownKeys(["c"])) { try await three.make(.use(three.new.fingerprint)) }
     let report = try await three.make(.use(three.new.fingerprint), isForced: true)
     #expect(report.members.prefix(2).map { $0.keys?.first } == [three.new.fingerprint, three.new.fingerprint])
     try await three.parties[0].waits("c is dead") { $0.contains { $0.name == "c" && $0.state == .dead } }
-    // It may only be cut off: it would come back with a key that nobody has any more.
+    // A dead member may only be partitioned, and would then return with a key that no other member has.
     for change in [KeyChange.use(three.new.fingerprint), .remove(three.old.fingerprint)] {
       await #expect(throws: UnsafeKeyChange.missed(["c"])) { try await three.make(change) }
     }
-    // Its row says what it needs.
+    // A forced change succeeds, and the report marks the dead member as skipped.
     let after = try await three.make(.remove(three.old.fingerprint), isForced: true)
     guard case .notAsked = after.members[2].outcome else {
       Issue.record("\(after.members[2].outcome)")
@@ -132,7 +132,7 @@ import Testing
     _ = try await three.make(.use(three.new.fingerprint))
     let second = ClusterKeys(membership: three.parties[1].membership)
     let (old, loop) = (three.old.fingerprint, three.parties[1].loop)
-    // Alone each is fine; together some would encrypt with what others have removed.
+    // Each change is safe alone. Together they would make some members encrypt with a key that others have removed.
     async let used = three.make(.use(old))
     async let removed = loop.spawn { try await second.make(.remove(old), isForced: false) }.value
     var made: [Bool] = []
@@ -206,7 +206,7 @@ import Testing
     for body in ["", "{}", #"{"sealed":"!"}"#, #"{"sealed":""}"#] {
       #expect(try await ask(Array(body.utf8)).status >= 400)
     }
-    // Gossip that was listened to is no order.
+    // A captured gossip packet is not accepted as a key request.
     let gossip = Keyring(keys: [three.old])!.seal(Array(#"{"order":"remove"}"#.utf8))
     #expect(try await ask(Array(#"{"sealed":"\#(Base64.encode(gossip))"}"#.utf8)).status == 403)
     for key in [three.old, three.new] { #expect(try await !ask().value.text.contains(key.base64)) }

@@ -2,7 +2,7 @@ import Glibc
 
 @testable import Gossip
 
-/// The messages in `Vectors/encrypted.txt`.
+/// The encrypted test vectors in `Vectors/encrypted.txt`.
 enum EncryptedVectors {
   static let all: [KeyringTests.Vector] = {
     let folder = #filePath.split(separator: "/").dropLast().joined(separator: "/")

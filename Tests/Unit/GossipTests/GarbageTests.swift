@@ -29,7 +29,7 @@ import Testing
     try await first.sees("a", "b")
     let counts = await first.on { $0.garbageCounts }
     #expect(counts["bad_checksum"] != nil && counts["unknown_type"] != nil && counts["truncated"] != nil, "\(counts)")
-    // At most one line a second, however much comes.
+    // Drops are logged at most once a second, regardless of their number.
     #expect(first.lines.text.split(separator: "\n").count { $0.contains("gossip_dropped") } < 10)
     stranger.stop()
     await first.kill()
@@ -46,7 +46,7 @@ import Testing
       counter.note(reason, from: source, "d", wayOut: "w", at: start + .seconds(seconds))
     }
     for second in 0..<3600 { come(1, "wrong_key", at: second) }
-    // 0, 1, 3, 7 … 511, then every ten minutes.
+    // Lines are logged at 0, 1, 3, 7 … 511 seconds, then every ten minutes.
     #expect(lines.text.split(separator: "\n").count == 15)
     come(2, "wrong_key", at: 3600)
     come(1, "label", at: 3601)
@@ -68,7 +68,7 @@ import Testing
     var options = MembershipOptions(role: .node)
     options.name = "a"
     options.gossip = Authority(host: "127.0.0.1", port: 0)
-    // Its streams have ten seconds: on a busy machine the bytes shall come before the deadline.
+    // The LAN profile's ten-second stream timeout lets the bytes arrive in time on a busy machine.
     options.profile = .lan
     let party = try await Party.start(options)
     let stranger = try await Stranger.connect(to: party)
@@ -83,7 +83,7 @@ import Testing
   func membersComeFirst() async throws {
     var options = MembershipOptions(role: .node)
     (options.name, options.gossip) = ("a", Authority(host: "127.0.0.1", port: 0))
-    // Its streams may stall for ten seconds.
+    // The LAN profile lets streams stall for ten seconds.
     options.profile = .lan
     let party = try await Party.start(options)
     let loop = try EventLoop.start(name: "strangers")
@@ -106,7 +106,7 @@ import Testing
     let party = try await Party.start("a")
     let loop = try EventLoop.start(name: "strangers")
     let address = party.membership.boundAddress
-    // All at once: one after the other, the first would be over before the last comes.
+    // Connects concurrently. Sequentially, the first stream would time out before the last one connected.
     let strangers = try await withThrowingTaskGroup { group in
       for _ in 0..<140 {
         group.addTask { try await Stranger.connect(to: address, on: loop, sending: [6]) }
@@ -134,7 +134,7 @@ import Testing
       await stranger.close()
     }
     let counts = await party.on { $0.garbageCounts }
-    // Far more than there is room for at once; a busy machine may lose one to its deadline.
+    // The count is far above the stream limit. On a busy machine, a few streams may time out instead.
     #expect(counts["unknown_type"] ?? 0 > 250 && counts["streams_full"] == nil, "\(counts)")
     loop.stop()
     await party.kill()

@@ -6,7 +6,7 @@ import Testing
 @testable import Gossip
 
 @Suite("Gossip's streams", .timeLimit(.minutes(2))) struct GossipTransportTests {
-  /// A push-pull without members whose last part is so many bytes of user state.
+  /// Returns an encoded push/pull with no members that ends in `userBytes` bytes of user state.
   private static func pushPull(userBytes: Int) -> [UInt8] {
     StreamMessage.pushPull(PushPull(isJoin: false, states: [], userState: [UInt8](repeating: 1, count: userBytes)))
       .encoded
@@ -61,7 +61,7 @@ import Testing
       try await waits("each is answered", loop) { arrivals.requests == number }
       #expect(await loop.spawn { transport.heldBytes }.value <= limit)
     }
-    // What their kernels take does not count; the rest of twenty answers would be far more.
+    // Bytes in the kernel's socket buffers do not count, but the remainder of twenty responses far exceeds the limit.
     #expect(await loop.spawn { transport.garbage.counts["streams_too_large"] ?? 0 }.value > 10)
     let reader = try await Stranger.connect(to: address, sending: question)
     await reader.waitForEnd()
@@ -119,7 +119,7 @@ import Testing
   }
 }
 
-/// Counts the requests, and answers each, or closes it where there is no answer.
+/// Counts incoming requests and responds to each with `answer`, or closes the stream if `answer` is nil.
 private final class Arrivals: @unchecked Sendable {
   // Guarded by: the loop's thread.
   var transport: GossipTransport?

@@ -6,7 +6,8 @@ import Testing
 
 @testable import Gossip
 
-/// What somebody who means harm, or a broken program, can send to the gossip port without a key, or again with one.
+/// Tests traffic that an attacker or a broken program can send to the gossip port: packets forged without a key, and
+/// replays of encrypted packets.
 @Suite("Hostile gossip", .timeLimit(.minutes(3))) struct HostileTests {
   @Test("a flood of garbage kills nobody and is counted, with a key and without", arguments: [false, true])
   func flood(_ isEncrypted: Bool) async throws {
@@ -18,10 +19,10 @@ import Testing
     ]
     let parties = [first] + others
     for party in parties { try await party.sees("a", "b", "c") }
-    // 500 each hundredth of a second, or as many as this machine gets sent.
+    // Sends 500 packets every 10 ms, or as many as this machine can.
     let flood = try await Flood.run(
       packets: 100_000, burst: 500, pause: .milliseconds(10), to: first.membership.boundAddress)
-    // What the kernel took was read, or dropped by it; both are told.
+    // Each packet sent was either read or dropped by the kernel, and both cases are counted.
     let counted = await first.on { $0.garbageCounts.values.reduce(0, +) + $0.datagramOverflow }
     #expect(counted > flood.sent / 2, "\(counted) of \(flood.sent) are accounted for")
     let counts = await first.on { $0.garbageCounts }
@@ -30,7 +31,7 @@ import Testing
       #expect(!party.lines.text.contains("member_died"), "\(party.membership.name):\n\(party.lines.text)")
       try await party.sees("a", "b", "c")
     }
-    // Newcomers come in, and news goes round, as before.
+    // Joins and gossip still work after the flood.
     let newcomer = try await Party.start("d", join: [first.gossip], keyFile: key?.path)
     await others[0].on { $0.updateMeta { $0.isDraining = true } }
     for party in parties + [newcomer] {
@@ -51,7 +52,7 @@ import Testing
     let tap = try await Tap.start(key)
     await tap.introduce(to: first)
     try await first.waits("knows the tap") { $0.contains { $0.name == "tap" } }
-    // What the cluster says from here on is recorded: two who come, one of them leaves, and one changes.
+    // The tap records the gossip from here on: two members join, then one leaves and the other changes its tags.
     let second = try await Party.start("b", join: [first.gossip], keyFile: file.path)
     let third = try await Party.start("c", join: [first.gossip], keyFile: file.path)
     for party in [first, second, third] {
@@ -77,7 +78,7 @@ import Testing
       #expect(changed.isAlive && changed.meta.tags == ["zone": "new"] && changed.incarnation >= before)
       #expect(members.contains { $0.name == "a" && $0.isAlive })
     }
-    // A busy machine may lose a stream to its deadline.
+    // On a busy machine, a stream may time out.
     let counts = await first.on { $0.garbageCounts }.filter { !["stream_timeout", "truncated"].contains($0.key) }
     #expect(counts == [:], "they are sealed well")
     await tap.stop()
@@ -94,7 +95,7 @@ import Testing
   @Test(
     "a stream that lies about what it holds, or is a bomb, is refused and counted, and the member goes on",
     arguments: [
-      // {"Nodes": 1000000}; four billion of them; user state of two gigabytes.
+      // Declared sizes: a million members, four billion members, and two gigabytes of user state.
       ("a million members", [6, 0x81, 0xa5] + Array("Nodes".utf8) + [0xce, 0, 0x0f, 0x42, 0x40], "too_large"),
       ("four billion members", [6, 0x81, 0xa5] + Array("Nodes".utf8) + [0xce, 0xff, 0xff, 0xff, 0xff], "too_large"),
       (
@@ -121,10 +122,11 @@ import Testing
     stranger.stop()
   }
 
-  /// A compress message around a compress message, both in LZW literals.
+  /// A compress message nested in another, both encoded as LZW literals.
   private static var compressedTwice: [UInt8] { compressed(compressed([0, 0x80])) }
 
-  /// Nine bits a literal, least significant bit first, with a clear code every hundred so that codes stay that short.
+  /// Returns a compress message with `plain` as 9-bit LZW literals, least significant bit first. A clear code every 100
+  /// literals keeps the code width at 9 bits.
   private static func compressed(_ plain: [UInt8]) -> [UInt8] {
     var (bytes, held, bits) = ([UInt8](), 0, 0)
     func write(_ code: Int) {

@@ -3,7 +3,7 @@ import Glibc
 
 @testable import Gossip
 
-/// A file of gossip keys that goes away with the test.
+/// A temporary gossip key file that is deleted when this object is released.
 final class KeyFile: Sendable {
   let path: String
 

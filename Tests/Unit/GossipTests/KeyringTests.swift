@@ -56,7 +56,7 @@ import Testing
     #expect(throws: CipherError.badFrame(.unknownEncryptionVersion(2))) {
       try keyring.open([2] + sealed.dropFirst(), associated: [9])
     }
-    // Sealed as version 1, read as version 0: the last byte is no padding.
+    // A version 1 frame is read as version 0, so its last byte is not valid padding.
     #expect(throws: CipherError.badFrame(.badPadding)) { try keyring.open([0] + sealed.dropFirst(), associated: [9]) }
     let empty = keyring.seal([])
     #expect(throws: CipherError.badFrame(.badPadding)) { try keyring.open([0] + empty.dropFirst()) }

@@ -8,7 +8,8 @@ import Testing
 @testable import Gossip
 
 @Suite(.timeLimit(.minutes(1))) struct LargeFleetPollTests {
-  /// A follower of nodes that exist only in gossip. `n0` is busy, and the follower has just sent `n1` tasks.
+  /// A `LoadBoard` in follow mode whose nodes exist only as alive messages. `n0` is busy, and `n1` has just been sent
+  /// tasks.
   private final class Fleet {
     static let size = LoadBoard.idlePollsPerRound + 44
 
@@ -30,7 +31,7 @@ import Testing
       board.hasTasks = { $0 == "n1" }
     }
 
-    /// - Returns: the nodes that were polled since the last call.
+    /// Responds to all pending polls and returns the names of the polled nodes.
     func respond() -> Set<String> {
       var names: Set<String> = []
       while let (name, then) = polls.popLast() {

@@ -36,7 +36,7 @@ import Testing
     #expect(number(#"ignareo_cluster_members{role="node",state="alive"}"#, in: lines) == 1)
     #expect(number(#"ignareo_cluster_members{role="coordinator",state="alive"}"#, in: lines) == 1)
     #expect(number(#"ignareo_cluster_members{role="other",state="dead"}"#, in: lines) == 0)
-    // On a busy machine either may doubt itself.
+    // On a busy machine, the local health multiplier may be above zero.
     #expect(0..<8 ~= (number("ignareo_gossip_awareness_score", in: lines) ?? -1))
     #expect(number(#"ignareo_gossip_streams_total{direction="in"}"#, in: lines) ?? 0 > 0)
     let dropped = lines.filter { $0.hasPrefix("ignareo_gossip_dropped_total{") }

@@ -35,7 +35,7 @@ import Testing
     #expect(death.contains("name=c") && (death.contains(" by=a ") || death.contains(" by=b ")), "\(death)")
     let dead = await first.members().first { $0.name == "c" }
     #expect(dead?.roundTrip == nil && dead?.suspectedBy.isEmpty == false)
-    // It was heard, not found out: a suspicion would end in death.
+    // The left state proves that the leave message arrived. Failure detection would have marked b as dead.
     try await first.waits("b has left", within: .seconds(10)) { $0.first { $0.name == "b" }?.state == .left }
     await first.kill()
   }
@@ -58,11 +58,11 @@ import Testing
 
   @Test("a name that turns out to be taken only later is an error in the log, and the member says so")
   func nameTakenLater() async throws {
-    // A port that was free a moment ago.
+    // Starts and kills a member to find a free port.
     let probe = try await Party.start("probe")
     let gossip = probe.gossip
     await probe.kill()
-    // Nobody is there to ask, so it starts.
+    // The seed is not running yet, so the member starts without detecting a conflict.
     let twin = try await Party.start("a", join: [gossip])
     #expect(await twin.on { $0.nameConflict } == nil)
     var options = MembershipOptions(role: .node)
@@ -70,7 +70,7 @@ import Testing
     options.gossip = gossip
     options.profile = .local
     let holder = try await Party.start(options)
-    // The holder of the address came second: it is the one that has to go, and both know.
+    // The member at the seed address started later, so it is the one that loses the name.
     let membership = holder.membership
     try await holder.waits("says that its name is taken") { _ in
       membership.nameConflict?.contains("'a' is taken by a live member at \(twin.gossip)") == true
@@ -129,7 +129,7 @@ import Testing
     do {
       first = try await Party.start(options)
     } catch let error as StartError where error.text.contains("--gossip needs an address of this machine") {
-      // This machine has no IPv6.
+      // This machine does not support IPv6.
       return
     }
     (options.name, options.join) = ("b", [first.gossip])
@@ -149,7 +149,7 @@ import Testing
       addresses.append(reserved.gossip)
       await reserved.kill()
     }
-    // Pairs first: a and b, c and d name each other, and only a names c, who may not be there yet.
+    // The members form the pairs a-b and c-d. The only link between the pairs is a's seed c, which may not be up yet.
     let next = [[1, 2], [0], [3], [2]]
     let parties = try await withThrowingTaskGroup { [addresses] group in
       for place in names.indices {
@@ -179,7 +179,7 @@ import Testing
     let since = await second.members().first { $0.name == "a" }?.since
     let again = try await Party.start(options)
     for party in [again, second, third] { try await party.sees("a", "b", "c") }
-    // Nobody missed it, and it is another process all the same.
+    // The member was never declared dead, but its peers still detect the restart.
     try await second.waits("its new life is seen") { _ in second.lines.text.contains("member_restarted name=a") }
     let renewed = await second.members().first { $0.name == "a" }?.since
     #expect(renewed.map(\.milliseconds) ?? 0 > since.map(\.milliseconds) ?? .max)
@@ -210,7 +210,7 @@ import Testing
     let membership = party.membership
     #expect(membership.name.hasSuffix("-\(membership.boundAddress.port)"))
     #expect(membership.boundAddress.isUnspecified && !membership.address.isUnspecified)
-    // The API that others are told to dial is this machine's own.
+    // The advertised HTTP address is a loopback address, which is logged unless the gossip address is one too.
     #expect(party.lines.text.contains("http_not_reachable") == !membership.address.isLoopback)
     await party.kill()
     options.advertise = "127.0.0.1"

@@ -8,7 +8,7 @@ import Testing
 @testable import Gossip
 
 @Suite("Draining a member through another", .timeLimit(.minutes(2))) struct NodeDrainTests {
-  /// A node's own API as far as it matters here.
+  /// A stub of a node's HTTP API that counts drain requests and responds with a fixed status.
   private final class Target: HTTPHandler, @unchecked Sendable {
     // Guarded by: the loop's thread, on which the server calls it.
     var drains = 0

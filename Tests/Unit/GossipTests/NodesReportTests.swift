@@ -146,7 +146,7 @@ import Testing
     let first = try page("order=trouble&limit=5", dead: ["n10", "n2"])
     #expect(shown(first) == ["n2", "n10", "n0", "n1", "n3"] && first["count"]?.int == 12)
     let next = try #require(first["next"]?.string)
-    // One that has come back stands further behind, and hides nobody.
+    // n2 has recovered and now sorts later, which must not make the next page skip a member.
     let second = try page("order=trouble&limit=5&after=\(next)", dead: ["n10"])
     #expect(shown(second) == ["n4", "n5", "n6", "n7", "n8"])
     #expect(try shown(page("find=N1&limit=9", dead: [])) == ["n1", "n10", "n11"])

@@ -10,7 +10,7 @@ import Testing
 @testable import Gossip
 
 @Suite("Load board and nodes view", .timeLimit(.minutes(2))) struct NodesViewTests {
-  /// Answers as a node would, and counts how often it was asked.
+  /// A stub that responds to load polls like a node, and counts them.
   private final class Answers: Sendable {
     let count = Atomic<Int>(0)
 
@@ -60,7 +60,7 @@ import Testing
       for _ in 0..<10 {
         board.refresh {
           seen.withLock { $0 += 1 }
-          // Looking again at once: nothing is asked for that.
+          // An immediate second refresh must not start another poll.
           board.refresh { seen.withLock { $0 += 1 } }
         }
       }

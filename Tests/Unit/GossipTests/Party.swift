@@ -6,7 +6,7 @@ import Testing
 
 @testable import Gossip
 
-/// A member of a test's cluster on a loop of its own.
+/// A member of a test cluster, running on its own event loop.
 struct Party: Sendable {
   let loop: EventLoop
   let membership: Membership
@@ -56,7 +56,7 @@ struct Party: Sendable {
 
   func members() async -> [ClusterMember] { await loop.spawn { [membership] in membership.members }.value }
 
-  /// Waits until the members satisfy `condition`: at each change, and now and then for what gives no event.
+  /// Polls the member list until it satisfies `condition`. Records a test failure if `limit` passes first.
   func waits(
     _ what: String, within limit: Duration = .seconds(30), _ condition: @escaping @Sendable ([ClusterMember]) -> Bool
   ) async throws {
@@ -74,7 +74,7 @@ struct Party: Sendable {
     #expect(isMet, "\(what); \(membership.name) sees \(members)\n\(lines.text)")
   }
 
-  /// Waits until exactly these members are seen alive.
+  /// Waits until exactly the named members are listed as alive.
   func sees(_ names: String...) async throws {
     try await waits("sees \(names)") { members in
       members.filter { $0.state == .alive }.map(\.name) == names.sorted()
@@ -85,7 +85,7 @@ struct Party: Sendable {
     await loop.spawn { [membership] in body(membership) }.value
   }
 
-  /// As a crash: no good-bye.
+  /// Stops the member without a leave message, as in a crash.
   func kill() async {
     await loop.spawn { [membership] in membership.close() }.value
     loop.stop()
@@ -100,7 +100,7 @@ struct Party: Sendable {
   }
 }
 
-/// What a member logged, shown when its test fails.
+/// A member's captured log output, which is shown when a test fails.
 final class LogLines: Sendable {
   private let lines = Lock<[String]>([])
 

@@ -13,7 +13,7 @@ import Testing
       name: "n \(number)", address: SocketAddress(ip: "10.0.0.7", port: UInt16(1000 + number))!, lastAlive: lastAlive)
   }
 
-  /// A coordinator that joins nobody, unless its folder tells it of somebody.
+  /// Starts a coordinator without seeds, which can join only through the peers file in its data directory.
   private func remembering(_ name: String, in folder: String) async throws -> Party {
     var options = MembershipOptions(role: .coordinator)
     (options.name, options.gossip, options.profile) = (name, Authority(host: "127.0.0.1", port: 0), .local)
@@ -95,7 +95,7 @@ import Testing
       try await Party.start("n1", join: [first.gossip]), try await Party.start("n2", join: [first.gossip]),
     ]
     try await first.sees("c", "n1", "n2")
-    // Nobody dials one that has left, and where it starts again nobody knows: the file alone leads back.
+    // Peers do not redial a member that left and do not know its new address, so only the peers file can reconnect it.
     await first.leave()
     let remembered = folder.read("peers")
     #expect(remembered.contains("\(others[0].gossip) ") && remembered.contains(" n2\n") && !remembered.contains(" c\n"))
@@ -112,7 +112,7 @@ import Testing
     let dying = try await Party.start("dying", join: [first.gossip])
     try await first.sees("c", "dying")
     await dying.kill()
-    // With a third member, a suspicion that nobody confirms takes long.
+    // The third member joins only afterward, to keep the timeout of an unconfirmed suspicion short.
     try await first.waits("dying is dead") { $0.contains { $0.name == "dying" && $0.state == .dead } }
     let leaving = try await Party.start("leaving", join: [first.gossip])
     try await first.sees("c", "leaving")
@@ -168,7 +168,7 @@ import Testing
         memory.note(.joined, member)
       }.value
     }
-    // A folder in the file's place cannot be replaced by a file.
+    // A directory at the file's path makes the save fail, because a file cannot replace it.
     #expect(mkdir(folder.path + "/peers", 0o700) == 0)
     await join("first", 1)
     await loop.spawn { await memory.save() }.value

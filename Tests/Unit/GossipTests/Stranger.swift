@@ -2,7 +2,7 @@ import Loop
 
 @testable import Gossip
 
-/// Somebody who connects and is no member.
+/// A raw TCP client that is not a cluster member.
 final class Stranger: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let loop: EventLoop
@@ -17,10 +17,12 @@ final class Stranger: TCPConnectionDelegate, @unchecked Sendable {
     try await connect(to: party.membership.boundAddress)
   }
 
+  /// Connects to `address`.
+  ///
   /// - Parameters:
-  ///   - loop: where it lives; without one, on a loop of its own.
-  ///   - first: what it sends as soon as it is connected, whatever the test's own tasks wait for.
-  ///   - reads: false for one that lets what it is sent lie.
+  ///   - loop: The event loop to run on, or nil to start a new one.
+  ///   - first: Bytes to send as soon as the connection is established, independent of the test's own tasks.
+  ///   - reads: Whether to read from the connection. Pass false to leave responses unread.
   static func connect(
     to address: SocketAddress, on loop: EventLoop? = nil, sending first: [UInt8] = [], reads: Bool = true
   ) async throws -> Stranger {
@@ -47,9 +49,9 @@ final class Stranger: TCPConnectionDelegate, @unchecked Sendable {
 
   func close() async { await loop.spawn { [self] in connection?.closeAfterFlush() }.value }
 
-  /// Returns when the other side has closed the connection.
+  /// Waits until the peer has closed the connection.
   func waitForEnd() async {
-    // On the loop: the thread sanitizer does not see a continuation go from one thread to another.
+    // Waits on the event loop, because Thread Sanitizer does not track a continuation across threads.
     await loop.spawn { [self] in
       await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
         let call = FirstCall { continuation.resume() }
@@ -58,10 +60,10 @@ final class Stranger: TCPConnectionDelegate, @unchecked Sendable {
     }.value
   }
 
-  /// How many bytes it was sent so far.
+  /// Returns the number of bytes received so far.
   func receivedBytes() async -> Int { await loop.spawn { [self] in received.count }.value }
 
-  /// What it was sent so far.
+  /// Returns the bytes received so far as text.
   func text() async -> String { await loop.spawn { [self] in String(decoding: received, as: UTF8.self) }.value }
 
   func stop() {

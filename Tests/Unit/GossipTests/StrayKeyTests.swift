@@ -14,10 +14,10 @@ import Testing
     let second = try await Party.start("b", join: [first.gossip], keyFile: files[1].path)
     let stray = try await Party.start("c", join: [first.gossip], keyFile: files[2].path)
     for party in [first, second, stray] { try await party.sees("a", "b", "c") }
-    // As if c had been cut off while the others went over to the new key.
+    // Simulates c being partitioned while the others rotate to the new key.
     for party in [first, second] { await party.hold([new]) }
     try await first.waits("c is dead") { $0.contains { $0.name == "c" && $0.state == .dead } }
-    // The old key is back on those who lost it: c is heard, and is answered in what it understands.
+    // With the old key reinstalled, a and b can decrypt c's packets, and they reply with the key that c uses.
     for party in [first, second] { await party.hold([new, old]) }
     for party in [first, second, stray] { try await party.sees("a", "b", "c") }
     try await first.waits("says what c lacks") {
@@ -25,7 +25,7 @@ import Testing
     }
     #expect(first.lines.text.contains("gossip_key_missing") && first.lines.text.contains(old.fingerprint.text))
     #expect(!first.lines.text.contains("gossip_key_adopted"))
-    // What the operator is told to do, given to a member that holds both.
+    // Applies the suggested remedy through a member that has both keys.
     let keys = ClusterKeys(membership: first.membership)
     let report = try await first.loop.spawn { try await keys.make(.install(new), isForced: false) }.value
     #expect(report.members.map(\.keys?.count) == [2, 2, 2])
@@ -46,7 +46,7 @@ import Testing
     await first.hold([new])
     try await first.waits("both are dead") { $0.filter { $0.state == .dead }.map(\.name) == ["b", "c"] }
     let keys = ClusterKeys(membership: first.membership)
-    // At once: b is asked while it is listed dead.
+    // Restores the key and installs it in one step, so that b gets the request while it is still listed as dead.
     let report = try await first.loop.spawn {
       first.membership.transport.envelope.keyring = Keyring(keys: [new, old])
       return try await keys.make(.install(new), isForced: false)
@@ -67,7 +67,7 @@ import Testing
     for party in [first, late] { try await party.sees("a", "b") }
     #expect(late.lines.text.contains("gossip_key_adopted") && late.lines.text.contains(new.fingerprint.text))
     #expect(await late.on { $0.transport.envelope.keyring?.keys } == [new, unused, old])
-    // The file is the operator's.
+    // The key file belongs to the operator and is not rewritten.
     #expect(try Keyring(reading: file).keys == [unused, old, new])
     for key in [old, new, unused] { #expect(!late.lines.text.contains(key.base64)) }
     for party in [first, late] { await party.kill() }
@@ -97,7 +97,7 @@ import Testing
 }
 
 extension Party {
-  /// As if its keys had been changed; the file stays.
+  /// Replaces the in-memory keyring without changing the key file.
   fileprivate func hold(_ keys: [GossipKey]) async { await on { $0.transport.envelope.keyring = Keyring(keys: keys) } }
 }
 

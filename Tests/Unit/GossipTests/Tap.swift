@@ -4,7 +4,7 @@ import Synchronization
 
 @testable import Gossip
 
-/// Someone who got into an encrypted cluster's gossip, records each sealed packet, and sends them all again.
+/// A fake member of an encrypted cluster that records the encrypted packets it receives and can replay them.
 final class Tap: Sendable {
   private let loop: EventLoop
   private let keyring: Keyring
@@ -33,7 +33,7 @@ final class Tap: Sendable {
 
   var count: Int { recorded.packets.withLock { $0.count } }
 
-  /// As a member, so that gossip comes here too.
+  /// Announces the tap to `party` as an alive member, so that it receives gossip.
   func introduce(to party: Party) async {
     let alive = Alive(
       incarnation: 1, node: "tap", address: Swim.Address(socket.localAddress), meta: [], versions: .plain)

@@ -3,7 +3,7 @@ import Glibc
 
 @testable import Gossip
 
-/// An empty folder that goes away with the test, and what it holds with it.
+/// A temporary directory, initially empty, that is deleted with its files when this object is released.
 final class TemporaryFolder: Sendable {
   let path: String
 
