@@ -11,7 +11,7 @@ import Testing
 @testable import Role
 
 @Suite("A role's life", .timeLimit(.minutes(2))) struct RoleLifecycleTests {
-  /// What happened, in order.
+  /// A thread-safe, ordered record of lifecycle events.
   private final class Story: Sendable {
     private let lines = Lock<[String]>([])
     func tell(_ line: String) { lines.withLock { $0.append(line) } }
@@ -32,7 +32,8 @@ import Testing
     return options
   }
 
-  /// Runs a role on a thread of its own until it has stopped; no signals, which belong to the test's process.
+  /// Runs a role on its own thread and returns its exit status. It handles no signals, because those belong to the test
+  /// process.
   private func run(
     _ options: ClusterOptions, _ story: Story,
     start: @escaping @Sendable (RoleLifecycle) async throws -> RoleLifecycle.Running
@@ -44,8 +45,8 @@ import Testing
     return try await beside { lifecycle.run(signals: [], start) }
   }
 
-  /// What blocks a thread runs on one of its own, and its end is awaited on a loop: the thread sanitizer does not see a
-  /// continuation go from one thread to another.
+  /// Runs the blocking `body` on its own thread. The result is awaited on an event loop, because Thread Sanitizer does
+  /// not track a continuation across threads.
   private func beside(_ body: @escaping @Sendable () -> Int32) async throws -> Int32 {
     let waiting = try EventLoop.start(name: "role-end")
     defer { waiting.stop() }
@@ -152,7 +153,7 @@ import Testing
   }
 }
 
-/// Another member of the cluster, which looks on.
+/// A second cluster member that observes the role under test.
 private struct Witness: Sendable {
   private let loop: EventLoop
   private let membership: Membership
@@ -168,7 +169,7 @@ private struct Witness: Sendable {
 
   var gossip: Authority { Authority(host: membership.boundAddress.ip, port: membership.boundAddress.port) }
 
-  /// Waits until the member is so; false when that takes too long.
+  /// Waits until the named member satisfies `condition`. Returns false after 30 seconds.
   func sees(_ name: String, _ condition: @escaping @Sendable (ClusterMember) -> Bool) async -> Bool {
     await loop.spawn { [loop, membership] in
       let deadline = loop.now + .seconds(30)
