@@ -1,30 +1,33 @@
 package import XML
 
-/// A page's tree, as a browser without scripts builds it. Any input is a document.
+/// A parsed HTML document: the DOM tree that a browser with scripting disabled would build. Any input parses.
 ///
-/// The nodes are in an arena: node 0 is the document, and IDs are not in document order. The tree can be as deep as
-/// the input is long. It has no node for the doctype, and a `template` has its contents as children.
+/// The nodes are stored in an arena: node 0 is the document, and IDs are not in document order. The depth of the tree
+/// is bounded only by the length of the input. There is no doctype node, and a `template` has its contents as children.
 package struct HTMLDocument: Sendable {
   package typealias Node = Int32
 
   package enum Kind: Sendable { case document, element, text, comment }
 
   private let tree: NodeArena
-  /// Nil unless they were collected, which saves a second pass of the tokenizer.
+  /// The page's links; nil unless `collectsLinks` was set. Collecting them while parsing saves a second tokenizer pass.
   package let links: PageLinks?
-  /// In the tree of a page's start, the innermost element that is still open.
+  /// The innermost element that is still open, if only a prefix of the page has been parsed.
   let openElement: Node?
-  /// Whether the XML parser has built it.
+  /// Whether the XML parser built this document.
   private var isXML = false
-  /// As in `XMLTreeBuilder`.
+  /// See `XMLTreeBuilder.rangesWithCDATA`.
   private(set) var rangesWithCDATA: [Node: Range<Int>] = [:]
-  /// Nil in a page, where `xml:base` has no meaning.
+  /// The document's `xml:base` attributes. Nil in an HTML page, where `xml:base` has no meaning.
   private var xmlBases: XMLBases?
 
+  /// Parses a page with the HTML parser.
+  ///
   /// - Parameters:
-  ///   - isXML: for XHTML, whose `<script/>` is empty. By HTML's rules, it would hide the rest of the page.
-  ///   - isEnough: is asked a few times about the tree so far, to which the rest of the page could only append. If it
-  ///     returns true, that tree is the document.
+  ///   - isXML: true for XHTML, where `<script/>` is an empty element. By HTML's rules, it would hide the rest of the
+  ///     page.
+  ///   - isEnough: called at a few checkpoints with the partial tree, to which the rest of the page could only append.
+  ///     If it returns true, parsing stops and the partial tree becomes the document.
   package init(
     _ utf8: [UInt8], isXML: Bool = false, collectsLinks: Bool = false, until isEnough: ((HTMLDocument) -> Bool)? = nil
   ) {
@@ -33,7 +36,7 @@ package struct HTMLDocument: Sendable {
     }
   }
 
-  /// Nil for XHTML, which needs HTML's rules for its scripts and tables.
+  /// Parses a document with the XML parser. Returns nil for XHTML, which needs HTML's rules for its scripts and tables.
   package init?(xml utf8: [UInt8]) throws(XMLError) {
     guard let built = try XMLTreeBuilder.build(utf8) else { return nil }
     self.init(built.tree)
@@ -42,7 +45,7 @@ package struct HTMLDocument: Sendable {
     xmlBases = XMLBases(of: self)
   }
 
-  /// The HTML parser's tree of what is inside a node of XML.
+  /// Parses HTML that is embedded in `node` of an XML document. It inherits the `xml:base` attributes of that node.
   init(_ utf8: [UInt8], isXML: Bool = false, inside node: Node, of xml: HTMLDocument, work: inout Int) {
     self.init(utf8, isXML: isXML)
     xmlBases = xml.xmlBases?.inside(node, of: xml, work: &work)
@@ -52,7 +55,7 @@ package struct HTMLDocument: Sendable {
     (self.tree, self.links, self.openElement) = (tree, links, openElement)
   }
 
-  /// A copy in which the nodes keep their IDs.
+  /// Returns an edited copy of the document, in which the nodes keep their IDs.
   func edited(_ edit: (inout NodeArena) -> Void) -> HTMLDocument {
     var copy = tree
     edit(&copy)
@@ -61,7 +64,7 @@ package struct HTMLDocument: Sendable {
     return document
   }
 
-  /// An upper bound of the IDs; some below it may belong to no node of the tree.
+  /// The exclusive upper bound of the node IDs. Some IDs below it may not be attached to the tree.
   package var nodeCount: Int { tree.count }
 
   package func kind(of node: Node) -> Kind { tree[node].kind }
@@ -71,29 +74,30 @@ package struct HTMLDocument: Sendable {
   package func nextSibling(of node: Node) -> Node? { present(tree[node].next) }
   package func previousSibling(of node: Node) -> Node? { present(tree[node].previous) }
 
-  /// For a node that is no element, an ID that equals no name's.
+  /// Returns the element's name. For any other kind of node, returns an ID that matches no name.
   package func name(of node: Node) -> NameID { tree[node].name }
 
-  /// If nil, no element or attribute of the document has this name.
+  /// Returns the ID of a name. Nil means that no element or attribute of the document has this name.
   package func nameID(_ lowercased: String) -> NameID? { tree.names.id(of: Array(lowercased.utf8)) }
 
   package func text(of name: NameID) -> String {
     name.index < 0 ? "" : String(decoding: tree.names[name], as: UTF8.self)
   }
 
-  /// With character references decoded. Takes time in proportion to the number of the element's attributes.
+  /// Returns an attribute's value, with character references decoded. Linear in the element's number of attributes.
   package func attribute(_ name: NameID, of node: Node) -> ArraySlice<UInt8>? { tree.attribute(name, of: node) }
 
   package func attributes(of node: Node) -> some Collection<(name: NameID, value: ArraySlice<UInt8>)> {
     tree.attributes[tree[node].attributes].lazy.map { [bytes = tree.bytes] in ($0.name, bytes[$0.value.range]) }
   }
 
-  /// Whether any element has such an attribute. This is much faster than a walk.
+  /// Returns whether any element has a matching attribute. This is much faster than walking the tree.
   func containsAttribute(_ name: NameID, where matches: (ArraySlice<UInt8>) -> Bool) -> Bool {
     tree.attributes.contains { $0.name == name && matches(tree.bytes[$0.value.range]) }
   }
 
-  /// The content of a text or comment node, with character references decoded. A whole page merges adjacent text.
+  /// Returns the content of a text or comment node, with character references decoded. Adjacent text is merged once the
+  /// whole page has been parsed.
   package func data(of node: Node) -> ArraySlice<UInt8> { tree.bytes[tree[node].data] }
 
   /// The first `<base href>`. Takes time in proportion to the number of nodes.
@@ -103,10 +107,10 @@ package struct HTMLDocument: Sendable {
     return base.flatMap { attribute(href, of: $0) }.map { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// The `xml:base` attributes that apply to an element's URLs, from the outermost.
+  /// Returns the `xml:base` values that apply to an element's URLs, outermost first.
   func bases(of element: Node, work: inout Int) -> [String] { xmlBases?.around(element, in: self, work: &work) ?? [] }
 
-  /// The tree of the HTML that an element of a feed has as its text; nil for any other element.
+  /// Parses the text of a feed element as HTML. Returns nil if the element does not contain embedded HTML.
   func embeddedHTML(in element: Node, work: inout Int) -> HTMLDocument? {
     guard isXML, let text = firstChild(of: element), text == lastChild(of: element),
       ![.code, .preformatted].contains(ElementRole(of: element, in: self))
@@ -135,12 +139,12 @@ package struct HTMLDocument: Sendable {
 
   func elements(in node: Node) -> some Sequence<Node> { children(of: node).lazy.filter { kind(of: $0) == .element } }
 
-  /// Whether the element has an attribute of this value, ignoring ASCII case.
+  /// Returns whether the element's attribute `name` has the given value, ignoring ASCII case.
   func has(_ name: NameID, _ lowercased: StaticString, _ element: Node) -> Bool {
     attribute(name, of: element)?.equals(lowercased) == true
   }
 
-  /// An attribute that is a non-negative integer, up to its tenth digit.
+  /// Parses an attribute as a non-negative integer, reading at most ten digits.
   func number(in name: NameID, of node: Node) -> Int? {
     let digits = attribute(name, of: node)?.drop(while: \.isSpace).prefix(10).prefix { $0 &- 0x30 < 10 } ?? []
     return digits.isEmpty ? nil : digits.reduce(0) { 10 * $0 + Int($1 - 0x30) }
@@ -150,7 +154,8 @@ package struct HTMLDocument: Sendable {
 
   /// Visits `root` and its descendants in document order, without recursion.
   ///
-  /// - Parameter visit: at a node's start, returns whether its children and then its end are visited.
+  /// - Parameter visit: called at each node's start and end. Returning false at the start skips the node's children and
+  ///   its end.
   @inline(__always)
   func walk(_ root: Node, _ visit: (Node, Visit) -> Bool) {
     var node = root

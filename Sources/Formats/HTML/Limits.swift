@@ -1,16 +1,19 @@
-/// What keeps a tree's time and memory linear in its input. The standard allows such limits; ordinary pages meet none.
+/// Parser limits that keep time and memory linear in the input size. The HTML standard allows such limits, and ordinary
+/// pages reach none of them.
 enum Limits {
-  /// The rest of a longer input is ignored, so that offsets fit 32 bits.
+  /// The maximum input size, so that offsets fit in 32 bits. The rest of a longer input is ignored.
   static let inputBytes = 256 << 20
-  /// Bounds every search of the stack of open elements. A full stack forgets `forgottenElements`: they stay in the
-  /// tree, but no end tag matches them.
+  /// The maximum depth of the stack of open elements, which bounds every search of it. A full stack drops the entries
+  /// at `forgottenElements`: those elements stay in the tree, but no end tag matches them.
   static let openElements = 512
   static let forgottenElements = 128..<384
-  /// Unclosed formatting elements that are reopened; the oldest gives way.
+  /// The maximum number of active formatting elements that are reconstructed. The oldest is evicted first.
   static let formattingElements = 32
-  /// After so many bytes, and each time that their number has doubled, a caller may end the parsing.
+  /// The input offset at which the caller can first stop the parser. Later checkpoints come each time the offset
+  /// doubles.
   static let firstCheckpoint = 512
 
-  /// Copies of formatting elements, made for misnested tags. After these, formatting ends where its parent does.
+  /// Returns the maximum number of formatting elements that are cloned for misnested tags. Past this limit, a
+  /// formatting element ends where its parent does.
   static func clones(inputBytes: Int) -> Int { 256 + inputBytes / 4 }
 }

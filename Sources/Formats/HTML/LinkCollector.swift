@@ -39,7 +39,8 @@ struct LinkCollector: TagCollector {
     }
   }
 
-  /// Of `5; url='/next'`, in which the name and the quotes are optional. Nil for a page that only reloads itself.
+  /// Extracts the URL from a refresh value such as `5; url='/next'`, in which `url=` and the quotes are optional.
+  /// Returns nil if the page only reloads itself.
   private func refreshTarget(_ content: Bytes) -> Bytes? {
     var start = content.skipSpaces(from: 0)
     while start < content.count, content[start] &- 0x30 < 10 || content.has(".", at: start) { start += 1 }

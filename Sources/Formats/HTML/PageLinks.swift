@@ -4,7 +4,7 @@
 /// of `<meta http-equiv=refresh>`.
 package struct PageLinks: Sendable {
   package struct Link: Equatable, Sendable {
-    /// Not resolved. Character references are decoded, and surrounding whitespace is removed.
+    /// The unresolved URL, with character references decoded and surrounding whitespace removed.
     package let href: String
     /// Whether the link has `rel=nofollow`, or the page has `<meta name=robots>` with `nofollow` or `none`.
     package let isNofollow: Bool
@@ -14,7 +14,7 @@ package struct PageLinks: Sendable {
 
   /// The first `<base href>`, which applies to the links before it too.
   package let base: String?
-  /// In source order, with duplicates.
+  /// The links in source order, including duplicates.
   package var links: [Link]
   package let hasScript: Bool
   /// Whether the page has `<meta name=robots>` with `nofollow` or `none`.
@@ -22,9 +22,9 @@ package struct PageLinks: Sendable {
 }
 
 extension PageLinks {
-  /// Scans without building a tree.
+  /// Scans a page for links without building a tree.
   ///
-  /// - Parameter isXML: for XHTML, where `<script/>` has no content.
+  /// - Parameter isXML: true for XHTML, where `<script/>` has no content.
   package init(_ utf8: [UInt8], isXML: Bool = false) {
     self = TagScanner.scan(utf8, isXML: isXML, into: LinkCollector()).result
   }

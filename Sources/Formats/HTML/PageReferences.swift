@@ -1,29 +1,31 @@
-/// All that a page refers to, and the ids that links to it may name.
+/// The links and assets that a page refers to, and the IDs that a URL fragment can target in it.
 ///
-/// The content of a `template` does not count, because its URLs often have placeholders.
+/// URLs inside a `template` are skipped, because they often contain placeholders.
 package struct PageReferences: Sendable {
   package var links: PageLinks
   /// The URLs of images, scripts, style sheets, media and other `link` elements, in the form of `Link.href`.
   package var assets: [String]
   /// Each `id`, and the `name` of each `a`, with character references decoded.
   package let ids: [String]
-  /// Whether `<meta http-equiv=refresh>` leads to another page.
+  /// Whether the page redirects to another one with `<meta http-equiv=refresh>`.
   package let isForwarding: Bool
 }
 
 extension PageReferences {
-  /// - Parameter isXML: for XHTML, where `<script/>` has no content.
+  /// Scans a page without building a tree.
+  ///
+  /// - Parameter isXML: true for XHTML, where `<script/>` has no content.
   package init(_ utf8: [UInt8], isXML: Bool = false) {
     self = TagScanner.scan(utf8, isXML: isXML, into: ReferenceCollector()).result
   }
 }
 
 private struct ReferenceCollector: TagCollector {
-  /// These name a host, an endpoint for POST or a vocabulary, none of which has to respond to GET.
+  /// Link types whose URL names a host, a POST endpoint or a vocabulary, none of which has to respond to GET.
   private static let skippedRelations: [StaticString] = [
     "preconnect", "dns-prefetch", "pingback", "webmention", "hub", "edituri", "profile",
   ]
-  /// `LinkCollector` has these.
+  /// Link types that `LinkCollector` already collects as links.
   private static let followedRelations: [StaticString] = ["next", "prev"]
 
   private var links = LinkCollector()
@@ -82,7 +84,8 @@ private struct ReferenceCollector: TagCollector {
     return has("stylesheet") || !skippedRelations.contains(where: has) && !followedRelations.contains(where: has)
   }
 
-  /// Scripts often insert the sprites that `<use href="#icon">` names.
+  /// Adds an asset unless its URL is only a fragment: scripts often insert the sprite that `<use href="#icon">` refers
+  /// to.
   private mutating func add(_ url: String?) {
     if let url, let first = url.utf8.first, first != UInt8(ascii: "#") { assets.append(url) }
   }

@@ -1,22 +1,24 @@
-/// Recognizes a page whose content only its scripts would build, as that of a single-page application.
+/// Detects an application shell: a page whose content is rendered only by its scripts, as in a single-page application.
 ///
-/// This is a heuristic: such a page has little text, and either an empty element for the application, or nothing at
-/// all that a reader could use.
+/// This is a heuristic: such a page has little text, and either an empty mount point for the application or no usable
+/// content at all.
 package struct ScriptShell {
-  /// Enough for a header and a footer around the application.
+  /// The maximum text (in bytes) and links of a shell: enough for a header and a footer around the application.
   private static let textLimit = 200
   private static let linkLimit = 20
 
   private var tokenizer: Tokenizer
-  /// Without whitespace.
+  /// The page's text so far, without whitespace.
   private var text: [UInt8] = []
   private var hasScript = false
   private var hasMedia = false
-  /// How many elements are open in the application's element, with that itself; 0 outside.
+  /// The number of open elements in the application's mount point, including the mount point itself; 0 outside it.
   private var mountDepth = 0
   private var textBeforeMount = 0
   private var hasEmptyMount = false
 
+  /// Returns whether the page looks like an application shell.
+  ///
   /// - Parameter found: the links of the same page.
   package static func matches(_ utf8: [UInt8], links found: PageLinks) -> Bool {
     guard found.hasScript, found.links.count <= linkLimit else { return false }
@@ -29,7 +31,7 @@ package struct ScriptShell {
 
   private init(tokenizer: Tokenizer) { self.tokenizer = tokenizer }
 
-  /// - Returns: false as soon as the page has too much text.
+  /// Tokenizes the page. Returns false as soon as its text exceeds `textLimit`.
   private mutating func scan() -> Bool {
     while text.count <= Self.textLimit {
       switch tokenizer.next() {
@@ -47,7 +49,7 @@ package struct ScriptShell {
 
   private mutating func startTag(_ name: Bytes, isSelfClosing: Bool) {
     if name.equals("script") { hasScript = hasScript || tokenizer.attribute("type").map(Self.isData) != true }
-    // Whatever `noscript` says is not the content.
+    // The text of `noscript` does not count as content.
     if !isSelfClosing { tokenizer.state = name.equals("noscript") ? .rawText : .inside(name) }
     if name.equals("img") || name.equals("video") || name.equals("audio") || name.equals("input") {
       (hasMedia, mountDepth) = (true, 0)
@@ -58,10 +60,10 @@ package struct ScriptShell {
     }
   }
 
-  /// Such as `application/ld+json`.
+  /// Returns whether a script's `type` denotes JSON data, such as `application/ld+json`.
   static func isData(_ type: Bytes) -> Bool { type.count >= 4 && type.has(word: "json", at: type.count - 4) }
 
-  /// The ids in the project templates of React, Vue, Next.js, Nuxt and Gatsby.
+  /// Returns whether `id` is the mount point's ID in the project templates of React, Vue, Next.js, Nuxt or Gatsby.
   private static func isMountID(_ id: Bytes) -> Bool {
     id.equals("root") || id.equals("app") || id.equals("__next") || id.equals("__nuxt") || id.equals("___gatsby")
   }

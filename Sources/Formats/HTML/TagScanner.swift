@@ -1,11 +1,11 @@
-/// Gathers what it needs of a page from the tags alone.
+/// A consumer of a page's start and end tags that needs no tree.
 protocol TagCollector: SendableMetatype {
-  /// Whether `startTag` has a use for the tag.
+  /// Returns whether `startTag` needs tags with this name.
   static func reads(_ name: Bytes) -> Bool
-  /// While this is false, the scanner may skip end tags.
+  /// Whether the collector needs end tags. While this is false, the scanner may skip them.
   var awaitsEndTag: Bool { get }
 
-  /// - Parameter tokenizer: has the tag's attributes.
+  /// Handles a start tag, whose attributes are available from `tokenizer`.
   mutating func startTag(_ name: Bytes, _ tokenizer: Tokenizer)
   mutating func endTag(_ name: Bytes)
 }
@@ -24,7 +24,9 @@ struct TagScanner<Collector: TagCollector> {
   private var foreignDepth = 0
   private let isXML: Bool
 
-  /// - Parameter isXML: for XHTML, where `<script/>` has no content.
+  /// Scans a page and returns the updated collector.
+  ///
+  /// - Parameter isXML: true for XHTML, where `<script/>` has no content.
   static func scan(_ utf8: [UInt8], isXML: Bool, into collector: Collector) -> Collector {
     utf8.withUnsafeBufferPointer { source in
       var scanner = TagScanner(tokenizer: Tokenizer(source), collector: collector, isXML: isXML)
@@ -75,7 +77,7 @@ struct TagScanner<Collector: TagCollector> {
 }
 
 extension Tokenizer.State {
-  /// For the content of an HTML element.
+  /// Returns the tokenizer state for the content of the named HTML element.
   @inline(__always)
   static func inside(_ name: Bytes) -> Tokenizer.State {
     guard name.count >= 3 else { return .data }

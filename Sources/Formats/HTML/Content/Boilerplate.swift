@@ -1,19 +1,22 @@
-/// A sign in an element's markup that it is not content. No rule is for a particular site.
+/// A signal in an element's markup that the element is boilerplate rather than content. No rule is site-specific.
 enum Boilerplate: Hashable {
-  /// By its tag or its ARIA role.
+  /// The element's tag or ARIA role declares it to be boilerplate.
   case declared
-  /// Not displayed, although it may be content that a click reveals.
+  /// The element is not displayed, although it may be content that a click reveals.
   case hidden
-  /// Named like a dialog, and hidden, focusable or with a button as well. The value identifies the name.
+  /// The class or ID suggests a dialog, and the element is also hidden, focusable or contains a button. The value is
+  /// the matched word.
   case overlay(Word)
   /// A button, a label, or a form with a text field.
   case control
-  /// Named like a part of a page that may have much text, such as comments. The value identifies the name.
+  /// The class or ID suggests a page region that may have a lot of text, such as comments. The value is the matched
+  /// word.
   case region(Word)
-  /// Named like a button, a byline or another small part.
+  /// The class or ID suggests a button, a byline or another small component.
   case widget
 
-  /// Five bits for each letter, so that a lookup needs no allocation. A longer word is known by its last twelve.
+  /// A word encoded with five bits per letter, so that a lookup needs no allocation. A longer word is identified by its
+  /// last twelve letters.
   typealias Word = UInt64
 
   private static let dialogs = words("dialog lightbox modal popup")
@@ -31,19 +34,20 @@ enum Boilerplate: Hashable {
     """)
   private static let roles = words(
     "alertdialog banner complementary contentinfo dialog listbox menu menubar navigation search toolbar tooltip")
-  /// Manuals put these into `aside` or `footer`.
+  /// Words for notes, which are content although manuals put them in `aside` or `footer`.
   private static let notes = words(
     "admonition callout caution danger endnotes footnote footnotes note notes sidenote tip topic warning")
-  /// A panel's buttons are questions or captions, and its hidden parts are content.
+  /// Words for collapsible panels, whose buttons are questions or captions and whose hidden parts are content.
   private static let panels = words("accordion answer collapsible faq pane tabpanel")
   private static let names = regions.union(widgets)
 
-  /// Whether a class or an id is the only evidence.
+  /// Whether a class or an ID is the only evidence.
   var isName: Bool { if case .region = self { true } else { self == .widget } }
-  /// Whether an element with much prose is content in spite of this sign.
+  /// Whether this signal applies only to small elements, so that an element with a lot of prose is content in spite of
+  /// it.
   var isSmall: Bool { self == .hidden || self == .widget || self == .control }
 
-  /// Whether the id names the same region as the class does. A style has no reason to be in an id.
+  /// Returns whether the ID names the same region as the class. A class may be only for styling, but an ID is not.
   func isConfirmed(byIDOf element: Node, in document: HTMLDocument) -> Bool {
     guard case .region(let word) = self, document.attribute(.class, of: element) != nil,
       let id = document.attribute(.id, of: element)
@@ -85,7 +89,8 @@ enum Boilerplate: Hashable {
     }
   }
 
-  /// An id of several words before a heading is made from that, which may be about cookies or dates.
+  /// Returns whether `id` describes the element. A multi-word ID on an element that starts with a heading does not: it
+  /// is generated from the heading's text, which may be about cookies or dates.
   private static func isNamed(_ element: PageOutline.Element, by id: ArraySlice<UInt8>, in document: HTMLDocument)
     -> Bool
   {
@@ -107,13 +112,13 @@ enum Boilerplate: Hashable {
     }
   }
 
-  /// The first paragraph of a box that an author has put into a section, such as Sphinx's `sidebar`.
+  /// Returns whether the element is the title paragraph of a box within a section, such as Sphinx's `sidebar`.
   private static func isBoxTitle(_ element: Node, in document: HTMLDocument) -> Bool {
     document.name(of: element) == Tag.p.name
       && document.attribute(.class, of: element)?.suffix(5).equals("title") == true
   }
 
-  /// Such as the `¶` after a heading.
+  /// Returns whether the link is a permalink marker, such as the `¶` after a heading.
   private static func isPermalink(_ link: Node, in document: HTMLDocument) -> Bool {
     guard document.attribute(.href, of: link)?.contains(UInt8(ascii: "#")) == true,
       let child = document.firstChild(of: link),
@@ -128,7 +133,8 @@ enum Boilerplate: Hashable {
 
   private static func appending(_ word: Word, _ letter: UInt8) -> Word { word &<< 5 | Word(letter & 0x1F) }
 
-  /// Splits `main-nav`, `main_nav` and `mainNav` alike. Brackets hold CSS, as in Tailwind's `top-[var(--nav-height)]`.
+  /// Returns the first word of `name` that is in `words`. Splits `main-nav`, `main_nav` and `mainNav` alike, and skips
+  /// CSS in brackets, as in Tailwind's `top-[var(--nav-height)]`.
   private static func first(of words: Set<Word>, in name: ArraySlice<UInt8>) -> Word? {
     var (word, isAfterLowercase, isCSS) = (Word.zero, false, false)
     for byte in name {
@@ -145,7 +151,7 @@ enum Boilerplate: Hashable {
   }
 }
 
-/// The attributes that bear on an element's sign, read in one pass.
+/// The attributes that determine an element's `Boilerplate` signal, read in one pass.
 private struct Attributes {
   var classes: ArraySlice<UInt8>?
   var id: ArraySlice<UInt8> = []
@@ -173,7 +179,7 @@ private struct Attributes {
 }
 
 extension ArraySlice<UInt8> {
-  /// For the value of a `style` attribute.
+  /// Whether this value of a `style` attribute contains `display: none`.
   var isHidingStyle: Bool {
     split(separator: UInt8(ascii: ";")).contains { $0.lazy.filter { !$0.isSpace }.equals("display:none") }
   }

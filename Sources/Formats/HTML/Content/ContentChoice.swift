@@ -1,44 +1,44 @@
-/// Narrows a page to its main content: first by what its markup declares, then by guesses.
+/// Narrows a page to its main content: first by its landmarks and other semantic markup, then by heuristics.
 ///
-/// Losing content is worse than keeping boilerplate. So a guess never removes code or the title, and a kind of guess is
-/// dropped for a page if it would remove much of that page.
+/// Losing content is worse than keeping boilerplate. So a heuristic never removes code or the title, and a heuristic is
+/// disabled for a page if it would remove much of that page.
 struct ContentChoice {
-  /// The shares are of the text that remains when their rule applies.
+  /// Thresholds, as fractions of the text that remains when the rule is applied.
   private enum Share {
-    /// A `main` with less of the page is a shell, or is closed too early.
+    /// The minimum fraction in `main`. A smaller one is an application shell or was closed too early.
     static let main = 0.1
     static let article = 0.5
-    /// The share of the text in an article's sibling paragraphs and articles.
+    /// The maximum fraction in an article's sibling paragraphs and articles, above which they count as content too.
     static let peers = 0.25
     static let linkBlocks = 0.2
-    /// The share of a block's text that is in links.
+    /// The fraction of a block's text that must be in links for it to count as a link block.
     static let linkDensity = 0.6
-    /// The share of the prose in one column of the layout.
+    /// The fraction of the prose that one layout column must hold to count as the content column.
     static let column = 0.9
   }
 
-  /// Siblings of one kind are parts of the same text.
+  /// A key for grouping siblings. Siblings with the same tag and classes are parts of the same text.
   private struct Kind: Hashable {
     let parent: Int
     let tag: Tag
     let classes: ArraySlice<UInt8>?
   }
 
-  /// Less prose than this does not show where the content is.
+  /// The amount of prose, in bytes, that is needed to identify the content column.
   private static let leastColumnProse = 500
 
   private(set) var outline: PageOutline
-  /// Indexes of the outline.
+  /// The outline index of the content's root element.
   private(set) var root = 0
-  /// The page's `h1`, if it precedes the root.
+  /// The outline index of the page's `h1`, if it precedes the root.
   private(set) var title: Int?
-  /// By index, for the descendants of the main landmark.
+  /// The boilerplate signal of each descendant of the main landmark, by outline index.
   private var signs: [Boilerplate?] = []
 
   var amounts: PageOutline.Amounts { outline[root].amounts }
   private var document: HTMLDocument { outline.document }
 
-  /// Applies what the markup declares.
+  /// Selects the main landmark and removes the elements whose tag or ARIA role declares them to be boilerplate.
   init(landmarksOf page: PageOutline) {
     outline = page
     root = largestMain() ?? 0
@@ -59,7 +59,7 @@ struct ContentChoice {
   }
 
   mutating func applyGuesses() {
-    // Comments and sidebars have prose too, so the text is located without any suspect.
+    // Comments and sidebars contain prose too, so all suspected boilerplate is removed while the main text is located.
     let suspects = Suspects(signs, in: outline, root: root)
     let removed = suspects.all(in: outline, root: root)
     let complete = outline
@@ -86,7 +86,8 @@ struct ContentChoice {
     return largest
   }
 
-  /// An `h1` there is often the site's name. The page's own title is the one with which its `title` begins.
+  /// Returns the last `h1` before the main landmark if the page's `title` begins with its text. Otherwise such an `h1`
+  /// is often the site's name.
   private func titleBeforeMain() -> Int? {
     guard let heading = (0..<root).last(where: { outline[$0].tag == .h1 && outline[$0].end <= root }),
       let title = (0..<Node(document.nodeCount)).first(where: { document.name(of: $0) == Tag.title.name })
@@ -96,7 +97,7 @@ struct ContentChoice {
     return texts[0].utf8.starts(with: texts[1].utf8) ? heading : nil
   }
 
-  // MARK: Guesses
+  // MARK: Heuristics
 
   private mutating func narrowToArticle() {
     var (article, firstTitle) = (Int?.none, Int?.none)
@@ -123,7 +124,8 @@ struct ContentChoice {
       || Double(peers.reduce(0) { $0 + outline[$1].amounts.plainText }) > Share.peers * Double(amounts.plainText)
   }
 
-  /// Descends while one child has nearly all the prose, and its siblings look like layout instead of sections.
+  /// Removes the columns next to the content. Descends while one child has nearly all the prose and its siblings look
+  /// like layout rather than sections.
   private mutating func removeOtherColumns() {
     guard amounts.prose > Self.leastColumnProse else { return }
     var (parent, others) = (root, [Int]())
@@ -149,7 +151,7 @@ struct ContentChoice {
 
   private mutating func removeLinkBlocks() {
     var found: [Int] = []
-    // Links are part of the text next to one of its paragraphs, or as one of its sections, such as "See also".
+    // A block of links is content if it is next to a paragraph, or is one of the text's sections, such as "See also".
     var (hasParagraph, sections) = ([Bool](repeating: false, count: outline[root].end), Set<Kind>())
     outline.search(in: root) { index in
       let (element, own) = (outline[index], outline[index].amounts)
@@ -179,7 +181,7 @@ struct ContentChoice {
 }
 
 extension PageOutline.Element {
-  /// Whether it only groups or positions its content.
+  /// Whether the element only groups or positions its content.
   fileprivate var isLayout: Bool {
     switch role {
     case .division, .inline, .tableSection, .row, .cell: true

@@ -1,9 +1,9 @@
-/// The parts of a page that are compared with those of an earlier version. Each takes linear time.
+/// The parts of a page that change detection compares with an earlier version. Each is computed in linear time.
 extension HTMLDocument {
   /// The visible text without the page's footers, where sites put the time of each response.
   ///
-  /// A footer inside an `article` belongs to that, and may have its price. Only its `time` elements are left out,
-  /// because they often say how long ago something was.
+  /// A footer inside an `article` belongs to the article and may contain a price, so it is kept. Only its `time`
+  /// elements are omitted, because they often show a relative time.
   package var watchedText: [UInt8] {
     let time = nameID("time")
     var (articles, footers, work) = (0, 0, Int.max)
@@ -34,8 +34,8 @@ extension HTMLDocument {
     return scripts
   }
 
-  /// The texts that name the page: its `title`, its first `h1`, and the first one inside `main`, since the other may be
-  /// the site's logo. A sidebar is in none of them.
+  /// The texts that identify the page: its `title`, its first `h1`, and the first `h1` inside `main`, since the page's
+  /// first `h1` may be the site's logo. None of them includes a sidebar.
   package var headings: [[UInt8]?] {
     let main = first(.main, in: 0)
     return [first(.title, in: 0), first(.h1, in: 0), main.flatMap { first(.h1, in: $0) }].map { element in

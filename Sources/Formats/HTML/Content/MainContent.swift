@@ -1,14 +1,15 @@
-/// The part of a page that a reader came for, without navigation and other boilerplate.
+/// The main content of a page, without navigation and other boilerplate.
 package struct MainContent {
-  /// A choice with less text and no heading has missed, unless the page has no other prose.
+  /// The amount of text, in bytes, that a result without a heading must exceed, unless the page has no other prose.
   private static let leastText = 100
 
   private let document: HTMLDocument
   private var roots: [Node] = [0]
-  /// By node.
+  /// Whether each node is omitted from the output, indexed by node ID.
   private var omitted: [Bool]?
 
-  /// Falls back to the landmarks alone, and then to the whole page. Nil when `work` is used up.
+  /// Extracts the main content with heuristics, falling back to the landmarks alone and then to the whole page. Returns
+  /// nil if the `work` budget is exhausted.
   package init?(of source: HTMLDocument, work: inout Int) {
     Self.charge(for: source, work: &work)
     guard work >= 0 else { return nil }
@@ -27,7 +28,8 @@ package struct MainContent {
     if let choice { roots = [choice.title, choice.root].compactMap { $0.map { page[$0].node } } }
   }
 
-  /// The whole of the elements that a selector has chosen. Nil if there are none, or when `work` is used up.
+  /// Uses the elements that a selector matched, in full. Returns nil if there are none or the `work` budget is
+  /// exhausted.
   package init?(_ items: PageItems, work: inout Int) {
     guard !items.elements.isEmpty else { return nil }
     Self.charge(for: items.document, work: &work)
@@ -37,14 +39,15 @@ package struct MainContent {
     document = TabNames.moved(in: completed, below: roots, work: &work)
   }
 
-  /// Subtracts its steps from `work`, and returns nil when that is used up.
+  /// Converts the content to Markdown. Charges its steps to the `work` budget, and returns nil if that is exhausted.
   package func markdown(work: inout Int, resolve: URLResolver) -> String? {
     let text = MarkdownWriter.markdown(of: roots, in: document, work: &work, resolve: resolve, omitting: omitted)
     return work >= 0 ? text : nil
   }
 
-  /// The choice reads each node and attribute a few times. That is linear in the page, except for the parser's copies
-  /// of an unclosed formatting element, which all have its attributes.
+  /// Charges the cost of extraction to `work`. Extraction reads each node and attribute a few times. That is linear in
+  /// the page size, except for the parser's clones of an unclosed formatting element, which each have all its
+  /// attributes.
   private static func charge(for document: HTMLDocument, work: inout Int) {
     work -= document.nodeCount
     for node in 0..<Node(document.nodeCount) where work >= 0 && Tag(document.name(of: node)).isFormatting {

@@ -1,31 +1,32 @@
-/// A page's visible elements in document order, with the amounts of text that remain as some of them are removed.
+/// A flat list of a page's visible elements in document order, with text statistics that are updated as elements are
+/// removed.
 struct PageOutline {
-  /// An amount counts bytes without whitespace, and includes the descendants that remain.
+  /// The statistics of an element and its remaining descendants. Text is measured in bytes, excluding whitespace.
   struct Amounts {
     var text = 0
     var linkText = 0
     /// The text of buttons and labels, outside links.
     var controlText = 0
-    /// The text outside links, in blocks that have a sentence or two of it.
+    /// The text outside links, in blocks that have at least `leastProse` bytes of it (a sentence or two).
     var prose = 0
     var links = 0
-    /// Blocks whose links have more than a separator between them, as in a sentence or a signature.
+    /// The number of blocks with more than a separator between their links, as in a sentence or a signature.
     var sentences = 0
-    /// Includes formulas.
+    /// The number of code blocks and formulas.
     var codeBlocks = 0
     var tables = 0
     var headings = 0
-    /// Counts `h1` elements.
+    /// The number of `h1` elements.
     var titles = 0
     var buttons = 0
-    /// Images outside links and controls.
+    /// The number of images outside links and controls.
     var pictures = 0
 
     var plainText: Int { text - linkText }
     var isMostlyControls: Bool { 2 * controlText > text }
     var isMostlyLinksOrControls: Bool { 2 * (linkText + controlText) > text }
 
-    /// No guess removes code, or the only title.
+    /// Returns whether the element contains code or the only `h1`, which no heuristic may remove.
     func isProtected(in total: Self) -> Bool { codeBlocks > 0 || titles > 0 && total.titles == 1 }
 
     fileprivate static func += (sum: inout Self, part: Self) {
@@ -42,24 +43,25 @@ struct PageOutline {
     let node: Node
     let tag: Tag
     let role: ElementRole
-    /// An index; the document is its own parent.
+    /// The parent's index. The document is its own parent.
     let parent: Int
-    /// The index of the nearest block that is or contains it.
+    /// The index of the nearest block-level ancestor, or the element's own index if it is a block.
     var block = 0
     /// The index after its last descendant.
     var end = 0
     /// The amount of text in the element's own text nodes.
     var ownText = 0
     var isInLink = false
-    /// A button or a label.
+    /// Whether the element is a button or a label.
     var isControl = false
     var isDataTable = false
-    /// Whether it contains a field for a message, an address or a password. A form with a price has none.
+    /// Whether the element contains an input for a message, an address or a password. A form that shows a price has
+    /// none.
     var hasTextField = false
     var isRemoved = false
-    /// As of the last `measure`.
+    /// The statistics as of the last call to `measure`.
     var amounts = Amounts()
-    /// The text outside links, and the links, that belong to no inner block.
+    /// The amount of text outside links and the number of links, excluding those in nested blocks.
     fileprivate(set) var inlineText = 0
     fileprivate var inlineLinks = 0
   }
@@ -111,9 +113,9 @@ struct PageOutline {
     return children
   }
 
-  /// Visits the remaining descendants in document order.
+  /// Visits the remaining descendants of `root` in document order.
   ///
-  /// - Parameter visit: returns whether to visit those of this element.
+  /// - Parameter visit: returns whether to descend into the element.
   @inline(__always)
   func search(in root: Int, _ visit: (Int) -> Bool) {
     var index = root + 1
@@ -122,7 +124,9 @@ struct PageOutline {
     }
   }
 
-  /// - Parameter root: contains the elements. Amounts outside it are not updated.
+  /// Marks elements as removed and recomputes the statistics.
+  ///
+  /// - Parameter root: an ancestor of the elements. Statistics outside it are not updated.
   mutating func remove(_ indexes: [Int], from root: Int) {
     for index in indexes { elements[index].isRemoved = true }
     if !indexes.isEmpty { measure(root) }
@@ -173,13 +177,14 @@ extension PageOutline.Element {
     if role == .heading { amounts.headings += 1 }
     if tag == .h1 { amounts.titles += 1 }
     if isDataTable { amounts.tables += 1 }
-    // Links in code lead to definitions.
+    // Links in code point to definitions, so they do not count as navigation.
     if role == .preformatted { amounts = PageOutline.Amounts(text: amounts.text, prose: amounts.text, codeBlocks: 1) }
   }
 }
 
 extension ArraySlice<UInt8> {
-  /// Skips the two bytes of U+00A0 wherever they are. Any other character keeps at least one of its bytes.
+  /// The number of bytes that are not whitespace. The two bytes of U+00A0 are skipped wherever they occur, which still
+  /// leaves at least one byte of any other character.
   fileprivate var visibleCount: Int {
     withUnsafeBufferPointer { $0.reduce(0) { $0 &+ ($1 > 0x20 && $1 != 0xC2 && $1 != 0xA0 ? 1 : 0) } }
   }

@@ -2,22 +2,24 @@
 ///
 /// Their structure shows that they are content, although they are hidden, are buttons, or are named like a widget.
 struct Panels {
-  /// A heading may be followed by a `+` or an arrow.
+  /// The maximum size of a marker after a heading, such as a `+` or an arrow.
   private static let markerBytes = 3
 
   private let outline: PageOutline
-  /// By index of the outline.
+  /// The boilerplate signal of each element, by outline index.
   private var signs: [Boilerplate?]
   /// The elements that contain a panel or its label.
   private var wrappers: Set<Int> = []
-  /// By the id of the element that they control. A "Show less" after its text is not a label.
+  /// The outline indexes of labels, keyed by the ID of the element they control. A "Show less" control that follows its
+  /// text is not a label.
   private var labels: [ArraySlice<UInt8>: Int] = [:]
-  /// The end of the latest label. Labels are not nested, so that clearing their parts takes linear time.
+  /// The end index of the latest label. Nested labels are ignored, so that clearing their descendants takes linear
+  /// time.
   private var labelEnd = 0
-  /// The latest heading, and the index at which its text could begin. Nil once visible text has followed.
+  /// The latest heading, and the index at which its panel could begin. Nil once visible text has followed the heading.
   private var section: (heading: Int, start: Int)?
 
-  /// The signs without those of panels, their labels and their wrappers.
+  /// Returns `signs` without the signals of panels, their labels and their wrappers.
   static func clearing(_ signs: [Boilerplate?], in outline: PageOutline, root: Int) -> [Boilerplate?] {
     var panels = Panels(outline: outline, signs: signs)
     outline.search(in: root) { index in
@@ -56,7 +58,7 @@ struct Panels {
     for part in label..<outline[label].end where signs[part] == .widget { signs[part] = nil }
   }
 
-  /// The heading directly before a hidden block.
+  /// Returns the heading directly before the element at `index`, if that element is a hidden block.
   ///
   /// - Parameter isToggle: whether the element is a button that expands something, which counts as a heading.
   private mutating func heading(before index: Int, isToggle: Bool) -> Int? {
@@ -68,12 +70,12 @@ struct Panels {
       if element.ownText > Self.markerBytes { section = nil }
       return nil
     }
-    // A division holds the whole text, whereas a paragraph may be one of several.
+    // A container such as `div` holds the whole panel, whereas a paragraph may be one of several.
     section = element.role == .division ? nil : (heading, element.end)
     return outline[element.parent].ownText > Self.markerBytes || isStatus(element) ? nil : heading
   }
 
-  /// Such as "Your message has been sent", which a script shows when it is true.
+  /// Returns whether the element is a status message that a script reveals, such as "Your message has been sent".
   private func isStatus(_ element: PageOutline.Element) -> Bool {
     let (document, node) = (outline.document, element.node)
     return document.has(.role, "alert", node) || document.has(.role, "status", node)
@@ -84,7 +86,7 @@ struct Panels {
     outline.document.attribute(.ariaHasPopup, of: element.node)?.equals("false") == false
   }
 
-  /// Menus, forms and dialogs are opened in the same ways.
+  /// Returns whether the element is text rather than a menu, form or dialog, which are revealed in the same ways.
   private func isText(_ index: Int) -> Bool {
     if case .overlay = signs[index] { return false }
     let own = outline[index].amounts

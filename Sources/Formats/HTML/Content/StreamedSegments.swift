@@ -4,7 +4,8 @@
 /// comment `/$`. The part follows later in the same response, in a hidden element with the id `S:0`. A placeholder
 /// without a fallback has the id `P:0`.
 enum StreamedSegments {
-  /// Incomplete if `work` becomes negative.
+  /// Returns the document with each segment moved to its placeholder. The result is incomplete if `work` becomes
+  /// negative.
   static func inserted(into document: HTMLDocument, work: inout Int) -> HTMLDocument {
     let pairs = pairs(in: document)
     guard !pairs.isEmpty else { return document }
@@ -19,7 +20,8 @@ enum StreamedSegments {
     }
   }
 
-  /// Each segment follows its placeholder, so no move can make a node its own ancestor.
+  /// Pairs each placeholder with its segment. A segment always follows its placeholder, so no move can make a node its
+  /// own ancestor.
   private static func pairs(in document: HTMLDocument) -> [(placeholder: Node, segment: Node)] {
     guard (0..<Node(document.nodeCount)).contains(where: { document.name(of: $0) == Tag.template.name }) else {
       return []
@@ -41,7 +43,8 @@ enum StreamedSegments {
     return pairs
   }
 
-  /// An application may put a prefix before the letter.
+  /// Maps a placeholder's ID (`B:0` or `P:0`) to its segment's ID (`S:0`), keeping any prefix that the application
+  /// added.
   private static func segmentID(for placeholder: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
     guard let letter = letterIndex(in: placeholder), "B" ~= placeholder[letter] || "P" ~= placeholder[letter] else {
       return nil
@@ -53,7 +56,8 @@ enum StreamedSegments {
     id.lastIndex(of: UInt8(ascii: ":")).flatMap { $0 > id.startIndex ? $0 - 1 : nil }
   }
 
-  /// The siblings up to the comment that ends the boundary; none if that is missing. Boundaries may be nested.
+  /// Returns the siblings up to the comment that ends the Suspense boundary, or none if that comment is missing.
+  /// Boundaries may be nested.
   private static func fallback(after placeholder: Node, in tree: NodeArena, work: inout Int) -> [Node] {
     guard let id = tree.attribute(.id, of: placeholder), let letter = letterIndex(in: id), "B" ~= id[letter] else {
       return []

@@ -1,19 +1,21 @@
 /// The elements of a page's main landmark that look like boilerplate, and the rules for removing them.
 ///
-/// A kind of sign is ignored on a page where it would remove much: on a restaurant's site, the menu is the content.
+/// A signal is ignored on a page where it would remove much of the text: on a restaurant's site, the menu is the
+/// content.
 struct Suspects {
-  /// The shares are of the landmark's text.
+  /// The maximum fractions of the landmark's text that one signal may remove.
   private enum Share {
     static let region = 0.5
     static let widgets = 0.3
   }
 
-  /// A widget has less prose. A kind of sign may always remove so much text that is not prose.
+  /// The maximum amount of prose in a widget, in bytes. A signal may also always remove this much text that is not
+  /// prose.
   private static let smallText = 300
 
-  /// By index of the outline.
+  /// The boilerplate signal of each element, by outline index.
   private var signs: [Boilerplate?]
-  /// Before any suspect was removed.
+  /// The landmark's statistics before any suspect was removed.
   private let total: PageOutline.Amounts
   private var ignored: Set<Boilerplate> = []
 
@@ -31,11 +33,11 @@ struct Suspects {
     }
   }
 
-  /// The outermost suspects.
+  /// Returns the outline indexes of the outermost suspects.
   func all(in outline: PageOutline, root: Int) -> [Int] { find(in: outline, root: root) { _ in false } }
 
-  /// The outermost suspects, but not those in the midst of the text that have only their name against them. Elements
-  /// of the same class are kept together, since the first date of a list of events precedes all its text.
+  /// Returns the outermost suspects, except those within the main text whose only signal is a class or an ID. Other
+  /// elements of the same class are kept with them, since the first date in a list of events precedes all of its text.
   func confirmed(in outline: PageOutline, root: Int, text: TextExtent) -> [Int] {
     var classes: Set<ArraySlice<UInt8>> = []
     func name(_ index: Int) -> ArraySlice<UInt8>? { outline.document.attribute(.class, of: outline[index].node) }
@@ -56,7 +58,7 @@ struct Suspects {
     }
   }
 
-  /// Whether a reader operates the element instead of reading it.
+  /// Returns whether the element is for interaction rather than for reading.
   private func isOperated(_ index: Int, in outline: PageOutline) -> Bool {
     let (element, own) = (outline[index], outline[index].amounts)
     // In a linked card, everything is the text of a link.

@@ -2,20 +2,21 @@
 ///
 /// A page lists all names before the first panel. In that order, a reader could not tell which text belongs to which.
 struct TabNames {
-  /// How many wrappers may separate a list of tabs from its panels.
+  /// The maximum number of wrapper elements between a tab list and its panels.
   private static let wrappers = 2
 
   private let document: HTMLDocument
-  /// By tab. A panel always follows its tab, so no move can make a node its own ancestor.
+  /// The panel of each tab. A panel always follows its tab, so no move can make a node its own ancestor.
   private var panels: [Node: Node] = [:]
-  /// The tabs so far, by the id of their panel and by their own id.
+  /// The tabs seen so far, keyed by their panel's ID and by their own ID.
   private var tabsByPanelID: [ArraySlice<UInt8>: Node] = [:]
   private var tabsByID: [ArraySlice<UInt8>: Node] = [:]
   /// The tabs of the latest `tablist`.
   private var listed: [Node] = []
   private var list: Node?
 
-  /// Only tabs whose panel is below the same root are moved. Incomplete if `work` becomes negative.
+  /// Returns the document with the tab names moved. A tab is moved only if its panel is below the same root. The result
+  /// is incomplete if `work` becomes negative.
   static func moved(in document: HTMLDocument, below roots: [Node], work: inout Int) -> HTMLDocument {
     let hasSwitches = document.containsAttribute(Tag.type.name) { $0.equals("radio") || $0.equals("checkbox") }
     guard hasSwitches || document.containsAttribute(.role, where: { $0.equals("tab") }) else { return document }
@@ -79,7 +80,8 @@ struct TabNames {
     return ElementRole(of: element, in: document) != .hidden
   }
 
-  /// For tabs without ids. Unless there are as many panels, a name could end up at the wrong text.
+  /// Pairs tabs that have no IDs with panels by position. The counts must match, or a name could end up in the wrong
+  /// panel.
   private mutating func pairByPosition(after list: Node, root: Node, work: inout Int) {
     let outer = sequence(first: list, next: document.parent).prefix(1 + Self.wrappers).prefix { $0 != root }
     var first = outer.lazy.compactMap(document.nextElement).first
@@ -93,8 +95,8 @@ struct TabNames {
 
   private func isPanel(_ element: Node) -> Bool { document.has(.role, "tabpanel", element) }
 
-  /// Tabs that need no script are labels of radio buttons. Either each panel follows its label, or the labels and the
-  /// panels have one wrapper each.
+  /// Pairs CSS-only tabs, which are the labels of radio buttons or checkboxes. Either each panel follows its label, or
+  /// the labels share one wrapper and the panels another.
   private mutating func pair(label: Node, root: Node, work: inout Int) {
     guard document.attribute(.for, of: label) != nil, let parent = document.parent(of: label) else { return }
     if let next = document.nextElement(after: label) {

@@ -1,13 +1,13 @@
-/// Where the text of a page's content begins and ends, as indexes of its outline.
+/// The range of a page's main text, as `PageOutline` indexes.
 struct TextExtent {
-  /// A shorter block is more often a label than a statement.
+  /// The minimum size of a line of text, in bytes. A shorter block is more often a label than a statement.
   private static let leastLine = 20
 
-  /// From the first to the last block of prose.
+  /// The range from the first to the last block of prose.
   private var prose: Range<Int>?
-  /// Also includes shorter blocks, tables, and the headings after the first of them.
+  /// Like `prose`, but also covering shorter blocks, tables, and any heading after the first of them.
   private var lines: Range<Int>?
-  /// Includes any text. It counts only on a page without lines, such as a table of contents.
+  /// The range of all text. It is used only if `lines` is nil, as in a table of contents.
   private var words: Range<Int>?
 
   init(of root: Int, in outline: PageOutline) {
@@ -23,7 +23,10 @@ struct TextExtent {
     }
   }
 
-  /// - Parameter isLong: whether only prose counts. A closing line does not make the comments before it content.
+  /// Returns whether the element at `index` is within the main text.
+  ///
+  /// - Parameter isLong: whether only prose counts, so that a closing line does not turn the comments before it into
+  ///   content.
   func surrounds(_ index: Int, isLong: Bool) -> Bool {
     ((isLong ? prose : nil) ?? lines ?? words)?.contains(index) ?? true
   }

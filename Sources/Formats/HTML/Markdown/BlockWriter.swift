@@ -1,8 +1,9 @@
-/// Writes Markdown's blocks inside their quotes and list items. A container that gets no block leaves no trace.
+/// Writes Markdown blocks inside their container blocks (block quotes and list items). Empty containers are not
+/// written.
 struct BlockWriter {
   enum Container: Equatable {
     case quote
-    /// Without a number, the item has a bullet.
+    /// A list item. `number` is nil in a bullet list.
     case item(list: Node, number: Int?)
   }
 
@@ -10,33 +11,34 @@ struct BlockWriter {
 
   private struct Level {
     let container: Container
-    /// The last character of an item's marker. A different one begins a new list.
+    /// The last character of a list item's marker. A different delimiter starts a new list.
     var delimiter = ""
     /// The length of `prefix` outside this container.
     var outerPrefix = 0
     var hasBlankLine = false
   }
 
-  /// Bounds the indentation. Parsers drop deeper content: markdown-it after 20 levels, of which an item takes two.
+  /// The maximum container depth, which bounds the indentation. Parsers drop deeper content: markdown-it does so after
+  /// 20 levels, and a list item takes two.
   private static let depthLimit = 8
 
   private var output: [UInt8] = []
   private var levels: [Level] = []
-  /// How many of the levels have had a block.
+  /// The number of `levels` into which a block has been written.
   private var started = 0
-  /// Continues the started levels on a new line.
+  /// The prefix that continues the started containers on a new line.
   private var prefix: [UInt8] = []
   /// The outermost container that has ended since the last block.
   private var ended: Level?
   private var lastKind: Kind?
   private var endBeforeRule = 0
 
-  /// Without a final line feed, and without a rule that separates nothing.
+  /// The output, without its final line feed and without a trailing thematic break.
   var text: String {
     String(decoding: output.prefix(lastKind == .rule ? endBeforeRule : output.count).dropLast(), as: UTF8.self)
   }
 
-  /// - Returns: false if the container is too deep. Otherwise `close` must follow.
+  /// Opens a container. Returns false if it would be nested too deeply; otherwise the caller must call `close`.
   mutating func open(_ container: Container) -> Bool {
     guard levels.count < Self.depthLimit else { return false }
     levels.append(Level(container: container))
@@ -50,13 +52,13 @@ struct BlockWriter {
   }
 
   mutating func writeRule(work: inout Int) {
-    // After a bullet, the dashes would make a rule of the whole line.
+    // After a bullet, the dashes would turn the whole line into a thematic break.
     guard started == levels.count, lastKind != nil, lastKind != .rule else { return }
     endBeforeRule = output.count
     write(Array("---".utf8), as: .rule, work: &work)
   }
 
-  /// Incomplete if `work` becomes negative.
+  /// Writes a block inside the open containers. The output is incomplete if `work` becomes negative.
   mutating func write(_ block: [UInt8], as kind: Kind, work: inout Int) {
     if lastKind != nil, !isTight {
       writeBlankLine()
@@ -86,11 +88,12 @@ struct BlockWriter {
   private var isTight: Bool {
     guard started < levels.count, case .item(_, let number) = levels[started].container else { return false }
     if let ended { return continuesList && !ended.hasBlankLine }
-    // Only these lists can interrupt a paragraph.
+    // A list can interrupt a paragraph only if it is a bullet list or starts at 1.
     return lastKind == .paragraph && number ?? 1 == 1 && started > 0 && levels[started - 1].container != .quote
   }
 
-  /// Parsers count from a list's first number, so a gap in the numbers begins a new list.
+  /// Whether the next item continues the list of the previous item. Parsers count up from a list's first number, so a
+  /// gap in the numbers starts a new list.
   private var continuesList: Bool {
     guard case .item(let list, let number) = ended?.container else { return false }
     return levels[started].container == .item(list: list, number: number.map { $0 + 1 })

@@ -1,16 +1,17 @@
-/// The lines of a preformatted element, and the language that its highlighter was given.
+/// A fenced code block: the text of a preformatted element and the language given to its syntax highlighter.
 package struct CodeBlock {
   private static let languagePrefixes = ["language-", "lang-", "highlight-source-", "highlight-"].map { Array($0.utf8) }
   private static let unnamedLanguages = ["default", "none"].map { ArraySlice($0.utf8) }
   private static let gutters = ["gutter", "line-number", "lineno", "linenos", "linenumber", "ln", "lnt"].map {
     ArraySlice($0.utf8)
   }
-  /// Highlighters put the language on `pre`, on its `code`, or on one of two wrappers.
+  /// The number of ancestors to search. Highlighters put the language on `pre`, on its `code`, or on one of two
+  /// wrappers.
   private static let wrappers = 2
   /// Many blocks can share a wrapper, so only the start of its attributes is read.
   private static let attributeLimit = (count: 16, bytes: 200)
 
-  /// Without blank lines at its ends.
+  /// The code, without leading and trailing blank lines.
   private(set) var text: ArraySlice<UInt8>
   private var language: ArraySlice<UInt8> = []
 
@@ -40,7 +41,7 @@ package struct CodeBlock {
     language = candidates.lazy.compactMap { Self.language(of: $0, in: document) }.first ?? []
   }
 
-  /// The fence is longer than any run of backticks in the code.
+  /// The block as Markdown. The fence is longer than any run of backticks in the code.
   package var markup: [UInt8] {
     let fence = [UInt8](repeating: UInt8(ascii: "`"), count: max(3, text.longestRun(of: UInt8(ascii: "`")) + 1))
     return Array([fence[...], language, [0x0A], text, [0x0A], fence[...]].joined())
@@ -52,7 +53,8 @@ package struct CodeBlock {
     return (1...8).contains(text.count) && text.allSatisfy(\.isDigitOrSpace) && isGutter(node, in: document)
   }
 
-  /// Some highlighters give the same class to the code that has the numbers, so the text must be checked too.
+  /// Returns whether the element has the class of a line number gutter. Some highlighters give the same class to the
+  /// numbered code, so callers must check the text too.
   private static func isGutter(_ node: Node, in document: HTMLDocument) -> Bool {
     document.attributes(of: node).prefix(attributeLimit.count).contains { name, value in
       name == .class

@@ -1,12 +1,12 @@
-/// Chooses how each span of an `InlineText` is written.
+/// Chooses the delimiters for each span of an `InlineText`.
 ///
-/// Whether `*`, `_` and `~` are delimiters or text depends on their neighbors (CommonMark, section 6.2). They are used
-/// only where every version of that rule reads them as delimiters.
+/// Whether `*`, `_` and `~` are delimiters or text depends on the adjacent characters (the flanking rules of
+/// CommonMark, section 6.2). They are used only where every version of those rules reads them as delimiters.
 struct Delimiters {
   enum Form {
     case usual
-    /// Underscores for emphasis, because its asterisks would merge with those of strong text. A `del` element for
-    /// strikethrough, without which an old price would look valid.
+    /// Underscores for emphasis, whose asterisks would merge with those of strong emphasis. A `del` element for
+    /// strikethrough, which cannot be omitted because an old price would then look current.
     case alternative
     case omitted
   }
@@ -14,7 +14,7 @@ struct Delimiters {
   private enum Neighbor { case space, punctuation, word, other }
 
   private let line: InlineText
-  /// By mark.
+  /// The form of each mark in `line.marks`.
   private(set) var forms: [Form]
 
   init(_ line: InlineText, isParagraph: Bool) {
@@ -37,7 +37,7 @@ struct Delimiters {
     }
   }
 
-  /// A paragraph that begins with ``[`a]: b`](url)`` is a link reference definition.
+  /// Omits code span delimiters that would turn a paragraph into a link reference definition, as in ``[`a]: b`](url)``.
   private mutating func omitAmbiguousCode() {
     // The cosmetic delimiters before the link may be omitted.
     guard let link = line.marks.firstIndex(where: { !$0.style.isCosmetic }), line.marks[link].style.isLink,
@@ -51,12 +51,15 @@ struct Delimiters {
     }
   }
 
-  /// The end of the span before it may consist of the same character, and the starts between them may be omitted.
+  /// Returns whether another span ends where this one starts. Its closing delimiter may use the same character, and any
+  /// opening delimiters between the two may be omitted.
   private func followsEnd(_ index: Int) -> Bool {
     line.marks[..<index].reversed().lazy.prefix { $0.style.isFlanked && $0.offset == line.marks[index].offset }
       .contains { $0.start != nil }
   }
 
+  /// Returns whether a parser would read the mark at `index` as a delimiter.
+  ///
   /// - Parameter allowsWord: whether the delimiter works inside a word, which an underscore does not.
   private func isDelimiter(_ index: Int, inward: Int, _ allowsWord: Bool) -> Bool {
     let (inner, outer) = (neighbor(of: index, step: inward), neighbor(of: index, step: -inward))
@@ -64,7 +67,8 @@ struct Delimiters {
     return allowsWord && inner.kind == .word && inner.isAdjacent
   }
 
-  /// Looks past other flanked marks, which may be omitted.
+  /// Classifies the character next to a mark in the direction of `step`. Skips other emphasis and strikethrough marks,
+  /// which may be omitted.
   private func neighbor(of index: Int, step: Int) -> (kind: Neighbor, isAdjacent: Bool) {
     let offset = line.marks[index].offset
     var next = index + step

@@ -1,12 +1,12 @@
 /// The role of a node in the structure of a text.
 enum ElementRole: UInt8 {
   case text
-  /// Has no text for a reader.
+  /// A node with no visible text.
   case hidden
   case inline, strong, emphasis, strikethrough, superscript, `subscript`, code, link, image, math, lineBreak
-  /// Inline, but with a box of its own, which separates words.
+  /// An inline element with its own box, which separates words.
   case control
-  /// A block without a meaning of its own.
+  /// A block with no semantics of its own, such as `div`.
   case division
   case paragraph, heading, quote, list, item, preformatted, rule, table, caption, tableSection, row, cell
 
@@ -22,7 +22,7 @@ enum ElementRole: UInt8 {
     .caption: "caption", .tableSection: "tbody tfoot thead", .row: "tr", .cell: "td th",
   ]
 
-  /// By standard name.
+  /// The role of each standard name, indexed by `NameID.index`.
   private static let roles = {
     var roles = [ElementRole](repeating: .inline, count: NameTable.standard.count)
     for (role, names) in names {
@@ -31,7 +31,7 @@ enum ElementRole: UInt8 {
     return roles
   }()
 
-  /// An initializer would otherwise retain each array of the document, for each node.
+  /// Classifies a node. Without `borrowing`, the initializer would retain each of the document's arrays on every call.
   init(of node: Node, in document: borrowing HTMLDocument) {
     switch document.kind(of: node) {
     case .text: self = .text

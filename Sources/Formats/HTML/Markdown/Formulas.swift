@@ -1,9 +1,10 @@
-/// Finds the TeX in a text, with its delimiters, which MathJax or KaTeX would render in the browser.
+/// Finds the TeX formulas in a text that MathJax or KaTeX would render in the browser. Each range includes the
+/// delimiters.
 struct TeXScanner {
   private let text: Bytes
   private var offset = 0
-  /// The first characters after the backslash of delimiters that the rest of the text does not close. Remembering them
-  /// keeps the scan linear.
+  /// The opening delimiters that the rest of the text never closes, each identified by the character after its
+  /// backslash. Remembering them keeps the scan linear.
   private var unclosed: [UInt8] = []
 
   init(_ text: Bytes) { self.text = text }
@@ -19,7 +20,7 @@ struct TeXScanner {
     return nil
   }
 
-  /// For `\(…\)`, `\[…\]` and `\begin{…}…\end{…}`.
+  /// Returns the end offset of `\(…\)`, `\[…\]` or `\begin{…}…\end{…}`, or nil if none starts here.
   private mutating func endOfBrackets(from start: Int) -> Int? {
     let (opening, isEnvironment) = (text[start + 1], text.has(word: "\\begin{", at: start))
     guard "(" ~= opening || "[" ~= opening || isEnvironment, !unclosed.contains(opening) else { return nil }
@@ -27,7 +28,7 @@ struct TeXScanner {
     while index < text.count {
       if !isEnvironment {
         if text.has("(" ~= opening ? ")" : "]", at: index + 1) { return index + 2 }
-        // The closing delimiter belongs to the later one, and this one is text, as in `C:\(x86)`.
+        // A second `\(` takes the closing delimiter, so the first one is plain text, as in `C:\(x86)`.
         if "(" ~= opening, index > start, text.has("(", at: index + 1) { return nil }
       } else if text.has(word: "\\begin{", at: index) {
         depth += 1
@@ -41,8 +42,9 @@ struct TeXScanner {
     return nil
   }
 
-  /// Dollar signs also begin prices and variables. So a formula must have a character that is typical of TeX, single
-  /// signs must touch it, and no word or number may follow.
+  /// Returns the end offset of `$…$` or `$$…$$`. Dollar signs also begin prices and variables, so a formula must
+  /// contain a character typical of TeX, have no whitespace just inside single signs, and not be followed by a word or
+  /// number.
   private func endOfDollars(from start: Int) -> Int? {
     let width = text.has("$", at: start + 1) ? 2 : 1
     let closing = text.find("$", from: start + width)
@@ -52,7 +54,8 @@ struct TeXScanner {
     return end < text.count && (text[end].isAlphanumeric || "_{(".utf8.contains(text[end])) ? nil : end
   }
 
-  /// An asterisk at the end of a word marks a footnote.
+  /// Returns whether the text has a character typical of TeX. An asterisk at the end of a word marks a footnote
+  /// instead.
   private static func isTypical(_ formula: Bytes) -> Bool {
     formula.contains(where: "\\^_{".utf8.contains)
       || zip(formula, formula.dropFirst()).contains { "*" ~= $0 && $1.isAlphanumeric }
@@ -60,18 +63,19 @@ struct TeXScanner {
 }
 
 extension HTMLDocument {
-  /// MathJax 2 takes TeX from scripts.
+  /// Returns whether the node is a `math/tex` script, from which MathJax 2 reads TeX.
   func isFormulaScript(_ node: Node) -> Bool {
     name(of: node) == Tag.script.name && attribute(Tag.type.name, of: node)?.starts(with: "math/tex".utf8) == true
   }
 
-  /// Whether the element repeats the script after it, until MathJax has loaded.
+  /// Returns whether the element is a preview of the formula script after it, which is shown until MathJax has loaded.
   func isFormulaPreview(_ node: Node) -> Bool {
     kind(of: node) == .element && nextSibling(of: node).map(isFormulaScript) == true
       && has(.class, "mathjax_preview", node)
   }
 
-  /// The TeX of a `math` element or a script. The text of MathML's elements would lose fractions and exponents.
+  /// Returns the TeX source of a `math` element or formula script. The text content of MathML would lose fractions and
+  /// exponents.
   func formulaSource(of math: Node, work: inout Int) -> ArraySlice<UInt8>? {
     let annotation = firstElement(in: math).flatMap { children(of: $0).first { name(of: $0) == .annotation } }
     let holder = isFormulaScript(math) ? math : annotation

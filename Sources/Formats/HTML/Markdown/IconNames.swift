@@ -1,12 +1,13 @@
-/// Describes the icons of a table cell that has nothing else. As an empty cell, a check mark would read as "no".
+/// Produces text for a table cell that contains only icons. Otherwise a check mark would become an empty cell and read
+/// as "no".
 ///
-/// An icon without a name is not interpreted. It is described by its class, and drawings are numbered, so that a reader
-/// can still see which cells are alike.
+/// An icon without an accessible name is not interpreted. It is described by its class, and SVG drawings are numbered,
+/// so that a reader can still see which cells are alike.
 struct IconNames {
   private static let classBytes = 60
   private static let hints = ["check", "cross", "fa-", "icon", "tick", "yes"]
 
-  /// By their markup.
+  /// The number assigned to each SVG drawing, keyed by its markup.
   private var drawings: [String: Int] = [:]
 
   mutating func text(of cell: Node, in document: HTMLDocument, work: inout Int) -> [UInt8] {
@@ -56,7 +57,7 @@ struct IconNames {
     return Array("(icon \(number)\(classes.isEmpty ? "" : ": ")\(classes))".utf8)
   }
 
-  /// Without the name of the icon set, such as the first word of `bi bi-check`.
+  /// Returns the element's classes without the name of the icon set, such as the first word of `bi bi-check`.
   private static func classes(of element: Node, in document: HTMLDocument) -> String {
     let words = document.attribute(.class, of: element)?.prefix(classBytes).split(whereSeparator: \.isSpace) ?? []
     let specific = words.filter { word in !words.contains { $0.count > word.count && $0.starts(with: word) } }

@@ -1,18 +1,18 @@
-/// Writes an `InlineText` as Markdown, and escapes whatever in its text a parser could read as markup.
+/// Writes an `InlineText` as Markdown, escaping any text that a parser could read as markup.
 struct InlineMarkup {
   enum Context { case paragraph, heading, cell }
 
-  /// The longest character reference, and the most digits of a list marker.
+  /// The maximum length of a character reference, and the maximum number of digits in an ordered list marker.
   private static let referenceBytes = 34
   private static let markerDigits = 9
 
   private let text: Bytes
   private let context: Context
   private var output: [UInt8] = []
-  /// The offset in `output` at which a block could begin. Only a paragraph has one.
+  /// The offset in `output` of the current line's start, where a block marker could begin. Nil outside a paragraph.
   private var lineStart: Int?
 
-  /// Incomplete if `work` becomes negative.
+  /// Returns `line` as Markdown. The result is incomplete if `work` becomes negative.
   static func of(_ line: InlineText, in context: Context, work: inout Int) -> [UInt8] {
     let forms = line.marks.isEmpty ? [] : Delimiters(line, isParagraph: context == .paragraph).forms
     return line.text.withUnsafeBufferPointer { text in
@@ -101,6 +101,8 @@ struct InlineMarkup {
     }
   }
 
+  /// Returns whether the character at `index` needs a backslash escape.
+  ///
   /// - Parameter range: the text between the nearest marks.
   private func isMarkup(at index: Int, in range: Range<Int>) -> Bool {
     let next = index + 1 < range.upperBound ? text[index + 1] : nil

@@ -1,14 +1,14 @@
 /// Collects the text of one paragraph, heading or cell, with collapsed whitespace and properly nested spans.
 ///
-/// A span opens at its first character and closes after its last, so none is empty or has whitespace at an end. The
-/// active styles outlast `clear()`, because an HTML link may contain several paragraphs.
+/// A span opens at its first character and closes after its last, so no span is empty or has leading or trailing
+/// whitespace. The active styles persist across `clear()`, because an HTML link may contain several paragraphs.
 struct InlineText {
   enum Style: Equatable {
     case strong, emphasis, strikethrough, superscript, `subscript`, code
     case link(String)
     case image(String)
 
-    /// Whether leaving it out changes only the looks.
+    /// Whether omitting the style changes only the appearance.
     var isCosmetic: Bool { self == .strong || self == .emphasis }
     var isLink: Bool { if case .link = self { true } else { false } }
   }
@@ -17,7 +17,7 @@ struct InlineText {
   struct Mark {
     let style: Style
     let offset: Int
-    /// For an end, the index of its start.
+    /// The index of the matching start mark; nil if this is a start mark.
     let start: Int?
     /// Set on the start of a span that must not be written.
     var isVoid = false
@@ -25,12 +25,12 @@ struct InlineText {
 
   enum Gap: Comparable { case none, space, line }
 
-  /// Unescaped. A line feed is a hard line break.
+  /// The unescaped text. A line feed is a hard line break.
   private(set) var text: [UInt8] = []
   private(set) var marks: [Mark] = []
-  /// Written only if more content follows.
+  /// The pending whitespace, which is written only if more content follows.
   private(set) var gap = Gap.none
-  /// Outermost first. Code is last, because it cannot contain markup.
+  /// The active styles, outermost first. Code is last, because it cannot contain markup.
   private var styles: [Style] = []
   /// The start marks of the open spans.
   private var open: [Int] = []
@@ -39,7 +39,7 @@ struct InlineText {
 
   var isEmpty: Bool { text.isEmpty && marks.isEmpty }
 
-  /// - Returns: false if the style has no effect here. Otherwise `end` must follow.
+  /// Activates a style. Returns false if it has no effect here; otherwise the caller must call `end`.
   mutating func begin(_ style: Style) -> Bool {
     let isCode = styles.last == .code
     if styles.contains(where: { $0 == style || $0.isLink && style.isLink }) || isCode && style.isCosmetic {
@@ -80,7 +80,7 @@ struct InlineText {
     close(keeping: open.count - 1)
   }
 
-  /// Call it before reading `marks`.
+  /// Closes all open spans. Call this before reading `marks`.
   mutating func closeSpans() { close(keeping: 0) }
 
   mutating func clear() {
@@ -104,8 +104,8 @@ struct InlineText {
     (gap, unbroken) = (.none, open.count)
   }
 
-  /// The backticks of two code spans would merge if the cosmetic delimiters between them were omitted. So the open
-  /// span continues, and loses the cosmetic styles that do not cover all of it.
+  /// Extends the open code span instead of starting an adjacent one, because their backticks would merge if the
+  /// cosmetic delimiters between them were omitted. The span loses the cosmetic styles that do not cover all of it.
   ///
   /// - Returns: false if other marks separate the spans.
   private mutating func continueCode(_ wanted: [Style]) -> Bool {
@@ -125,7 +125,7 @@ struct InlineText {
 }
 
 extension UnsafeBufferPointer<UInt8> {
-  /// Control characters and U+00A0 separate words too.
+  /// Calls `body` with the range of each word. Spaces, control characters and U+00A0 separate words.
   @inline(__always)
   fileprivate func forEachWord(_ body: (Range<Int>) -> Void) {
     var (start, index) = (0, 0)

@@ -13,19 +13,20 @@ struct MarkdownWriter {
   private var work: Int
   private var blocks = BlockWriter()
   private var line = InlineText()
-  /// One for each open element.
+  /// The pending action of each open element.
   private var endings: [Ending] = []
   private var lists: [OpenList] = []
-  /// Set until the open heading is written.
+  /// The level of the open heading; nil once it has been written.
   private var headingLevel: Int?
-  /// The open table of data. Everything in one of its cells is inline.
+  /// The open data table. All content in its cells is written inline.
   private var grid: TableGrid?
   private var isInCell = false
   private var icons = IconNames()
 
-  /// Incomplete if `work` becomes negative.
+  /// Converts the subtrees at `roots` to Markdown. The result is incomplete if `work` becomes negative.
   ///
-  /// - Parameter omitted: by node, for descendants of the roots. By default, only `noscript` is, as in `::text`.
+  /// - Parameter omitted: whether to omit each descendant of the roots, indexed by node ID. By default only `noscript`
+  ///   is omitted, as in `::text`.
   static func markdown(
     of roots: [Node], in document: HTMLDocument, work: inout Int, resolve: URLResolver,
     omitting omitted: [Bool]? = nil
@@ -50,7 +51,7 @@ struct MarkdownWriter {
     let role = ElementRole(of: node, in: document)
     guard isRoot || role != .hidden else { return false }
     guard isRoot || !isOmitted(node) else {
-      // Its neighbors must neither run together nor change their columns.
+      // The omitted node's neighbors must not run together or shift to another column.
       if role.isBlock { line.separate(by: .space) }
       if role == .cell, !isInCell { addCell(node) }
       return false
@@ -60,7 +61,7 @@ struct MarkdownWriter {
     let isCodeBlock = role == .preformatted || role == .code && hasLines(node)
     if isCodeBlock { write(CodeBlock(node, in: document, isOmitted: isOmitted, work: &work)) }
     guard role != .text, !isCodeBlock else { return false }
-    // Without its list, an item is only a block.
+    // A list item that is converted without its list is an ordinary block.
     let ending =
       role.isBlock ? startBlock(node, isRoot && role == .item ? .division : role) : startInline(node, role, resolve)
     if let ending { endings.append(ending) }
@@ -99,7 +100,7 @@ struct MarkdownWriter {
 
   // MARK: Inline elements
 
-  /// Nil if the element is complete.
+  /// Starts an inline element and returns the action for its end, or nil if the element has been handled completely.
   private mutating func startInline(_ node: Node, _ role: ElementRole, _ resolve: URLResolver) -> Ending? {
     switch role {
     case .strong: return begin(.strong)
@@ -128,7 +129,7 @@ struct MarkdownWriter {
 
   private mutating func begin(_ style: InlineText.Style) -> Ending { line.begin(style) ? .style(style) : .nothing }
 
-  /// Formulas are code, in which nothing needs an escape.
+  /// Appends text, writing TeX formulas as code spans so that they need no escaping.
   private mutating func append(text: Bytes) {
     var (formulas, start) = (TeXScanner(text), 0)
     while let formula = formulas.next() {
@@ -145,18 +146,19 @@ struct MarkdownWriter {
     if isOutermost { line.end(.code) }
   }
 
-  /// Lazy loading leaves a placeholder in `src`.
+  /// Returns the image's URL. The `data-` attributes take precedence, because lazy loading leaves a placeholder in
+  /// `src`.
   private mutating func imageURL(of node: Node, _ resolve: URLResolver) -> String? {
     for name in [NameID.dataSource, .dataOriginal, .dataLazySource, .source, .dataSourceSet, .sourceSet] {
       guard var reference = document.attribute(name, of: node) else { continue }
-      // Other scripts keep a flag or a title there.
+      // Some scripts store a flag or a title in `data-original` instead of a URL.
       if name == .dataOriginal, !reference.prefix(2_048).contains(where: "./".utf8.contains) { continue }
       if name == .dataSourceSet || name == .sourceSet {
         work -= reference.count
         reference = reference.drop(while: \.isSpace).prefix { !$0.isSpace }
         if reference.last == UInt8(ascii: ",") { reference.removeLast() }
       }
-      // An empty link leads to its page, whereas an empty image is none.
+      // An empty URL is valid for a link, where it refers to the page itself, but not for an image.
       if !reference.isEmpty, let url = url(reference, of: node, resolve) { return url }
     }
     return nil
@@ -210,7 +212,8 @@ struct MarkdownWriter {
     return .block
   }
 
-  /// Some highlighters put a `div` for each line into `code`, without `pre`.
+  /// Returns whether a `code` element is a code block. Some highlighters put a `div` for each line in `code`, without
+  /// `pre`.
   private func hasLines(_ code: Node) -> Bool {
     document.firstElement(in: code).map(document.name) == Tag.div.name
   }
@@ -235,7 +238,8 @@ struct MarkdownWriter {
     isInCell = false
   }
 
-  /// A heading continues across divisions. It ends at any other block, because its end tag may be missing.
+  /// Ends a `div` or similar container. A heading continues across these, but ends at any other block, because its end
+  /// tag may be missing.
   private mutating func endDivision() { if headingLevel == nil { endBlock() } else { line.separate(by: .space) } }
 
   private mutating func endBlock() {
@@ -256,7 +260,7 @@ struct MarkdownWriter {
 }
 
 extension Collection<UInt8> {
-  /// Whether a URL is relative, or has a scheme that only leads somewhere, unlike `javascript:` and `data:`.
+  /// Whether the URL is relative or has a scheme that is safe to link to, unlike `javascript:` and `data:`.
   fileprivate var isLinkable: Bool {
     let url = drop { $0 <= 0x20 }
     let scheme = url.prefix { !(":" ~= $0 || "/" ~= $0 || "?" ~= $0 || "#" ~= $0) }

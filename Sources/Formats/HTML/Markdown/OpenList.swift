@@ -4,7 +4,8 @@ struct OpenList {
   private static let highestNumber = 999_999_999
 
   let element: Node
-  /// An item stays open until the next one, because pages put a nested list after its item instead of inside.
+  /// Whether an item is open. It stays open until the next one, because some pages put a nested list after its item
+  /// instead of inside it.
   var hasOpenItem = false
   /// The next item's number; nil for bullets.
   private var number: Int?

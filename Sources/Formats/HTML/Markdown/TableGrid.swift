@@ -1,4 +1,5 @@
-/// Gives each cell of a table its column, and writes a pipe table. That has no spans, so a spanned slot stays empty.
+/// Assigns each table cell to a column and writes a GitHub Flavored Markdown table. That syntax has no `colspan` or
+/// `rowspan`, so spanned slots stay empty.
 struct TableGrid {
   /// Spans and padding end at this column, so that a short input cannot make a huge table.
   private static let spannedColumns = 64
@@ -8,10 +9,10 @@ struct TableGrid {
   private var rowIndex = 0
   private var column = 0
   private var width = 0
-  /// By column, the first row that no cell from above covers.
+  /// For each column, the first row that is not covered by a `rowspan` from above.
   private var freeFrom = [Int](repeating: 0, count: spannedColumns)
 
-  /// - Parameter rows: 0 spans the rest of the section.
+  /// Adds a cell to the current row. A `rows` value of 0 spans the rest of the row group.
   mutating func addCell(_ markup: [UInt8], columns: Int, rows: Int) {
     while column < Self.spannedColumns, freeFrom[column] > rowIndex { column += 1 }
     if !markup.isEmpty { row.append((column, markup)) }
@@ -30,7 +31,8 @@ struct TableGrid {
 
   mutating func endSection() { for index in freeFrom.indices { freeFrom[index] = 0 } }
 
-  /// The first row is the header, which a pipe table must have. Incomplete if `work` becomes negative.
+  /// Returns the table as Markdown. The first row becomes the header, which the syntax requires. The result is
+  /// incomplete if `work` becomes negative.
   func markup(work: inout Int) -> [UInt8] {
     var output: [UInt8] = []
     for (index, row) in rows.enumerated() where output.count <= work {
@@ -40,7 +42,7 @@ struct TableGrid {
         for _ in next..<column { output += " |".utf8 }
         output.append(0x20)
         for byte in markup {
-          // Also in code and URLs: a parser splits the cells first.
+          // Pipes are escaped even in code spans and URLs, because a parser splits the row into cells first.
           if "|" ~= byte { output.append(UInt8(ascii: "\\")) }
           output.append(byte)
         }

@@ -1,11 +1,11 @@
-/// Tells a table of data from one that only positions a page's parts, whose blocks a cell could not hold.
+/// Distinguishes a data table from a layout table, whose block content would not fit in a Markdown table cell.
 enum TablePurpose {
   case data, layout
 
-  /// A cell with more text is a column of the page.
+  /// The maximum text size of a data cell. A cell with more text is a column of the page layout.
   private static let cellBytes = 1_000
 
-  /// Visits no nested table, so that classifying all tables of a page takes linear time.
+  /// Classifies a table. Nested tables are skipped, so that classifying all tables of a page takes linear time.
   init(of table: Node, in document: HTMLDocument) {
     var (cells, columns, cellsOfRow, textOfCell, hasHeader, hasBlocks) = (0, 0, 0, 0, false, false)
     var (hasCode, hasColumnHeader, isHeaderRow) = (false, false, false)
@@ -32,7 +32,8 @@ enum TablePurpose {
       return true
     }
     let isDeclared = document.attribute(.role, of: table).map { $0.equals("presentation") || $0.equals("none") }
-    // A header cell that has its row to itself is the title of the code, whose line numbers are the other column.
+    // In a table with code, a header cell alone in its row is the code's title, and the other column holds line
+    // numbers.
     let isLabelled = hasCode ? hasColumnHeader : hasHeader && columns > 1
     self = isDeclared == true || cells < 2 || hasBlocks && !isLabelled ? .layout : .data
   }

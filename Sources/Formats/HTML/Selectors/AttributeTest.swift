@@ -1,6 +1,6 @@
-/// The operator and value of an attribute selector. `#id` and `.class` are such tests too.
+/// The operator and value of an attribute selector. `#id` and `.class` are represented this way too.
 struct AttributeTest: Sendable {
-  /// The character before the `=`.
+  /// A matching operator. The raw value is the character before the `=`, or `=` itself for an exact match.
   enum Operator: Unicode.Scalar, Sendable {
     case equals = "="
     case word = "~"
@@ -10,7 +10,7 @@ struct AttributeTest: Sendable {
     case substring = "*"
   }
 
-  /// The attributes whose values selectors compare without case (HTML standard, section 4.16.2).
+  /// The attributes whose values selectors match case-insensitively (HTML standard, section 4.16.2).
   static let caseInsensitiveNames = Set(
     """
     accept accept-charset align alink axis bgcolor charset checked clear codetype color compact declare defer dir \

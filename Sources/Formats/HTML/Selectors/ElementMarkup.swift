@@ -1,16 +1,16 @@
-/// An element as HTML, with its own tags (HTML standard, section 13.3). Names are in lower case.
+/// Serializes an element as HTML, including its own tags (HTML standard, section 13.3). Names are lowercase.
 struct ElementMarkup {
   private static let voidTags: Set<Tag> = [
     .area, .base, .basefont, .bgsound, .br, .col, .embed, .frame, .hr, .img, .input, .keygen, .link, .meta, .param,
     .source, .track, .wbr,
   ]
-  /// `noscript` is not among them, because scripts do not run.
+  /// The elements whose text is written unescaped. `noscript` is not one of them, because scripting is disabled.
   private static let rawTextTags: Set<Tag> = [.style, .script, .xmp, .iframe, .noembed, .noframes, .plaintext]
 
   private let document: HTMLDocument
   private var markup: [UInt8] = []
 
-  /// Incomplete if `work` becomes negative.
+  /// Returns the element's outer HTML. The result is incomplete if `work` becomes negative.
   static func of(_ element: HTMLDocument.Node, in document: HTMLDocument, work: inout Int) -> String {
     var writer = ElementMarkup(document: document)
     document.walk(element) { node, visit in
@@ -56,7 +56,7 @@ struct ElementMarkup {
       case "<": markup += "&lt;".utf8
       case ">": markup += "&gt;".utf8
       case "\"" where isAttribute: markup += "&quot;".utf8
-      // The second byte of U+00A0.
+      // This may be the second byte of U+00A0.
       case "\u{a0}" where markup.last == 0xc2: markup.replaceSubrange((markup.count - 1)..., with: "&nbsp;".utf8)
       default: markup.append(byte)
       }
@@ -68,7 +68,8 @@ struct ElementMarkup {
     return Self.rawTextTags.contains(Tag(document.name(of: parent))) && !isForeign(parent, work: &work)
   }
 
-  /// The tree has no namespaces. In SVG and MathML, `style` has escaped text, and `link` an end tag.
+  /// Returns whether the element is inside SVG or MathML, where the text of `style` is escaped and `link` has an end
+  /// tag. The tree stores no namespaces, so this checks the ancestors.
   private func isForeign(_ element: HTMLDocument.Node, work: inout Int) -> Bool {
     // Parsers treat these names alike in every namespace.
     guard ![.br, .embed, .hr, .img, .meta].contains(Tag(document.name(of: element))) else { return false }

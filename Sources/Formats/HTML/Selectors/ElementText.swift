@@ -1,11 +1,12 @@
-/// The text of an element as a reader sees it: with that of its descendants, on one line, and without scripts.
+/// Extracts the visible text of an element and its descendants, on one line and without scripts.
 struct ElementText {
   private enum Role {
-    /// Its start and end separate words.
+    /// An element whose start and end separate words.
     case block
-    /// A block whose own text keeps its whitespace.
+    /// A block whose whitespace is preserved when it is the selected element.
     case preformatted
-    /// Not part of an ancestor's text. Its own keeps its whitespace.
+    /// An element that is excluded from its ancestors' text. Its whitespace is preserved when it is the selected
+    /// element.
     case hidden
   }
 
@@ -14,7 +15,7 @@ struct ElementText {
     form h1 h2 h3 h4 h5 h6 header hr legend li main nav ol option p section summary table td th title tr ul
     """.split(separator: " ").map(String.init)
 
-  /// These names have the same IDs in every document.
+  /// The roles by element name. These names have the same IDs in every document.
   private static let roles = {
     var roles: [NameID: Role] = [:]
     let hidden = ["script", "style", "template", "noscript", "iframe"]
@@ -28,11 +29,11 @@ struct ElementText {
 
   init(_ document: HTMLDocument) { self.document = document }
 
-  /// Incomplete if `work` becomes negative.
+  /// Returns the element's text. The result is incomplete if `work` becomes negative.
   ///
   /// - Parameters:
-  ///   - isOwn: leaves out the text of child elements.
-  ///   - includes: as the visitor of `walk`, for the elements that are not hidden.
+  ///   - isOwn: whether to omit the text of child elements.
+  ///   - includes: a filter for the elements that are not hidden, with the same contract as the visitor of `walk`.
   func text(
     of element: HTMLDocument.Node, isOwn: Bool = false, work: inout Int,
     includes: (HTMLDocument.Node, HTMLDocument.Visit) -> Bool = { _, _ in true }

@@ -1,31 +1,31 @@
-/// The fields of a page's items.
+/// The values extracted from a page's items, with one row per item and one column per field.
 ///
-/// If an item of XML has no match for a field, its CDATA sections are searched as HTML. Each item is parsed by itself,
-/// because a tag that one of them leaves open would otherwise enclose the later items, and take their values.
+/// If an XML item has no match for a field, its CDATA sections are searched as HTML. Each item is parsed separately,
+/// because a tag that one item leaves open would otherwise enclose the later items and capture their values.
 package struct ItemRows {
   package struct Field {
     let selector: ItemSelector
     let limit: Int
 
-    /// - Parameter limit: the most values of one item.
+    /// Creates a field that yields at most `limit` values per item.
     package init(_ selector: ItemSelector, limit: Int) {
       self.selector = selector
       self.limit = limit
     }
   }
 
-  /// Both feeds and HTML have these elements. An icon's `title` in an item's text is not the title of the item.
+  /// The element names that both feeds and HTML use. An icon's `title` in an item's text is not the item's title.
   private static let sharedNames = ["link", "source", "summary", "title"]
   private static let cdataStart = Array("<![CDATA[".utf8)
   private static let cdataEnd = Array("]]>".utf8)
 
   private let items: PageItems
   private let fields: [Field]
-  /// Nil unless the items are in the tree of this XML.
+  /// The XML source; nil unless the items are in the XML parser's tree.
   private let source: [UInt8]?
-  /// For each field, its search and the items in the tree that it uses.
+  /// For each field, its search and the item elements of the tree that it searches.
   private var columns: [(search: ItemSearch, elements: [HTMLDocument.Node])]
-  /// The last item that was parsed by itself. The fields of a row share it.
+  /// The last item that was parsed separately, cached for the other fields of its row.
   private var parsed: (row: Int, item: PageItems?)?
 
   init(_ items: PageItems, fields: [Field], source: [UInt8]?) {
@@ -37,12 +37,12 @@ package struct ItemRows {
 
   package var count: Int { items.elements.count }
 
-  /// - Parameter others: the same items in another tree.
+  /// Makes a field search `others`, which are the same items in another tree.
   mutating func search(field: Int, in others: PageItems) {
     columns[field] = (ItemSearch(fields[field].selector, in: others, limit: fields[field].limit), others.elements)
   }
 
-  /// As `ItemSearch.values`.
+  /// Returns a field's values for one item. See `ItemSearch.values`.
   package mutating func values(field: Int, row: Int, work: inout Int, resolve: URLResolver) -> [String]? {
     let item = columns[field].elements[row]
     let values = columns[field].search.values(of: item, work: &work, resolve: resolve)
@@ -66,7 +66,7 @@ package struct ItemRows {
     return search.values(of: item.elements[0], work: &work, resolve: resolve)
   }
 
-  /// Nil if HTML has no place for an element of that name, such as `tr`.
+  /// Parses one XML item as HTML. Returns nil if the HTML parser drops an element of that name, such as a stray `tr`.
   private func parse(_ markup: ArraySlice<UInt8>, of element: HTMLDocument.Node, work: inout Int) -> PageItems? {
     let xml = items.document
     let html = HTMLDocument(

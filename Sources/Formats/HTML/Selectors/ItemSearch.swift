@@ -1,9 +1,9 @@
-/// The elements of a page that are its items.
+/// The elements that a selector matched as a page's items, such as the products in a list.
 package struct PageItems {
-  /// In document order. One may be inside another.
+  /// The items in document order. Items may be nested.
   package let elements: [HTMLDocument.Node]
   let document: HTMLDocument
-  /// By node.
+  /// Whether each node is an item, indexed by node ID.
   private var isItem: [Bool]
 
   init(_ elements: [HTMLDocument.Node], in document: HTMLDocument) {
@@ -12,7 +12,7 @@ package struct PageItems {
     for element in elements { isItem[Int(element)] = true }
   }
 
-  /// Without those that are inside another.
+  /// The items that are not nested in another item.
   var outermost: [HTMLDocument.Node] {
     var found: [HTMLDocument.Node] = []
     document.walk(0) { node, visit in
@@ -25,10 +25,10 @@ package struct PageItems {
   fileprivate func contains(_ node: HTMLDocument.Node) -> Bool { isItem[Int(node)] }
 }
 
-/// Finds one field in each item of a page, in time linear in the page.
+/// Finds one field in each item of a page, in time linear in the page size.
 ///
-/// It walks forward from the item, and carries the steps that may match next. `~` ends at the next item: what follows
-/// there belongs to that one.
+/// The search walks forward from the item, tracking the set of selector steps that may match next. The `~` combinator
+/// stops at the next item, because the siblings after that belong to it.
 package struct ItemSearch {
   private typealias Node = HTMLDocument.Node
   private typealias Steps = ItemSelector.Steps
@@ -36,14 +36,14 @@ package struct ItemSearch {
   /// An element whose descendants are being searched.
   private struct Frame {
     let element: Node
-    /// The steps that may match at each of its children.
+    /// The steps that may match at each of the element's children.
     let below: Steps
-    /// The steps that it and its earlier siblings pass to the next one.
+    /// The steps that the element and its earlier siblings pass on to its next sibling.
     let after: Steps
     let valuesBefore: Int
   }
 
-  /// The search of an inner item's descendants.
+  /// The cache key for a search of a nested item's descendants.
   private struct InnerSearch: Hashable {
     let item: Node
     let below: Steps
@@ -54,16 +54,17 @@ package struct ItemSearch {
   private let limit: Int
   private var matcher: SelectorMatcher
   private var frames: [Frame] = []
-  /// Results for inner items, cached by an outer item's search. Without them, unclosed items take quadratic time.
+  /// Results for nested items, cached by an outer item's search. Without them, unclosed items take quadratic time.
   private var searched: [InnerSearch: String?] = [:]
 
-  /// - Parameter limit: the most values of one item.
+  /// Creates a search that yields at most `limit` values per item.
   package init(_ selector: ItemSelector, in items: PageItems, limit: Int) {
     (self.selector, self.items, self.limit) = (selector, items, limit)
     matcher = SelectorMatcher(selector.program, in: items.document, work: 0)
   }
 
-  /// In document order. Subtracts its steps from `work`, and returns nil when that is used up.
+  /// Returns the field's values for `item` in document order. Charges its steps to the `work` budget, and returns nil
+  /// if that is exhausted.
   package mutating func values(
     of item: HTMLDocument.Node, work: inout Int, resolve: URLResolver = { reference, _ in reference }
   ) -> [String]? {

@@ -1,36 +1,37 @@
-/// A list of selectors that are relative to an item, such as one product of a list.
+/// A selector list that is relative to an item, such as one product in a list.
 ///
-/// As in Scrapy, a selector begins at the item or at one of its descendants. It begins at the item alone if it starts
-/// with `:scope`, a combinator or a pseudo-element. Only such a one leaves the item, or `div + div` would give the
-/// next item to one that lacks the field.
+/// As in Scrapy, a selector starts matching at the item or at any of its descendants. It is anchored to the item itself
+/// if it starts with `:scope`, a combinator or a pseudo-element. Only an anchored selector can match outside the item;
+/// otherwise `div + div` would return the next item for an item that lacks the field.
 package struct ItemSelector: Sendable {
-  /// A set of steps. Those of one selector have consecutive bits.
+  /// A bit set of steps, where a step is one compound selector. The steps of one selector have consecutive bits.
   typealias Steps = UInt64
 
   /// One selector of the list, from left to right.
   struct Path {
-    /// Each axis leads to its compound from the one before. The first has none if it is the item.
+    /// The compound selectors, each with the axis that leads to it from the previous one. The first axis is nil if the
+    /// selector is anchored to the item.
     var steps: [(axis: SelectorProgram.Axis?, compound: SelectorProgram.Compound)]
     let output: SelectorOutput
-    /// Whether its last step is only the space before the pseudo-element.
+    /// Whether the last step is only a descendant combinator before the pseudo-element, as in `a ::attr(href)`.
     var endsInSpace = false
   }
 
   let program: SelectorProgram
-  /// By step.
+  /// The compound selector of each step.
   private(set) var compounds: [SelectorProgram.Compound] = []
   private(set) var firstSteps: Steps = 0
-  /// The first steps for an item in which `firstSteps` lead to no value; see `Selector.fallback`.
+  /// The first steps to try if `firstSteps` yield no value for an item; see `Selector.fallback`.
   private(set) var fallbackSteps: Steps = 0
-  /// The steps of the selectors that begin at the item alone. Only these may continue at its siblings.
+  /// The steps of the selectors that are anchored to the item. Only these may continue at the item's siblings.
   private(set) var anchoredSteps: Steps = 0
   private(set) var lastSteps: Steps = 0
-  /// The steps by the axis that leads to them.
+  /// The steps, grouped by the axis that leads to them.
   private(set) var descendantSteps: Steps = 0
   private(set) var childSteps: Steps = 0
   private(set) var nextSiblingSteps: Steps = 0
   private(set) var laterSiblingSteps: Steps = 0
-  /// The last steps by their output. An element that several of them match counts once.
+  /// The last steps, grouped by output. An element that matches several steps of a group counts once.
   private(set) var outputs: [(output: SelectorOutput, steps: Steps)] = []
 
   package init(_ text: String) throws(SelectorError) {
@@ -49,10 +50,10 @@ package struct ItemSelector: Sendable {
 
   package var hasURLs: Bool { outputs.contains(where: \.output.hasURLs) }
 
-  /// As for a `Selector`.
+  /// Whether the values are JSON text; see `Selector.yieldsJSON`.
   package var yieldsJSON: Bool { outputs.contains(where: \.output.isJSON) }
 
-  /// - Returns: its first step.
+  /// Adds the steps of `path` and returns the first one.
   private mutating func add(_ path: Path) -> Steps {
     let first: Steps = 1 << compounds.count
     for (axis, compound) in path.steps {

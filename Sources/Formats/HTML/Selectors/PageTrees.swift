@@ -1,29 +1,30 @@
 import XML
 
-/// The trees of a response in which selectors look.
+/// The parsed trees of a response body that selectors are matched against.
 ///
-/// XML has two. A selector that matches nothing in its own tree is tried in the one that the HTML parser builds, which
-/// has a `body`, and the elements inside CDATA.
+/// An XML body has two. A selector that matches nothing in the XML parser's tree is tried in the HTML parser's tree,
+/// which has a `body` and the elements inside CDATA sections.
 package struct PageTrees {
-  /// The root element of a feed starts within so many bytes.
+  /// The number of leading bytes that are searched for a feed's root element.
   private static let prologBytes = 4 << 10
 
   package let primary: HTMLDocument
-  /// Nil unless `primary` is the tree of this XML.
+  /// The XML source; nil unless `primary` is the XML parser's tree.
   private let source: [UInt8]?
-  /// Built on first use.
+  /// The HTML parser's tree of `source`, built on first use.
   private var html: HTMLDocument?
-  /// Whether a field of the items matches only in the HTML parser's tree, but that has other items.
+  /// Whether a field matches only in the HTML parser's tree but cannot be used, because that tree has a different
+  /// number of items.
   package private(set) var hasLostField = false
 
   package init(html: HTMLDocument) { (primary, source) = (html, nil) }
 
   package init(xml: HTMLDocument, source: [UInt8]) { (primary, self.source) = (xml, source) }
 
-  /// Whether selectors try the XML parser for this text. Many servers send feeds as `text/html` or `text/plain`, and
-  /// many HTML pages begin with an XML declaration.
+  /// Returns whether to try the XML parser for this text. The media type alone is not enough: many servers send feeds
+  /// as `text/html` or `text/plain`, and many HTML pages begin with an XML declaration.
   ///
-  /// - Parameter mediaType: in lower case, without parameters.
+  /// - Parameter mediaType: the media type in lowercase, without parameters.
   package static func isXML(_ text: [UInt8], mediaType: String?) -> Bool {
     let isHTML = mediaType == "text/html" || mediaType == "application/xhtml+xml"
     if !isHTML, let mediaType, mediaType.hasSuffix("/xml") || mediaType.hasSuffix("+xml") { return true }
@@ -36,12 +37,12 @@ package struct PageTrees {
     return root.name.equals("rss") || root.name.equals("feed") || root.name.equals("rdf:rdf")
   }
 
-  /// Whether XML has text that the HTML parser would lose. It reads most other XML as it is meant.
+  /// Returns whether the XML has text that the HTML parser would lose. That parser reads most other XML as intended.
   package static func needsXMLParser(_ source: [UInt8]) -> Bool {
     source.withUnsafeBufferPointer { $0.contains(word: "</link>") || $0.contains(word: "<![cdata[") }
   }
 
-  /// As `Selector.values`.
+  /// Returns the values of `Selector.values`, falling back to the HTML parser's tree if the XML has none.
   package mutating func values(of selector: Selector, limit: Int, work: inout Int, resolve: URLResolver) -> [String]? {
     let values = selector.values(in: primary, limit: limit, work: &work, resolve: resolve)
     guard source != nil, let values, !selector.groups.map(\.output).match(values), let html = fallback(work: &work)
@@ -49,7 +50,7 @@ package struct PageTrees {
     return selector.values(in: html, limit: limit, work: &work, resolve: resolve).map { $0.isEmpty ? values : $0 }
   }
 
-  /// Nil when `work` is used up.
+  /// Returns a row for each item that `selector` matches, or nil if the `work` budget is exhausted.
   package mutating func rows(_ selector: Selector, fields: [ItemRows.Field], work: inout Int) -> ItemRows? {
     guard let items = selector.items(in: primary, work: &work) else { return nil }
     var rows = ItemRows(items, fields: fields, source: source)
@@ -59,7 +60,7 @@ package struct PageTrees {
     guard let others = selector.items(in: html, work: &work) else { return nil }
     guard !items.elements.isEmpty else { return ItemRows(others, fields: fields, source: nil) }
     for index in unmatched where Self.matches(fields[index].selector, in: others, work: &work) {
-      // Otherwise a row could get the field of another item.
+      // The item counts must agree, or a row could get another item's field.
       if others.elements.count == items.elements.count {
         rows.search(field: index, in: others)
       } else if !(0..<rows.count).contains(where: { rows.hasMatchInCDATA(field: index, row: $0, work: &work) }) {
@@ -74,7 +75,8 @@ package struct PageTrees {
     return html
   }
 
-  /// True when `work` is used up, so that the search for the values reports it.
+  /// Returns whether the field matches in any item. Also returns true if the `work` budget is exhausted, so that the
+  /// later search for the values reports it.
   private static func matches(_ field: ItemSelector, in items: PageItems, work: inout Int) -> Bool {
     var search = ItemSearch(field, in: items, limit: 1)
     let outputs = field.outputs.map(\.output)
@@ -83,7 +85,8 @@ package struct PageTrees {
 }
 
 extension [SelectorOutput] {
-  /// To the HTML parser, the URL in a feed's `link` is the own text of its item. In the XML, that text is empty.
+  /// Returns whether `values` count as a match. Empty own text does not: the HTML parser makes the URL in a feed's
+  /// `link` the item's own text, whereas in the XML tree that text is empty.
   fileprivate func match(_ values: [String]) -> Bool {
     self == [.ownText] ? values.contains { !$0.isEmpty } : !values.isEmpty
   }

@@ -1,8 +1,8 @@
 extension Selector {
   private static let nofollow = AttributeTest(.word, Array("nofollow".utf8), ignoresCase: true)
 
-  /// The links that it selects, in document order: the attribute of `::attr()` or `::url()`, or else the `href` of a
-  /// matching element and the links inside it. Nil when `work` is used up.
+  /// Returns the selected links in document order: the attribute named by `::attr()` or `::url()`, or else the `href`
+  /// of a matching element and the links inside it. Returns nil if the `work` budget is exhausted.
   package func links(in document: HTMLDocument, work: inout Int) -> [PageLinks.Link]? {
     let links = links(of: groups, in: document, work: &work)
     return links?.isEmpty == true && !fallback.isEmpty ? self.links(of: fallback, in: document, work: &work) : links
@@ -12,7 +12,7 @@ extension Selector {
     var matcher = SelectorMatcher(program, in: document, work: work)
     let (href, src, rel) = (document.nameID("href"), document.nameID("src"), document.nameID("rel"))
     var links: [PageLinks.Link] = []
-    /// The outermost match around the current node.
+    /// The outermost matching element that contains the current node.
     var container: HTMLDocument.Node?
 
     func add(_ value: ArraySlice<UInt8>?, of element: HTMLDocument.Node) {

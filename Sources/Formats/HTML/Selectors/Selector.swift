@@ -8,8 +8,8 @@ package struct Selector: Sendable {
 
   let program: SelectorProgram
   let groups: [Group]
-  /// In Scrapy, `a ::attr(href)` includes the `a` itself. Here it does if no descendant has a value, so that
-  /// `div ::attr(id)` still means what it does in CSS.
+  /// The groups to try if `groups` yield no value. In Scrapy, `a ::attr(href)` includes the `a` itself. Here it does so
+  /// only if no descendant has a value, so that `div ::attr(id)` keeps its CSS meaning.
   let fallback: [Group]
 
   package init(_ text: String) throws(SelectorError) {
@@ -18,28 +18,30 @@ package struct Selector: Sendable {
     program = parser.program
   }
 
-  /// If false, the values in the tree of a page's start are also the first ones of the whole page. A late `<base>`
-  /// changes the URLs before it.
+  /// Whether later markup can change earlier values. If false, the values found in a prefix of the page are also the
+  /// first values of the whole page. URLs count, because a late `<base>` changes the URLs before it.
   package var looksAhead: Bool { program.looksAhead || hasURLs }
 
   package var hasURLs: Bool { groups.contains(where: \.output.hasURLs) }
 
-  /// Whether it has no pseudo-element but `::text`, which is the default.
+  /// Whether the list has no pseudo-element other than `::text`, which is the default.
   package var selectsElements: Bool { groups.allSatisfy { $0.output == .text } }
 
-  /// Whether it has `::json()`. Then each of its values is JSON text, also those of other pseudo-elements.
+  /// Whether any selector has `::json()`. If so, every value is JSON text, including those of other pseudo-elements.
   package var yieldsJSON: Bool { groups.contains(where: \.output.isJSON) }
 
-  /// Whether each selector of the list has `::json()`.
+  /// Whether every selector in the list has `::json()`.
   package var selectsJSON: Bool { groups.allSatisfy(\.output.isJSON) }
 
-  /// In document order, at most `limit`. Subtracts its steps from `work`, and returns nil when that is used up, or at
-  /// the content of an element that is still open.
+  /// Returns at most `limit` values in document order, and charges its steps to the `work` budget.
+  ///
+  /// - Returns: nil if the budget is exhausted, or if a value needs the content of an element that is still open in a
+  ///   partially parsed page.
   package func values(
     in document: HTMLDocument, limit: Int, work: inout Int, resolve: URLResolver = { reference, _ in reference }
   ) -> [String]? {
     let values = values(of: groups, in: document, limit: limit, work: &work, resolve)
-    // After the start of a page, a descendant may still follow.
+    // In a partially parsed page, a matching descendant may still follow, so the fallback does not apply.
     guard values?.isEmpty == true, !fallback.isEmpty, document.openElement == nil else { return values }
     return self.values(of: fallback, in: document, limit: limit, work: &work, resolve)
   }
@@ -66,7 +68,7 @@ package struct Selector: Sendable {
     return matcher.work >= 0 ? values : nil
   }
 
-  /// The matching elements in document order; nil when `work` is used up.
+  /// Returns the matching elements in document order, or nil if the `work` budget is exhausted.
   package func items(in document: HTMLDocument, work: inout Int) -> PageItems? {
     var matcher = SelectorMatcher(program, in: document, work: work)
     let subjects = groups.flatMap(\.subjects)

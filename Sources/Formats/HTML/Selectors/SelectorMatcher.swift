@@ -1,24 +1,25 @@
-/// Matches the compounds of a selector against the elements of one document.
+/// Matches compound selectors against the elements of one document.
 ///
-/// Each search along an axis is cached for the nodes that it passed, so matching all elements takes time linear in the
-/// document for each compound. Recursion follows the selector, never the document.
+/// The result of each search along an axis is cached for the nodes that it visited, so matching all elements takes time
+/// linear in the document size per compound selector. Recursion depth depends on the selector, never on the document.
 struct SelectorMatcher {
   typealias Node = HTMLDocument.Node
   typealias Compound = SelectorProgram.Compound
 
-  /// The steps that are left. Once it is negative, results are meaningless.
+  /// The remaining work budget, in steps. Once it is negative, results are meaningless.
   var work: Int
   let document: HTMLDocument
   private let compounds: [[SelectorProgram.Condition]]
-  /// Nil for a name that the document does not have.
+  /// The ID of each of the program's names; nil for a name that does not occur in the document.
   private let names: [NameID?]
-  /// By compound: the element name that it starts with, which rejects most nodes at little cost.
+  /// The type selector of each compound, if any, which rejects most nodes cheaply.
   private let types: [NameID?]
   private let template: NameID?
-  /// By compound and node: the result of the one search that looks for this compound. Allocated on first use.
+  /// The cached results of the one search that looks for each compound, indexed by compound and then by node ID.
+  /// Allocated on first use.
   private var searches: [[Bool?]]
   private var positions = SiblingPositions()
-  /// Built on first use.
+  /// The index for `:contains()`, built on first use.
   private var texts: TextIndex?
 
   init(_ program: SelectorProgram, in document: HTMLDocument, work: Int) {
@@ -32,7 +33,8 @@ struct SelectorMatcher {
   /// As in browsers, selectors do not see the contents of a `template`.
   func firstChild(of node: Node) -> Node? { document.name(of: node) == template ? nil : document.firstChild(of: node) }
 
-  /// Copies of a formatting element share its attributes, so the page's size does not bound these searches.
+  /// Looks up an attribute and charges the cost to `work`. Clones of a formatting element share its attributes, so the
+  /// page size does not bound these lookups.
   mutating func attribute(_ name: Int, of element: Node) -> ArraySlice<UInt8>? {
     guard let name = names[name] else { return nil }
     work -= document.attributes(of: element).count / 4
@@ -104,7 +106,7 @@ struct SelectorMatcher {
     }
   }
 
-  /// The first result that `decide` has for `first` or a node after it on the axis; false if there is none.
+  /// Returns the first non-nil result of `decide` for `first` or a later node on the axis, or false if there is none.
   private mutating func search(
     from first: Node?, along axis: SelectorProgram.Axis, for compound: Compound,
     decide: (inout SelectorMatcher, Node) -> Bool?
@@ -127,7 +129,7 @@ struct SelectorMatcher {
     return result
   }
 
-  /// Depth first. The cache says for a node whether it has a matching descendant.
+  /// Searches depth first for a matching descendant of `root`. The cache records whether each node has one.
   private mutating func finds(_ compound: Compound, below root: Node) -> Bool {
     guard allocateCache(for: compound) else { return false }
     var node = root

@@ -1,19 +1,20 @@
 import JSON
 
-/// Makes a URL of a page absolute. The caller provides it, because it depends on the page's own URL and charset.
+/// Resolves a URL reference in a page to an absolute URL. The caller provides it, because resolution depends on the
+/// page's own URL and charset.
 ///
-/// `bases` are the `xml:base` attributes around the reference. Each is relative to the one before it.
+/// `bases` are the `xml:base` values that apply to the reference. Each is relative to the previous one.
 package typealias URLResolver = (_ reference: String, _ bases: [String]) -> String
 
 /// A selector's pseudo-element, which chooses the value of a matching element.
 enum SelectorOutput: Equatable, Sendable {
   case text, ownText, html, markdown
-  /// Names are indexes of `SelectorProgram.names`.
+  /// `name` is an index into `SelectorProgram.names`, here and in `url`.
   case attribute(name: Int)
   case url(name: Int)
   case json(JSONPointer)
 
-  /// Parsing a URL costs more than copying it.
+  /// The extra steps charged to the work budget per URL, since parsing a URL costs more than copying it.
   static let urlSteps = 32
 
   var attribute: Int? {
@@ -27,9 +28,9 @@ enum SelectorOutput: Equatable, Sendable {
   var isJSON: Bool { if case .json = self { true } else { false } }
   var hasURLs: Bool { isURL || self == .markdown }
 
-  /// Nil if the element lacks the attribute or the JSON value.
+  /// Returns the element's value, or nil if it lacks the attribute or the JSON value.
   ///
-  /// - Parameter asJSON: whether text is written as a JSON string, because the selector has `::json()` too.
+  /// - Parameter asJSON: whether to encode text as a JSON string, because the selector list also has `::json()`.
   func value(of element: Node, asJSON: Bool, _ matcher: inout SelectorMatcher, _ resolve: URLResolver) -> String? {
     let value = value(of: element, &matcher, resolve)
     return asJSON && !isJSON ? value.map { JSONValue.string($0).text } : value

@@ -1,12 +1,12 @@
 import JSON
 
-/// Parses Selectors level 3, and of level 4 `:is`, `:where`, `:has`, lists in `:not`, and the flags `i` and `s`.
-/// It also has the `:contains()` of jQuery and Scrapy.
+/// A parser for CSS Selectors Level 3, plus these parts of Level 4: `:is`, `:where`, `:has`, selector lists in `:not`,
+/// and the `i` and `s` attribute flags. It also supports the `:contains()` of jQuery and Scrapy.
 struct SelectorParser {
   private typealias Compound = SelectorProgram.Compound
   private typealias Condition = SelectorProgram.Condition
   private typealias Position = SelectorProgram.Position
-  /// The direction from the right compound to the left one, and the opposite.
+  /// A combinator as two axes: from its right compound selector to its left one, and the reverse.
   private typealias Combinator = (backward: SelectorProgram.Axis, forward: SelectorProgram.Axis)
 
   private(set) var program = SelectorProgram()
@@ -15,7 +15,8 @@ struct SelectorParser {
 
   init(_ text: String) { scanner = SelectorScanner(text) }
 
-  /// - Returns: also the groups for a page on which the first ones have no value; see `Selector.fallback`.
+  /// Parses a selector list into groups, and into the fallback groups for a page where those yield no value (see
+  /// `Selector.fallback`).
   mutating func groups() throws(SelectorError) -> (groups: [Selector.Group], fallback: [Selector.Group]) {
     var (groups, fallback) = ([Selector.Group](), [Selector.Group]())
     func add(_ subject: Compound, with output: SelectorOutput, to groups: inout [Selector.Group]) {
@@ -33,7 +34,7 @@ struct SelectorParser {
     return (groups, fallback)
   }
 
-  /// For selectors that are relative to an item.
+  /// Parses a list of selectors that are relative to an item.
   mutating func paths() throws(SelectorError) -> [ItemSelector.Path] {
     var paths: [ItemSelector.Path] = []
     try forEachSelector { parser throws(SelectorError) in paths.append(try parser.path()) }
@@ -95,7 +96,8 @@ struct SelectorParser {
 
   // MARK: Combinators
 
-  /// - Returns: also the compound before a space that only a pseudo-element follows.
+  /// Parses a complex selector. If it ends in a descendant combinator and a pseudo-element, as in `a ::attr(href)`,
+  /// `beforeSpace` is the compound selector before that combinator.
   private mutating func complex() throws(SelectorError) -> (subject: Compound, beforeSpace: Compound?) {
     scanner.skipWhitespace()
     var (subject, beforeSpace) = (try add(compound()), Compound?.none)
@@ -122,7 +124,7 @@ struct SelectorParser {
     return ItemSelector.Path(steps: steps, output: try output(), endsInSpace: endsInSpace)
   }
 
-  /// An argument of `:has`, which is matched from left to right.
+  /// Parses a relative selector, the argument of `:has`, which is matched from left to right.
   private mutating func relative() throws(SelectorError) -> Compound {
     var steps: [(axis: SelectorProgram.Axis, conditions: [Condition])] = []
     var next: Combinator? = combinator() ?? (.ancestor, .descendant)
@@ -142,7 +144,7 @@ struct SelectorParser {
     if scanner.skip("+") { return (.previousSibling, .nextSibling) }
     if scanner.skip("~") { return (.earlierSibling, .laterSibling) }
     guard hasWhitespace, scanner.next != nil, scanner.next != ",", scanner.next != ")" else { return nil }
-    // Scrapy's users write `p ::text` for all the text in a `p`, which `p::text` is here.
+    // Scrapy users write `p ::text` for all the text in a `p`. Here `p::text` means that, so the space is ignored.
     return isAtPseudoElement && scanner.peek(2) == "t" ? nil : (.ancestor, .descendant)
   }
 
@@ -167,7 +169,7 @@ struct SelectorParser {
     return conditions
   }
 
-  /// The id, class, attribute and pseudo-class selectors after the element name of a compound.
+  /// Parses the subclass selectors (ID, class, attribute and pseudo-class) that follow a type selector.
   private mutating func subclasses() throws(SelectorError) -> [Condition] {
     var conditions: [Condition] = []
     while !isAtPseudoElement {
@@ -187,7 +189,7 @@ struct SelectorParser {
     return conditions
   }
 
-  /// Unlike browsers, it accepts a digit first: `#2024` can mean only one thing.
+  /// Parses the name in `#id` or `.class`. Unlike in browsers, it may start with a digit, since `#2024` is unambiguous.
   private mutating func shorthand(for name: String, _ kind: AttributeTest.Operator) throws(SelectorError) -> Condition {
     let value = scanner.word()
     guard !value.isEmpty else { throw scanner.expected("the \(name)") }
@@ -242,7 +244,7 @@ struct SelectorParser {
     case "first-child", "first-of-type": return [.position(first)]
     case "last-child", "last-of-type": return [.position(last)]
     case "only-child", "only-of-type": return [.position(first), .position(last)]
-    // Nobody interacts with the page.
+    // There is no user interaction, so these never match.
     case "visited", "hover", "active", "focus", "target": return [.any([])]
     default:
       guard let definition = Self.definition(of: name) else { throw unknown(name, at: start) }
@@ -281,7 +283,7 @@ struct SelectorParser {
     return subjects
   }
 
-  /// `an+b`, `odd` or `even`.
+  /// Parses `an+b`, `odd` or `even`.
   private mutating func formula() throws(SelectorError) -> Position {
     let invalid = scanner.error("expected a position such as 2, odd, even, 2n+1 or -n+3")
     var lookahead = scanner
@@ -305,7 +307,7 @@ struct SelectorParser {
 
   private mutating func sign() -> Int? { scanner.skip("-") ? -1 : scanner.skip("+") ? 1 : nil }
 
-  /// The pseudo-classes that a page's markup decides (HTML standard, section 4.16.3).
+  /// Returns the equivalent selector for a pseudo-class that depends only on markup (HTML standard, section 4.16.3).
   private static func definition(of name: String) -> String? {
     let control = ":is(button,input,select,textarea,fieldset)"
     return switch name {

@@ -1,7 +1,7 @@
-/// Parsed selectors. A combinator is one more condition of a compound selector: `a > b` is a `b` whose parent is an
-/// `a`, and `a:has(> b)` is an `a` with a child that is a `b`.
+/// The compiled form of a selector list. A combinator is represented as one more condition of a compound selector: `a >
+/// b` is a `b` whose parent is an `a`, and `a:has(> b)` is an `a` with a child that is a `b`.
 struct SelectorProgram: Sendable {
-  /// An index of `compounds`.
+  /// A compound selector, as an index into `compounds`.
   typealias Compound = Int
 
   enum Axis: Sendable {
@@ -9,7 +9,7 @@ struct SelectorProgram: Sendable {
     case child, descendant, nextSibling, laterSibling
   }
 
-  /// Names are indexes of `names`.
+  /// One test of an element. Each `name` is an index into `names`.
   enum Condition: Sendable {
     case type(name: Int)
     case attribute(name: Int, AttributeTest?)
@@ -17,29 +17,29 @@ struct SelectorProgram: Sendable {
     case root, empty
     /// A phrase whose whitespace is collapsed.
     case contains([UInt8])
-    /// A test of the nearest `lang` attribute, at the element or above it. It is alone in its compound.
+    /// A test of the nearest `lang` attribute on the element or an ancestor. It is the only condition of its compound.
     case language(AttributeTest, name: Int)
     case any([Compound])
     case not([Compound])
     case related(Axis, Compound)
   }
 
-  /// `:nth-child(an+b)` and its relatives.
+  /// The `an+b` test of `:nth-child()` and related pseudo-classes.
   struct Position: Sendable {
     var step = 0
     var offset = 1
     var isFromEnd = false
     var isOfType = false
 
-    /// - Parameter index: counted from 1.
+    /// Returns whether the 1-based `index` matches.
     func contains(_ index: Int) -> Bool {
       step == 0 ? index == offset : (index - offset) % step == 0 && (index - offset) / step >= 0
     }
   }
 
-  /// An element matches a compound if it meets all its conditions.
+  /// The conditions of each compound selector. An element matches a compound if it meets all of them.
   private(set) var compounds: [[Condition]] = []
-  /// Of elements and attributes, in lower case.
+  /// The element and attribute names that the selectors use, in lowercase.
   private(set) var names: [String] = []
 
   /// Whether a match may depend on what follows the element's start tag.
@@ -70,8 +70,8 @@ struct SelectorProgram: Sendable {
 
 enum SelectorLimits {
   static let bytes = 4_096
-  /// Bounds the matcher's recursion.
+  /// The maximum number of compound selectors, which bounds the matcher's recursion.
   static let compounds = 256
-  /// Of parentheses; bounds the parser's recursion.
+  /// The maximum nesting depth of parentheses, which bounds the parser's recursion.
   static let depth = 16
 }

@@ -1,4 +1,4 @@
-/// The tokens of a selector, as CSS Syntax level 3 defines them.
+/// Reads the tokens of a selector, as defined by CSS Syntax Level 3.
 struct SelectorScanner {
   private let bytes: [UInt8]
   private(set) var offset = 0
@@ -25,9 +25,9 @@ struct SelectorScanner {
     guard skip(character) else { throw expected("'\(character)'") }
   }
 
-  /// Skips comments too, which alone are not a descendant combinator.
+  /// Skips whitespace and comments.
   ///
-  /// - Returns: whether there was whitespace.
+  /// - Returns: whether there was whitespace. A comment alone is not a descendant combinator.
   @discardableResult
   mutating func skipWhitespace() -> Bool {
     var found = false
@@ -56,10 +56,10 @@ struct SelectorScanner {
     return name
   }
 
-  /// An identifier in lower case.
+  /// Reads an identifier and returns it in lowercase.
   mutating func keyword() -> String? { identifier().map { String(decoding: $0.map(\.lowercased), as: UTF8.self) } }
 
-  /// The characters of an identifier, of which the first may be a digit.
+  /// Reads identifier characters, allowing a leading digit.
   mutating func word() -> [UInt8] {
     var name: [UInt8] = []
     while let character = next {
@@ -95,7 +95,7 @@ struct SelectorScanner {
     return value
   }
 
-  /// The bytes before the next `)`, without whitespace at their end.
+  /// Reads up to the next `)`, and trims trailing whitespace.
   mutating func unquotedArgument() -> [UInt8] {
     var text = bytes[offset...].prefix { $0 != UInt8(ascii: ")") }
     offset += text.count
@@ -103,7 +103,7 @@ struct SelectorScanner {
     return Array(text)
   }
 
-  /// Without a sign. It saturates at a number that no position reaches.
+  /// Reads an unsigned integer. It saturates at a value that no sibling position can reach.
   mutating func integer() -> Int? {
     var number: Int?
     while let digit = next, ("0"..."9").contains(digit) {

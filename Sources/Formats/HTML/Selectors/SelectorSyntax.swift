@@ -1,11 +1,11 @@
-/// The newest syntax that a selector uses, which older nodes lack.
+/// The newest syntax level that a selector uses. Cluster nodes that run an older version may not support it.
 package enum SelectorSyntax: Comparable {
   case basic
   /// `:contains()`, `::own-text`, `::html` or `::url()`.
   case extended
   case markdown, json
 
-  /// For the selector of a page or of an item's field. An invalid one is basic.
+  /// Determines the level of a page selector or an item's field selector. An invalid selector is `basic`.
   package init(of text: String) {
     guard text.utf8.contains(UInt8(ascii: ":")) else {
       self = .basic

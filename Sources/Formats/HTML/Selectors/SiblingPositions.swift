@@ -1,9 +1,10 @@
-/// The positions of elements among their siblings. The children of a parent are counted once.
+/// A cache of each element's position among its siblings, so that a parent's children are counted only once.
 struct SiblingPositions {
-  /// For each of the four ways to count, by node; 0 until counted. Allocated on first use.
+  /// One table for each of the four `:nth-*` pseudo-classes, indexed by node ID; 0 until counted. Allocated on first
+  /// use.
   private var tables: [[Int32]] = [[], [], [], []]
 
-  /// Counted from 1.
+  /// Returns the element's 1-based position, counted as `position` specifies.
   mutating func index(
     of element: HTMLDocument.Node, _ position: SelectorProgram.Position, in document: HTMLDocument, work: inout Int
   ) -> Int {

@@ -1,13 +1,13 @@
-/// Answers `:contains()` in time linear in the page, however deep its elements are nested.
+/// An index that evaluates `:contains()` in time linear in the page size, however deeply its elements are nested.
 ///
-/// The text of an element is a range of its parent's, unless the element is hidden, like a script. So the page's text
-/// is written and searched once.
+/// An element's text is a subrange of its parent's, unless the element is hidden, like a script. So the page's text is
+/// built once and searched once per phrase.
 struct TextIndex {
   /// The text of the page and then of each hidden element, as in `ElementText`, with all whitespace collapsed.
   private var text: [UInt8] = []
-  /// By node.
+  /// The range of each element in `text`, indexed by node ID.
   private var ranges: [Range<Int32>]
-  /// By phrase: the offsets of its occurrences, in ascending order.
+  /// The offsets at which each phrase occurs, in ascending order.
   private var occurrences: [[UInt8]: [Int32]] = [:]
 
   init(_ document: HTMLDocument, work: inout Int) {
@@ -34,7 +34,8 @@ struct TextIndex {
     work -= 4 * document.nodeCount + text.count / 2
   }
 
-  /// Appends with each run of whitespace as one space. A reader cannot tell a no-break space from that either.
+  /// Appends `bytes`, collapsing each run of whitespace to one space. No-break spaces count too, since they look the
+  /// same.
   static func append(_ bytes: ArraySlice<UInt8>, to text: inout [UInt8]) {
     for byte in bytes {
       let isNoBreakSpace = byte == 0xa0 && text.last == 0xc2

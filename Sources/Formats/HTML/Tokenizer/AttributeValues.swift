@@ -7,7 +7,7 @@ extension UnsafeBufferPointer<UInt8> {
     return TextDecoder.attribute.string(part(start..<end))
   }
 
-  /// The URLs in the value of `srcset`. A comma ends one only before whitespace, so a URL may contain commas (HTML
+  /// The URLs in a `srcset` value. A comma ends a URL only if whitespace follows, so a URL may contain commas (HTML
   /// Standard, "parse a srcset attribute").
   var sourceSetURLs: [String] {
     var urls: [String] = []
@@ -17,7 +17,7 @@ extension UnsafeBufferPointer<UInt8> {
       var end = index
       while has(",", at: end - 1) { end -= 1 }
       urls.append(part(start..<end).urlText)
-      // Descriptors such as `2x` last until the next comma.
+      // Descriptors such as `2x` extend to the next comma.
       if end == index { index = find(",", from: index) }
     }
     return urls
@@ -25,7 +25,7 @@ extension UnsafeBufferPointer<UInt8> {
 }
 
 extension Tokenizer {
-  /// Whether an attribute of the last start tag has the word among others, between spaces or commas.
+  /// Returns whether the last start tag's attribute `name` contains `word` as a space- or comma-separated token.
   func lists(_ word: StaticString, in name: StaticString) -> Bool {
     guard let value = attribute(name) else { return false }
     var start = 0

@@ -11,19 +11,19 @@ extension UInt8 {
 }
 
 extension Collection<UInt8> {
-  /// Ignores ASCII case, as for `Bytes`.
+  /// Compares with a lowercase string, ignoring ASCII case.
   func equals(_ lowercased: StaticString) -> Bool {
     lazy.map(\.lowercased).elementsEqual(Bytes(start: lowercased.utf8Start, count: lowercased.utf8CodeUnitCount))
   }
 }
 
-/// Searches return `count` when they find nothing.
+/// Scanning primitives for source bytes. The `find` methods return `count` when there is no match.
 extension UnsafeBufferPointer<UInt8> {
   func part(_ range: Range<Int>) -> Bytes { Bytes(rebasing: self[range]) }
 
   func has(_ character: Unicode.Scalar, at index: Int) -> Bool { index < count && character ~= self[index] }
 
-  /// Ignores ASCII case.
+  /// Returns whether the lowercase string occurs at `index`, ignoring ASCII case.
   @inline(__always)
   func has(word lowercased: StaticString, at index: Int) -> Bool {
     let length = lowercased.utf8CodeUnitCount
@@ -32,13 +32,13 @@ extension UnsafeBufferPointer<UInt8> {
     return true
   }
 
-  /// Ignores ASCII case.
+  /// Compares with a lowercase string, ignoring ASCII case.
   @inline(__always)
   func equals(_ lowercased: StaticString) -> Bool {
     count == lowercased.utf8CodeUnitCount && has(word: lowercased, at: 0)
   }
 
-  /// Ignores ASCII case.
+  /// Returns whether the lowercase string occurs anywhere, ignoring ASCII case.
   func contains(word lowercased: StaticString) -> Bool { indices.contains { has(word: lowercased, at: $0) } }
 
   @inline(__always)
@@ -51,7 +51,7 @@ extension UnsafeBufferPointer<UInt8> {
   @inline(__always)
   func find(_ character: Unicode.Scalar, from start: Int) -> Int { find(character, character, character, from: start) }
 
-  /// The first of any of three ASCII characters, eight bytes at a time.
+  /// Returns the index of the first occurrence of any of three ASCII characters, scanning eight bytes at a time.
   @inline(__always)
   func find(_ first: Unicode.Scalar, _ second: Unicode.Scalar, _ third: Unicode.Scalar, from start: Int) -> Int {
     let ones: UInt64 = 0x0101_0101_0101_0101
@@ -61,7 +61,8 @@ extension UnsafeBufferPointer<UInt8> {
       let a = word ^ (ones &* UInt64(first.value))
       let b = word ^ (ones &* UInt64(second.value))
       let c = word ^ (ones &* UInt64(third.value))
-      // Subtracting one borrows from a zero byte; a false hit can only follow a true one.
+      // A matching byte is now zero, so subtracting one sets its high bit. A false positive can only follow a real
+      // match.
       let borrows: UInt64 = (a &- ones) | (b &- ones) | (c &- ones)
       let hits = borrows & ~word & (ones << 7)
       if hits != 0 { return index &+ hits.trailingZeroBitCount >> 3 }

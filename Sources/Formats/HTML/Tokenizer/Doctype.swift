@@ -1,11 +1,12 @@
-/// A `<!DOCTYPE>`. It matters because in quirks mode a `table` does not close an open `p`.
+/// A parsed `<!DOCTYPE>`. It determines quirks mode, in which a `table` does not close an open `p`.
 struct Doctype {
   private(set) var name: String?
   private(set) var publicID: String?
   private(set) var systemID: String?
   private(set) var forcesQuirks = true
 
-  /// The standard lists each DTD of these owners; nothing else of theirs is in use.
+  /// The public identifier prefixes that trigger quirks mode. The standard lists each DTD separately; shorter prefixes
+  /// suffice, because no other identifier that starts with them is in use.
   private static let quirkyPrefixes = """
     +//silmaril//|-//as//|-//advasoft ltd//|-//ietf//dtd html|-//metrius//|-//microsoft//dtd internet explorer|\
     -//netscape comm. corp.//|-//o'reilly and associates//|-//sq//|-//softquad|-//spyglass//|\
@@ -42,7 +43,7 @@ struct Doctype {
       || Self.quirkyPrefixes.utf8.split(separator: UInt8(ascii: "|")).contains { id.utf8.starts(with: $0) }
   }
 
-  /// False if a quote is missing.
+  /// Reads a quoted identifier. Returns false if the opening or closing quote is missing.
   private static func readQuoted(_ source: Bytes, at index: inout Int, into value: inout String?) -> Bool {
     guard source.has("\"", at: index) || source.has("'", at: index) else { return false }
     let end = source.find(Unicode.Scalar(source[index]), from: index + 1)

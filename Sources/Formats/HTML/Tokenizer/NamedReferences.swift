@@ -6,7 +6,7 @@ enum NamedReferences {
   }
 
   private static let longestName = 32
-  /// Only these short names, as in `&copy`, may lack the semicolon.
+  /// The maximum length of a legacy name, such as `&copy`. Only those may omit the semicolon.
   private static let longestLegacyName = 6
 
   private static var text: Bytes { Bytes(start: table.utf8Start, count: table.utf8CodeUnitCount) }
@@ -19,7 +19,7 @@ enum NamedReferences {
     return Entry(name: entry.startIndex..<equals, utf8: scalars.flatMap(\.utf8))
   }
 
-  /// The longest name that begins at `start`, just after the ampersand.
+  /// Matches the longest name that begins at `start`, just after the ampersand.
   static func match(_ source: Bytes, at start: Int) -> (end: Int, utf8: [UInt8])? {
     var end = start
     while end < source.count, end - start < longestName, source[end].isAlphanumeric { end += 1 }

@@ -1,4 +1,4 @@
-/// Turns source bytes into the characters that they stand for: character references, newlines and NUL.
+/// Decodes source text: expands character references, normalizes newlines, and drops or replaces NUL.
 struct TextDecoder {
   enum References { case none, inText, inAttribute }
   enum Null { case dropped, replaced }
@@ -9,11 +9,11 @@ struct TextDecoder {
   static let raw = TextDecoder(references: .none)
   static let attribute = TextDecoder(references: .inAttribute)
 
-  /// References from 0x80 to 0x9F mean the characters of Windows-1252.
+  /// The Windows-1252 characters that numeric references from 0x80 to 0x9F map to.
   private static let windows1252 = Array(
     "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8D}Ž\u{8F}\u{90}‘’“”•–—˜™š›œ\u{9D}žŸ".unicodeScalars)
 
-  /// Returns the range of `output` that it appended.
+  /// Appends the decoded text to `output` and returns its range there.
   @discardableResult
   func decode(_ source: Bytes, into output: inout [UInt8]) -> Range<Int> {
     let first = output.count
@@ -40,7 +40,7 @@ struct TextDecoder {
     return String(decoding: output, as: UTF8.self)
   }
 
-  /// `start` is just after the ampersand. Returns where the text goes on.
+  /// Decodes the character reference at `start`, just after the ampersand. Returns the offset at which to continue.
   fileprivate func decodeReference(_ source: Bytes, at start: Int, into output: inout [UInt8]) -> Int {
     if source.has("#", at: start), let (end, scalar) = Self.numericReference(source, at: start + 1) {
       UTF8.encode(scalar) { output.append($0) }

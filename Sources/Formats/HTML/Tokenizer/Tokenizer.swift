@@ -5,11 +5,11 @@ struct Tokenizer {
     case text(Range<Int>)
     /// The content of an element such as `script` or `title`, or of a CDATA section.
     case rawText(Range<Int>, hasReferences: Bool)
-    /// Its attributes are in `attributes` until the next token.
+    /// A start tag. Its attributes are in `attributes` until the next token is read.
     case startTag(name: Range<Int>, isSelfClosing: Bool)
     case endTag(name: Range<Int>)
     case comment(Range<Int>)
-    /// What follows `<!DOCTYPE`, with the `>` if there is one.
+    /// The text after `<!DOCTYPE`, including the `>` if there is one.
     case doctype(Range<Int>)
     case end
   }
@@ -23,11 +23,11 @@ struct Tokenizer {
 
   /// The caller owns the memory, and keeps it valid for as long as it uses the tokenizer.
   let source: Bytes
-  /// Set after a start tag, for that element's content.
+  /// The tokenizer state. The caller sets it after a start tag, to select how that element's content is read.
   var state = State.data
-  /// True in SVG and MathML.
+  /// Whether CDATA sections are recognized, as they are in SVG, MathML and XHTML.
   var allowsCDATA = false
-  /// In source order, with duplicates.
+  /// The attributes of the last tag, in source order and including duplicates.
   private(set) var attributes: [Attribute] = []
   private(set) var position: Int
   private var lastStartTag = 0..<0
@@ -48,9 +48,9 @@ struct Tokenizer {
     return .end
   }
 
-  /// Skips text and the tags that a caller has no use for, without making tokens or attributes of them.
+  /// Skips text and unwanted tags without creating tokens or attributes for them.
   ///
-  /// - Parameter isWanted: gets the name of each start tag.
+  /// - Parameter isWanted: called with the name of each start tag. Skipping stops when it returns true.
   @inline(__always)
   mutating func skipTags(unless isWanted: (Bytes) -> Bool) {
     guard state == .data else { return }
@@ -73,7 +73,8 @@ struct Tokenizer {
     }
   }
 
-  /// The index of a tag's `>`. Only a quoted value can hide one, so it searches for the `=` before those.
+  /// Returns the index of the `>` that ends a tag. Only a quoted attribute value can contain another `>`, so the search
+  /// also stops at each `=`.
   @inline(__always)
   private static func endOfAttributes(from start: Int, in source: Bytes) -> Int {
     var index = start
@@ -135,7 +136,7 @@ struct Tokenizer {
     }
   }
 
-  /// Nil if the input ends inside the tag.
+  /// Reads a tag's name and attributes. Returns nil if the input ends inside the tag.
   private mutating func tag(from start: Int) -> (name: Range<Int>, isSelfClosing: Bool)? {
     let source = source
     var index = Self.endOfName(from: start, in: source)
@@ -162,7 +163,7 @@ struct Tokenizer {
     return index
   }
 
-  /// Returns the index after the attribute.
+  /// Appends an attribute to `attributes` and returns the index after it.
   @inline(__always)
   private mutating func readAttribute(from start: Int) -> Int {
     let (attribute, end) = Self.attribute(from: start, in: source)
@@ -231,7 +232,8 @@ struct Tokenizer {
     return .rawText(start..<position, hasReferences: state == .rcdata)
   }
 
-  /// Between `<!--` and `-->`, a `<script>` in a script takes the next `</script>` for itself.
+  /// Returns the offset at which a script's content ends. Between `<!--` and `-->`, a nested `<script>` consumes the
+  /// next `</script>` (the "script data double escaped" state).
   private func scriptEnd(from start: Int) -> Int {
     enum Escape { case none, single, double }
     var escape = Escape.none

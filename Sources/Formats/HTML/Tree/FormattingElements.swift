@@ -1,14 +1,14 @@
-/// The list of active formatting elements: those that are reopened when another element's end closes them.
+/// The HTML standard's list of active formatting elements, which are reopened after another element's end closes them.
 struct FormattingElements {
   struct Entry {
     var node: Node
     let tag: Tag
-    /// A hash of the attributes, which stands in for comparing them.
+    /// A hash of the attributes, which is compared instead of the attributes themselves.
     let signature: UInt64
   }
 
   private var entries: [Entry] = []
-  /// The counts of `entries` at the markers. Only entries after the last marker are visible.
+  /// The length of `entries` at each marker. Only entries after the last marker are visible.
   private var markers: [Int] = []
 
   var indices: Range<Int> { (markers.last ?? 0)..<entries.count }
@@ -19,7 +19,7 @@ struct FormattingElements {
   func index(of node: Node) -> Int? { indices.last { entries[$0].node == node } }
 
   mutating func push(_ entry: Entry) {
-    // The Noah's Ark clause: at most three of a kind.
+    // The Noah's Ark clause allows at most three entries with the same tag and attributes.
     let alike = indices.filter { entries[$0].tag == entry.tag && entries[$0].signature == entry.signature }
     if alike.count >= 3 { remove(at: alike[0]) }
     if indices.count >= Limits.formattingElements { remove(at: indices.lowerBound) }

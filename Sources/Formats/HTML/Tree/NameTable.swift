@@ -48,14 +48,14 @@ extension NameID {
   }
 }
 
-/// Interns names.
+/// A table of interned element and attribute names.
 struct NameTable: Sendable {
   private var names: [[UInt8]] = []
   private var ids: [[UInt8]: NameID] = [:]
-  /// A direct-mapped cache before `ids`: its cheap hash is fast, and colliding names cost only a dictionary lookup.
+  /// A direct-mapped cache in front of `ids`. Its hash is cheap, and a collision costs only a dictionary lookup.
   private var cache = [Int32](repeating: 0, count: 1024)
 
-  /// Beyond those of `Tag`. A page with any other name copies the table.
+  /// The standard names in addition to those of `Tag`. A page with any other name triggers a copy of the table.
   private static let commonNames = """
     alt alttext annotation aria-controls aria-expanded aria-haspopup aria-hidden aria-label aria-labelledby aria-live
     aria-modal aria-selected charset checked class colspan content data-lang data-language data-lazy-src data-original
@@ -63,7 +63,7 @@ struct NameTable: Sendable {
     rowspan samp src srcset start tabindex value
     """
 
-  /// Has the names of `Tag` first.
+  /// The initial table of every document. The names of `Tag` come first.
   static let standard = {
     var table = NameTable()
     for name in "\(Tag.names) \(commonNames)".utf8.split(whereSeparator: { $0 <= 0x20 }) {
@@ -80,7 +80,7 @@ struct NameTable: Sendable {
 
   func id(of name: [UInt8]) -> NameID? { ids[name] }
 
-  /// Interns a name as the source spells it, which is never empty.
+  /// Interns a name as it is spelled in the source, in any case. The name must not be empty.
   mutating func intern(source name: UnsafeBufferPointer<UInt8>) -> NameID {
     var hash: UInt32 = 0
     for byte in name { hash = hash &* 31 &+ UInt32(byte | 0x20) }

@@ -1,8 +1,8 @@
 typealias Node = HTMLDocument.Node
 
-/// The storage of a tree, and the edits that tree construction makes. An absent node is -1.
+/// The array-backed storage of a tree, with the mutations that tree construction needs. A node ID of -1 means no node.
 struct NodeArena: Sendable {
-  /// A range in half the space.
+  /// A range stored as two `Int32`s, half the size of a `Range<Int>`.
   struct Extent {
     private let start: Int32
     private let end: Int32
@@ -19,7 +19,7 @@ struct NodeArena: Sendable {
     var next: Node = -1
     var previous: Node = -1
     var name = NameID(index: -1)
-    /// An element's part of `attributes`, which its clones share, or another node's part of `bytes`.
+    /// For an element, its range in `attributes`, which its clones share. For any other node, its range in `bytes`.
     var content: Extent
     let kind: HTMLDocument.Kind
 
@@ -55,7 +55,7 @@ struct NodeArena: Sendable {
     return nil
   }
 
-  /// No selector with a name matches it afterwards.
+  /// Clears the element's name, so that no type selector matches it.
   mutating func removeName(of element: Node) { records[Int(element)].name = NameID(index: -1) }
 
   mutating func makeElement(_ name: NameID, attributes: Range<Int>) -> Node {
@@ -100,12 +100,12 @@ struct NodeArena: Sendable {
     }
   }
 
-  /// Keeps the element's ID and children, but not its attributes.
+  /// Renames an element and drops its attributes. It keeps its node ID and children.
   mutating func replace(_ element: Node, with name: NameID) {
     (records[Int(element)].name, records[Int(element)].content) = (name, Extent(0..<0))
   }
 
-  /// Gives an element those of the attributes that it lacks.
+  /// Adds the attributes in `ranges` that the element does not already have.
   mutating func addAttributes(_ ranges: [Range<Int>], to node: Node) {
     let start = attributes.count
     var seen: Set<NameID> = []
@@ -115,7 +115,7 @@ struct NodeArena: Sendable {
     records[Int(node)].content = Extent(start..<attributes.count)
   }
 
-  /// Joins adjacent text nodes whose bytes lie apart. Doing so on each insertion would take quadratic time.
+  /// Merges adjacent text nodes whose bytes are not contiguous. Doing so on each insertion would take quadratic time.
   mutating func mergeText() {
     func isText(_ node: Node) -> Bool { node >= 0 && self[node].kind == .text }
     for node in 0..<Node(count) where isText(node) && isText(self[node].next) && !isText(self[node].previous) {

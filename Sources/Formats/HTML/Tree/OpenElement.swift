@@ -9,7 +9,7 @@ struct OpenElement {
     static let hasImpliedEnd = Traits(rawValue: 2)
     static let htmlIntegrationPoint = Traits(rawValue: 4)
     static let textIntegrationPoint = Traits(rawValue: 8)
-    // What ends the search for an element in a scope.
+    // Each of these marks an element that ends the search for an element in that kind of scope.
     static let scope = Traits(rawValue: 16)
     static let listItemScope = Traits(rawValue: 32)
     static let buttonScope = Traits(rawValue: 64)
@@ -20,11 +20,11 @@ struct OpenElement {
 
   var node: Node
   let name: NameID
-  /// `.other` outside the HTML namespace, so that no rule for an HTML element applies to a foreign one.
+  /// The tag, or `.other` outside the HTML namespace, so that no rule for an HTML element applies to a foreign one.
   let tag: Tag
   let namespace: Namespace
   var traits: Traits
-  /// Of a `template`: the insertion mode of its contents.
+  /// The insertion mode for the element's contents, if it is a `template`.
   var templateMode = InsertionMode.inTemplate
 
   init(_ node: Node, name: NameID, namespace: Namespace = .html) {
@@ -40,7 +40,7 @@ struct OpenElement {
     }
   }
 
-  /// Whether text and most start tags in it follow the rules for HTML.
+  /// Whether text and most start tags in this element follow the rules for HTML content.
   var containsHTML: Bool {
     namespace == .html || !traits.isDisjoint(with: [.htmlIntegrationPoint, .textIntegrationPoint])
   }

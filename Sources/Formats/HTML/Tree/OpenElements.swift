@@ -1,9 +1,9 @@
 /// The stack of open elements. The root, at index 0, is never popped.
 struct OpenElements {
   private var elements: [OpenElement] = []
-  /// By name, so that looking for an element that is not open costs no search.
+  /// The number of open elements with each name, so that looking for an element that is not open needs no search.
   private var counts = [Int32](repeating: 0, count: Int(Tag.other.rawValue))
-  /// By node.
+  /// Whether each node is on the stack, indexed by node ID.
   private var isOpen: [Bool] = []
 
   var count: Int { elements.count }
@@ -14,7 +14,7 @@ struct OpenElements {
 
   func contains(_ node: Node) -> Bool { node >= 0 && node < isOpen.count && isOpen[Int(node)] }
 
-  /// In any namespace.
+  /// Returns whether an element with this name is open, in any namespace.
   func contains(name: NameID) -> Bool { name.index < counts.count && counts[Int(name.index)] > 0 }
 
   func index(of node: Node) -> Int? { contains(node) ? elements.lastIndex { $0.node == node } : nil }
@@ -25,7 +25,7 @@ struct OpenElements {
     contains(name: tag.name) ? index(in: scope) { $0.tag == tag } : nil
   }
 
-  /// The innermost match, unless an element with a trait of `scope` comes first.
+  /// Returns the index of the innermost match, or nil if an element with a trait in `scope` is reached first.
   @inline(__always)
   func index(in scope: OpenElement.Traits, where matches: (OpenElement) -> Bool) -> Int? {
     for index in elements.indices.reversed() {

@@ -10,7 +10,7 @@ enum Tag: UInt8 {
   case template, textarea, tfoot, th, thead, title, tr, track, tt, type, u, ul, `var`, wbr, xmp
   case other
 
-  /// In the order of the cases.
+  /// The names, in the order of the cases.
   static let names = """
     a address annotation-xml applet area article aside b base basefont bgsound big blockquote body br button caption
     center code col colgroup color dd desc details dialog dir div dl dt em embed encoding face fieldset figcaption
@@ -34,12 +34,12 @@ extension Tag {
   var isCell: Bool { self == .td || self == .th }
   var isTableSection: Bool { self == .tbody || self == .thead || self == .tfoot }
 
-  /// What belongs inside a table only.
+  /// Whether the element is valid only inside a table.
   var isTablePart: Bool {
     isCell || isTableSection || self == .tr || self == .caption || self == .col || self == .colgroup
   }
 
-  /// What follows the rules of the head wherever it is.
+  /// Whether the element follows the rules of the "in head" insertion mode wherever it appears.
   var isMetadata: Bool {
     switch self {
     case .base, .basefont, .bgsound, .link, .meta, .noframes, .script, .style, .template, .title: true
@@ -54,7 +54,7 @@ extension Tag {
     }
   }
 
-  /// What closes a `p`, and has no other rule.
+  /// Whether the start tag closes an open `p` and has no other rule.
   var isBlock: Bool {
     switch self {
     case .address, .article, .aside, .blockquote, .center, .details, .dialog, .dir, .div, .dl, .fieldset, .figcaption,
@@ -64,7 +64,7 @@ extension Tag {
     }
   }
 
-  /// The start tags that close an unclosed `svg` or `math`.
+  /// Whether the start tag closes an unclosed `svg` or `math`.
   var endsForeignContent: Bool {
     switch self {
     case .b, .big, .blockquote, .body, .br, .center, .code, .dd, .div, .dl, .dt, .em, .embed, .head, .hr, .i, .img, .li,

@@ -16,7 +16,8 @@ extension TreeBuilder {
 
   private var isInTemplate: Bool { editor.open.index(of: .template) != nil }
 
-  /// False if the tag is none of the document's structure.
+  /// Handles a start tag for document structure or metadata, and ignores a stray table part. Returns false for any
+  /// other tag.
   private mutating func startStructure(_ kind: Tag, _ tag: StartTag) -> Bool {
     var hasBody: Bool { editor.open.count > 1 && editor.open[1].tag == .body }
     switch kind {
@@ -37,7 +38,7 @@ extension TreeBuilder {
     return true
   }
 
-  /// False if the tag is none of those that close a `p`.
+  /// Handles a start tag that closes an open `p`. Returns false for any other tag.
   private mutating func startBlock(_ kind: Tag, _ tag: StartTag) -> Bool {
     switch kind {
     case .p, .plaintext: break

@@ -1,4 +1,4 @@
-/// The insertion modes around the body, and those of templates and framesets.
+/// The insertion modes before and after the body, and those for templates and framesets.
 extension TreeBuilder {
   mutating func initial(_ token: TreeToken) -> TreeToken? {
     guard let token = consumeSpaces(of: token, inserting: false) else { return nil }
@@ -142,7 +142,7 @@ extension TreeBuilder {
     }
   }
 
-  /// False if no template is open.
+  /// Closes the innermost `template`. Returns false if none is open.
   @discardableResult
   mutating func closeTemplate() -> Bool {
     guard editor.open.close(.template, in: []) else { return false }
@@ -151,7 +151,7 @@ extension TreeBuilder {
     return true
   }
 
-  /// An end tag that is ignored before the body.
+  /// Returns whether the token is an end tag that is ignored before the body.
   private func isStrayEndTag(_ token: TreeToken) -> Bool {
     guard case .end(let kind, _) = token else { return false }
     return kind != .head && kind != .body && kind != .html && kind != .br

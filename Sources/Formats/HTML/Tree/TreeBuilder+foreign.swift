@@ -1,6 +1,6 @@
-/// The rules for SVG and MathML. Their names stay in lowercase, as all names do.
+/// The rules for parsing tokens in foreign content (SVG and MathML). Names stay lowercase, like all other names.
 extension TreeBuilder {
-  /// Asked while the current element is foreign.
+  /// Returns whether the rules for foreign content apply to the token. Called only while the current node is foreign.
   func followsForeignRules(_ token: TreeToken) -> Bool {
     let current = editor.open.current
     switch token {
@@ -13,7 +13,7 @@ extension TreeBuilder {
     }
   }
 
-  /// Returns the token if the insertion mode is to process it.
+  /// Processes a token in foreign content. Returns the token if the current insertion mode must process it.
   mutating func inForeignContent(_ token: TreeToken) -> TreeToken? {
     switch token {
     case .text(let text):

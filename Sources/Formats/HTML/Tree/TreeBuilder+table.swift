@@ -104,7 +104,7 @@ extension TreeBuilder {
   private mutating func closeRow() -> Bool { close({ $0 == .tr }, hasMarker: false, then: .inTableBody) }
   private mutating func closeCell() -> Bool { close(\.isCell, hasMarker: true, then: .inRow) }
 
-  /// False if no such element is in table scope.
+  /// Closes the innermost matching element and switches to the mode `next`. Returns false if none is in table scope.
   private mutating func close(_ matches: (Tag) -> Bool, hasMarker: Bool, then next: InsertionMode) -> Bool {
     guard let index = editor.open.index(in: .tableScope, where: { matches($0.tag) }) else { return false }
     editor.open.pop(through: index)

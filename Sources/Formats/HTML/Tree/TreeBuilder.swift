@@ -1,4 +1,5 @@
-/// The standard's modes, without "in table text": a text token is a whole run of characters.
+/// The HTML standard's insertion modes. "In table text" is not needed, because a text token is a whole run of
+/// characters.
 enum InsertionMode {
   case initial, beforeHTML, beforeHead, inHead, inHeadNoscript, afterHead, inBody, text
   case inTable, inCaption, inColumnGroup, inTableBody, inRow, inCell, inTemplate
@@ -44,8 +45,8 @@ struct TreeBuilder {
     return HTMLDocument(builder.editor.tree, links: builder.reader.links?.result)
   }
 
-  /// Later markup can insert nodes before an open table, move them out of an open formatting element, or replace the
-  /// body with a frameset.
+  /// Whether the rest of the page can only append to the tree. Otherwise, later markup could insert nodes before an
+  /// open table, move them out of an open formatting element, or replace the body with a frameset.
   private var isAppendOnly: Bool {
     let unsettled = editor.open.index(in: []) {
       $0.tag == .table || $0.tag.isTablePart || $0.tag == .template || $0.tag.isFormatting
@@ -58,7 +59,7 @@ struct TreeBuilder {
     reader = TokenReader(source, collectsLinks: collectsLinks)
   }
 
-  /// False at the end of the input.
+  /// Processes one token. Returns false at the end of the input.
   private mutating func processNextToken() -> Bool {
     let isForeign = editor.open.isInForeignElement
     let containsHTML = !isForeign || editor.open.current.containsHTML
@@ -91,7 +92,7 @@ struct TreeBuilder {
     while let token = pending { pending = process(token) }
   }
 
-  /// The end of the input matters only for the `html`, `head` and `body` that it implies.
+  /// Handles the end of the input, which matters only for the `html`, `head` and `body` elements that it implies.
   private mutating func finish() {
     if mode == .text { _ = inText(.endOfFile) }
     while editor.open.contains(name: Tag.template.name), closeTemplate() {}
@@ -146,7 +147,7 @@ struct TreeBuilder {
     return nil
   }
 
-  /// Inserts an element whose content is no markup.
+  /// Inserts an element whose content is text rather than markup, and switches the tokenizer to the state `content`.
   mutating func insert(_ tag: StartTag, content: Tokenizer.State) {
     editor.insert(tag)
     reader.readContent(as: content)
@@ -177,7 +178,7 @@ struct TreeBuilder {
     return spaces == text ? nil : .text(spaces.upperBound..<text.upperBound)
   }
 
-  /// For the modes that ignore all other characters.
+  /// Inserts only the whitespace of `text`, for the insertion modes that ignore all other characters.
   mutating func insertOnlySpaces(of text: Range<Int>) {
     var end = text.lowerBound
     for index in text where editor.tree.bytes[index].isSpace {

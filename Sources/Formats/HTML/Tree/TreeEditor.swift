@@ -1,10 +1,10 @@
-/// The tree under construction with its open elements: the standard's algorithms for inserting nodes and for repairing
-/// misnested formatting. `TreeBuilder` decides which of them a token calls for.
+/// The tree under construction and its stack of open elements. Implements the HTML standard's algorithms for inserting
+/// nodes and repairing misnested formatting elements; `TreeBuilder` decides which of them to run for a token.
 struct TreeEditor {
   var tree = NodeArena()
   var open = OpenElements()
   var formatting = FormattingElements()
-  /// While set, content that a table cannot hold is inserted before the table.
+  /// Whether foster parenting is enabled: content that a table cannot hold is inserted before the table.
   var fosterParents = false
   private var clonesLeft: Int
 
@@ -37,7 +37,7 @@ struct TreeEditor {
 
   mutating func insertFormatting(_ tag: StartTag) {
     var signature: UInt64 = 0
-    // A link closes the one before it, so links need no comparison.
+    // An `a` start tag closes the previous `a`, so links need no signature.
     for index in tag.attributes where Tag(tag.name) != .a {
       let attribute = tree.attributes[index]
       let seed = UInt64(attribute.name.index + 1) &* 0x9E37_79B9_7F4A_7C15

@@ -1,4 +1,4 @@
-/// A token as tree construction sees it: decoded and interned, with ranges of a `NodeArena`.
+/// A token for tree construction: its text is decoded, its names are interned, and its ranges refer to a `NodeArena`.
 enum TreeToken {
   case text(Range<Int>)
   case start(Tag, StartTag)
@@ -14,10 +14,10 @@ struct StartTag {
   var isSelfClosing = false
 }
 
-/// Makes tree tokens of the tokenizer's.
+/// Converts the tokenizer's tokens to `TreeToken`s.
 struct TokenReader {
   private var tokenizer: Tokenizer
-  /// By name, the index of the last attribute with it, which finds a duplicate without a search.
+  /// The index of the latest attribute with each name, which detects a duplicate attribute without a search.
   private var lastAttribute: [Int32] = []
   private(set) var links: LinkCollector?
 
@@ -27,7 +27,7 @@ struct TokenReader {
 
   var offset: Int { tokenizer.position }
 
-  /// Whether the rest may have an `html` or `body` tag, which would add attributes to the first one.
+  /// Whether the remaining input may have an `html` or `body` tag, which would add attributes to the existing element.
   var mayHaveRootTags: Bool {
     let source = tokenizer.source
     var index = offset
@@ -40,7 +40,9 @@ struct TokenReader {
 
   mutating func readContent(as state: Tokenizer.State) { tokenizer.state = state }
 
-  /// `containsHTML` says whether the current element's text is HTML's, and not that of SVG or MathML.
+  /// Reads the next token, and stores its text and attributes in `tree`.
+  ///
+  /// - Parameter containsHTML: whether the current element's text is HTML content rather than SVG or MathML.
   mutating func next(into tree: inout NodeArena, allowsCDATA: Bool, containsHTML: Bool) -> TreeToken {
     let source = tokenizer.source
     tokenizer.allowsCDATA = allowsCDATA

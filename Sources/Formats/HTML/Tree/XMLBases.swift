@@ -1,28 +1,29 @@
-/// Finds the `xml:base` attributes around an element of XML, also in a tree that the HTML parser has built from it.
+/// Finds the `xml:base` attributes that apply to an XML element, even in a tree that the HTML parser built from the
+/// XML.
 struct XMLBases: Sendable {
   private static let attribute = "xml:base"
 
-  /// The values of the XML's elements that have content. The HTML parser leaves `<summary/>` open, so in its tree an
-  /// empty element seems to enclose its siblings.
+  /// The `xml:base` values of the non-empty XML elements. The HTML parser leaves `<summary/>` open, so in its tree an
+  /// empty element appears to enclose its siblings.
   private let enclosing: Set<ArraySlice<UInt8>>
-  /// For the tree of a part of the XML, those around that part.
+  /// The values inherited from outside the tree, if it was built from a fragment of the XML.
   private var outer: [String] = []
 
-  /// Nil if the document has none.
+  /// Returns nil if the document has no `xml:base` attribute.
   init?(of xml: HTMLDocument) {
     guard let name = xml.nameID(Self.attribute) else { return nil }
     let parents = (0..<Node(xml.nodeCount)).lazy.filter { xml.firstChild(of: $0) != nil }
     enclosing = Set(parents.compactMap { xml.attribute(name, of: $0) })
   }
 
-  /// For a tree of what is inside the node.
+  /// Returns the bases for a tree that is built from the content of `node`.
   func inside(_ node: Node, of xml: HTMLDocument, work: inout Int) -> XMLBases {
     var inner = self
     inner.outer = around(node, in: xml, work: &work)
     return inner
   }
 
-  /// From the outermost, and with the element's own.
+  /// Returns the `xml:base` values of the element's ancestors and of the element itself, outermost first.
   func around(_ element: Node, in document: HTMLDocument, work: inout Int) -> [String] {
     var bases = outer
     if let name = document.nameID(Self.attribute) {
@@ -32,7 +33,7 @@ struct XMLBases: Sendable {
         if let base, node == element || enclosing.contains(base) { bases.append(String(decoding: base, as: UTF8.self)) }
       }
     }
-    // A resolver parses each of them together with all before it.
+    // The cost is quadratic, because the resolver parses each base together with all the previous ones.
     work -= bases.count * bases.reduce(SelectorOutput.urlSteps) { $0 + $1.utf8.count }
     return bases
   }

@@ -1,20 +1,20 @@
 import XML
 
-/// Builds the tree of an XML document. As in HTML, names are in lower case, and a prefix is part of its name.
+/// Builds the tree of an XML document. As in HTML, names are lowercased, and a namespace prefix is part of the name.
 ///
-/// References are decoded by HTML's rules, because feeds use `&nbsp;` and `&#146;` without declaring them.
+/// Character references are decoded by HTML's rules, because feeds use `&nbsp;` and `&#146;` without declaring them.
 struct XMLTreeBuilder {
   private(set) var tree = NodeArena()
-  /// Where the elements that contain a CDATA section, at any depth, are in the source.
+  /// The source range of each element that contains a CDATA section at any depth.
   private(set) var rangesWithCDATA: [Node: Range<Int>] = [:]
   private var current: Node = 0
   /// The offsets of the open elements' start tags.
   private var openOffsets: [Int] = []
   private var lastCDATAOffset = -1
-  /// The attributes that the latest start tag has had so far, to drop duplicates.
+  /// The attribute names seen so far in the current start tag, used to drop duplicates.
   private var attributeNames: Set<NameID> = []
 
-  /// Nil for XHTML.
+  /// Parses `source`. Returns nil if the root element is `html` (XHTML).
   static func build(_ source: [UInt8]) throws(XMLError) -> XMLTreeBuilder? {
     var builder = XMLTreeBuilder()
     var scanner = XMLScanner(skipsDoctype: true) { text in
