@@ -66,3 +66,19 @@ package enum MemberChange: String, Sendable {
   /// The member was removed from the list, an hour after it died or left.
   case forgotten
 }
+
+extension MemberEvent {
+  /// The change to report to observers; nil if the event changes no member.
+  var change: (MemberChange, Member)? {
+    switch self {
+    case .joined(let member): (.joined, member)
+    case .updated(let member): (.updated, member)
+    case .suspected(let member): (.suspected, member)
+    case .refuted(let member): (.refuted, member)
+    case .died(let member, _): (.died, member)
+    case .left(let member): (.left, member)
+    case .forgotten(let member): (.forgotten, member)
+    case .nameConflict, .unreachableByDatagram, .versionsDisagree, .joinFailing, .joinSucceeded: nil
+    }
+  }
+}

@@ -4,7 +4,7 @@ package import Net
 import Swim
 
 extension Membership {
-  /// This member, the cluster as it sees it, and its gossip.
+  /// Writes metrics about this member, its view of the cluster and its gossip traffic.
   package func write(into metrics: inout MetricsWriter) {
     loop.assertCurrent()
     metrics.gauge("ignareo_member_info", "This member's name, role and version; always 1.") {
@@ -72,7 +72,7 @@ extension Membership {
 }
 
 extension Ignored {
-  /// `alreadyKnown` is `already_known`.
+  /// The case's name in snake case, such as `already_known`.
   fileprivate var label: String {
     "\(self)".reduce(into: "") { $0 += $1.isUppercase ? "_" + $1.lowercased() : String($1) }
   }

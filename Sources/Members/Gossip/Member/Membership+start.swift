@@ -1,31 +1,31 @@
 import Clockwork
 package import Flags
+import HTTP
 package import Loop
 import Swim
 
 extension Membership {
-  /// Binds, introduces this process and begins to join. On the loop.
+  /// Binds the gossip port and starts to join the cluster. Call it on the loop.
   ///
   /// - Parameters:
-  ///   - http: where this process's API is bound; others are told how to dial it.
-  ///   - tags: the member's own, shown at `/nodes`.
-  ///   - dataFolder: where the other members are remembered, so that a restart finds them; nil for nowhere.
-  /// - Throws: when the port is taken, a flag cannot be meant, the key file cannot be read, or the name is taken.
+  ///   - http: the bound address of this process's API, from which the advertised address is derived.
+  ///   - tags: this member's tags, shown at `/nodes`.
+  ///   - dataFolder: the directory in which peers are saved for rejoining after a restart; nil saves none.
+  /// - Throws: if the port is in use, a flag is invalid, the key file cannot be read, or the name is taken.
   package static func start(
     _ options: MembershipOptions, role: MemberRole, http: SocketAddress, tags: [String: String] = [:],
     dataFolder: String? = nil, on loop: EventLoop, log: Log
   ) async throws(StartError) -> Membership {
-    let end = loop.now + GossipLimits.predecessorWait
+    let deadline = loop.now + GossipLimits.predecessorWait
     while true {
       let membership = try await bind(options, role: role, http: http, tags: tags, on: loop, log: log)
-      guard case .nameTaken(let other) = await membership.begin(joining: options.join, remembering: dataFolder) else {
-        return membership
-      }
-      // A process that was killed is listed until it is found dead: whoever has its folder now waits for that.
+      let outcome = await membership.begin(joining: options.join, savingPeersIn: dataFolder)
+      guard case .nameTaken(let other) = outcome else { return membership }
+      // A killed process stays listed until it is declared dead. Its successor in the same directory waits for that.
       let name = membership.name
-      let waits = membership.peers?.remembersCluster(without: name) == true && loop.now < end
+      let isSuccessor = membership.peers?.remembersCluster(without: name) == true && loop.now < deadline
       membership.close()
-      if waits {
+      if isSuccessor {
         log.info(
           "name_awaited", ["name": name, "held_by": "\(other)", "effect": "starts once that member is declared dead"])
         if (try? await loop.sleep(for: GossipLimits.predecessorLook)) != nil { continue }
@@ -34,5 +34,69 @@ extension Membership {
         "the name '\(name)' is taken by a live member at \(other); choose another --name, or stop that one first "
           + "(if it was killed, it is declared dead within seconds)")
     }
+  }
+
+  /// Reads the keys and binds the port. The returned member has sent nothing yet.
+  private static func bind(
+    _ options: MembershipOptions, role: MemberRole, http: SocketAddress, tags: [String: String], on loop: EventLoop,
+    log: Log
+  ) async throws(StartError) -> Membership {
+    let keyring: Keyring?
+    do throws(UsageError) {
+      keyring = try options.gossipKeyFile.map { path throws(UsageError) in
+        let found = try Keyring.reading(file: path)
+        return options.keepsKeyHistory ? try KeyHistory.reconcile(found, in: path, log: log) : found
+      }
+    } catch {
+      throw StartError(error)
+    }
+    if let path = options.gossipKeyFile { SecretFile.check(path, log: log) }
+    let label = Array(options.gossipLabel.utf8)
+    let configuration = options.profile.figures(
+      wrappingBytes: Envelope.overheadBytes(isEncrypted: keyring != nil, label: label))
+    let envelope = Envelope(
+      keyring: keyring, label: label, compresses: options.compressesGossip, payloadBytes: configuration.payloadBytes)
+    let address = try await ListeningAddress.resolve(
+      options.gossip, flag: "--gossip", isSecured: options.isSecured, on: loop, log: log)
+    let host = try await AdvertisedHost(options, listening: address, on: loop, log: log)
+    let arrivals = ArrivalRelay()
+    let transport = GossipTransport(
+      loop: loop, envelope: envelope, timeout: configuration.streamTimeout, log: log
+    ) { arrivals.membership?.receive($0) }
+    let bound = try await ListeningAddress.bind(
+      options.gossip, flag: "--gossip", datagrams: true, on: loop, log: log
+    ) {
+      () throws(LoopError) in try transport.bind(address)
+    }
+    do throws(StartError) {
+      // Nothing may be awaited until the membership exists, or incoming packets would be dropped.
+      let advertised = try host.gossip(bound: bound)
+      let advertisedHTTP = host.http(bound: http, gossip: advertised)
+      let meta = try Self.meta(role, advertisedHTTP, tags)
+      let name = options.name ?? defaultName(options.namePattern, port: advertised.port)
+      return Membership(
+        options, name: name, boundAddress: bound, address: advertised, meta: meta, configuration: configuration,
+        transport: transport, arrivals: arrivals, on: loop, log: log)
+    } catch {
+      transport.close()
+      throw error
+    }
+  }
+
+  private static func meta(
+    _ role: MemberRole, _ http: Authority, _ tags: [String: String]
+  ) throws(StartError) -> MemberMeta {
+    let meta = MemberMeta(role: role, http: http, started: WallClock.microseconds, tags: tags)
+    do throws(UsageError) {
+      try meta.checkFits()
+    } catch {
+      throw StartError(error)
+    }
+    return meta
+  }
+
+  private static func defaultName(_ pattern: String, port: UInt16) -> String {
+    let parts = pattern.split(separator: "*", maxSplits: 1, omittingEmptySubsequences: false)
+    return parts.joined(separator: "\(HostName.own ?? "member")-\(port)")
   }
 }

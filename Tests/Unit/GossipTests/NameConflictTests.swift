@@ -6,7 +6,7 @@ import Testing
 
 @testable import Gossip
 
-@Suite("Two members with one name", .timeLimit(.minutes(2))) struct NameRivalryTests {
+@Suite("Two members with one name", .timeLimit(.minutes(2))) struct NameConflictTests {
   private static let here = Swim.Address(version4: 0x0a00_0001, port: 7946)
   private static let there = Swim.Address(version4: 0x0a00_0002, port: 7946)
 
@@ -19,32 +19,48 @@ import Testing
 
   @Test("of two that started together both sides see the same one as the later; else the listed one stays")
   func verdicts() {
-    let rivalry = NameRivalry(name: "a", address: Self.here, started: 100_000_000)
-    #expect(rivalry.verdict(on: rival(started: 99_999_999)) == .weYield)
-    #expect(rivalry.verdict(on: rival(started: 100_000_001)) == .theyYield)
-    #expect(rivalry.verdict(on: rival(started: 100_000_000)) == .theyYield)
-    let other = NameRivalry(name: "a", address: Self.there, started: 100_000_000)
-    #expect(other.verdict(on: rival(started: 100_000_000, at: Self.here)) == .weYield)
-    for started: Int64? in [nil, 1000, 200_000_000] { #expect(rivalry.verdict(on: rival(started: started)) == .listed) }
-    // A start asks who is listed, and two of one moment would else both go on.
-    #expect(rivalry.refusesStart(rival(started: 100_000_000)) && !rivalry.refusesStart(rival(started: 100_000_001)))
+    let conflict = NameConflict(name: "a", address: Self.here, startMicroseconds: 100_000_000, now: .zero)
+    #expect(conflict.verdict(on: rival(started: 99_999_999)) == .weLose)
+    #expect(conflict.verdict(on: rival(started: 100_000_001)) == .weWin)
+    #expect(conflict.verdict(on: rival(started: 100_000_000)) == .weWin)
+    let other = NameConflict(name: "a", address: Self.there, startMicroseconds: 100_000_000, now: .zero)
+    #expect(other.verdict(on: rival(started: 100_000_000, at: Self.here)) == .weLose)
+    for started: Int64? in [nil, 1000, 200_000_000] {
+      #expect(conflict.verdict(on: rival(started: started)) == .listedWins)
+    }
+    // At startup the listed member wins a tie, or two with the same start time could both keep running.
+    #expect(conflict.holderPreventingStart(in: [rival(started: 100_000_000)]) == Self.there)
+    #expect(conflict.holderPreventingStart(in: [rival(started: 100_000_001)]) == nil)
+    var winner = conflict
+    let loser = [rival(started: 100_000_001)]
+    #expect(winner.handleRequest(loser, at: .zero) == [.notifyLoser(Self.there)])
+    #expect(winner.handleResponse(loser, at: .zero + .milliseconds(999)) == [])
+    #expect(winner.handleResponse(loser, at: .zero + .seconds(1)) == [.notifyLoser(Self.there)])
+    // Only a response shows that the cluster lists the rival.
+    var newcomer = conflict
+    let incumbent = [rival(started: 1000)]
+    #expect(newcomer.handleRequest(incumbent, at: .zero) == [])
+    #expect(newcomer.handleResponse(incumbent, at: .zero) == [.logTaken(by: Self.there), .exit])
+    #expect(newcomer.handleResponse(incumbent, at: .zero) == [] && newcomer.mustExit)
   }
 
   @Test("the dead, others and this process itself are no rivals")
   func rivals() {
-    let rivalry = NameRivalry(name: "a", address: Self.here, started: 1)
-    #expect(rivalry.rival(in: [rival(started: 1, .dead), rival(started: 1, .left)]) == nil)
-    #expect(rivalry.rival(in: [rival(started: 1, at: Self.here)]) == nil)
-    #expect(rivalry.rival(in: [rival(started: 1, .suspect)])?.address == Self.there)
+    let conflict = NameConflict(name: "a", address: Self.here, startMicroseconds: 1, now: .zero)
+    #expect(conflict.rival(in: [rival(started: 1, .dead), rival(started: 1, .left)]) == nil)
+    #expect(conflict.rival(in: [rival(started: 1, at: Self.here)]) == nil)
+    #expect(conflict.rival(in: [rival(started: 1, .suspect)])?.address == Self.there)
   }
 
   @Test("a conflict is over once nobody has spoken of the other one for a minute")
   func over() {
-    var rivalry = NameRivalry(name: "a", address: Self.here, started: 1)
+    var conflict = NameConflict(name: "a", address: Self.here, startMicroseconds: 1, now: .zero)
     let start = Instant.zero + .seconds(100)
-    #expect(rivalry.lost(to: rival(started: 1), at: start) && !rivalry.lost(to: rival(started: 1), at: start))
-    #expect(!rivalry.unseen(at: start + .seconds(59)) && rivalry.conflict?.contains("10.0.0.2:7946") == true)
-    #expect(rivalry.unseen(at: start + .seconds(60)) && rivalry.conflict == nil)
+    #expect(conflict.handleResponse([rival(started: 0)], at: start) == [.logTaken(by: Self.there)])
+    #expect(conflict.handleResponse([rival(started: 0)], at: start) == [] && !conflict.mustExit)
+    #expect(conflict.handleResponse([], at: start + .seconds(59)) == [])
+    #expect(conflict.problem?.contains("10.0.0.2:7946") == true)
+    #expect(conflict.handleResponse([], at: start + .seconds(60)) == [.logResolved] && conflict.problem == nil)
   }
 
   @Test("the later one learns that it has to go, also where the cluster has heard of it alone")

@@ -1,27 +1,28 @@
+import Clockwork
 import HTTP
 import Loop
 import Swim
 
-extension MemberEvent {
-  /// The event as observers get it; nil for what is no change of a member.
-  var change: (MemberChange, Member)? {
-    switch self {
-    case .joined(let member): (.joined, member)
-    case .updated(let member): (.updated, member)
-    case .suspected(let member): (.suspected, member)
-    case .refuted(let member): (.refuted, member)
-    case .died(let member, _): (.died, member)
-    case .left(let member): (.left, member)
-    case .forgotten(let member): (.forgotten, member)
-    case .nameConflict, .unreachableByDatagram, .versionsDisagree, .joinFailing, .joinSucceeded: nil
-    }
-  }
-}
+/// Logs membership changes and misconfigurations for operators, at a bounded rate.
+///
+/// Guarded by: the loop's thread.
+final class MembershipLog: @unchecked Sendable {
+  private let loop: EventLoop
+  private let log: Log
+  /// This member's advertised gossip address.
+  private let address: SocketAddress
+  private var memberLines = MemberLineBudget()
+  private var lastKeyWarning: Instant?
 
-extension Membership {
-  /// What an operator should read about the cluster; the machine bounds how often it complains.
-  func log(_ event: MemberEvent) {
-    if let kind = event.kind, !isWorthALine(kind) { return }
+  init(address: SocketAddress, on loop: EventLoop, log: Log) {
+    self.loop = loop
+    self.log = log
+    self.address = address
+  }
+
+  /// Logs an event of the `Swim` machine, which limits the rate of its own warnings.
+  func record(_ event: MemberEvent, join: ClusterJoin) {
+    if let kind = event.kind, !admitsLine(kind) { return }
     switch event {
     case .joined(let member): logMember("member_joined", member)
     case .updated(let member): log.debug("member_updated", ["name": member.name])
@@ -60,8 +61,8 @@ extension Membership {
             + "cannot: separate them with another port or --gossip-label",
         ])
     case .joinFailing(let addresses, let reason, let seconds):
-      guard wasToldToJoin else {
-        // All that it knew may have ended, as after `ignareo up`; who comes back finds it.
+      guard join.hasExplicitSeeds else {
+        // All saved peers may have stopped, as after `ignareo up`. Any that restarts will find this member.
         log.info("known_members_unreachable", ["members": Self.listing(addresses), "cause": reason])
         return
       }
@@ -69,50 +70,60 @@ extension Membership {
         "join_unreachable",
         [
           "join": Self.listing(addresses), "cause": reason, "seconds": "\(seconds)",
-          "way_out": (joinFailure ?? StreamFailure(.unreachable, reason)).wayOut,
+          "way_out": (join.lastFailure ?? StreamFailure(.unreachable, reason)).wayOut,
         ])
     }
   }
 
-  func logRestart(_ member: Member) {
-    guard isWorthALine("restarted") else { return }
+  func recordRestart(of member: Member) {
+    guard admitsLine("restarted") else { return }
     logMember("member_restarted", member)
   }
 
-  /// Others would be told to dial what they cannot reach.
-  func warnOfAddresses() {
-    guard let http = meta.http, let dialled = SocketAddress(ip: http.host, port: max(1, http.port)), dialled.isLoopback,
-      !self.address.isLoopback
-    else { return }
+  /// Warns that a peer could not decrypt the primary key, and responded to `key` instead.
+  func warnOfMissingKey(at peer: Swim.Address, accepting key: GossipKey) {
+    if let lastKeyWarning, loop.now - lastKeyWarning < GossipLimits.complaintInterval { return }
+    lastKeyWarning = loop.now
+    log.warning(
+      "gossip_key_missing",
+      [
+        "address": "\(peer)", "understands": key.fingerprint.text,
+        "way_out": "`ignareo keys install` the key that the others encrypt with once more: this member lacks it",
+      ])
+  }
+
+  /// Warns if a member that other hosts can reach advertises a loopback address for its HTTP API.
+  func warnIfUnreachable(http: Authority) {
+    guard SocketAddress(ip: http.host, port: max(1, http.port))?.isLoopback == true, !address.isLoopback else { return }
     log.warning(
       "http_not_reachable",
       [
-        "advertised_http": "\(http)", "advertised_gossip": "\(self.address)",
+        "advertised_http": "\(http)", "advertised_gossip": "\(address)",
         "way_out": "the advertised HTTP address is local to this machine; set --http to a reachable one, such as "
-          + "\(self.address.ip):\(http.port)",
+          + "\(address.ip):\(http.port)",
       ])
   }
 
   private static func listing(_ addresses: [Swim.Address]) -> String {
     let named = addresses.prefix(GossipLimits.addressesLogged).map { "\($0)" }
-    let rest = addresses.count - named.count
-    return (named + (rest > 0 ? ["and \(rest) more"] : [])).joined(separator: ",")
+    let omitted = addresses.count - named.count
+    return (named + (omitted > 0 ? ["and \(omitted) more"] : [])).joined(separator: ",")
   }
 
-  /// A flood of members must not become a flood of lines, each of which this thread waits for.
-  private func isWorthALine(_ kind: String) -> Bool {
+  /// Applies the rate limit. Writing a line blocks this thread, so a burst of changes must not log one line each.
+  private func admitsLine(_ kind: String) -> Bool {
     switch memberLines.take(kind, at: loop.now) {
     case .line: return true
     case .counted(isFirst: false): return false
     case .counted(isFirst: true):
-      loop.schedule(after: GossipLimits.memberLogInterval) { [weak self] in self?.logMemberSum() }
+      loop.schedule(after: GossipLimits.memberLogInterval) { [weak self] in self?.logSuppressedCounts() }
       return false
     }
   }
 
-  private func logMemberSum() {
-    let sum = memberLines.takeSum()
-    let counts = sum.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+  private func logSuppressedCounts() {
+    let suppressed = memberLines.takeSum()
+    let counts = suppressed.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
     log.warning(
       "member_events", ["unlisted": counts.joined(separator: ","), "way_out": "GET /nodes lists all members"])
   }

@@ -1,0 +1,129 @@
+import Clockwork
+import Swim
+
+/// Decides whether this process or another live member with the same name keeps that name.
+///
+/// If the two started within a minute of each other, the earlier start time wins, and the lower address breaks a tie.
+/// Both reach the same verdict, whichever of them the cluster learned of first. Otherwise the member that the cluster
+/// lists keeps the name, since the other one is new or was considered dead for a long time.
+///
+/// Every push/pull is checked, not only the join: startup waits only briefly for a response, and the cluster knows
+/// neither of two members that start at the same moment.
+struct NameConflict {
+  enum Verdict: Equatable {
+    case weLose
+    case weWin
+    /// The start times do not decide, so the member that the cluster lists keeps the name.
+    case listedWins
+  }
+
+  enum Effect: Equatable {
+    /// Log that the member at this address holds the name.
+    case logTaken(by: Swim.Address)
+    /// Log that the conflict is over.
+    case logResolved
+    /// Push/pull with the loser, which may not learn of this member while the cluster lists the loser instead.
+    case notifyLoser(Swim.Address)
+    /// Stop this process, which lost the name in its first seconds. Emitted at most once.
+    case exit
+  }
+
+  /// Start times that differ by no more than this decide a conflict.
+  private static let simultaneousMicroseconds: Int64 = 60_000_000
+
+  private let name: String
+  private let address: Swim.Address
+  /// The wall-clock start time in this process's metadata.
+  private let startMicroseconds: Int64
+  /// Until then, losing the name stops the process. Later it keeps running, and reports `problem`.
+  private let exitDeadline: Instant
+  private var lastLost = Instant.zero
+  private var lastLogged: Instant?
+  private var lastNotified: Instant?
+
+  /// Why the cluster does not list this process, for operators; nil unless it has lost a conflict.
+  private(set) var problem: String?
+  /// Whether `Effect.exit` was emitted.
+  private(set) var mustExit = false
+
+  init(name: String, address: Swim.Address, startMicroseconds: Int64, now: Instant) {
+    self.name = name
+    self.address = address
+    self.startMicroseconds = startMicroseconds
+    exitDeadline = now + GossipLimits.nameSettling
+  }
+
+  /// Checks the response to a push/pull that this member started. A rival in it is one that the cluster lists.
+  mutating func handleResponse(_ states: [PushPull.State], at now: Instant) -> [Effect] {
+    guard let rival = rival(in: states) else { return expire(at: now) }
+    switch verdict(on: rival) {
+    case .weLose, .listedWins: return lose(to: rival, at: now)
+    case .weWin: return notify(rival, at: now)
+    }
+  }
+
+  /// Checks a push/pull that a peer started. A rival in it may be that peer itself, which the cluster need not list,
+  /// and which learns of the conflict from this member's response.
+  mutating func handleRequest(_ states: [PushPull.State], at now: Instant) -> [Effect] {
+    guard let rival = rival(in: states) else { return [] }
+    switch verdict(on: rival) {
+    case .weLose: return lose(to: rival, at: now)
+    case .weWin: return notify(rival, at: now)
+    case .listedWins: return []
+    }
+  }
+
+  /// Returns the rival in a join response that makes startup fail: any that is not known to have started later.
+  func holderPreventingStart(in states: [PushPull.State]) -> Swim.Address? {
+    guard let rival = rival(in: states) else { return nil }
+    let startedLater = verdict(on: rival) == .weWin && MemberMeta(bytes: rival.meta).started != startMicroseconds
+    return startedLater ? nil : rival.address
+  }
+
+  /// Returns the alive or suspect member that has this name at another address.
+  func rival(in states: [PushPull.State]) -> PushPull.State? {
+    states.first { $0.name == name && ($0.state == .alive || $0.state == .suspect) && $0.address != address }
+  }
+
+  func verdict(on rival: PushPull.State) -> Verdict {
+    guard let theirs = MemberMeta(bytes: rival.meta).started,
+      abs(theirs - startMicroseconds) <= Self.simultaneousMicroseconds
+    else { return .listedWins }
+    return (startMicroseconds, address.sortKey) > (theirs, rival.address.sortKey) ? .weLose : .weWin
+  }
+
+  private mutating func lose(to rival: PushPull.State, at now: Instant) -> [Effect] {
+    problem = "the name '\(name)' is taken by a live member at \(rival.address), so the cluster does not list this one"
+    lastLost = now
+    var effects: [Effect] = []
+    if lastLogged.map({ now - $0 >= GossipLimits.complaintInterval }) ?? true {
+      lastLogged = now
+      effects.append(.logTaken(by: rival.address))
+    }
+    if now < exitDeadline, !mustExit {
+      mustExit = true
+      effects.append(.exit)
+    }
+    return effects
+  }
+
+  private mutating func notify(_ rival: PushPull.State, at now: Instant) -> [Effect] {
+    if let lastNotified, now - lastNotified < GossipLimits.rivalMeeting { return [] }
+    lastNotified = now
+    return [.notifyLoser(rival.address)]
+  }
+
+  /// Ends a conflict whose rival has not appeared for a while. One response without it proves nothing, because that
+  /// peer may never have learned of the rival.
+  private mutating func expire(at now: Instant) -> [Effect] {
+    guard problem != nil, now - lastLost >= GossipLimits.complaintInterval else { return [] }
+    problem = nil
+    lastLogged = nil
+    return [.logResolved]
+  }
+}
+
+extension Swim.Address {
+  /// Any order will do, as long as every member uses the same one.
+  fileprivate var sortKey: String { "\(self)" }
+}
