@@ -2,7 +2,7 @@ import Testing
 
 @testable import Charsets
 
-@Suite("A file in a charset that its owner names")
+@Suite("Streaming conversion from a known charset to UTF-8")
 struct CharsetStreamTests {
   private func text(_ bytes: [UInt8], _ label: String, piece: Int) throws -> (text: String, flaws: Int) {
     let charset = try #require(Charset(label: Array(label.utf8)[...]))
@@ -16,7 +16,7 @@ struct CharsetStreamTests {
   }
 
   @Test(
-    "gives the same in whatever pieces it comes",
+    "the decoded text is the same for every chunk size",
     arguments: [
       ("windows-1250", [0x50, 0x61, 0x77, 0x65, 0xb3, 0x0a, 0xb9], "Paweł\ną"),
       ("cp850", [0x5a, 0x6f, 0x89], "Zoë"), ("cp437", [0x81, 0x0a], "ü\n"), ("cp852", [0x88], "ł"),
@@ -29,7 +29,7 @@ struct CharsetStreamTests {
     }
   }
 
-  @Test("bytes that stand for nothing are counted, and Unicode's own tells itself")
+  @Test("invalid bytes are counted, and no stream is created for UTF-8 or UTF-16")
   func flaws() throws {
     #expect(try text([0x61, 0xff, 0xff], "gb18030", piece: 3).flaws > 0)
     #expect(CharsetStream(.utf8) == nil && CharsetStream(.utf16(isBigEndian: true)) == nil)

@@ -31,7 +31,7 @@ struct CharsetTests {
     ("utf-16be", [0, 0x61, 0x4e, 0x2d], "a中"),
   ]
 
-  @Test("each charset stands for what browsers take it for", arguments: words)
+  @Test("each charset is decoded as browsers decode it", arguments: words)
   func charset(label: String, bytes: [UInt8], expected: String) throws {
     // Compare scalars, because `String` equality treats composed and decomposed characters as equal.
     #expect(try Array(text(bytes, label).unicodeScalars) == Array(expected.unicodeScalars))
@@ -39,7 +39,7 @@ struct CharsetTests {
   }
 
   @Test(
-    "a name is known however it is written",
+    "aliases and spelling variants of a label name the same charset",
     arguments: [
       (" UTF_8\t", "utf-8"), ("unicode-1-1-utf-8", "utf8"), ("windows1251", "CP1251"), ("GB_2312-80", "gb18030"),
       ("x-sjis", "Shift-JIS"), ("ks_c_5601-1987", "euc-kr"), ("iso-ir-100", "windows-1252"), ("ISO8859-8-I", "visual"),
@@ -50,12 +50,12 @@ struct CharsetTests {
   }
 
   @Test(
-    "what nobody reads, and what is read otherwise than filters read it, is no charset",
+    "unknown labels, and charsets that browsers refuse to decode, are rejected",
     arguments: ["", "utf8mb4", "none", "utf-7", "hz-gb-2312", "iso-2022-cn", "iso-2022-kr", "x"])
   func unknown(label: String) { #expect(Charset(label: Array(label.utf8)[...]) == nil) }
 
   @Test(
-    "bytes that stand for nothing become U+FFFD, and what follows them is read",
+    "invalid bytes become U+FFFD, and decoding continues after them",
     arguments: [
       ("gbk", [0x81, 0x22, 0x61], "\u{fffd}\"a"), ("shift_jis", [0x81, 0x3e], "\u{fffd}>"),
       ("gbk", [0x61, 0xd6], "a\u{fffd}"), ("euc-jp", [0xff, 0xff, 0x61], "\u{fffd}a"),
@@ -85,7 +85,7 @@ struct CharsetTests {
   }
 
   @Test(
-    "what the C library writes is read back, wherever a piece ends",
+    "text encoded by iconv decodes to the original, also across chunk boundaries",
     arguments: [
       ("ISO-8859-2", "iso-8859-2"), ("ISO-8859-7", "iso-8859-7"), ("CP1251", "windows-1251"),
       ("CP1257", "windows-1257"),
