@@ -23,7 +23,7 @@ import Testing
     #expect(bytes.indices.allSatisfy { checksum_crc32(7, bytes, $0) == checksum_crc32_by_tables(7, bytes, $0) })
   }
 
-  @Test("a checksum goes on where another ended")
+  @Test("a checksum computed in two parts equals the checksum of the whole input")
   func checksumInParts() {
     let bytes = (0..<1_000).map { UInt8(truncatingIfNeeded: $0 &* 7) }
     let whole = checksum_crc32c(0, bytes, bytes.count)
