@@ -12,7 +12,7 @@ import Testing
     #expect(Timestamp(milliseconds: Int64(milliseconds)).rfc3339 == text)
   }
 
-  @Test("an identifier reads back from its text, and sorts by its time")
+  @Test("a UUIDv7 round-trips through its text form, and sorts by timestamp")
   func identifierRoundTrip() throws {
     var generator = SplitMix64(seed: 1)
     let first = UUIDv7(at: Timestamp(milliseconds: 1_700_000_000_000), using: &generator)
@@ -23,7 +23,7 @@ import Testing
   }
 
   @Test(
-    "text that is no version 7 identifier is refused",
+    "text that is not a valid UUIDv7 is rejected",
     arguments: ["", "x", "018bcfe5-6800-4000-8000-000000000000", "018bcfe5-6800-7000-8000-0000000000000"])
   func identifierRefused(_ text: String) { #expect(UUIDv7(text) == nil) }
 
@@ -37,7 +37,7 @@ import Testing
     }
   }
 
-  @Test("a moment plus forever is never, and durations from wild numbers are clamped")
+  @Test("adding a huge duration saturates at the distant future, and non-finite seconds are clamped")
   func saturation() {
     #expect(Instant(nanoseconds: 5) + .seconds(Int64.max) == .distantFuture)
     #expect(Duration(secondsClamped: -.infinity) == .zero)

@@ -3,7 +3,7 @@ import Testing
 
 @Suite struct TimestampParsingTests {
   @Test(
-    "offsets apply, and fractions round up",
+    "UTC offsets are applied, and fractional seconds round up to milliseconds",
     arguments: [
       ("2027-01-31T12:00:00+01:00", "2027-01-31T11:00:00.000Z"),
       ("2028-02-29 23:30:00.5-00:45", "2028-03-01T00:15:00.500Z"),
@@ -12,7 +12,7 @@ import Testing
   func valid(text: String, utc: String) { #expect(Timestamp(rfc3339: text)?.rfc3339 == utc) }
 
   @Test(
-    "a time needs a zone and a date that exists",
+    "a timestamp that is malformed, has no UTC offset, or names a nonexistent date or time is rejected",
     arguments: ["", "2027-01-31T12:00:00", "2027-02-29T12:00:00Z", "2027-01-31T24:00:00Z", "2027-01-31T12:00:00.Z"])
   func invalid(text: String) { #expect(Timestamp(rfc3339: text) == nil) }
 }
