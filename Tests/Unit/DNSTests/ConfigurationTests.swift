@@ -10,7 +10,7 @@ import Testing
   }
 
   @Test(
-    "common distributions need no thread for public or listed names",
+    "with common nsswitch.conf settings, public names and hosts file entries bypass getaddrinfo",
     arguments: ["files dns", "files mdns4_minimal [NOTFOUND=return] dns myhostname", fedora])
   func fastPath(_ sources: String) {
     let configuration = ResolverConfiguration(

@@ -8,7 +8,7 @@ import Testing
     (0..<count).map { world.lookUp("\(prefix)\($0).test") }
   }
 
-  @Test("thousands are in flight when names are slow")
+  @Test("thousands of queries are in flight at once when responses are slow")
   func slow() {
     let world = World { ($0.packet.found, 950) }
     flood(world, 6000)
@@ -16,7 +16,7 @@ import Testing
     #expect(world.successes == 6000 && world.sent.count == 6000 && world.sent.contains { $0.load >= 2000 })
   }
 
-  @Test("silent names do not delay the names after them by a timeout")
+  @Test("queries that get no response do not delay later lookups by a timeout")
   func silent() {
     let world = World { $0.packet.host.hasPrefix("mute") ? nil : ($0.packet.found, 30) }
     flood(world, 200, "mute")
@@ -25,7 +25,9 @@ import Testing
     #expect(world.successes == 1000)
   }
 
-  @Test("a small server loses no name, stays busy and is not flooded", arguments: [true, false], [20, 150])
+  @Test(
+    "with a low-capacity server, all lookups succeed, throughput stays high and retries are bounded",
+    arguments: [true, false], [20, 150])
   func overload(refuses: Bool, capacity: Int) {
     let world = World { $0.load < capacity ? ($0.packet.found, 50) : refuses ? ($0.packet.refused, 0) : nil }
     flood(world, 5000)
@@ -43,7 +45,7 @@ import Testing
     #expect(world.successes == 2700)
   }
 
-  @Test("a small group overtakes a large one, even for a name that both want")
+  @Test("a small group's lookups overtake a large group's backlog, even for a name that both request")
   func fairness() {
     let world = World { ($0.packet.found, 100) }
     flood(world, 3000)
@@ -62,7 +64,7 @@ import Testing
     #expect(world.sent.count == sent && world.results.isEmpty && world.now <= 250)
   }
 
-  @Test("calls of getaddrinfo are bounded, fair and cancellable while queued")
+  @Test("getaddrinfo calls have bounded concurrency, are queued fairly and can be cancelled while queued")
   func system() {
     let world = World(.init(sources: "ldap")) { _ in nil }
     world.handle(.cancel(flood(world, 100)[32]))
@@ -71,7 +73,7 @@ import Testing
     #expect(world.systemHosts.dropFirst(32) == ["h33.test", "near.test"])
   }
 
-  @Test("truncated queries take turns on TCP, and queueing is no timeout")
+  @Test("truncated responses are retried over TCP with bounded concurrency, and queued queries do not time out")
   func truncation() {
     let world = World { $0.overTCP ? ($0.packet.found, 1000) : ($0.packet.truncated, 0) }
     flood(world, 50)

@@ -37,7 +37,7 @@ import Testing
     #expect(world.resolve("a.test") == .failure(failure) && world.sent.count == 2 * count)
   }
 
-  @Test("a lack of descriptors is not cached")
+  @Test("a failure caused by file descriptor exhaustion is not cached")
   func exhausted() {
     let world = World { ($0.packet.found, 5) }
     world.lookUp("a.test")
@@ -87,7 +87,7 @@ import Testing
     #expect(world.sent.last?.server == 1)
   }
 
-  @Test("queries in flight follow a changed resolv.conf")
+  @Test("queries in flight switch to the new name server when resolv.conf changes")
   func reconfigure() {
     let world = World { $0.server == 9 ? ($0.packet.found, 5) : nil }
     for number in 0..<100 { world.lookUp("h\(number).test") }
@@ -96,7 +96,7 @@ import Testing
     #expect(world.successes == 100)
   }
 
-  @Test("an NSS module after dns gets the names that DNS lacks")
+  @Test("a name that gets NXDOMAIN falls back to getaddrinfo if another NSS module follows dns")
   func fallback() {
     let world = World(.init(sources: "dns ldap")) { ($0.packet.noSuchName, 5) }
     #expect(world.resolve("a.test") == nil && world.systemHosts == ["a.test"])

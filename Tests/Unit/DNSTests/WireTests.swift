@@ -17,7 +17,7 @@ import Testing
     for bad in ["", ".", "a..b", ".a", label + "a", longest + "a"] { #expect(DomainName(bad) == nil) }
   }
 
-  @Test("aliases are followed in any order and case, with the lowest TTL; unrelated records are ignored")
+  @Test("CNAME chains are followed in any order and case, with the lowest TTL; unrelated records are ignored")
   func aliases() {
     let bytes = packet.response([
       Packet.record(1, [6, 6, 6, 6], owner: Packet.name("other")),
@@ -40,7 +40,7 @@ import Testing
     #expect(Response(bytes, to: question) == .final(Resolution(.failure(.noSuchName), ttl: .seconds(9))))
   }
 
-  @Test("pointer loops, short records, referrals and bare refusals count against the server")
+  @Test("compression loops, short records, referrals and header-only REFUSED responses count as server errors")
   func rejections() {
     let loop = packet.response([Packet.record(1, Packet.ipv4, owner: [0xc0, UInt8(packet.query.count)])])
     #expect(Response(loop, to: question) == .rejected(.malformed))
