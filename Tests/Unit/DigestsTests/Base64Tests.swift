@@ -16,7 +16,7 @@ struct Base64Tests {
     arguments: ["Zg", "Zh==", "Z===", "====", "Zg=a", "=Zg=", "Zg==Zg==", "    Zm9v", "Zm9v\n\n\n\n", "Zm-_", "Zmé"])
   func strict(text: String) { #expect(Base64.decode(text) == nil) }
 
-  @Test("input of several pieces survives a round trip")
+  @Test("input that spans several chunks survives a round trip")
   func large() {
     var random = SplitMix64(seed: 1)
     let bytes = (0..<(12 << 16) + 1).map { _ in UInt8(truncatingIfNeeded: random.next()) }

@@ -3,7 +3,7 @@ import Testing
 
 struct DigestTests {
   @Test(
-    "SHA-1 gives the digests of RFC 3174 and of the standard's padding edges",
+    "SHA-1 matches the test vectors of RFC 3174 and known digests at the padding boundaries",
     arguments: [
       ("abc", 1, "a9993e364706816aba3e25717850c26c9cd0d89d"),
       ("abcdbcdecdefdefgefghfghighijhijkijkljklmklmnlmnomnopnopq", 1, "84983e441c3bd26ebaae4aa1f95129e5e54670f1"),
