@@ -20,7 +20,7 @@ import Testing
     } catch { return "\(error)" }
   }
 
-  @Test("numbers, pairs and operands are read or named in the complaint")
+  @Test("integers, key-value pairs and operands are parsed, and an invalid value gives a usage error")
   func values() throws {
     let flags = try scan(["batch.json", "--tag", "zone=a", "--capacity=5", "-", "--tag=zone=b=c", "--", "--name"])
     #expect(flags.operands == ["batch.json", "-", "--name"])
@@ -31,7 +31,7 @@ import Testing
     #expect(complaint { _ = try scan(["--tag", "zone"]).pairs("tag") }.hasPrefix("flag --tag: 'zone' is not"))
   }
 
-  @Test("the command line counts before the environment, which a complaint names")
+  @Test("the command line overrides the environment, and an error in a variable names that variable")
   func environment() throws {
     let variables = ["IGNAREO_NAME": "theirs", "IGNAREO_CAPACITY": "many"]
     let flags = try scan(["--name", "mine"], environment: variables)
@@ -39,7 +39,7 @@ import Testing
     #expect(complaint { _ = try flags.integer("capacity", in: 1...9) }.hasPrefix("IGNAREO_CAPACITY: 'many' is not"))
   }
 
-  @Test("a socket that cannot be bound names the flag and the way out")
+  @Test("a bind error names the address and suggests a flag value that fixes it")
   func startErrors() {
     let taken = StartError(
       flag: "--http", authority: Authority(host: "127.0.0.1", port: 80), because: LoopError(.addressInUse, "bind"))
