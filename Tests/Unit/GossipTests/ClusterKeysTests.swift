@@ -9,7 +9,7 @@ import Testing
 
 @testable import Gossip
 
-@Suite("A running cluster's keys", .timeLimit(.minutes(2))) struct ClusterKeysTests {
+@Suite("Key rotation in a running cluster", .timeLimit(.minutes(2))) struct ClusterKeysTests {
   /// A cluster of three members, each with its own key file. Key requests go through the first member.
   private struct Three {
     let old = GossipKey.generate()
@@ -46,7 +46,7 @@ import Testing
     }
   }
 
-  @Test("a key is installed, used, and the old one removed: on every member, in its key file, and nobody is lost")
+  @Test("install, use and remove update every member's keyring and key file, and no member is suspected")
   func rotation() async throws {
     let three = try await Three()
     try three.heldEverywhere([three.old], await three.report())
@@ -68,7 +68,7 @@ import Testing
     await three.end()
   }
 
-  @Test("what would lose a member is refused before anything changes, and says who and what to do")
+  @Test("a key change that would cut off members is rejected with their names before anything changes")
   func refusals() async throws {
     let three = try await Three()
     await #expect(throws: UnsafeKeyChange.notEverywhere(["a", "b", "c"])) {
@@ -81,7 +81,7 @@ import Testing
     await three.end()
   }
 
-  @Test("a member whose key file cannot be written keeps its keys and says so; the others make the change")
+  @Test("a member that cannot write its key file keeps its keys and reports the error; the others apply the change")
   func unwritable() async throws {
     let three = try await Three()
     // The key file disappears, as if its directory had been unmounted.
@@ -100,7 +100,7 @@ import Testing
     await three.end()
   }
 
-  @Test("a member that cannot be asked holds a change up, unless it is forced")
+  @Test("an unreachable member blocks a key change unless the change is forced")
   func silent() async throws {
     let three = try await Three()
     _ = try await three.make(.install(three.new))
@@ -125,7 +125,7 @@ import Testing
     await three.parties[1].kill()
   }
 
-  @Test("of two changes that are given at once, judged by the same keys, one is made and the other touches nobody")
+  @Test("of two concurrent conflicting key changes, exactly one succeeds, and all keyrings stay identical")
   func atOnce() async throws {
     let three = try await Three()
     _ = try await three.make(.install(three.new))
@@ -145,7 +145,7 @@ import Testing
     await three.end()
   }
 
-  @Test("a member whose keys are others by now refuses an order that was judged by its old ones")
+  @Test("a member rejects a key change that was validated against a keyring other than its current one")
   func overtaken() async throws {
     let key = GossipKey.generate()
     let file = try KeyFile([key])
@@ -172,7 +172,7 @@ import Testing
     await party.kill()
   }
 
-  @Test("over HTTP an order needs a key of the cluster and a fresh challenge, and works once")
+  @Test("a key request over HTTP needs a cluster key and a fresh challenge, and cannot be replayed")
   func http() async throws {
     let three = try await Three()
     let first = three.parties[0]

@@ -8,8 +8,8 @@ import Testing
 
 @testable import Gossip
 
-@Suite("Garbage", .timeLimit(.minutes(2))) struct GarbageTests {
-  @Test("garbage datagrams are counted with their reasons and harm nobody")
+@Suite("Invalid gossip traffic", .timeLimit(.minutes(2))) struct GarbageTests {
+  @Test("malformed datagrams are counted by reason and do not prevent a join")
   func datagrams() async throws {
     let first = try await Party.start("a")
     let stranger = try EventLoop.start(name: "stranger")
@@ -36,7 +36,7 @@ import Testing
     await second.kill()
   }
 
-  @Test("a stranger that goes on and on is logged less and less often, with what was dropped meanwhile; others at once")
+  @Test("repeated drops are logged with exponential backoff, and a new source or reason is logged immediately")
   func lastingStranger() {
     let lines = LogLines()
     var counter = GarbageCounter(log: Log(level: .debug, format: .text) { lines.append($0) })
@@ -57,7 +57,7 @@ import Testing
   }
 
   @Test(
-    "garbage streams are counted, answered with an error where they can be, and closed",
+    "a malformed stream is counted by reason and closed",
     arguments: [
       ("an unknown type", [200, 1, 2, 3], "unknown_type"), ("a compound", [7, 1, 0], "misplaced_type"),
       ("an answer", [2, 0x81, 0xa5, 0x53, 0x65, 0x71, 0x4e, 0x6f, 1], "unexpected"),
@@ -79,7 +79,7 @@ import Testing
     stranger.stop()
   }
 
-  @Test("any number of streams that stall keep no member out")
+  @Test("stalled streams beyond the stream limit do not prevent a member from joining")
   func membersComeFirst() async throws {
     var options = MembershipOptions(role: .node)
     (options.name, options.gossip) = ("a", Authority(host: "127.0.0.1", port: 0))
@@ -101,7 +101,7 @@ import Testing
     await second.kill()
   }
 
-  @Test("a stream that stalls is closed at the deadline, and of too many at once the oldest end")
+  @Test("stalled streams are evicted above the stream limit, and the rest are closed at the timeout")
   func stalling() async throws {
     let party = try await Party.start("a")
     let loop = try EventLoop.start(name: "strangers")
@@ -124,7 +124,7 @@ import Testing
     await second.kill()
   }
 
-  @Test("a stream that has its answer makes room for the next at once")
+  @Test("a stream frees its slot as soon as it has received its response")
   func oneAfterTheOther() async throws {
     let party = try await Party.start("a")
     let loop = try EventLoop.start(name: "strangers")
@@ -140,7 +140,7 @@ import Testing
     await party.kill()
   }
 
-  @Test("a flood of members is listed, and logged in a few lines with a sum")
+  @Test("a flood of joins is added to the member list, and logged with a rate limit and a summary")
   func flood() async throws {
     let party = try await Party.start("a")
     let loop = try EventLoop.start(name: "stranger")
@@ -168,7 +168,7 @@ import Testing
 }
 
 @Suite("Encrypted gossip", .timeLimit(.minutes(2))) struct EncryptedGossipTests {
-  @Test("members with one key find each other, also while the key is rotated")
+  @Test("members that share a key form a cluster, also during a key rotation")
   func sameKey() async throws {
     let (old, new) = (GossipKey.generate(), GossipKey.generate())
     let (before, during) = (try KeyFile([old]), try KeyFile([old, new]))
@@ -182,7 +182,7 @@ import Testing
     withExtendedLifetime([before, during, after]) {}
   }
 
-  @Test("a wrong key, no key, and a key where there is none keep a member out, with the cause counted and logged")
+  @Test("a member with a wrong, missing or unexpected key cannot join, and the cause is counted or logged")
   func wrongKey() async throws {
     let key = try KeyFile([.generate()])
     let first = try await Party.start("a", keyFile: key.path)
@@ -202,7 +202,7 @@ import Testing
     withExtendedLifetime([key, otherKey]) {}
   }
 
-  @Test("a key file that is no key file is a usage error that names the line")
+  @Test("a malformed, missing or empty key file is a usage error that gives the line or the cause")
   func badKeyFile() async throws {
     let bad = try KeyFile(text: "# a comment\n\nAAAA\n")
     for (path, words) in [(bad.path, "line 3"), (bad.path + ".missing", "No such file"), ("/dev/null", "no key")] {

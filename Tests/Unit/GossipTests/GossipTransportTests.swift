@@ -5,14 +5,14 @@ import Testing
 
 @testable import Gossip
 
-@Suite("Gossip's streams", .timeLimit(.minutes(2))) struct GossipTransportTests {
+@Suite("Gossip streams", .timeLimit(.minutes(2))) struct GossipTransportTests {
   /// Returns an encoded push/pull with no members that ends in `userBytes` bytes of user state.
   private static func pushPull(userBytes: Int) -> [UInt8] {
     StreamMessage.pushPull(PushPull(isJoin: false, states: [], userState: [UInt8](repeating: 1, count: userBytes)))
       .encoded
   }
 
-  @Test("where all streams together hold too much, the largest ends, not the one that sent last")
+  @Test("when streams buffer too many bytes in total, the largest is evicted, not the one that sent last")
   func largestEnds() async throws {
     let (loop, arrivals, transport, address) = try await start(heldLimit: 50_000)
     let small = try await Stranger.connect(to: address)
@@ -48,7 +48,7 @@ import Testing
     return (loop, arrivals, transport, address)
   }
 
-  @Test("answers that nobody reads hold a bounded number of bytes, and who does read gets the whole answer")
+  @Test("unread responses buffer a bounded number of bytes, and a peer that reads gets its whole response")
   func unreadAnswers() async throws {
     let answer = StreamMessage.pushPull(
       PushPull(isJoin: false, states: [], userState: [UInt8](repeating: 7, count: 12 << 20)))
@@ -71,7 +71,7 @@ import Testing
     for loop in [crowd, loop] { loop.stop() }
   }
 
-  @Test("peers that never close what they were answered on keep a bounded number of descriptors")
+  @Test("peers that never close their stream after the response hold a bounded number of file descriptors")
   func lingering() async throws {
     let (loop, arrivals, transport, address) = try await start(heldLimit: 1 << 20, answer: .error("no"))
     let crowd = try EventLoop.start(name: "strangers")
@@ -85,7 +85,7 @@ import Testing
     for loop in [crowd, loop] { loop.stop() }
   }
 
-  @Test("a storm of connects ends those that say nothing, not the member that is in the middle of its request")
+  @Test("a connection flood evicts idle streams, not a member that is in the middle of its request")
   func storm() async throws {
     let (loop, arrivals, transport, address) = try await start(heldLimit: 1 << 20, answer: .error("no"))
     let message = Self.pushPull(userBytes: 9000)

@@ -9,7 +9,9 @@ import Testing
 /// Tests traffic that an attacker or a broken program can send to the gossip port: packets forged without a key, and
 /// replays of encrypted packets.
 @Suite("Hostile gossip", .timeLimit(.minutes(3))) struct HostileTests {
-  @Test("a flood of garbage kills nobody and is counted, with a key and without", arguments: [false, true])
+  @Test(
+    "a flood of invalid packets is counted and gets no member declared dead, with or without encryption",
+    arguments: [false, true])
   func flood(_ isEncrypted: Bool) async throws {
     let key = isEncrypted ? try KeyFile([.generate()]) : nil
     let first = try await Party.start("a", keyFile: key?.path)
@@ -44,7 +46,7 @@ import Testing
     withExtendedLifetime(key) {}
   }
 
-  @Test("sealed packets that are sent again and again change nothing, and are counted as what they are: old")
+  @Test("replayed encrypted packets change no state and are counted as stale messages")
   func replay() async throws {
     let key = GossipKey.generate()
     let file = try KeyFile([key])
@@ -93,7 +95,7 @@ import Testing
   }
 
   @Test(
-    "a stream that lies about what it holds, or is a bomb, is refused and counted, and the member goes on",
+    "a stream with false lengths or invalid compression is rejected and counted, and the member keeps running",
     arguments: [
       // Declared sizes: a million members, four billion members, and two gigabytes of user state.
       ("a million members", [6, 0x81, 0xa5] + Array("Nodes".utf8) + [0xce, 0, 0x0f, 0x42, 0x40], "too_large"),

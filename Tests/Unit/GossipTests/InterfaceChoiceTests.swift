@@ -3,9 +3,9 @@ import Testing
 
 @testable import Gossip
 
-@Suite("The address of a member on all interfaces") struct InterfaceChoiceTests {
+@Suite("The advertised address of a member bound to all interfaces") struct InterfaceChoiceTests {
   @Test(
-    "container bridges are advertised last",
+    "a container bridge's address is advertised only if no other interface is suitable",
     arguments: [
       (["docker0 172.17.0.1", "br-3f2a9c81d0e4 172.18.0.1", "eth0 203.0.113.5", "br-lan 10.0.0.5"], "10.0.0.5"),
       (["lo 127.0.0.1", "docker0 172.17.0.1", "virbr0 192.168.122.1", "eth0 203.0.113.5"], "203.0.113.5"),

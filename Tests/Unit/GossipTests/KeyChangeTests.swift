@@ -7,11 +7,11 @@ import Testing
 
 @testable import Gossip
 
-@Suite("Changes of keys") struct KeyChangeTests {
+@Suite("Keyring changes") struct KeyChangeTests {
   private let first = GossipKey.generate()
   private let second = GossipKey.generate()
 
-  @Test("a ring changes by install, use and remove, and repeated changes change nothing")
+  @Test("install, use and remove are idempotent; removing the primary key or using an unknown key fails")
   func ring() throws {
     var ring = try #require(Keyring(keys: [first]))
     for _ in 1...2 {
@@ -31,7 +31,7 @@ import Testing
     #expect(throws: KeyRefusal.unknownKey) { try ring.applying(.use(first.fingerprint)) }
   }
 
-  @Test("a ring is bounded")
+  @Test("the number of keys in a keyring is limited")
   func bounded() throws {
     var ring = try #require(Keyring(keys: [first]))
     while ring.keys.count < GossipLimits.keys { ring = try ring.applying(.install(.generate())) }
@@ -39,7 +39,7 @@ import Testing
     #expect(throws: UsageError.self) { try Keyring.reading(file: try KeyFile(ring.keys + [second]).path) }
   }
 
-  @Test("orders and answers survive their way over the wire, and nothing else is taken for one")
+  @Test("key requests and responses round-trip through their encoding, and other input is rejected")
   func messages() {
     let challenge: [UInt8] = [1, 2, 3]
     let orders: [KeyOrder] = [
@@ -63,7 +63,7 @@ import Testing
     }
   }
 
-  @Test("a challenge is good once, for a minute, and for its maker alone")
+  @Test("a challenge is valid once, for one minute, and only for its issuer")
   func challenge() {
     var (desk, other) = (KeyChallenge(), KeyChallenge())
     let now = Instant(nanoseconds: 1_000_000_000_000)
@@ -79,7 +79,7 @@ import Testing
     }
   }
 
-  @Test("a key file is replaced whole, for its owner alone, and a link to it stays a link")
+  @Test("writing a key file replaces its contents, sets mode 0600, and preserves a symlink to it")
   func file() throws {
     let file = try KeyFile([first])
     #expect(chmod(file.path, 0o644) == 0)
@@ -96,7 +96,7 @@ import Testing
     }
   }
 
-  @Test("a fingerprint names its key, and tells nothing else")
+  @Test("a fingerprint identifies its key and round-trips as text, and malformed fingerprints are rejected")
   func fingerprints() {
     #expect(first.fingerprint == first.fingerprint && first.fingerprint != second.fingerprint)
     #expect(KeyFingerprint(first.fingerprint.text) == first.fingerprint)

@@ -15,7 +15,9 @@ import Testing
     let plain: [UInt8]
   }
 
-  @Test("what real members encrypted opens, and sealing it again gives their bytes", arguments: EncryptedVectors.all)
+  @Test(
+    "messages encrypted by memberlist decrypt, and encrypting them again gives identical bytes",
+    arguments: EncryptedVectors.all)
   func vectors(_ vector: Vector) throws {
     let keyring = try #require(Keyring(keys: [vector.key]))
     let framing = vector.isStream ? 5 : 0
@@ -28,7 +30,7 @@ import Testing
     #expect(again == Array(sealed))
   }
 
-  @Test("the first key encrypts, every key is tried, a stranger's is refused")
+  @Test("the primary key encrypts, every key is tried for decryption, and an unknown key fails")
   func rotation() throws {
     let (old, new) = (GossipKey.generate(), GossipKey.generate())
     let before = try #require(Keyring(keys: [old]))
@@ -41,7 +43,7 @@ import Testing
     #expect(try before.open(before.seal([])) == [])
   }
 
-  @Test("a changed byte, other associated data, a short part, an unknown version and bad padding are all refused")
+  @Test("a flipped bit, wrong associated data, a short frame, an unknown version and bad padding are rejected")
   func refusals() throws {
     let keyring = try #require(Keyring(keys: [.generate()]))
     let sealed = keyring.seal([1, 2, 3], associated: [9])
@@ -62,7 +64,7 @@ import Testing
     #expect(throws: CipherError.badFrame(.badPadding)) { try keyring.open([0] + empty.dropFirst()) }
   }
 
-  @Test("base64 round-trips, and what is not quite base64 is refused")
+  @Test("base64 round-trips, and invalid or non-canonical base64 is rejected")
   func base64() {
     for count in 0..<40 {
       let bytes = (0..<count).map { UInt8(truncatingIfNeeded: $0 &* 37 &+ count) }

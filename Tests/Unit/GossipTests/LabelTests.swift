@@ -8,7 +8,7 @@ import Testing
 @Suite("Labels and compression", .timeLimit(.minutes(2))) struct LabelTests {
   private static let ping = Message.ping(Ping(sequence: 7, node: "n"))
 
-  @Test("members of one label meet, whether each of them compresses or not, in the clear and encrypted")
+  @Test("members with the same label form a cluster even if only one compresses, with or without encryption")
   func meet() async throws {
     let file = try KeyFile([.generate()])
     for keyFile in [nil, file.path] {
@@ -26,7 +26,7 @@ import Testing
     }
   }
 
-  @Test("a member of another label, or of none, is not let in, and the operator is told why")
+  @Test("a member with a different or missing label cannot join, and the log names the flag")
   func apart() async throws {
     for labels in [("blue", "green"), ("blue", ""), ("", "green")] {
       var options = Party.options("a")
@@ -47,7 +47,7 @@ import Testing
     }
   }
 
-  @Test("a datagram opens with its own label and key only, and a label that was put on later does not count")
+  @Test("a datagram is accepted only with a matching label, and a label added after encryption is rejected")
   func datagrams() throws {
     let ring = Keyring(keys: [.generate()])
     let blue = Array("blue".utf8)
@@ -70,7 +70,7 @@ import Testing
     }
   }
 
-  @Test("the largest packet fits the protocol's bound with the longest label and a key")
+  @Test("the largest payload fits the packet size limit with the longest label and encryption")
   func budget() {
     let label = [UInt8](repeating: 65, count: 255)
     let overhead = Envelope.overheadBytes(isEncrypted: true, label: label)

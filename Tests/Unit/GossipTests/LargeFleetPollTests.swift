@@ -57,7 +57,7 @@ import Testing
     await coordinator.kill()
   }
 
-  @Test("busy nodes are polled in every round, and idle ones in turns")
+  @Test("busy nodes are polled in every round, and idle ones in rotation")
   func turns() async throws {
     try await withFleet { fleet in
       #expect(fleet.respond().count == Fleet.size)
@@ -69,7 +69,7 @@ import Testing
     }
   }
 
-  @Test("an idle node that gossip accuses is polled at once, and in every round after its refutation")
+  @Test("an idle node that becomes suspect is polled immediately, and in every round after its refutation")
   func accused() async throws {
     try await withFleet { fleet in
       _ = fleet.respond()

@@ -4,8 +4,8 @@ import HTTP
 import JSON
 import Testing
 
-@Suite("What a member says of itself") struct MemberMetaTests {
-  @Test("a meta reads back as it was written, tags, draining and slow included")
+@Suite("Member metadata") struct MemberMetaTests {
+  @Test("metadata round-trips, including tags and the draining and slow flags")
   func roundTrip() {
     for role in MemberRole.allCases {
       var meta = MemberMeta(role: role, http: Authority(host: "::1", port: 55568))
@@ -21,20 +21,20 @@ import Testing
   }
 
   @Test(
-    "what is not ours is foreign, and harms nothing",
+    "metadata that is not in Ignareo's format decodes as foreign",
     arguments: ["", "hello", "{", "{}", #"{"role":"node"}"#, "\u{ff}\u{82}", #"["ignareo"]"#, #"{"ignareo":1}"#])
   func foreign(_ text: String) {
     #expect(MemberMeta(bytes: Array(text.utf8)) == .foreign)
     #expect(MemberMeta(bytes: [0xff, 0x81, 0xa4]) == .foreign)
   }
 
-  @Test("a role that this version does not know is listed as other, with the rest read")
+  @Test("metadata with an unknown role decodes without a role, and keeps its other fields")
   func unknownRole() {
     let meta = MemberMeta(bytes: Array(#"{"ignareo":"9.0","role":"oracle","http":"h:1","tags":{"a":1,"b":"c"}}"#.utf8))
     #expect(meta.role == nil && meta.version == "9.0" && meta.http?.port == 1 && meta.tags == ["b": "c"])
   }
 
-  @Test("tags that do not fit are a usage error that says by how much")
+  @Test("tags that exceed the metadata size limit are a usage error for --tag")
   func tooLong() throws {
     var meta = MemberMeta(role: .node, http: Authority(host: "127.0.0.1", port: 55568))
     try meta.checkFits()
@@ -45,7 +45,7 @@ import Testing
     } catch { #expect(error.text.hasPrefix("flag --tag: the tags are ")) }
   }
 
-  @Test("expiry times are gossiped, unless they would displace something else")
+  @Test("certificate expiry times are included in the metadata only if they fit with the other fields")
   func expiries() {
     var meta = MemberMeta(role: .node, http: nil, isDraining: true)
     meta.expiries = [CertificateExpiry(.member, seconds: 1_838_505_600), CertificateExpiry(.ca, seconds: .max)]

@@ -20,7 +20,7 @@ import Testing
     lines.first { $0.hasPrefix(sample + " ") }.flatMap { Int($0.dropFirst(sample.count + 1)) }
   }
 
-  @Test("a member tells its name, how many members there are in which state, and what it gossips")
+  @Test("the metrics report the member's name, member counts by role and state, and gossip traffic")
   func cluster() async throws {
     let first = try await Party.start("fi\"rst", role: .coordinator)
     let second = try await Party.start("second", join: [first.gossip])

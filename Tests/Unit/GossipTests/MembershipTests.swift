@@ -8,7 +8,7 @@ import Testing
 @testable import Gossip
 
 @Suite("Membership", .timeLimit(.minutes(2))) struct MembershipTests {
-  @Test("four members find each other from one join, with what they say of themselves")
+  @Test("four members with one seed each discover each other and each other's metadata")
   func join() async throws {
     let first = try await Party.start("a", role: .coordinator)
     let second = try await Party.start("b", join: [first.gossip], tags: ["zone": "x"])
@@ -22,7 +22,7 @@ import Testing
     for party in [first, second, third, fourth] { await party.kill() }
   }
 
-  @Test("a leave is seen at once, and a killed member is found dead")
+  @Test("a member that leaves is marked as left, and a killed member is detected as dead")
   func leaveAndDeath() async throws {
     let first = try await Party.start("a")
     let second = try await Party.start("b", join: [first.gossip])
@@ -40,7 +40,7 @@ import Testing
     await first.kill()
   }
 
-  @Test("what a member says of itself reaches the others when it changes: that it drains, is slow, and no longer is")
+  @Test("changes to a member's draining and slow flags reach its peer")
   func meta() async throws {
     let first = try await Party.start("a")
     let second = try await Party.start("b", join: [first.gossip])
@@ -56,7 +56,7 @@ import Testing
     await second.kill()
   }
 
-  @Test("a name that turns out to be taken only later is an error in the log, and the member says so")
+  @Test("a name conflict discovered after startup is logged and reported by the member that started later")
   func nameTakenLater() async throws {
     // Starts and kills a member to find a free port.
     let probe = try await Party.start("probe")
@@ -82,7 +82,7 @@ import Testing
     await holder.kill()
   }
 
-  @Test("a newcomer whose name is taken by a live member elsewhere does not start, and says where the other is")
+  @Test("a member whose name is taken by a live member fails to start, and the error gives that member's address")
   func nameTaken() async throws {
     let first = try await Party.start("a")
     do {
@@ -96,7 +96,7 @@ import Testing
     await first.kill()
   }
 
-  @Test("a member whose join address does not answer starts, says so, and joins when somebody comes")
+  @Test("a member with an unreachable seed starts, logs it, and joins once the seed is up")
   func unreachableJoin() async throws {
     let reserved = try await Party.start("reserved")
     let address = reserved.gossip
@@ -112,7 +112,7 @@ import Testing
     await late.kill()
   }
 
-  @Test("a join name is resolved to all its addresses")
+  @Test("a member can join through a seed given as a host name")
   func joinName() async throws {
     let first = try await Party.start("a")
     let second = try await Party.start("b", join: [Authority(host: "localhost", port: first.gossip.port)])
@@ -121,7 +121,7 @@ import Testing
     await second.kill()
   }
 
-  @Test("members meet over IPv6 too")
+  @Test("members form a cluster over IPv6")
   func version6() async throws {
     var options = MembershipOptions(role: .node)
     (options.name, options.gossip, options.profile) = ("a", Authority(host: "::1", port: 0), .local)
@@ -140,7 +140,7 @@ import Testing
     await second.kill()
   }
 
-  @Test("members that are started at the same moment end in one cluster", arguments: ["everybody", "the next one"])
+  @Test("members that start concurrently converge to one cluster", arguments: ["everybody", "the next one"])
   func together(_ joined: String) async throws {
     let names = ["a", "b", "c", "d"]
     var addresses: [Authority] = []
@@ -166,7 +166,7 @@ import Testing
     for party in parties { await party.kill() }
   }
 
-  @Test("one that starts again under its name and address before it is missed is told of the others at once")
+  @Test("a member that restarts at the same address before it is declared dead rejoins, and the restart is logged")
   func quickRestart() async throws {
     let first = try await Party.start("a")
     let second = try await Party.start("b", join: [first.gossip])
@@ -186,7 +186,7 @@ import Testing
     for party in [again, second, third] { await party.kill() }
   }
 
-  @Test("a port in use is a start error that names the address, the cause and the way out")
+  @Test("a port in use is a startup error that gives the address, the cause and the remedy")
   func portInUse() async throws {
     let first = try await Party.start("a")
     var options = MembershipOptions(role: .node)
@@ -202,7 +202,7 @@ import Testing
     await first.kill()
   }
 
-  @Test("a default name is the host's with the gossip port, and a wildcard address is not what others are told to dial")
+  @Test("the default name ends with the gossip port, and a wildcard bind address is not advertised")
   func defaults() async throws {
     var options = MembershipOptions(role: .node)
     options.gossip = Authority(host: "0.0.0.0", port: 0)

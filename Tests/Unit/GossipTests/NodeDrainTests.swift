@@ -35,7 +35,7 @@ import Testing
     }
   }
 
-  @Test("it is the member's own drain; who is unknown, gone, no node or out of reach is told so")
+  @Test("a drain request is forwarded to the named node; an unknown, left, non-node or failing member is an error")
   func drain() async throws {
     let first = try await Party.start("a")
     let loop = first.loop

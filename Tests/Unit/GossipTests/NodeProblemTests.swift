@@ -19,7 +19,7 @@ import Testing
   }
 
   @Test(
-    "a clock is wrong above a second plus the round trip",
+    "a clock offset is reported if it exceeds one second plus the round-trip time",
     arguments: [
       (1_200, 200, nil), (1_260, 200, "1.3 s ahead of"), (-20_000, 2, "20.0 s behind"), (-4_000, 3_500, nil),
     ] as [(Int64, Int64, String?)])
@@ -27,7 +27,7 @@ import Testing
     #expect(Self.sample(offset: offset, roundTrip: roundTrip).discrepancy == text)
   }
 
-  @Test("the quickest recent poll counts, until a clock is set")
+  @Test("the clock filter selects the recent sample with the shortest round trip, until the clock is stepped")
   func filter() {
     var filter = ClockFilter()
     filter.add(Self.sample(offset: 5_000, roundTrip: 2))
@@ -39,7 +39,7 @@ import Testing
     #expect(filter.best?.offset == .zero)
   }
 
-  @Test("a node that joins and never responds stays unreachable while it is dead, for three push-pulls")
+  @Test("a dead node that never responded after joining is reported unreachable for three push/pull intervals")
   func neverReached() {
     #expect(Self.failed(PollHistory(hasJustJoined: true), times: 2).silence(in: .alive, at: .zero) == nil)
     let history = Self.failed(PollHistory(hasJustJoined: true))
@@ -50,7 +50,7 @@ import Testing
     #expect(history.silence(in: .left, at: .zero) == nil)
   }
 
-  @Test("a node that may have crashed is unreachable only once it gossips again", arguments: [true, false])
+  @Test("a dead node whose polls fail is reported unreachable only after it gossips again", arguments: [true, false])
   func crashed(hasResponded: Bool) {
     var history = PollHistory(hasJustJoined: hasResponded)
     if hasResponded { history.recordResponse(at: .zero) }
@@ -64,7 +64,7 @@ import Testing
     #expect(history.silence(in: .alive, at: .zero) == nil)
   }
 
-  @Test("one timeout suffices only for a node that is known to run", arguments: [true, false])
+  @Test("one poll timeout marks a node unreachable only if it is known to be running", arguments: [true, false])
   func hang(hasJustJoined: Bool) {
     var history = PollHistory(hasJustJoined: hasJustJoined)
     history.recordFailure("timed out", took: .seconds(5), at: .zero)

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Gossip
 
-@Suite("What /nodes shows") struct NodesReportTests {
+@Suite("The /nodes report") struct NodesReportTests {
   private static func member(
     _ name: String, _ state: MemberState, role: MemberRole? = .node, tags: [String: String] = [:],
     suspectedBy: [String] = [], roundTrip: Duration? = nil
@@ -48,13 +48,13 @@ import Testing
     return try JSONValue.parse(report.json(filter))["nodes"]?.elements?.compactMap { $0["name"]?.string } ?? []
   }
 
-  @Test("the cluster's sums are over nodes, and the dead add no capacity")
+  @Test("the cluster totals count only nodes, and dead nodes add no capacity")
   func totals() throws {
     let cluster = try #require(try JSONValue.parse(report.json())["cluster"])
     #expect(cluster.text == #"{"alive":1,"suspect":1,"dead":1,"left":1,"capacity":4196,"running":127}"#)
   }
 
-  @Test("a node whose load nobody knows is slow by its own gossip, and slow is no state")
+  @Test("the slow flag comes from gossip if a node's load is unknown, and does not change its state")
   func slowByGossip() throws {
     var slow = Self.member("s", .alive)
     slow.meta.isSlow = true
@@ -85,7 +85,7 @@ import Testing
     #expect(missing.contains("adaptive limits") == (version < 3))
   }
 
-  @Test("a shorter spelling of shards is not among the features that a node lacks")
+  @Test("shard templates are not listed among a node's missing features")
   func withoutTemplates() throws {
     var load = MemberLoad(capacity: 1, running: 0)
     load.version = MessageVersion.templates - 1
@@ -95,7 +95,7 @@ import Testing
         == #"["::json()","--cache","--check-links","crawl FILE or --max-pages-per-site"]"#)
   }
 
-  @Test("a node is shown with all the fields of the contract")
+  @Test("a node's JSON has all the documented fields")
   func fields() throws {
     let json = try #require(report.json(of: "n1"))
     #expect(
@@ -120,7 +120,7 @@ import Testing
   }
 
   @Test(
-    "filters choose by state, role and tag",
+    "filters select by state, role and tag",
     arguments: [
       ("", ["c1", "n1", "n2", "n3", "n4", "plain"]), ("state=alive", ["c1", "n1", "plain"]),
       ("state=alive&role=node", ["n1"]), ("state=dead,left", ["n3", "n4"]), ("state=dead&state=left", ["n3", "n4"]),
@@ -129,12 +129,12 @@ import Testing
     ])
   func filters(_ query: String, _ expected: [String]) throws { #expect(try names(query) == expected) }
 
-  @Test("a filter that cannot be meant is refused with a reason", arguments: ["state=alife", "role=boss", "tag=zone"])
+  @Test("an invalid filter is rejected", arguments: ["state=alife", "role=boss", "tag=zone"])
   func badFilters(_ query: String) {
     #expect(throws: NodesFilterError.self) { try names(query) }
   }
 
-  @Test("pages follow each other whatever happens between them, those first that are ill")
+  @Test("pagination skips no member when states change between pages, and order=trouble lists dead members first")
   func pages() throws {
     let names = (0..<12).map { "n\($0)" }
     func page(_ query: String, dead: Set<String>) throws -> JSONValue {
@@ -165,7 +165,7 @@ import Testing
     return NodesReport(members: (resources.keys + ["old"]).sorted().map { member($0, .alive) }, loads: loads)
   }
 
-  @Test("pages by CPU and by memory begin with the highest use, and end with members that report none")
+  @Test("ordering by CPU or memory lists the highest usage first, and members that report none last")
   func resourceOrders() throws {
     let uses = ["a": (0.5, 10), "b": (1.25, 20), "c": (0, 30), "d": (0.5, 0)]
     let report = Self.report(
@@ -183,7 +183,7 @@ import Testing
   }
 
   @Test(
-    "memory above 90% is a warning, and so is a store below both 2% and 1 GiB",
+    "memory use above 90% is a warning, and so is a store with free space below both 2% and 1 GiB",
     arguments: [
       (90, 1 << 30, 1 << 40, nil), (91, 1 << 30, 1 << 40, "90%"), (0, 1 << 30 - 1, 1 << 40, "'files'"),
       (0, 20, 1_000, nil), (0, 19, 1_000, "'files'"), (0, .max, .max, nil),
@@ -196,7 +196,7 @@ import Testing
     if let expected { #expect(node["problem"]?.string?.contains(expected) == true) }
   }
 
-  @Test("what speaks for a suspect stands beside what speaks against it")
+  @Test("a suspect is shown with the time until it is declared dead and the time since its last response")
   func evidence() throws {
     let suspect = ClusterMember(
       name: "s", gossip: SocketAddress(ip: "10.0.0.7", port: 7946)!, state: .suspect, incarnation: 1,
@@ -207,7 +207,7 @@ import Testing
     #expect(shown["dead_in_s"]?.double == 4.3 && shown["last_answer_s"]?.double == 0.4)
   }
 
-  @Test("the page shows each member once, and a member's own words as text")
+  @Test("the HTML page lists each member once, and escapes names and tags")
   func page() {
     let hostile = NodesReport(
       members: [Self.member("<script>", .alive, tags: ["a": "\"&'"])] + report.members, loads: report.loads)
@@ -218,7 +218,7 @@ import Testing
     #expect(html.contains("suspect slow draining by n1, c1"))
   }
 
-  @Test("a status that is no node's is no load")
+  @Test("a node's status is parsed into a load with clamped counts, and an invalid status gives nil")
   func status() throws {
     let full = MemberLoad(
       capacity: 10, running: 1, queued: 2, done: 3, failed: 4, ratePerSecond: 5.5, loopLagMilliseconds: 0.25,

@@ -33,7 +33,7 @@ import Testing
     }
   }
 
-  @Test("a follower asks each node as soon as it appears, and again and again")
+  @Test("in follow mode, a node is polled repeatedly after it joins, and its load is dropped when it leaves")
   func follow() async throws {
     let coordinator = try await Party.start("c", role: .coordinator)
     let answers = Answers()
@@ -48,7 +48,7 @@ import Testing
     await coordinator.kill()
   }
 
-  @Test("on demand, many who look at once cost one question, and those who look again at once none")
+  @Test("in on-demand mode, concurrent refreshes share one poll, and an immediate repeat causes none")
   func onDemand() async throws {
     let first = try await Party.start("a")
     let second = try await Party.start("b", join: [first.gossip])
@@ -72,7 +72,7 @@ import Testing
     await second.kill()
   }
 
-  @Test("a node that never answers holds a page up by half a second at most")
+  @Test("a refresh completes without waiting for a node that does not respond")
   func silence() async throws {
     let first = try await Party.start("a")
     let second = try await Party.start("b", join: [first.gossip])
@@ -97,7 +97,7 @@ import Testing
     }
   }
 
-  @Test("the board reads a node's load over HTTP, and says why when nobody answers")
+  @Test("the load board polls a node's load over HTTP, and reports a node that stops responding")
   func client() async throws {
     let first = try await Party.start("a")
     let server = try await first.loop.spawn { [loop = first.loop] in
@@ -125,7 +125,7 @@ import Testing
     await second.kill()
   }
 
-  @Test("over HTTP: JSON, a page for browsers, one node by name, 404 and 400 as problems")
+  @Test("/nodes serves JSON, HTML for browsers and a single node by name, with 404 and 400 for bad requests")
   func http() async throws {
     let first = try await Party.start("a")
     let second = try await Party.start("b", join: [first.gossip])

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Gossip
 
-@Suite("Peers remembered on disk", .timeLimit(.minutes(2))) struct PeersTests {
+@Suite("Peers persisted on disk", .timeLimit(.minutes(2))) struct PeersTests {
   private func peer(_ number: Int, lastAlive: Int64 = 1_767_225_600) -> RememberedPeer {
     RememberedPeer(
       name: "n \(number)", address: SocketAddress(ip: "10.0.0.7", port: UInt16(1000 + number))!, lastAlive: lastAlive)
@@ -20,7 +20,7 @@ import Testing
     return try await Party.start(options, role: .coordinator, dataFolder: folder)
   }
 
-  @Test("a coordinator that comes back under its name at another address waits until the one before is found dead")
+  @Test("a coordinator that restarts at another address waits until its previous instance is declared dead")
   func predecessor() async throws {
     let folder = try TemporaryFolder()
     let node = try await Party.start("n")
@@ -36,7 +36,7 @@ import Testing
     await node.kill()
   }
 
-  @Test("peers read back as they were written, and the old file is gone whole")
+  @Test("peers round-trip through the file, and a write replaces the previous contents entirely")
   func roundTrip() throws {
     let folder = try TemporaryFolder()
     let file = try PeersFile.open(folder: folder.path)
@@ -51,7 +51,7 @@ import Testing
     file.close()
   }
 
-  @Test("lines that mean nothing are skipped and counted, and no more peers are read than are kept")
+  @Test("malformed lines are skipped and counted, and the number of peers read is limited")
   func damaged() throws {
     let bad = [
       "", "garbage", "10.0.0.7 5 n1", "10.0.0.7:0 5 n1", "host:7946 5 n1", "10.0.0.7:7946 -1 n1", "10.0.0.7:7946 5 ",
@@ -66,7 +66,7 @@ import Testing
     #expect(many.peers.count == GossipLimits.peersRemembered && many.badLines == 0)
   }
 
-  @Test("a folder is made with its parents, belongs to one process at a time, and a file in its place is said")
+  @Test("the data directory is created with its parents and locked, and a file in its path is an error")
   func folder() throws {
     let folder = try TemporaryFolder()
     let deep = folder.path + "/a/b"
@@ -87,7 +87,7 @@ import Testing
     for name in ["/a/b/peers.lock", "/a/b", "/a"] { _ = remove(folder.path + name) }
   }
 
-  @Test("one that has left and starts again elsewhere, with no address to join, finds its cluster")
+  @Test("a member that left and restarts at another address without seeds rejoins through its peers file")
   func findsItsCluster() async throws {
     let folder = try TemporaryFolder()
     let first = try await remembering("c", in: folder.path)
@@ -105,7 +105,7 @@ import Testing
     for party in [again] + others { await party.kill() }
   }
 
-  @Test("those who said good-bye are forgotten, the dead are remembered")
+  @Test("members that left are removed from the peers file, and dead members are kept")
   func departures() async throws {
     let folder = try TemporaryFolder()
     let first = try await remembering("c", in: folder.path)
@@ -126,7 +126,7 @@ import Testing
     await first.kill()
   }
 
-  @Test("whoever leaves while a save is under way waits for it, and for what changed meanwhile")
+  @Test("a flush during a save waits for that save and also writes later changes")
   func saveTwice() async throws {
     let folder = try TemporaryFolder()
     let loop = try EventLoop.start(name: "memory")
@@ -152,7 +152,7 @@ import Testing
     loop.stop()
   }
 
-  @Test("what could not be saved is not taken for saved: it is written with the next change, and when it leaves")
+  @Test("a failed save is logged, leaves no temporary file, and is retried by the next flush")
   func failedSave() async throws {
     let folder = try TemporaryFolder()
     let loop = try EventLoop.start(name: "memory")
@@ -181,7 +181,7 @@ import Testing
     loop.stop()
   }
 
-  @Test("where nothing can be remembered a member starts all the same, and says so")
+  @Test("a member with an unusable or locked data directory still starts, and logs the problem")
   func unusable() async throws {
     let folder = try TemporaryFolder()
     try folder.write("file", "")

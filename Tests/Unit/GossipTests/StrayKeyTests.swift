@@ -5,8 +5,8 @@ import Testing
 
 @testable import Gossip
 
-@Suite("Members whose keys are not the cluster's", .timeLimit(.minutes(2))) struct StrayKeyTests {
-  @Test("who was away while the key changed is reached again once the old one is installed, and gets the new one")
+@Suite("Members with outdated gossip keys", .timeLimit(.minutes(2))) struct StrayKeyTests {
+  @Test("a member that missed a key rotation rejoins once the old key is reinstalled, and can receive the new key")
   func strayIsMended() async throws {
     let (old, new) = (GossipKey.generate(), GossipKey.generate())
     let files = try (0..<3).map { _ in try KeyFile([old]) }
@@ -34,7 +34,7 @@ import Testing
   }
 
   @Test(
-    "a key that is installed reaches a member that is listed dead and answers; one that is gone does not hold it up")
+    "a key install reaches a running member that is listed as dead, and a killed member does not block it")
   func listedDead() async throws {
     let (old, new) = (GossipKey.generate(), GossipKey.generate())
     let files = try (0..<3).map { _ in try KeyFile([old]) }
@@ -57,7 +57,7 @@ import Testing
     for party in [first, second] { await party.kill() }
   }
 
-  @Test("a restart whose file holds the cluster's key second joins with it, encrypts with it, and says so")
+  @Test("a member whose key file lists the cluster's key as a secondary key joins, makes it primary, and logs it")
   func secondKey() async throws {
     let (old, new, unused) = (GossipKey.generate(), GossipKey.generate(), GossipKey.generate())
     let now = try KeyFile([new])
@@ -73,7 +73,7 @@ import Testing
     for party in [first, late] { await party.kill() }
   }
 
-  @Test("what a join fails by decides what there is to be done about it")
+  @Test("a join that fails on a key or label mismatch logs the remedy for that cause")
   func wayOut() async throws {
     let (file, other) = (try KeyFile([.generate()]), try KeyFile([.generate()]))
     let keyed = try await Party.start("keyed", keyFile: file.path)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Gossip
 
-@Suite("Which stream has to go") struct StreamEvictionTests {
+@Suite("Stream eviction") struct StreamEvictionTests {
   private struct Stream: EvictableStream {
     let number: UInt64
     var host: [UInt8] = [10, 0, 0, 1]
@@ -11,7 +11,7 @@ import Testing
     var isAnswered = false
   }
 
-  @Test("one too many: the oldest of those that have said nothing")
+  @Test("with too many streams, the oldest one that has received no data is evicted")
   func silent() {
     let streams = [
       Stream(number: 1), Stream(number: 4, receivedBytes: 0), Stream(number: 2, receivedBytes: 0), Stream(number: 3),
@@ -19,7 +19,7 @@ import Testing
     #expect(StreamEviction.choose(among: streams)?.number == 2)
   }
 
-  @Test("where all have said something: the oldest of the host that has most")
+  @Test("if all streams have received data, the oldest of the host with the most streams is evicted")
   func crowded() {
     let other: [UInt8] = [10, 0, 0, 9]
     let streams = [
@@ -30,7 +30,7 @@ import Testing
     #expect(StreamEviction.choose(among: [Stream]()) == nil)
   }
 
-  @Test("too many bytes: the largest that comes in, or where answers hold most of it the one that has waited longest")
+  @Test("over the byte limit, the largest request is evicted, or the oldest response if responses hold most bytes")
   func heavy() {
     let asking = [Stream(number: 1, heldBytes: 5), Stream(number: 2, heldBytes: 90), Stream(number: 3, heldBytes: 7)]
     #expect(StreamEviction.chooseHeavy(among: asking)?.number == 2)
