@@ -23,7 +23,7 @@ import Testing
   }
 
   @Test(
-    "later markup that changes the first match is read",
+    "parsing does not stop early if later markup can change the first match",
     arguments: [
       ("h1", "<h1>a<br>", "b"), ("h1", "<table><td><h1>a</h1>", "</td><h1>b</h1>"),
       ("b > div > p", "<b><div><p>a</p>", "</b>"),
@@ -33,7 +33,7 @@ import Testing
     ])
   func laterMarkup(selector: String, head: String, rest: String) throws { try check(selector, head, rest) }
 
-  @Test("the start of a page gives the value of the whole page")
+  @Test("on random pages, stopping early gives the same first match as parsing the whole page")
   func randomPages() throws {
     let tags = "a b p p div div h1 h1 li form table td template object svg select nobr body html frameset".split(
       separator: " ")
