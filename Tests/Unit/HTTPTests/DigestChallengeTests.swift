@@ -2,7 +2,7 @@ import Testing
 
 @testable import HTTP
 
-@Suite("A question for a password by Digest")
+@Suite("Digest authentication challenges")
 struct DigestChallengeTests {
   private func challenge(_ fields: String...) -> DigestChallenge? {
     var headers = HTTPHeaders()
@@ -21,7 +21,7 @@ struct DigestChallengeTests {
     return field.map { ($0, hashed) }
   }
 
-  @Test("the proof is made as RFC 7616 says, section 3.4")
+  @Test("the Digest response is computed as specified in RFC 7616, section 3.4")
   func proof() throws {
     let asked = challenge(#"Digest realm="shop", qop="auth, auth-int", algorithm=SHA-256, nonce="n/1", opaque="o""#)
     let (field, hashed) = try #require(answer(asked))
@@ -31,7 +31,7 @@ struct DigestChallengeTests {
         + #"response="03", opaque="o", algorithm=SHA-256"#)
   }
 
-  @Test("older questions, sessions and hidden names are answered in kind")
+  @Test("challenges without qop, -sess algorithms, userhash and quotes in user names are supported")
   func kinds() throws {
     #expect(
       try #require(answer(challenge(#"Digest realm="shop", nonce="n""#))).hashed
@@ -43,7 +43,7 @@ struct DigestChallengeTests {
     #expect(try #require(answer(challenge("Digest nonce=n"), user: #"a"b"#)).field.contains(#"username="a\"b""#))
   }
 
-  @Test("the first question that can be answered is taken, wherever it stands")
+  @Test("the first supported Digest challenge is chosen, in whichever field or position it is")
   func choice() {
     #expect(challenge(#"Basic realm="a, Digest nonce=x", Digest nonce="y""#)?.hash == .md5)
     #expect(challenge("Negotiate dGVzdA==", "digest nonce=n, algorithm=SHA-512-256, stale=TRUE")?.isStale == true)
@@ -51,7 +51,7 @@ struct DigestChallengeTests {
   }
 
   @Test(
-    "what cannot be answered is no question",
+    "unsupported or incomplete challenges are ignored, but an unterminated quoted nonce is accepted",
     arguments: [
       "", "Basic realm=x", "Digest", "Digest realm=x", "Digest nonce=n, qop=auth-int", "Digest nonce=\"n", ",",
     ])

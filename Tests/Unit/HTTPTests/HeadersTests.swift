@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Header fields")
 struct HeadersTests {
-  @Test("names are found without regard to case, values joined in order")
+  @Test("field lookup is case-insensitive, and repeated values are joined in order")
   func lookup() {
     var headers: HTTPHeaders = ["Accept": "a", "X": "1", "accept": "b"]
     #expect(headers["ACCEPT"] == "a, b")
@@ -18,13 +18,13 @@ struct HeadersTests {
     #expect(headers.isEmpty)
   }
 
-  @Test("letters alone lose their case")
+  @Test("case folding of field names applies only to letters, not to punctuation")
   func caseOfSigns() {
     let headers: HTTPHeaders = ["a^": "1"]
     #expect(headers["A^"] == "1" && headers["a~"] == nil)
   }
 
-  @Test("a member of a list is found")
+  @Test("a token is found in a comma-separated field value")
   func tokens() {
     let headers: HTTPHeaders = ["Connection": "Upgrade ,\tkeep-alive", "connection": ",x,"]
     #expect(headers.contains("connection", token: "upgrade"))
@@ -34,7 +34,7 @@ struct HeadersTests {
     #expect(!headers.contains("upgrade", token: "x"))
   }
 
-  @Test("text from outside can be checked before it becomes a field")
+  @Test("isName and isValue reject text that is not a valid field name or value")
   func checks() {
     #expect(HTTPHeaders.isName("X-a_1!") && !HTTPHeaders.isName("") && !HTTPHeaders.isName("a b"))
     #expect(!HTTPHeaders.isName("a:") && !HTTPHeaders.isName("é"))
@@ -42,7 +42,7 @@ struct HeadersTests {
     #expect(!HTTPHeaders.isValue("\0"))
   }
 
-  @Test("every token byte and no other makes a name")
+  @Test("a field name may contain exactly the token characters")
   func tokenBytes() {
     let letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
     for code in UInt8(0)..<128 {
@@ -51,7 +51,7 @@ struct HeadersTests {
     }
   }
 
-  @Test("every status of the contract has its phrase")
+  @Test("each status code of the API has its reason phrase, and unknown codes get a generic one")
   func reasons() {
     let phrases = [
       200: "OK", 202: "Accepted", 400: "Bad Request", 404: "Not Found", 405: "Method Not Allowed",

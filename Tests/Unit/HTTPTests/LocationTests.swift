@@ -2,14 +2,14 @@ import Testing
 
 @testable import HTTP
 
-@Suite("Where a Location leads")
+@Suite("Resolving the Location field of a redirect")
 struct LocationTests {
   private func follow(_ location: some Sequence<UInt8>, from base: String) throws -> String {
     try ParsedURL(request: Array(base.utf8)).following(location).text
   }
 
   @Test(
-    "relative references lead where RFC 3986, section 5.4, says",
+    "relative references resolve as in RFC 3986, section 5.4",
     arguments: [
       ("g", "http://a/b/c/g"), ("./g", "http://a/b/c/g"), ("g/", "http://a/b/c/g/"), ("/g", "http://a/g"),
       ("//g", "http://g"), ("?y", "http://a/b/c/d;p?y"), ("g?y", "http://a/b/c/g?y"), ("#s", "http://a/b/c/d;p?q#s"),
@@ -24,7 +24,7 @@ struct LocationTests {
     #expect(try follow(location.utf8, from: "http://a/b/c/d;p?q") == url)
   }
 
-  @Test("what servers send leads where they mean")
+  @Test("a Location inherits the fragment, and backslashes, whitespace and non-ASCII bytes are normalized")
   func asSent() throws {
     let base = "http://ann:secret@h:81/a?q#part"
     #expect(try follow("/x".utf8, from: base) == "http://h:81/x#part")
@@ -41,7 +41,7 @@ struct LocationTests {
     #expect(try follow("/caf%e9".utf8, from: "http://h/") == "http://h/caf%e9")
   }
 
-  @Test("the user's password is not the next server's")
+  @Test("a redirect does not inherit the URL's credentials, and a non-HTTP or invalid Location is rejected")
   func secrets() throws {
     let base = try ParsedURL(request: Array("http://ann:secret@h/".utf8))
     #expect(try base.following("/x".utf8).userInfo == nil)

@@ -63,7 +63,7 @@ struct MalformedRequestTests {
     ("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\nExpect: tea\r\n\r\n", 417),
   ]
 
-  @Test("is refused with its status, whatever the pieces", arguments: table)
+  @Test("a malformed request head is rejected with the expected status, whole or byte by byte", arguments: table)
   func refused(_ text: String, _ status: Int) {
     #expect(readRequests(text) == [.failed(status)])
     #expect(readRequests(text, .single) == [.failed(status)])
@@ -80,7 +80,7 @@ struct MalformedRequestTests {
     ("0\r\nX: " + String(repeating: "e", count: 9000), 431), ("0\r\n" + String(repeating: "X: y\r\n", count: 33), 431),
   ]
 
-  @Test("a chunked body that is malformed is refused with its status, whatever the pieces", arguments: chunks)
+  @Test("a malformed chunked body is rejected with the expected status, whole or byte by byte", arguments: chunks)
   func refusedChunk(_ text: String, _ status: Int) {
     let head = "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n"
     #expect(readRequests(head + text).last == .failed(status))
@@ -107,7 +107,7 @@ struct MalformedRequestTests {
     #expect(readRequests(head + "2\(text)\r\nhi\r\n0\(text)\r\n\r\n").suffix(2) == [.body("hi"), .end("")])
   }
 
-  @Test("each limit is kept to the byte, with its status")
+  @Test("each size limit is enforced, with status 413, 414 or 431")
   func limits() {
     var limits = HTTPLimits()
     limits.startLineBytes = 20
@@ -151,7 +151,7 @@ struct MalformedRequestTests {
     #expect(readRequests(request(fields: 100, value: 700)).last == .failed(431))
   }
 
-  @Test("a status has a sentence with it")
+  @Test("a parse error's description gives the status and the reason")
   func sentences() {
     let error = #expect(throws: HTTPError.self) { try head("GET / HTTP/1.1\r\n\r\n") }
     #expect(error.map { "\($0)" } == "400 Bad Request: the request has no Host field")

@@ -2,7 +2,7 @@ import Testing
 
 @testable import HTTP
 
-@Suite("Which pages may act here")
+@Suite("Origin and Host checks for browser requests")
 struct PageOriginTests {
   private func refusal(
     host: String, origins: [String], target: String = "/socket", ownNames: Set<String> = ["node.example", "a.example"]
@@ -17,13 +17,13 @@ struct PageOriginTests {
     }
   }
 
-  @Test("a program, which sends no origin, may")
+  @Test("a request without an Origin field is allowed")
   func program() throws {
     #expect(try refusal(host: "127.0.0.1:55568", origins: []) == nil)
   }
 
   @Test(
-    "a page of the same host and port may, whatever the case, the scheme's own port left out or not",
+    "an Origin with the same host and port is allowed, ignoring case and default ports",
     arguments: [
       ("127.0.0.1:55568", "http://127.0.0.1:55568"), ("node.example", "http://node.example"),
       ("node.example:80", "http://node.example"), ("node.example", "https://node.example:443"),
@@ -34,7 +34,7 @@ struct PageOriginTests {
   }
 
   @Test(
-    "behind a proxy that replaces Host, a page needs the browser's same-origin mark and an allowed host name",
+    "behind a proxy that replaces Host, an Origin needs Sec-Fetch-Site: same-origin and an allowed host name",
     arguments: [
       ("https://a.example", "same-origin", true), ("https://a.example", "same-site", false),
       ("http://127.0.0.1:8000", "cross-site", false), ("https://b.example", "same-origin", false),
@@ -45,7 +45,7 @@ struct PageOriginTests {
     #expect(((try? PageOrigin.check(head, ownNames: ["a.example"])) != nil) == isAllowed)
   }
 
-  @Test("the host of an absolute target counts, as it does for all else")
+  @Test("the Origin is compared with the host of an absolute-form target, not with the Host field")
   func absoluteTarget() throws {
     let target = "http://a.example/socket"
     #expect(try refusal(host: "b.example", origins: ["http://a.example"], target: target) == nil)
@@ -53,7 +53,7 @@ struct PageOriginTests {
   }
 
   @Test(
-    "any other page is refused with 403 and the reason",
+    "any other Origin is rejected with 403 and a reason that names the origin and the host",
     arguments: [
       "http://evil.example", "http://evil.example:55568", "http://127.0.0.1", "http://127.0.0.1:55569",
       "https://127.0.0.1", "http://localhost:55568", "null", "file://", "", "http://", "ftp://127.0.0.1:55568",
@@ -67,7 +67,7 @@ struct PageOriginTests {
   }
 
   @Test(
-    "a browser may ask by a name that no stranger can own or that is ours; a program by any",
+    "a browser's Host must be an IP address, localhost or an allowed name; other clients may use any Host",
     arguments: [
       ("127.0.0.1:55568", "Mozilla/5.0 (X11)", true), ("localhost:1", "Mozilla/5.0 (X11)", true),
       ("[::1]:1", "Mozilla/5.0 (X11)", true), ("Node.Example:1", "Mozilla/5.0 (X11)", true),
@@ -94,19 +94,19 @@ struct PageOriginTests {
     #expect((refusal == nil) == isFine)
   }
 
-  @Test("two origins are none, even if each is the right one")
+  @Test("two Origin fields are rejected, even if both match")
   func two() throws {
     let origin = "http://127.0.0.1:55568"
     #expect(try refusal(host: "127.0.0.1:55568", origins: [origin, origin])?.status == 403)
   }
 
-  @Test("an empty Host is no page's host")
+  @Test("an empty Host does not match an Origin")
   func emptyHost() throws {
     #expect(try refusal(host: "", origins: ["http://127.0.0.1"])?.status == 403)
   }
 
   @Test(
-    "a page of a name that a stranger may own is refused, though it is the name that the request is for",
+    "a matching Origin is rejected if its host name is not allowed, which prevents DNS rebinding",
     arguments: [
       "evil.example:55568", "evil.example", "localhost.evil.example", "127.0.0.1.evil.example", "evillocalhost",
       "node.example.evil", "1.2.3", "256.0.0.1",
@@ -117,7 +117,7 @@ struct PageOriginTests {
   }
 
   @Test(
-    "a page of an address, of localhost or of a name of this server's own may",
+    "a matching Origin is allowed if its host is an IP address, localhost or an allowed name",
     arguments: [
       "localhost:55568", "LocalHost", "node1.localhost:8", "10.0.0.7:55568", "[fe80::1]:55568", "node.example:9",
     ])

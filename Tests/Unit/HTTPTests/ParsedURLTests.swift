@@ -2,12 +2,12 @@ import Testing
 
 @testable import HTTP
 
-@Suite("URLs by the WHATWG standard")
+@Suite("WHATWG URL parsing")
 struct ParsedURLTests {
   private static let base = ParsedURL("https://ann:pw@shop.example:8443/a/b/page.html?q=1#top")
   private static let root = "https://ann:pw@shop.example:8443"
 
-  @Test("a URL has its parts")
+  @Test("a parsed URL exposes its components and its origin")
   func parts() throws {
     let url = try #require(Self.base)
     #expect(url.scheme == "https" && url.isHTTP && url.host == "shop.example" && url.port == 8443)
@@ -42,7 +42,7 @@ struct ParsedURLTests {
     #expect(ParsedURL("page.html") == nil)
   }
 
-  @Test("a host has one serialization")
+  @Test("hosts are normalized to their canonical serialization")
   func hosts() {
     let hosts: [String: String] = [
       "SHOP.%65xample.": "shop.example.", "0x7F.1": "127.0.0.1", "017700000001": "127.0.0.1", "10.0.258.": "10.0.1.2",

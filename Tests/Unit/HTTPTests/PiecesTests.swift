@@ -1,7 +1,7 @@
 import HTTP
 import Testing
 
-@Suite("Pieces of input")
+@Suite("Incremental request parsing")
 struct PiecesTests {
   static let requests = [
     "GET / HTTP/1.1\r\nHost: h\r\n\r\n",
@@ -14,7 +14,7 @@ struct PiecesTests {
     "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\nabcdef\r\n",
   ]
 
-  @Test("one byte at a time says the same as all at once", arguments: requests)
+  @Test("parsing byte by byte or in small pieces gives the same events as parsing all at once", arguments: requests)
   func singleBytes(_ text: String) {
     let whole = readRequests(text)
     #expect(!whole.isEmpty)
@@ -22,13 +22,15 @@ struct PiecesTests {
     for sizes in [[2], [3], [7, 1], [1, 40], [13, 5, 2]] { #expect(readRequests(text, .sizes(sizes)) == whole) }
   }
 
-  @Test("each of the two halves that a cut makes says the same as the whole", arguments: requests)
+  @Test("splitting the input in two at any offset gives the same events as parsing it whole", arguments: requests)
   func cuts(_ text: String) {
     let whole = readRequests(text)
     for cut in 1..<text.utf8.count { #expect(readRequests(text, .sizes([cut, 100_000])) == whole) }
   }
 
-  @Test("with any one byte changed, the pieces still make no difference, and nothing traps", arguments: requests)
+  @Test(
+    "with any one byte mutated, the result does not depend on how the input is split, and nothing traps",
+    arguments: requests)
   func mutations(_ text: String) {
     let bytes = Array(text.utf8)
     for place in bytes.indices {
@@ -43,7 +45,7 @@ struct PiecesTests {
   }
 
   @Test(
-    "any beginning of a request is no error, and no more is said than the whole says",
+    "no prefix of a valid request causes an error",
     arguments: requests.filter { readRequests($0).allSatisfy { $0 != .failed(400) } })
   func truncation(_ text: String) {
     let bytes = Array(text.utf8)
@@ -54,7 +56,7 @@ struct PiecesTests {
     }
   }
 
-  @Test("random bytes are refused alike, however they are cut")
+  @Test("random bytes give the same result however they are split")
   func garbage() {
     var state: UInt64 = 42
     let alphabet = Array("GET / HTTP/1.1\r\n:\r\n\r\nHost: h\r\n0123456789abcdef;,\u{0}\t".utf8)

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Requests")
 struct RequestParserTests {
-  @Test("a request's line and fields are read")
+  @Test("the request line and header fields are parsed")
   func simple() throws {
     let head = try head(
       "GET /tasks/a%20b?wait=5&state=ok HTTP/1.1\r\nHost: n1:80\r\nACCEPT:  application/json \t\r\nX-Empty:\r\n\r\n")
@@ -19,7 +19,7 @@ struct RequestParserTests {
   }
 
   @Test(
-    "each form of target gives its path",
+    "each form of request target yields its path, segments and authority",
     arguments: [
       ("GET / HTTP/1.1", "/", [], "h"), ("GET /a/b/ HTTP/1.1", "/a/b/", ["a", "b", ""], "h"),
       ("GET //x HTTP/1.1", "//x", ["", "x"], "h"), ("GET /a%2Fb?q=/x?y HTTP/1.1", "/a%2Fb", ["a/b"], "h"),
@@ -36,7 +36,7 @@ struct RequestParserTests {
   }
 
   @Test(
-    "a connection is kept by the rules of its version",
+    "keep-alive depends on the HTTP version and the Connection field",
     arguments: [
       ("HTTP/1.1", "", true), ("HTTP/1.1", "Connection: close", false), ("HTTP/1.1", "Connection: Keep-Alive", true),
       ("HTTP/1.1", "connection: upgrade, CLOSE", false), ("HTTP/1.1", "Connection: closer", true),
@@ -48,14 +48,14 @@ struct RequestParserTests {
     #expect(head.keepsAlive == keeps)
   }
 
-  @Test("a client that waits for 100 Continue is noticed, when it has a body to send and speaks 1.1")
+  @Test("Expect: 100-continue is honored only for an HTTP/1.1 request with a body")
   func expectation() throws {
     #expect(try head("POST / HTTP/1.1\r\nHost: h\r\nExpect: 100-Continue\r\nContent-Length: 1\r\n\r\n").expectsContinue)
     #expect(try !head("POST / HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\n\r\n").expectsContinue)
     #expect(try !head("POST / HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n").expectsContinue)
   }
 
-  @Test("pipelined requests come out one after the other, bodies and empty lines between them")
+  @Test("pipelined requests are parsed in order, with bodies and empty lines between them")
   func pipelining() {
     let said = readRequests(
       "\r\nPOST /1 HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nhello\r\nGET /2 HTTP/1.1\r\nHost: h\r\n\r\n"
@@ -73,7 +73,7 @@ struct RequestParserTests {
       ])
   }
 
-  @Test("behind the end of a request lies the first byte of what follows")
+  @Test("after a request ends, the offset is at the first byte that follows it")
   func position() throws {
     let text = "GET /socket HTTP/1.1\r\nHost: h\r\nConnection: upgrade\r\n\r\n"
     let bytes = Array((text + "RAW").utf8)
@@ -87,7 +87,7 @@ struct RequestParserTests {
     #expect(parser.isIdle)
   }
 
-  @Test("a begun request line is not idle")
+  @Test("the parser is not idle after a partial request line")
   func begun() throws {
     var parser = HTTPRequestParser()
     var place = 0
@@ -96,7 +96,7 @@ struct RequestParserTests {
     #expect(place == 2 && !parser.isIdle)
   }
 
-  @Test("an error is thrown again for ever")
+  @Test("after an error, every later call throws too")
   func stickyError() throws {
     var parser = HTTPRequestParser()
     let bytes = Array("\0".utf8)

@@ -2,12 +2,12 @@ import Testing
 
 @testable import HTTP
 
-@Suite("The URLs of requests")
+@Suite("Request URLs")
 struct RequestURLTests {
   private func read(_ text: String) throws -> String { try ParsedURL(request: Array(text.utf8)).text }
 
   @Test(
-    "what needs no change gets none",
+    "a URL that is already normalized is unchanged",
     arguments: [
       "http://h", "https://h/", "http://h:8080?q", "http://h/a//b/;x=1,2@3:4!$&'()*+~", "http://h/%7Euser/%zz%/a%20b",
       "http://h/?a[]=1&b=x|y+z&c=%C3%BC&d=100%&e={}^`\\", "http://h/a[1]|2?", "http://h/%2e%2e/x", "http://h/a?b?c#d#e",
@@ -19,7 +19,7 @@ struct RequestURLTests {
   }
 
   @Test(
-    "what people write becomes what browsers ask for",
+    "a URL is normalized as a browser would, and normalizing it again changes nothing",
     arguments: [
       ("  http://h/a \r\n", "http://h/a"), ("\u{feff}http://h/\u{a0}\u{200b}", "http://h/"),
       ("HTTP://h/", "http://h/"), ("http:\\\\h\\a\\b?c\\d", "http://h/a/b?c\\d"), ("http:/h/", "http://h/"),
@@ -40,7 +40,7 @@ struct RequestURLTests {
   }
 
   @Test(
-    "what is none says why, and the way out",
+    "an invalid URL's error gives the cause or the fix, and never the password",
     arguments: [
       ("", "it is empty"), ("<http://h/>", "it starts with <; remove the enclosing quotes or brackets"),
       (" \n", "it is empty"),
@@ -65,7 +65,7 @@ struct RequestURLTests {
     #expect(error?.text.contains("zz") != true, "a password is told")
   }
 
-  @Test("the quick look and the reader agree on what needs no change")
+  @Test("a URL that the isNormalized fast path accepts is left unchanged by the full parser")
   func quickLook() throws {
     // Try each byte value at each offset, with URL lengths around the 16 bytes that the fast path checks at a time.
     for length in [1, 7, 8, 16, 24] {
@@ -92,7 +92,7 @@ struct RequestURLTests {
     }
   }
 
-  @Test("user name and password are those that were meant")
+  @Test("a URL's user name and password are percent-decoded for Basic authentication")
   func credentials() throws {
     // The first pair is RFC 7617's own example.
     let pairs = [

@@ -97,7 +97,7 @@ struct ResponseParserTests {
     ),
   ]
 
-  @Test("is read to its end, whatever the pieces", arguments: table)
+  @Test("a response is parsed to its end, however the input is split", arguments: table)
   func read(_ text: String, _ methods: [String], _ expected: [Said]) {
     #expect(readResponses(text, methods: methods) == expected)
     #expect(readResponses(text, .single, methods: methods) == expected)
@@ -105,7 +105,7 @@ struct ResponseParserTests {
   }
 
   @Test(
-    "that is malformed or torn is an error",
+    "a malformed or truncated response fails with 502",
     arguments: [
       "SSH-2.0-OpenSSH\r\n", "HTTP/1.1\r\n\r\n", "HTTP/1.1 20\r\n\r\n", "HTTP/1.1 2000 OK\r\n\r\n",
       "HTTP/1.1 099 X\r\n\r\n",
@@ -124,13 +124,13 @@ struct ResponseParserTests {
     #expect(readResponses(text, .single).last == .failed(502))
   }
 
-  @Test("a folded line keeps its words apart by blanks alone")
+  @Test("line folding (obs-fold) in a field value is replaced with spaces")
   func folding() {
     let said = readResponses("HTTP/1.1 204 X\r\nA: b \r\n\t c\r\n   d\r\n\r\n")
     #expect(said.first == .head("204 X none keeps:true\nA: b     c     d"))
   }
 
-  @Test("folded lines of blanks alone, or behind an empty value, leave no blanks at a value's ends")
+  @Test("a folded line that is blank or follows an empty value leaves no leading or trailing whitespace")
   func emptyFolding() {
     let text = "HTTP/1.1 204 X\r\nA:\r\n b\tc\r\n \r\nB: \r\n\t\r\n \r\nC: d\r\n \r\n e\r\n\r\n"
     #expect(readResponses(text).first == .head("204 X none keeps:true\nA: b\tc\nB: \nC: d      e"))

@@ -3,10 +3,10 @@ import Testing
 
 @testable import HTTP
 
-@Suite("How long a server wants to be left alone")
+@Suite("The Retry-After field")
 struct RetryAfterTests {
   @Test(
-    "seconds and all three forms of dates are read, the latter by the server's own clock",
+    "seconds and all three date formats are parsed, and a date is relative to the response's Date field",
     arguments: [
       ("6", nil, 6), ("0", nil, 0), ("99999999999999999999", nil, 3600), ("Sun, 06 Nov 1994 08:49:47 GMT", nil, 10),
       ("Sunday, 06-Nov-94 08:49:47 GMT", nil, 10), ("Sun Nov  6 08:49:47 1994", nil, 10),

@@ -15,7 +15,7 @@ struct TargetTests {
     #expect(Query(text.utf8).items.map { [$0.name, $0.value] } == items)
   }
 
-  @Test("a query is asked by name and written so that it reads back")
+  @Test("query values are looked up by name, and an encoded query round-trips")
   func queryNames() {
     let query = Query("index=1&index=2&name=a b&é=%26".utf8)
     #expect(query["index"] == "1" && query.values("index") == ["1", "2"] && query["x"] == nil)
@@ -26,7 +26,7 @@ struct TargetTests {
   }
 
   @Test(
-    "an authority is read and written",
+    "an authority is parsed and serialized",
     arguments: [
       ("localhost:80", "localhost", 80, "localhost:80"), ("10.0.0.7:0", "10.0.0.7", 0, "10.0.0.7:0"),
       ("[::1]:65535", "::1", 65535, "[::1]:65535"),
@@ -44,7 +44,7 @@ struct TargetTests {
   }
 
   @Test(
-    "an authority that is none is refused with the reason",
+    "an invalid authority is rejected with the reason",
     arguments: [
       ("", "has no host"), (":80", "has no host"), ("h", "has no port"), ("h:", "is not a valid port; write"),
       ("h:x", "is not a valid port; write"),
@@ -69,7 +69,7 @@ struct TargetTests {
     #expect(error?.reason.contains(reason) == true, "\(error?.reason ?? "")")
   }
 
-  @Test("a default port stands in for a missing one alone")
+  @Test("the default port is used only if the port is absent, not if it is empty")
   func defaultPort() throws {
     #expect(try Authority(parsing: "h", defaultPort: 80).port == 80)
     #expect(try Authority(parsing: "[::1]", defaultPort: 80).port == 80)
@@ -77,7 +77,7 @@ struct TargetTests {
     #expect(throws: HTTPError.self) { try Authority(parsing: "h:", defaultPort: 80) }
   }
 
-  @Test("a media type is read and written")
+  @Test("a media type is parsed and serialized, and a malformed one is rejected")
   func mediaTypes() throws {
     let media = try #require(MediaType("Text/HTML ; Charset=\"utf-8\";q=1; x=\"a;\\\"b, c\""))
     #expect(media.essence == "text/html")
@@ -92,7 +92,7 @@ struct TargetTests {
   }
 
   @Test(
-    "the most welcome offer is chosen",
+    "content negotiation chooses the offered type with the highest quality value",
     arguments: [
       (nil, "application/json"), ("", "application/json"), ("*/*", "application/json"), ("text/html", "text/html"),
       ("text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8", "text/html"),
@@ -104,7 +104,7 @@ struct TargetTests {
     #expect(AcceptedTypes(accept).best(of: [.json, .html])?.essence == expected)
   }
 
-  @Test("an Accept field says what is welcome")
+  @Test("an Accept field gives the acceptable types and their quality values")
   func acceptsStream() {
     let headers: HTTPHeaders = ["Accept": "text/event-stream"]
     #expect(headers.accept.contains(.eventStream) && !headers.accept.contains(.json))

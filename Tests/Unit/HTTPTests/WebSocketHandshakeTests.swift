@@ -2,7 +2,7 @@ import Testing
 
 @testable import HTTP
 
-@Suite("The opening of a WebSocket")
+@Suite("The WebSocket opening handshake")
 struct WebSocketHandshakeTests {
   private func answer(
     _ method: String = "GET", version: String = "1.1", without: String = "", adding more: [String] = []
@@ -37,7 +37,7 @@ struct WebSocketHandshakeTests {
         + "Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n")
   }
 
-  @Test("tokens are found in lists, whatever their case")
+  @Test("Upgrade and Connection tokens are matched case-insensitively, also in lists")
   func tokens() throws {
     let more = ["upgrade: h2c, WebSocket", "connection: UPGRADE"]
     #expect(throws: Never.self) { try answer(without: "Upgrade", adding: ["Upgrade: h2c, WebSocket"]).get() }
@@ -45,7 +45,7 @@ struct WebSocketHandshakeTests {
     #expect(throws: Never.self) { try answer(adding: more).get() }
   }
 
-  @Test("a request that asks for no WebSocket is told to upgrade")
+  @Test("a request that is not an HTTP/1.1 WebSocket upgrade gets 426 Upgrade Required")
   func noUpgrade() throws {
     let plain = try refusal(without: "Upgrade")
     #expect(plain?.error.status == 426)
@@ -55,7 +55,7 @@ struct WebSocketHandshakeTests {
     #expect(try refusal(version: "1.0")?.error.status == 426)
   }
 
-  @Test("another version than 13 is refused and told which one is spoken")
+  @Test("a version other than 13 gets 426 with the supported version")
   func version() throws {
     for version in [[], ["Sec-WebSocket-Version: 8"], ["Sec-WebSocket-Version: 13", "Sec-WebSocket-Version: 8"]] {
       let refusal = try refusal(without: "Sec-WebSocket-Version", adding: version)
@@ -65,14 +65,14 @@ struct WebSocketHandshakeTests {
     }
   }
 
-  @Test("another method is refused with the one that is allowed")
+  @Test("a method other than GET gets 405 with Allow: GET")
   func method() throws {
     let refusal = try refusal("POST")
     #expect(refusal?.error.status == 405)
     #expect(refusal?.headers["Allow"] == "GET")
   }
 
-  @Test("what is left of the request must be in order")
+  @Test("a handshake without Connection: Upgrade, or with a body, gets 400")
   func malformed() throws {
     #expect(try refusal(without: "Connection", adding: ["Connection: keep-alive"])?.error.status == 400)
     #expect(try refusal(without: "Connection")?.error.status == 400)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import HTTP
 
-@Suite("A side of a WebSocket")
+@Suite("The WebSocket state machine")
 struct WebSocketMachineTests {
   /// A client and a server state machine, and the bytes in flight between them.
   private struct Pair {
@@ -26,7 +26,7 @@ struct WebSocketMachineTests {
     }
   }
 
-  @Test("messages go both ways")
+  @Test("messages are delivered in both directions")
   func messages() {
     var pair = Pair()
     let sent = [
@@ -40,7 +40,7 @@ struct WebSocketMachineTests {
     #expect(heard.client == [.text(Array("ho".utf8))])
   }
 
-  @Test("a client masks each frame with another key")
+  @Test("a client masks each frame with a different key")
   func keys() {
     var pair = Pair()
     var frames: [[UInt8]] = []
@@ -52,7 +52,7 @@ struct WebSocketMachineTests {
     #expect(Set(frames).count == 3)
   }
 
-  @Test("a ping is answered with its own bytes, unseen by the caller")
+  @Test("a ping gets a pong with the same payload and is not reported to the caller")
   func ping() {
     var pair = Pair()
     pair.server.ping("are you there".utf8, output: &pair.toClient)
@@ -61,7 +61,7 @@ struct WebSocketMachineTests {
     #expect(heard.server == [.pong(Array("are you there".utf8))])
   }
 
-  @Test("a close is answered with its code, and both sides learn of it")
+  @Test("a close frame is echoed, both sides report it, and later sends fail")
   func close() {
     var pair = Pair()
     pair.server.close(WebSocketClose(code: .goingAway, reason: "draining"), output: &pair.toClient)
@@ -79,7 +79,7 @@ struct WebSocketMachineTests {
     #expect(!isSent && pair.toServer.isEmpty)
   }
 
-  @Test("while a close waits for its answer, messages still come in and pings are answered")
+  @Test("while awaiting the peer's close frame, messages are still received and pings still get pongs")
   func closing() {
     var pair = Pair()
     pair.client.send(text: "on its way".utf8, output: &pair.toServer)
@@ -92,7 +92,7 @@ struct WebSocketMachineTests {
     #expect(!pair.server.isOpen)
   }
 
-  @Test("both sides may close at once")
+  @Test("both sides may close simultaneously")
   func crossing() {
     var pair = Pair()
     pair.server.close(WebSocketClose(code: .goingAway), output: &pair.toClient)
@@ -112,7 +112,7 @@ struct WebSocketMachineTests {
     #expect(output == [0x88, 0x00])
   }
 
-  @Test("what breaks the protocol is answered with a close that says why, once")
+  @Test("a protocol violation sends one close frame with the reason, and later input is discarded")
   func failure() {
     var server = WebSocketMachine(role: .server)
     var (place, output) = (0, [UInt8]())
@@ -126,7 +126,7 @@ struct WebSocketMachineTests {
         == [.event(.close(WebSocketClose(code: .invalidText, reason: "text is not valid UTF-8")))])
   }
 
-  @Test("a close's reason that is too long is cut between characters")
+  @Test("a close reason that is too long is truncated at a character boundary")
   func longReason() {
     let close = WebSocketClose(code: .normal, reason: String(repeating: "é", count: 100))
     #expect(close.reason == String(repeating: "é", count: 61))

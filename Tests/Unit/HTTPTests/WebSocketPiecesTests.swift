@@ -2,7 +2,7 @@ import Testing
 
 @testable import HTTP
 
-@Suite("WebSocket frames in pieces")
+@Suite("Incremental WebSocket frame parsing")
 struct WebSocketPiecesTests {
   static let conversations: [[UInt8]] = [
     frame(.text, "Hello") + frame(.binary, [0, 255]) + frame(.ping, "p") + frame(.close, [0x03, 0xe8] + "ok".utf8),
@@ -13,7 +13,7 @@ struct WebSocketPiecesTests {
     [0x82, 0xff, 0, 0, 0, 0, 0, 0, 0xff, 0xff],
   ]
 
-  @Test("one byte at a time says the same as all at once", arguments: conversations)
+  @Test("frames give the same events however the input is split", arguments: conversations)
   func singleBytes(_ bytes: [UInt8]) {
     let whole = readFrames(bytes)
     #expect(!whole.isEmpty && !whole.contains(.confused))
@@ -22,7 +22,9 @@ struct WebSocketPiecesTests {
     for cut in 1..<bytes.count { #expect(readFrames(bytes, .sizes([cut, 100_000])) == whole) }
   }
 
-  @Test("with any one byte changed, the pieces still make no difference, and nothing traps", arguments: conversations)
+  @Test(
+    "with any one byte mutated, the result does not depend on how the input is split, and nothing traps",
+    arguments: conversations)
   func mutations(_ bytes: [UInt8]) {
     for place in bytes.indices {
       for change in [0x01, 0x08, 0x0f, 0x10, 0x40, 0x7f, 0x80, 0xff] as [UInt8] {
@@ -35,7 +37,7 @@ struct WebSocketPiecesTests {
     }
   }
 
-  @Test("any beginning says a beginning of what the whole says", arguments: conversations)
+  @Test("any prefix of the input yields a prefix of the events", arguments: conversations)
   func truncation(_ bytes: [UInt8]) {
     let whole = readFrames(bytes)
     for count in bytes.indices { #expect(whole.starts(with: readFrames(Array(bytes[..<count])))) }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import HTTP
 
-@Suite("WebSocket frames as they are read")
+@Suite("Reading WebSocket frames")
 struct WebSocketReaderTests {
   @Test("the RFC's examples are read")
   func examples() {
@@ -18,7 +18,7 @@ struct WebSocketReaderTests {
     #expect(readFrames([0x82, 0x7f, 0, 0, 0, 0, 0, 1, 0, 0] + zeros, role: clientRole) == [.event(.binary(zeros))])
   }
 
-  @Test("a message of no bytes is a message, in one frame or in many")
+  @Test("an empty message is delivered, whether it is one frame or fragmented")
   func emptyMessages() {
     #expect(readFrames(frame(.text)) == [text("")])
     #expect(readFrames(frame(.binary)) == [.event(.binary([]))])
@@ -27,7 +27,7 @@ struct WebSocketReaderTests {
         == [text("")])
   }
 
-  @Test("control frames may stand between a message's fragments and change nothing in it")
+  @Test("control frames may be interleaved with a message's fragments without affecting it")
   func interleaved() {
     let bytes =
       frame(.text, "a", isFinal: false) + frame(.ping, "p") + frame(.continuation, "b", isFinal: false)
@@ -36,7 +36,7 @@ struct WebSocketReaderTests {
     #expect(readFrames(bytes) == controls + [text("abc"), text("d")])
   }
 
-  @Test("a close ends a message that is not at its end, and nothing behind it is read")
+  @Test("a close frame discards an unfinished message, and input after it is ignored")
   func close() throws {
     let close = frame(.close, [0x03, 0xe8] + "bye".utf8)
     let said = Heard.event(.close(WebSocketClose(code: .normal, reason: "bye")))
@@ -45,7 +45,7 @@ struct WebSocketReaderTests {
     #expect(readFrames(frame(.close)) == [.event(.close(try WebSocketClose(payload: [])))])
   }
 
-  @Test("close codes that may be sent are taken, others refused")
+  @Test("close codes that are valid on the wire are accepted, and others are rejected")
   func closeCodes() {
     for code in 0...UInt16(5100) {
       let isValid = [1000...1003, 1007...1014, 3000...4999].contains { $0.contains(code) }
@@ -54,7 +54,7 @@ struct WebSocketReaderTests {
     }
   }
 
-  @Test("a close frame with half a code, the highest code or a broken reason is refused")
+  @Test("a close frame with a one-byte payload, code 65535 or a reason that is not UTF-8 is rejected")
   func badClose() {
     #expect(readFrames(frame(.close, [0x03])) == [.failed(.protocolError)])
     #expect(readFrames(frame(.close, [0xff, 0xff])) == [.failed(.protocolError)])
@@ -62,7 +62,7 @@ struct WebSocketReaderTests {
     #expect(readFrames(frame(.close, [0x03, 0xe8, 0xc3, 0x28])) == [.failed(.invalidText)])
   }
 
-  @Test("each reserved bit and each reserved opcode is refused with the first byte")
+  @Test("reserved bits and reserved opcodes are rejected at the first byte")
   func reserved() {
     for bit in [0x40, 0x20, 0x10] as [UInt8] { #expect(readFrames([0x81 | bit]) == [.failed(.protocolError)]) }
     for opcode in [3, 4, 5, 6, 7, 11, 12, 13, 14, 15] as [UInt8] {
@@ -71,7 +71,7 @@ struct WebSocketReaderTests {
     }
   }
 
-  @Test("a client must mask and a server must not, and the second byte says so")
+  @Test("an unmasked client frame or a masked server frame is rejected at the second byte")
   func masking() {
     #expect(readFrames([0x81, 0x05]) == [.failed(.protocolError)])
     #expect(readFrames([0x81, 0x85], role: clientRole) == [.failed(.protocolError)])
@@ -79,7 +79,7 @@ struct WebSocketReaderTests {
     #expect(readFrames([0x81, 0x05], role: clientRole).isEmpty)
   }
 
-  @Test("control frames are whole and short")
+  @Test("control frames must be unfragmented and at most 125 bytes long")
   func controlFrames() {
     for opcode in [8, 9, 10] as [UInt8] {
       #expect(readFrames([opcode]) == [.failed(.protocolError)])
@@ -92,7 +92,7 @@ struct WebSocketReaderTests {
     #expect(readFrames(frame(.ping, longest)) == [.event(.ping(longest))])
   }
 
-  @Test("fragments come in their order: no stray continuation, no message inside a message")
+  @Test("a stray continuation frame, or a new message inside a fragmented one, is rejected")
   func fragmentOrder() {
     #expect(readFrames([0x00]) == [.failed(.protocolError)])
     #expect(readFrames([0x80]) == [.failed(.protocolError)])
@@ -102,7 +102,7 @@ struct WebSocketReaderTests {
     #expect(readFrames(frame(.text, "a") + [0x80]) == [text("a"), .failed(.protocolError)])
   }
 
-  @Test("a length is written in its shortest form, and below 2^63")
+  @Test("a payload length must use its shortest encoding and be below 2^63")
   func lengths() {
     #expect(readFrames([0x82, 0xfe, 0x00, 0x7d]) == [.failed(.protocolError)])
     #expect(readFrames([0x82, 0xfe, 0x00, 0x7e]).isEmpty)
@@ -113,7 +113,7 @@ struct WebSocketReaderTests {
     #expect(readFrames([0x82, 0xff, 0, 0x80]).isEmpty)
   }
 
-  @Test("payloads of every length about the forms' limits come through, whatever their masking key")
+  @Test("payloads with lengths near the encoding boundaries are read correctly with various masking keys")
   func payloads() {
     for count in [0, 1, 7, 8, 9, 124, 125, 126, 127, 1000, 65535, 65536, 65537] {
       let payload = (0..<count).map { UInt8(truncatingIfNeeded: $0 &* 31) }
@@ -124,7 +124,7 @@ struct WebSocketReaderTests {
     }
   }
 
-  @Test("the limits hold exactly, before the payload comes")
+  @Test("frame, message and fragment limits are exact, and sizes are checked before the payload arrives")
   func limits() {
     var limits = WebSocketLimits()
     (limits.frameBytes, limits.messageBytes, limits.messageFragments) = (10, 15, 4)

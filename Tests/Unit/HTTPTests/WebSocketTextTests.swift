@@ -2,7 +2,7 @@ import Testing
 
 @testable import HTTP
 
-@Suite("WebSocket texts are UTF-8")
+@Suite("UTF-8 validation of WebSocket text messages")
 struct WebSocketTextTests {
   /// Feeds `bytes` as the start of an unfinished text frame. Returns the payload offset at which they are rejected as
   /// invalid UTF-8, or nil if they are not.
@@ -18,7 +18,7 @@ struct WebSocketTextTests {
   }
 
   @Test(
-    "what can be no character's beginning is refused at the byte that makes it so",
+    "invalid UTF-8 is rejected at the first byte that makes it invalid",
     arguments: [
       ([0x80], 0), ([0xbf], 0), ([0xc0], 0), ([0xc1], 0), ([0xf5], 0), ([0xff], 0), ([0x61, 0xfe], 1),
       ([0xc3, 0x28], 1), ([0xe0, 0x9f], 1), ([0xed, 0xa0], 1), ([0xf0, 0x8f], 1), ([0xf4, 0x90], 1),
@@ -28,14 +28,14 @@ struct WebSocketTextTests {
   func early(_ bytes: [UInt8], _ place: Int) { #expect(refusal(bytes) == place) }
 
   @Test(
-    "what may go on is waited for",
+    "a prefix of valid UTF-8 is not rejected",
     arguments: [
       [0xc3], [0xe0, 0xa0], [0xed, 0x9f], [0xf0, 0x90], [0xf4, 0x8f, 0xbf], [0xf4, 0x8f, 0xbf, 0xbf],
       [0xef, 0xbf, 0xbf], [0x00], [0x7f], [0xc2, 0x80], [0xee, 0x80, 0x80],
     ] as [[UInt8]])
   func patient(_ bytes: [UInt8]) { #expect(refusal(bytes) == nil) }
 
-  @Test("a character may be cut between fragments, not by the message's end")
+  @Test("a character may be split across fragments, but must be complete at the end of the message")
   func acrossFragments() {
     let party: [UInt8] = [0xf0, 0x9f, 0x8e, 0x89]
     for cut in 0...4 {
@@ -52,7 +52,7 @@ struct WebSocketTextTests {
     #expect(readFrames(frame(.text, "é") + frame(.text, [0xa9])) == [text("é"), .failed(.invalidText)])
   }
 
-  @Test("every sequence of three bytes about the table's edges is judged as the standard library judges it")
+  @Test("validation agrees with the standard library on sequences of UTF-8 boundary bytes")
   func againstStandardLibrary() {
     let edges: [UInt8] = [
       0x00, 0x7f, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc0, 0xc1, 0xc2, 0xdf, 0xe0, 0xe1, 0xec, 0xed, 0xee, 0xef, 0xf0,
@@ -71,6 +71,6 @@ struct WebSocketTextTests {
     }
   }
 
-  @Test("binary is not looked into")
+  @Test("binary messages are not validated as UTF-8")
   func binary() { #expect(readFrames(frame(.binary, [0xff, 0xc0])) == [.event(.binary([0xff, 0xc0]))]) }
 }

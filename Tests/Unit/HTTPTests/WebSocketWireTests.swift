@@ -2,7 +2,7 @@ import Testing
 
 @testable import HTTP
 
-@Suite("WebSocket frames as they are written")
+@Suite("Writing WebSocket frames")
 struct WebSocketWireTests {
   private func written(_ write: (inout [UInt8]) -> Void) -> [UInt8] {
     var bytes: [UInt8] = []
@@ -23,7 +23,7 @@ struct WebSocketWireTests {
         == [0x88, 0x04, 0x03, 0xe8] + "ok".utf8)
   }
 
-  @Test("lengths take their shortest form")
+  @Test("payload lengths use their shortest encoding")
   func lengths() {
     func head(_ count: Int) -> [UInt8] {
       let payload = [UInt8](repeating: 0, count: count)
@@ -35,7 +35,7 @@ struct WebSocketWireTests {
     #expect(head(0x10000) == [0x82, 127, 0, 0, 0, 0, 0, 1, 0, 0])
   }
 
-  @Test("masking from any place on, in any pieces, is masking the whole")
+  @Test("masking a payload in two pieces, at any buffer offset, equals masking it whole")
   func masks() {
     let plain = (0..<40).map { UInt8($0) }
     let key: UInt32 = 0x1122_3344
@@ -55,7 +55,7 @@ struct WebSocketWireTests {
     #expect(behind == [1, 2, 3] + expected)
   }
 
-  @Test("a queue that frames are appended to grows as any array does, and is not moved for each of them")
+  @Test("appending frames grows a buffer geometrically instead of reallocating for each frame")
   func growth() {
     var queue: [UInt8] = []
     var capacities: Set<Int> = []

@@ -1,7 +1,7 @@
 import HTTP
 import Testing
 
-@Suite("Messages as bytes")
+@Suite("Serializing HTTP messages")
 struct WireTests {
   private func response(
     _ status: Int, _ headers: HTTPHeaders, _ framing: HTTPFraming, keeps: Bool = true,
@@ -13,7 +13,7 @@ struct WireTests {
     return String(decoding: bytes, as: UTF8.self)
   }
 
-  @Test("a head says how the body ends and whether the connection stays")
+  @Test("a response head has the right framing and Connection fields")
   func responseHeads() {
     #expect(
       response(200, ["Content-Type": "application/json"], .length(12), date: HTTPDate.bytes(unixSeconds: 784_111_777))
@@ -32,7 +32,7 @@ struct WireTests {
     #expect(response(299, [:], .none) == "HTTP/1.1 299 Success\r\nContent-Length: 0\r\n\r\n")
   }
 
-  @Test("what the framing decides is not taken from the headers, a Date and a Connection are")
+  @Test("the caller's Content-Length and Transfer-Encoding are overridden, but Date and Connection are kept")
   func overridden() {
     let headers: HTTPHeaders = [
       "content-length": "99", "Transfer-Encoding": "gzip", "Date": "today", "Connection": "upgrade",
@@ -42,7 +42,7 @@ struct WireTests {
         == "HTTP/1.1 200 OK\r\nDate: today\r\nConnection: upgrade\r\nContent-Length: 1\r\n\r\n")
   }
 
-  @Test("no value or name can forge a line")
+  @Test("CR and LF in a field name or value are replaced, which prevents header injection")
   func forgery() {
     let headers: HTTPHeaders = ["Location": "/x\r\nSet-Cookie: a=b", "X\r\nY": "z"]
     #expect(
@@ -50,7 +50,7 @@ struct WireTests {
         == "HTTP/1.1 302 Found\r\nLocation: /x  Set-Cookie: a=b\r\nX--Y: z\r\nContent-Length: 0\r\n\r\n")
   }
 
-  @Test("what is written is read back")
+  @Test("serialized chunks, trailers and 100 Continue round-trip through the parsers")
   func roundTrip() throws {
     var bytes = Array("POST /shards?id=1 HTTP/1.1\r\nHost: n1\r\nTransfer-Encoding: chunked\r\n\r\n".utf8)
     HTTPWire.appendChunk(Array("hello ".utf8), to: &bytes)
@@ -61,7 +61,7 @@ struct WireTests {
     #expect(readResponses(String(decoding: HTTPWire.continueResponse, as: UTF8.self)).first == .informational(100))
   }
 
-  @Test("a queue that chunks and heads are appended to grows as any array does, and is not moved for each of them")
+  @Test("appending chunks and heads grows a buffer geometrically instead of reallocating for each one")
   func growth() {
     /// Returns the number of distinct capacities, and thus allocations, that a buffer has over 10,000 appends.
     func moves(_ append: (inout [UInt8]) -> Void) -> Int {
@@ -83,7 +83,7 @@ struct WireTests {
   }
 
   @Test(
-    "a date is written in HTTP's form",
+    "dates are formatted and parsed as IMF-fixdate",
     arguments: [
       (0, "Thu, 01 Jan 1970 00:00:00 GMT"), (784_111_777, "Sun, 06 Nov 1994 08:49:37 GMT"),
       (951_782_400, "Tue, 29 Feb 2000 00:00:00 GMT"), (4_102_444_799, "Thu, 31 Dec 2099 23:59:59 GMT"),
@@ -96,7 +96,7 @@ struct WireTests {
   }
 
   @Test(
-    "what is no such date is none",
+    "text that is not a valid IMF-fixdate is rejected",
     arguments: [
       "", "120", "Thu, 01 Jan 1970 00:00:00 UTC", "Fri, 01 Jan 1970 00:00:00 GMT", "Thu, 1 Jan 1970 00:00:00 GMT",
       "Tue, 30 Feb 2000 00:00:00 GMT", "Thu, 01 Jan 1970 24:00:00 GMT", "Thu, +1 Jan 1970 00:00:00 GMT",
@@ -105,7 +105,7 @@ struct WireTests {
     ])
   func noDates(_ text: String) { #expect(HTTPDate.unixSeconds(text) == nil) }
 
-  @Test("a stream is chunked for 1.1 and ends with the connection for 1.0")
+  @Test("a streamed body is chunked in HTTP/1.1 and close-delimited in HTTP/1.0")
   func streams() {
     #expect(HTTPFraming.stream(for: .http11) == .chunked)
     #expect(HTTPFraming.stream(for: .http10) == .untilClose)

@@ -10,7 +10,7 @@ import Testing
 
   private func isPacked(_ coding: AnswerCoding) -> Bool { if case .packed = coding { true } else { false } }
 
-  @Test("a coding that is none leaves the body as it is")
+  @Test("a missing, identity or unknown Content-Encoding means that the body is not encoded")
   func plain() {
     #expect(coding() == .plain)
     for value in [
@@ -20,7 +20,7 @@ import Testing
     }
   }
 
-  @Test("gzip and deflate are known in any case, among blanks and words that are no coding")
+  @Test("gzip and deflate are recognized case-insensitively, ignoring whitespace and unknown codings")
   func packed() {
     for value in ["gzip", "x-gzip", "GZIP", " gzip ", "gzip,", "gzip, identity", "utf-8, gzip"] {
       #expect(isPacked(coding(value)) && coding(value) == coding("gzip"), "\(value)")
@@ -30,7 +30,7 @@ import Testing
     #expect(coding("gzip,gzip") != coding("gzip"))
   }
 
-  @Test("what libcurl alone reads, or refuses, is left to it")
+  @Test("br, zstd and more than five codings are left to libcurl")
   func foreign() {
     for value in ["br", "zstd", "BR", "gzip, br", "zstd,gzip", "gzip,gzip,gzip,gzip,gzip,gzip"] {
       #expect(coding(value) == .foreign, "\(value)")

@@ -15,7 +15,8 @@ import Testing
   ]
 
   @Test(
-    "a body is the same whatever pieces it comes in, and however often its reader pauses", arguments: bodies.indices)
+    "a body decodes to the same output however it is split, and whether or not the consumer pauses",
+    arguments: bodies.indices)
   func pieces(_ number: Int) {
     let body = Self.bodies[number]
     var dice = SplitMix64(seed: UInt64(number))
@@ -28,7 +29,7 @@ import Testing
     }
   }
 
-  @Test("blocks by chance hold what they were made of, through decoders that have read others", arguments: 0..<8)
+  @Test("random DEFLATE streams decompress correctly with decoders reused from a pool", arguments: 0..<8)
   func random(_ part: UInt64) {
     let pool = ContentDecoderPool()
     for seed in part * 6..<part * 6 + 6 {
@@ -41,7 +42,7 @@ import Testing
     }
   }
 
-  @Test("a body is read as what it is, not as what its coding says")
+  @Test("a mislabeled body is decoded according to its actual format")
   func mislabelled() {
     let (zlib, gzip) = (ContentVector.zlib, GzipVector.fixed)
     #expect(ContentReading(zlib, "gzip").text == ContentVector.text)
@@ -54,7 +55,7 @@ import Testing
   }
 
   @Test(
-    "a page that is not packed is shown as it is, however short it is",
+    "uncompressed text that is labeled as compressed is passed through, however short it is",
     arguments: [
       "x", "x^2 + y^2", "{}", "{\"a\":[1,2,3]}", "<!DOCTYPE html>\r\n<title>ü</title>", "\u{feff}[]", "8", "ok\n",
     ])
@@ -67,7 +68,7 @@ import Testing
     }
   }
 
-  @Test("no body is an empty one")
+  @Test("an empty body decodes to empty output without an error")
   func empty() {
     for coding in ["gzip", "deflate", "gzip, gzip"] {
       #expect(ContentReading([], coding) == ContentReading([], "identity"), "\(coding)")
@@ -76,7 +77,7 @@ import Testing
   }
 
   @Test(
-    "what follows a whole body loses nothing",
+    "trailing garbage after a complete stream is ignored",
     arguments: ["\r\n", "\0", "\0\0\0\0\0\0\0\0\0\0\0\0", "rest", "\u{1f}", "\u{1f}x"])
   func trailing(_ tail: String) {
     for (coding, bytes, text) in Self.bodies[..<5] {
@@ -87,7 +88,7 @@ import Testing
     }
   }
 
-  @Test("a member behind zeros is read, too")
+  @Test("a gzip member after zero padding is also decoded")
   func padded() {
     let bytes = GzipVector.fixed.bytes + [UInt8](repeating: 0, count: 700) + GzipVector.header.bytes
     for sizes in [[Int.max], [1]] {
@@ -95,7 +96,7 @@ import Testing
     }
   }
 
-  @Test("a body that is cut off is an error that says how far it came; one that lacks its checksum alone is whole")
+  @Test("a truncated body is an error that gives the offset, unless only the gzip trailer is incomplete")
   func torn() throws {
     let vector = GzipVector.dynamic
     for count in 1..<vector.bytes.count {
@@ -115,7 +116,7 @@ import Testing
     #expect(second.error?.isCutOff == true && second.text.starts(with: vector.text))
   }
 
-  @Test("a body that ends behind a flush is whole, unless the end of the connection ended it")
+  @Test("a body that ends after a sync flush is complete, unless it is close-delimited")
   func flushed() {
     var writer = DeflateWriter()
     writer.stored("all of it".utf8, isLast: false)
@@ -127,7 +128,7 @@ import Testing
     }
   }
 
-  @Test("another checksum is an error, behind all that came before it")
+  @Test("a checksum or length mismatch is an error, reported after the output has been delivered")
   func checksums() {
     func cause(_ bytes: [UInt8], _ coding: String, _ place: Int) -> GzipError.Cause? {
       var bytes = bytes
@@ -143,7 +144,7 @@ import Testing
     #expect(cause(GzipVector.fixed.bytes.dropLast(6), "gzip", 1) == .checksum)
   }
 
-  @Test("the reader is asked after each 64 KiB, and what waits for it is no more than what came")
+  @Test("output comes in chunks of at most 64 KiB, and decoding pauses when the consumer asks")
   func bounded() throws {
     guard case .packed(let layers) = AnswerCoding(["Content-Encoding": "gzip"]) else { return }
     let decoder = ContentDecoder(layers)
@@ -160,7 +161,7 @@ import Testing
     #expect(try decoder.end(take))
   }
 
-  @Test("a coding that yields nothing of the one within lets others have a turn")
+  @Test("decoding pauses periodically even if the inner coding produces no output")
   func fruitless() throws {
     // Build a megabyte of empty stored blocks.
     var blocks: [UInt8] = [0, 0, 0, 0xff, 0xff]
@@ -181,7 +182,7 @@ import Testing
     #expect(turns > 2 && decoder.count == 0)
   }
 
-  @Test("a decoder that is given back while it hands out a piece is not used for another body")
+  @Test("a decoder that is returned to the pool during its own callback is not reused")
   func reentered() throws {
     guard case .packed(let layers) = AnswerCoding(["Content-Encoding": "gzip"]) else { return }
     let pool = ContentDecoderPool()

@@ -22,7 +22,7 @@ import Testing
     return cause(bytes)
   }
 
-  @Test("a header that is none is refused")
+  @Test("an invalid gzip header is rejected")
   func headers() {
     #expect(cause(Array("{\"task\":\"echo\"}".utf8)) == .noMember(isFirst: true))
     #expect(changed(.fixed, 1, 0x8c) == .noMember(isFirst: true))
@@ -33,13 +33,13 @@ import Testing
     #expect(cause(endless) == .longHeader)
   }
 
-  @Test("another checksum and another length are refused")
+  @Test("a trailer with the wrong checksum or length is rejected")
   func trailers() {
     #expect(changed(.fixed, -8, 0) == .checksum && changed(.fixed, -5, 0) == .checksum)
     #expect(changed(.fixed, -4, 0) == .length && changed(.fixed, -1, 1) == .length)
   }
 
-  @Test("a block of no type and a stored one of no length are refused")
+  @Test("a reserved block type, or a stored block whose LEN and NLEN disagree, is rejected")
   func blocks() {
     #expect(flaw { $0.bits(0b111, 3) } == .data(.blockType))
     #expect(
@@ -51,7 +51,7 @@ import Testing
       } == .data(.storedLength))
   }
 
-  @Test("symbols and distances that mean nothing are refused")
+  @Test("reserved length and distance symbols are rejected")
   func symbols() {
     // The fixed Huffman codes include the reserved length symbols 286 and 287 and the reserved distance symbols 30 and
     // 31.
@@ -72,7 +72,7 @@ import Testing
     }
   }
 
-  @Test("a copy from before the beginning is refused, also of what another member held")
+  @Test("a back-reference to before the start of the member is rejected, even if another member precedes it")
   func distances() {
     func copy(_ writer: inout DeflateWriter) {
       writer.bits(0b011, 3)
@@ -87,7 +87,7 @@ import Testing
     #expect(cause(GzipVector.fixed.bytes + second.bytes) == .data(.distance))
   }
 
-  @Test("more codes than symbols are refused")
+  @Test("a dynamic block header that declares too many codes is rejected")
   func counts() {
     for (literals, distances) in [(30, 0), (31, 0), (0, 30), (0, 31)] {
       #expect(
@@ -100,7 +100,7 @@ import Testing
     }
   }
 
-  @Test("codes that are too many or too few for their lengths are refused, but for one of one bit alone")
+  @Test("over-subscribed and incomplete Huffman codes are rejected, except for a single one-bit code")
   func codes() {
     func literals(_ lengths: [Int: Int]) -> [Int] { (0..<257).map { lengths[$0] ?? 0 } }
     func head(_ lengths: [Int: Int], _ distances: [Int]) -> GzipError.Cause? {
@@ -120,7 +120,7 @@ import Testing
     #expect(head([256: 1], [0]) == .torn)
   }
 
-  @Test("code lengths that repeat what is not there, or beyond their end, are refused")
+  @Test("a code length repeat that has no previous length, or overruns the table, is rejected")
   func repeats() {
     /// Writes a block header whose code length alphabet has only the symbols 16 and 18, with one bit each, then calls
     /// `write`. Returns the resulting error.

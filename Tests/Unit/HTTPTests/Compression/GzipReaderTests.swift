@@ -2,7 +2,7 @@ import HTTP
 import Testing
 
 @Suite struct GzipReaderTests {
-  @Test("what zlib has written is read, whatever pieces it comes in", arguments: GzipVector.all)
+  @Test("files written by zlib are decompressed, however the input is split", arguments: GzipVector.all)
   func vectors(_ vector: GzipVector) {
     for size in [Int.max, 1, 2, 7, 64] {
       let reading = GzipReading(vector.bytes, size: size)
@@ -11,7 +11,7 @@ import Testing
     }
   }
 
-  @Test("members one behind the other are one text")
+  @Test("concatenated gzip members decompress to their concatenated contents")
   func members() {
     let bytes = GzipVector.stored.bytes + GzipVector.empty.bytes + GzipVector.dynamic.bytes + GzipVector.header.bytes
     let text = GzipVector.stored.text + GzipVector.dynamic.text + GzipVector.header.text
@@ -21,7 +21,7 @@ import Testing
     }
   }
 
-  @Test("codes of every length are read, for literals as for distances")
+  @Test("literal and distance codes of every length from 1 to 15 bits are decoded")
   func longCodes() {
     // The code lengths are 1, 2, 3, … 14, 15, 15 bits.
     let lengths = (0..<16).map { min($0 + 1, 15) }
@@ -63,7 +63,7 @@ import Testing
   }
 
   @Test(
-    "a text that breaks off is no text, wherever it does",
+    "a file that is truncated at any offset is an error",
     arguments: [GzipVector.stored, .fixed, .dynamic, .header, .empty])
   func torn(_ vector: GzipVector) {
     for count in 0..<vector.bytes.count {
@@ -77,7 +77,7 @@ import Testing
   }
 
   @Test(
-    "a flipped bit is found, or is one that tells of no text",
+    "a flipped bit either causes an error or does not change the output",
     arguments: [GzipVector.stored, .fixed, .dynamic, .header, .empty])
   func flipped(_ vector: GzipVector) {
     // In the large vector, flip only every 37th bit, which still covers all eight bit positions.
@@ -91,7 +91,8 @@ import Testing
   }
 
   @Test(
-    "what follows a member and is none is refused, with its place", arguments: ["\0", "x", "\u{1f}x", "{\"a\":1}\n"])
+    "trailing garbage after a member is rejected, and the error gives its offset",
+    arguments: ["\0", "x", "\u{1f}x", "{\"a\":1}\n"])
   func garbage(_ tail: String) {
     let reading = GzipReading(GzipVector.fixed.bytes + Array(tail.utf8))
     #expect(reading.error?.cause == .noMember(isFirst: false))
@@ -99,7 +100,7 @@ import Testing
     #expect(reading.error?.offset == place && reading.text == GzipVector.fixed.text)
   }
 
-  @Test("a small input that holds a thousand times as much comes out in bounded pieces, as they are asked for")
+  @Test("a decompression bomb is decompressed on demand, in chunks of bounded size")
   func bomb() throws {
     let reader = GzipReader()
     let bytes = GzipVector.zeros.bytes + GzipVector.zeros.bytes
@@ -115,7 +116,7 @@ import Testing
     try reader.end()
   }
 
-  @Test("an error is thrown again, whatever follows")
+  @Test("after an error, every later call throws the same error")
   func again() throws {
     let reader = GzipReader()
     var place = 0

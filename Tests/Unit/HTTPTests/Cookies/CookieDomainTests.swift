@@ -2,10 +2,10 @@ import Testing
 
 @testable import HTTP
 
-@Suite("Which domains a server may set cookies for")
+@Suite("The cookie Domain attribute")
 struct CookieDomainTests {
   @Test(
-    "its own name and what is above it, down to what somebody registered",
+    "Domain may be the host or a parent domain, but not a public suffix",
     arguments: [
       ("www.shop.com", "shop.com", true), ("www.shop.com", "www.shop.com", true),
       ("a.b.shop.co.uk", "shop.co.uk", true),
@@ -27,7 +27,7 @@ struct CookieDomainTests {
   }
 
   @Test(
-    "a host that has no hosts below it may name itself",
+    "an IP address or public suffix that names itself as Domain gets a host-only cookie",
     arguments: ["localhost", "intranet", "127.0.0.1", "github.io", "co.uk", "[::1]"])
   func alone(host: String) {
     var visitor = Visitor()
@@ -36,7 +36,7 @@ struct CookieDomainTests {
     #expect(visitor.sends(to: "http://ann.\(host)/") == nil)
   }
 
-  @Test("of two domains the last one counts, and one that is empty is none")
+  @Test("the last Domain attribute wins, and an empty one makes the cookie host-only")
   func last() {
     var visitor = Visitor()
     visitor.meets("a=1; Domain=other.com; Domain=shop.com", "b=2; Domain=shop.com; Domain=", at: "http://www.shop.com/")
@@ -44,7 +44,7 @@ struct CookieDomainTests {
     #expect(visitor.sends(to: "http://shop.com/") == "a=1")
   }
 
-  @Test("without a list, top-level domains and what registries have below them are refused")
+  @Test("without a public suffix list, top-level domains and suffixes such as co.uk are rejected")
   func withoutList() {
     let suffixes = PublicSuffixes.withoutList
     func allows(_ domain: String, for host: String) -> Bool {
@@ -55,13 +55,13 @@ struct CookieDomainTests {
     for suffix in ["com", "uk", "co.uk", "com.br", "ac.at"] { #expect(!allows(suffix, for: "shop.\(suffix)")) }
   }
 
-  @Test("a list without a rule is no list")
+  @Test("a public suffix list without any rule is rejected")
   func emptyList() {
     #expect(PublicSuffixes(list: []) == nil && PublicSuffixes(list: Array("// nothing\n\n".utf8)) == nil)
   }
 
   @Test(
-    "a list's international names are those of hosts",
+    "internationalized labels of the public suffix list are encoded as Punycode",
     arguments: [
       ("公司", "55qx5d"), ("bücher", "bcher-kva"), ("рф", "p1ai"), ("個人", "gmqw5a"), ("aéroport", "aroport-bya"),
     ])

@@ -2,20 +2,20 @@ import Testing
 
 @testable import HTTP
 
-@Suite("A request's own cookies beside those of its jar")
+@Suite("Merging a request's own cookies with those of its jar")
 struct CookieFieldTests {
   private func value(_ headers: HTTPHeaders, jar: String?) -> String? {
     CookieField.value(headers, jar: jar.map { Array($0.utf8) }).map { String(decoding: $0, as: UTF8.self) }
   }
 
-  @Test("all go out in one field, and the request's own value counts where both have the name")
+  @Test("cookies are merged into one field, and the request's value wins if both have the same name")
   func merged() {
     #expect(value(["Cookie": "lang=en"], jar: "sid=1; lang=de; theme=dark") == "sid=1; theme=dark; lang=en")
     #expect(
       value(["Accept": "*/*", "cookie": "a=1;b=2", "COOKIE": " c=\"3\" "], jar: "A=0") == "A=0; a=1; b=2; c=\"3\"")
   }
 
-  @Test("one of them alone goes out as it is")
+  @Test("if only the request or only the jar has cookies, they are sent unchanged")
   func alone() {
     #expect(value([:], jar: nil) == nil)
     #expect(value(["Accept": "*/*"], jar: "a=1; a=2") == "a=1; a=2")
@@ -24,7 +24,7 @@ struct CookieFieldTests {
     #expect(value(["Cookie": " ; "], jar: nil) == nil)
   }
 
-  @Test("behind a redirect, what its answer has set counts instead of the request's own")
+  @Test("a cookie that a redirect response sets is removed from the request's own Cookie field")
   func redirected() {
     var headers: HTTPHeaders = ["Accept": "*/*", "Cookie": "consent=0; lang=en", "X-Last": "1"]
     CookieField.yield(&headers, to: ["Location": "/", "Set-Cookie": "other=1; consent=2"])

@@ -3,9 +3,9 @@ import Testing
 
 @testable import HTTP
 
-@Suite("How many cookies are kept")
+@Suite("Cookie limits")
 struct CookieLimitsTests {
-  @Test("name and value may have 4,096 bytes together, and an attribute 1,024")
+  @Test("a cookie's name and value are limited to 4,096 bytes together, and an attribute to 1,024")
   func bytes() {
     var visitor = Visitor()
     let value = String(repeating: "x", count: 4092)
@@ -15,7 +15,7 @@ struct CookieLimitsTests {
     #expect(visitor.sends(to: "http://b.example/") == "a=1")
   }
 
-  @Test("a domain that sets ever new ones loses those that it used least, and what has expired first of all")
+  @Test("a domain over its limit evicts expired cookies first, then the least recently used insecure ones")
   func domain() {
     var visitor = Visitor()
     visitor.meets("other=1", at: "https://b.example/")
@@ -33,7 +33,7 @@ struct CookieLimitsTests {
     #expect(names.isSuperset(of: ["other", "safe", "used", "last", "n176"]) && !names.contains("old"))
   }
 
-  @Test("of all domains, the one that was not asked for longest is forgotten first")
+  @Test("over the total limit, the least recently used cookies of all domains are evicted first")
   func all() {
     var visitor = Visitor()
     for number in 0..<3300 { visitor.meets("a=\(number)", at: "http://h\(number).example/") }
@@ -44,7 +44,7 @@ struct CookieLimitsTests {
     #expect(visitor.sends(to: "http://h301.example/") == nil && visitor.sends(to: "http://h302.example/") == "a=302")
   }
 
-  @Test("a field is no longer than a server could take")
+  @Test("the Cookie field is limited to less than 64 KiB")
   func field() throws {
     var visitor = Visitor()
     let value = String(repeating: "x", count: 4000)

@@ -34,9 +34,11 @@ private struct PlainList {
   }
 }
 
-@Suite("Cookies, against the rules as they are written")
+@Suite("The cookie store compared with a reference model")
 struct CookieModelTests {
-  @Test("any order of answers and requests gives the same fields", arguments: 1...20 as ClosedRange<UInt64>)
+  @Test(
+    "random sequences of responses and requests give the same Cookie fields as the model",
+    arguments: 1...20 as ClosedRange<UInt64>)
   func random(seed: UInt64) {
     var generator = SplitMix64(seed: seed)
     let hosts = ["a.com", "www.a.com", "x.www.a.com", "b.com", "www.b.com", "aa.com", "a.co.uk", "b.a.co.uk"]

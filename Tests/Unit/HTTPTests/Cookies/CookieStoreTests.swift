@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Which cookies a request sends")
 struct CookieStoreTests {
-  @Test("a cookie goes back to its host alone, whatever the port, and to nobody else")
+  @Test("a host-only cookie is sent to its host on any port, and to no other host")
   func host() {
     var visitor = Visitor()
     #expect(visitor.sends(to: "http://shop.example/") == nil)
@@ -17,7 +17,7 @@ struct CookieStoreTests {
     }
   }
 
-  @Test("the longest path goes first, then the oldest, and a new value keeps its cookie's place")
+  @Test("cookies are ordered by longest path, then by creation time, which an update preserves")
   func order() {
     var visitor = Visitor()
     visitor.meets("a=1; Path=/", "b=2; Path=/shop/cart", "c=3; Path=/", "d=4; Path=/shop", at: "http://a.example/")
@@ -26,7 +26,7 @@ struct CookieStoreTests {
     #expect(visitor.sends(to: "http://a.example/") == "a=5; c=3; e=6")
   }
 
-  @Test("cookies of a domain and of the hosts below it are one list, in order")
+  @Test("domain cookies and host-only cookies are merged into one ordered list")
   func domains() {
     var visitor = Visitor()
     visitor.meets("a=1; Domain=shop.example", "own=1", at: "http://shop.example/")
@@ -38,7 +38,7 @@ struct CookieStoreTests {
   }
 
   @Test(
-    "a path counts for itself and for what is below it",
+    "a cookie's path matches itself and the paths below it",
     arguments: [
       ("/docs", "/docs", true), ("/docs", "/docs/", true), ("/docs", "/docs/web", true), ("/docs", "/docs?a", true),
       ("/docs", "/docsets", false), ("/docs", "/", false), ("/docs", "/en/docs", false), ("/docs", "/Docs", false),
@@ -52,7 +52,7 @@ struct CookieStoreTests {
   }
 
   @Test(
-    "without a path of its own a cookie counts for the folder that it came from",
+    "without a valid Path attribute, a cookie's path is the directory of the request path",
     arguments: [
       ("", "/"), ("/", "/"), ("/login", "/"), ("/a/login", "/a"), ("/a/b/?next=/c/d/", "/a/b"), ("?a=/b/c", "/"),
     ])
@@ -64,7 +64,7 @@ struct CookieStoreTests {
     }
   }
 
-  @Test("the same name, domain and path is the same cookie; all else stands beside it")
+  @Test("a cookie is replaced or deleted only by one with the same name, domain and path")
   func identity() {
     var visitor = Visitor()
     visitor.meets("a=1", "a=2", "A=3", "a=4; Path=/x", "a=5; Domain=a.example", at: "http://a.example/")
@@ -77,7 +77,7 @@ struct CookieStoreTests {
     #expect(visitor.sends(to: "http://a.example/x") == "a=4" && visitor.store.count == 1)
   }
 
-  @Test("a cookie ends with its time, and Max-Age counts before Expires")
+  @Test("a cookie expires on time, and Max-Age takes precedence over Expires")
   func expiry() {
     var visitor = Visitor()
     visitor.meets(
@@ -98,7 +98,7 @@ struct CookieStoreTests {
   }
 
   @Test(
-    "an end that cannot be read is none",
+    "an invalid Max-Age or Expires attribute is ignored",
     arguments: [
       "Max-Age=", "Max-Age=+5", "Max-Age=5s", "Max-Age=1_000", "Max-Age=-", "Max-Age=\"0\"", "Expires=0", "Expires=-1",
       "Expires=never", "Expires=", "Expires",
@@ -109,7 +109,7 @@ struct CookieStoreTests {
     #expect(visitor.store.cookies(at: visitor.now).map(\.expiresAt) == [nil])
   }
 
-  @Test("what is for TLS only is neither sent nor set without it, but on the machine itself")
+  @Test("a Secure cookie is neither sent nor set without TLS, except on loopback hosts")
   func secure() {
     var visitor = Visitor()
     visitor.meets("id=1; Secure", at: "https://a.example/")
@@ -126,7 +126,7 @@ struct CookieStoreTests {
     }
   }
 
-  @Test("nobody on the line can put a cookie in the place of one that is for TLS only, or before it")
+  @Test("a response without TLS cannot overwrite or shadow a Secure cookie")
   func forgery() {
     var visitor = Visitor()
     visitor.meets("id=1; Secure; Path=/login; Domain=a.example", at: "https://www.a.example/")
@@ -145,7 +145,7 @@ struct CookieStoreTests {
   }
 
   @Test(
-    "a name that promises something is kept if the cookie holds the promise",
+    "a cookie with a __Secure- or __Host- prefix is stored only if it meets the prefix's requirements",
     arguments: [
       ("__Secure-a=1; Secure", true), ("__Secure-a=1", false), ("__secure-a=1", false), ("__Host-a=1; Secure", true),
       ("__Host-a=1; Secure; Path=/", true), ("__Host-a=1; Path=/", false), ("__HOST-a=1; Secure; Path=/x", false),
@@ -159,7 +159,7 @@ struct CookieStoreTests {
   }
 
   @Test(
-    "a value goes back as it came",
+    "a cookie's value is sent back verbatim, apart from surrounding whitespace",
     arguments: [
       ("a=\"x, y\"; Path=/", "a=\"x, y\""), ("a=b=c==", "a=b=c=="), ("  a  =  b c  ;HttpOnly", "a=b c"),
       ("a=", "a="), ("a", "a"), ("=a", "a"), ("a=1;;;", "a=1"), ("a=ü%20{}", "a=ü%20{}"), ("a=1,b=2", "a=1,b=2"),
@@ -171,7 +171,7 @@ struct CookieStoreTests {
     #expect(visitor.sends(to: "https://a.example/") == sent)
   }
 
-  @Test("bytes that are no UTF-8 are kept, too")
+  @Test("a cookie value that is not valid UTF-8 is preserved")
   func bytes() {
     let bytes = Array("Set-Cookiea=".utf8) + [0xfc, 0xff]
     let headers = HTTPHeaders(bytes: bytes, fields: [.init(name: 0..<10, value: 10..<14)])
