@@ -28,7 +28,7 @@ import Testing
     } catch { return error }
   }
 
-  @Test("an escape or a UTF-8 sequence gets the same verdict at every offset of a block")
+  @Test("an escape or a UTF-8 sequence gets the same validation result at every offset of a block")
   func validation() {
     for token in Self.escapes + Self.sequences {
       let expected = error(token, before: 0, after: 8)
@@ -41,7 +41,7 @@ import Testing
     }
   }
 
-  @Test("the writer accepts exactly UTF-8, and writes nothing of anything else")
+  @Test("the writer accepts only valid UTF-8, and writes nothing for invalid input")
   func encoding() {
     for sequence in Self.sequences {
       for before in 0..<132 {
@@ -58,7 +58,7 @@ import Testing
     }
   }
 
-  @Test("escaped text reads back unchanged, however much it grows")
+  @Test("a string survives a round trip, however much escaping expands it")
   func roundTrip() throws {
     var random = SplitMix64(seed: 1)
     let parts = ["\u{0}", "\\", "\"", "\n", "\u{1b}", "é", "語", "😀", "<a href=", "u"]
@@ -74,7 +74,7 @@ import Testing
     }
   }
 
-  @Test("a short string ends at the right byte, wherever it is in the last vector")
+  @Test("the end of a short string is found at every offset of the last SIMD vector")
   func shortStrings() throws {
     for before in 0..<36 {
       for after in 0..<18 {
