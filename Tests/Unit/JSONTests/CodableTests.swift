@@ -23,7 +23,7 @@ struct CodableTests {
     id: .max, size: .large, lines: [.init(sku: "a\"1", price: 0.1), .init(sku: "😀", price: 2)], note: nil,
     tags: ["x": 1, "y": -2], matrix: [[1, nil], []], byNumber: [7: true], ratio: 0.3)
 
-  @Test("a type with everything in it comes back as it went")
+  @Test("a struct with nested structs, enums, optionals and collections survives a round trip")
   func roundTrip() throws {
     let value = try JSONValue.encoding(order)
     #expect(try JSONValue.parse(value.text).decode(Order.self) == order)
@@ -33,7 +33,7 @@ struct CodableTests {
     #expect(value["byNumber"]?.text == #"{"7":true}"#)
   }
 
-  @Test("enums with payloads come back as they went")
+  @Test("enums with associated values survive a round trip")
   func enums() throws {
     enum Shape: Codable, Equatable {
       case circle(radius: Double)
@@ -46,7 +46,7 @@ struct CodableTests {
     #expect(try value.decode([Shape].self) == shapes)
   }
 
-  @Test("scalars stand alone")
+  @Test("scalars and collections can be top-level values")
   func scalars() throws {
     #expect(try JSONValue.encoding("a").text == "\"a\"")
     #expect(try JSONValue.encoding(Int?.none).text == "null")
@@ -91,14 +91,14 @@ struct CodableTests {
     }
   }
 
-  @Test("a class hierarchy uses the member super")
+  @Test("a superclass is encoded under the key super")
   func classes() throws {
     let value = try JSONValue.encoding(Dog())
     #expect(value.text == #"{"age":3,"super":{"name":"n"}}"#)
     #expect(try value.decode(Dog.self).name == "n")
   }
 
-  @Test("nested containers may be filled by turns")
+  @Test("writes to nested containers may be interleaved")
   func nestedContainers() throws {
     struct Odd: Codable, Equatable {
       enum Keys: CodingKey { case a, b }
@@ -137,7 +137,7 @@ struct CodableTests {
   }
 
   @Test(
-    "a value that does not fit says where and why",
+    "a decoding error has the coding path and the cause",
     arguments: [
       (#"{"sku":1,"price":1}"#, "sku", "expected a string, found number"),
       (#"{"sku":"a","price":"1"}"#, "price", "expected a number, found string"),
@@ -168,7 +168,7 @@ struct CodableTests {
     #expect(throws: EncodingError.self) { try JSONValue.encoding(Float.nan) }
   }
 
-  @Test("an object of any size is read by its names, the last of two counting")
+  @Test("an object of any size decodes to a dictionary, and the last duplicate key wins")
   func sizes() throws {
     for size in [0, 1, 15, 16, 17, 40] {
       let members = (0..<size).map { "\"k\($0)\":0,\"k\($0)\":\($0)" }.joined(separator: ",")
@@ -177,7 +177,7 @@ struct CodableTests {
     }
   }
 
-  @Test("an error deep inside names the whole way there")
+  @Test("an error in a nested value has the full coding path")
   func deepPath() throws {
     struct Outer: Codable { let list: [[String: Order.Line]] }
     let value = try JSONValue.parse(#"{"list":[{},{"x":{"sku":"a","price":true}}]}"#)

@@ -1,7 +1,7 @@
 import JSON
 import Testing
 
-@Suite("JSON read in parts")
+@Suite("Incremental parsing of JSON arrays")
 struct ElementTests {
   private static func read(_ text: String) throws(JSONError) -> [String] {
     var elements = JSONElements(Array(text.utf8))
@@ -11,14 +11,14 @@ struct ElementTests {
   }
 
   @Test(
-    "an array's elements are those of the whole array",
+    "incremental parsing yields the same elements as parsing the whole array",
     arguments: ["[]", " [ ] ", "[1]", " [ {\"a\":[1]} , \"]\" ,3 ]\n"])
   func elements(text: String) throws {
     #expect(try Self.read(text) == JSONValue.parse(text).elements?.map(\.text))
   }
 
   @Test(
-    "an array that is none is refused as the whole text is",
+    "a malformed array fails with the same error as when it is parsed whole",
     arguments: ["", " ", "[", "[1", "[1,", "[1,]", "[,1]", "[1 2]", "[1}", "[1] 2", "[1]]", "[\"\u{1}\"]"])
   func malformed(text: String) throws {
     let whole = #expect(throws: JSONError.self) { try JSONValue.parse(text) }
@@ -35,7 +35,7 @@ struct ElementTests {
     #expect(throws: JSONError.self) { try Self.read(nested(JSONLimits.depth + 1)) }
   }
 
-  @Test("nesting is what is open at once, brackets in strings not counted")
+  @Test("nesting depth is the maximum number of open containers, ignoring brackets in strings")
   func nesting() throws {
     let filler = "\"" + String(repeating: "[{", count: 20) + "\""
     let value = try JSONValue.parse("[[\(filler)],{\"[\":[\(filler)]}]")

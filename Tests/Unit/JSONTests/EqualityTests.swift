@@ -50,9 +50,9 @@ private struct ValueMaker {
   }
 }
 
-@Suite("Equality of meaning")
+@Suite("Semantic equality of JSON values")
 struct EqualityTests {
-  @Test("spelling and order make no difference, everything else does")
+  @Test("equality ignores whitespace, escapes, number notation and member order, but not differences in value")
   func meaning() throws {
     let cases: [(String, String, Bool)] = [
       (#"{"a":1,"b":[2,{}]}"#, #"{ "b" : [ 2.0 , { } ] , "\u0061" : 10e-1 }"#, true),
@@ -70,7 +70,7 @@ struct EqualityTests {
     }
   }
 
-  @Test("random values are equal exactly when a comparison part by part says so")
+  @Test("equality of random values agrees with a recursive reference implementation")
   func random() throws {
     var maker = ValueMaker(state: 7)
     let values = try (0..<250).map { _ in try JSONValue.parse(maker.value(depth: 3)) }
@@ -82,7 +82,7 @@ struct EqualityTests {
     }
   }
 
-  @Test("what lies inside 250 arrays, or objects, is walked once and not once a level", .timeLimit(.minutes(1)))
+  @Test("a value nested in 250 arrays or objects is traversed once, not once per level", .timeLimit(.minutes(1)))
   func deep() throws {
     let numbers = String(repeating: "10,", count: 250_000)
     for (open, close) in [("[", "]"), (#"{"x":0,"a":"#, "}")] {

@@ -4,7 +4,7 @@ import Testing
 @Suite("JSON's grammar")
 struct GrammarTests {
   @Test(
-    "a text that RFC 8259 allows is taken",
+    "a text that RFC 8259 allows is accepted",
     arguments: [
       "null", " true\n", "\tfalse\r\n", "0", "-0", "1", "-1.5", "1e5", "1E+5", "1.25e-3",
       "123456789012345678901234567890",
@@ -20,7 +20,7 @@ struct GrammarTests {
   }
 
   @Test(
-    "a malformed text is refused with its cause and the very byte",
+    "a malformed text is rejected with its error code and exact byte offset",
     arguments: [
       ("", .unexpectedEnd, 0), ("  ", .unexpectedEnd, 2), ("nul", .unexpectedEnd, 3), ("nulx", .badLiteral, 0),
       ("True", .expectedValue, 0), ("truex", .trailingBytes, 4), ("1 2", .trailingBytes, 2),
@@ -60,7 +60,7 @@ struct GrammarTests {
     }
   }
 
-  @Test("every special byte is seen in every place of a stride")
+  @Test("quotes, escapes, non-ASCII and control characters are detected at every offset of a stride")
   func strides() throws {
     for length in 0..<20 {
       let plain = String(repeating: "x", count: length)
@@ -72,7 +72,7 @@ struct GrammarTests {
     }
   }
 
-  @Test("nesting beyond the limit is refused where it happens")
+  @Test("nesting beyond the depth limit is rejected at the offset of the first excess bracket")
   func depth() throws {
     let open = String(repeating: "[", count: JSONLimits.depth)
     let close = String(repeating: "]", count: JSONLimits.depth)
@@ -83,7 +83,7 @@ struct GrammarTests {
     #expect(throws: JSONError(.tooDeep, at: 256)) { try JSONValue.parse([UInt8](repeating: 0x5b, count: 1_000_000)) }
   }
 
-  @Test("every beginning of a valid text is refused, and none traps")
+  @Test("every proper prefix of a valid text is rejected as truncated, without trapping")
   func truncation() throws {
     let text = Array(#" {"a":[1,-2.5e+3,"x\ud83d\ude00é",true,null],"b":{"c":false}}"#.utf8)
     for count in 0..<text.count {
@@ -91,7 +91,7 @@ struct GrammarTests {
     }
   }
 
-  @Test("a text with any one byte changed is refused or taken, and never traps")
+  @Test("changing any single byte of a valid text never makes the parser trap")
   func mutation() throws {
     let text = Array(#"{"a":[1,-2.5e+3,"x\ud83d\ude00é",true,null],"b":{"c":false}}"#.utf8)
     for place in text.indices {
@@ -105,7 +105,7 @@ struct GrammarTests {
     }
   }
 
-  @Test("a byte order mark at the beginning is passed over, and UTF-16 is called by its name")
+  @Test("a leading UTF-8 byte order mark is skipped, and UTF-16 input gets its own error code")
   func marks() throws {
     for text in ["\u{feff}{\"a\":1}", "\u{feff} [1]"] {
       let bytes = Array(text.utf8)
@@ -117,7 +117,7 @@ struct GrammarTests {
     }
   }
 
-  @Test("an offset in a slice counts from the slice's beginning")
+  @Test("an error offset in a slice is relative to the start of the slice")
   func sliceOffsets() {
     let bytes = Array("xxxx[1,]".utf8)
     #expect(throws: JSONError(.expectedValue, at: 3)) { try JSONValue.parse(bytes[4...]) }

@@ -1,9 +1,9 @@
 import JSON
 import Testing
 
-@Suite("A layout that is known")
+@Suite("Fast-path parsing of JSON with a known layout")
 struct LayoutTests {
-  @Test("its pieces are read in their order, from a slice as from a whole")
+  @Test("the expected tokens are read in order from a slice")
   func pieces() {
     let text = Array(#"..{"index":7,"value":{"a":[1, "x"]},"ms":0.25}"#.utf8)
     var layout = JSONLayout(text[2...])
@@ -17,7 +17,7 @@ struct LayoutTests {
     #expect(!more)
   }
 
-  @Test("what is no piece of it is refused, and nothing is read")
+  @Test("a malformed, too deeply nested or wrongly typed token returns nil or leaves input unread")
   func strangers() {
     for text in ["-1", "07", "x", "", "1234567890123456789"] {
       var layout = JSONLayout(Array(text.utf8)[...])
@@ -37,7 +37,7 @@ struct LayoutTests {
   }
 
   @Test(
-    "members that are given while a text is checked are those that it has",
+    "the members reported during validation are the same as those of the parsed value",
     arguments: [
       #"{}"#, #" {"a":1,"b":[{"c":2}],"a":"again", "\u0061":null} "#, #"{"x": {"y" : 1 } , "z":true}"#, "[1]", "7",
     ])
@@ -52,7 +52,7 @@ struct LayoutTests {
   }
 
   @Test(
-    "a text that is none is refused at the same place in one pass as in two",
+    "a malformed text fails with the same error and offset with and without a member callback",
     arguments: [
       "{", "{\"a\"", "{\"a\":1,}", "{\"a\":1} x", "{\"a\":[1,{\"b\":}]}", "", "[", "{\"a\":1", "{1:2}",
     ])

@@ -4,7 +4,7 @@ import Testing
 @Suite("JSON's numbers")
 struct NumberTests {
   @Test(
-    "a whole number is an Int however it is written",
+    "an integral number within range converts to Int in any notation",
     arguments: [
       ("0", 0), ("-0", 0), ("-0.0e7", 0), ("42", 42), ("-7", -7), ("3.0", 3), ("3e2", 300), ("1.5e1", 15),
       ("1500e-2", 15),
@@ -27,7 +27,7 @@ struct NumberTests {
   }
 
   @Test(
-    "a double is the nearest one",
+    "a number converts to the nearest Double, or to nil if it overflows",
     arguments: [
       ("0.1", 0.1), ("-2.5e-3", -0.0025), ("1e22", 1e22), ("1e23", 1e23), ("9007199254740993", 9_007_199_254_740_992),
       ("123456789012345678901234567890", 0x1.8ee90ff6c373ep+96), ("5e-324", .leastNonzeroMagnitude), ("1e-400", 0),
@@ -46,14 +46,14 @@ struct NumberTests {
     #expect(try JSONValue.parse("-0.0").double?.sign == .minus)
   }
 
-  @Test("a number beyond every type keeps its bytes")
+  @Test("a number too large for the numeric types keeps its original text")
   func rawNumbers() throws {
     #expect(try JSONValue.parse(" 1e400 ").text == "1e400")
     #expect(try JSONValue.parse("-123456789012345678901234567890.5").text == "-123456789012345678901234567890.5")
   }
 
   @Test(
-    "values are equal when they mean the same",
+    "different representations of the same value are equal",
     arguments: [
       ("1", "1.0"), ("1", "10e-1"), ("100", "1e2"), ("0", "-0.0"), ("1e400", "10e399"), ("0.1", "0.10"),
       (#""é""#, #""\u00e9""#), (#""/""#, #""\/""#), ("[1, 2]", "[1.0,2]"),
@@ -65,7 +65,7 @@ struct NumberTests {
   }
 
   @Test(
-    "values that mean different things differ",
+    "semantically different values are not equal",
     arguments: [
       ("1", "2"), ("1", "-1"), ("1", "\"1\""), ("9007199254740993", "9007199254740992"), ("1e400", "1e401"),
       ("0.1", "0.1000000000000000055511151231257827"), ("true", "false"), ("null", "false"), ("[1,2]", "[2,1]"),

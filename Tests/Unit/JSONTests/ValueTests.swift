@@ -1,7 +1,7 @@
 import JSON
 import Testing
 
-@Suite("A value's parts")
+@Suite("Accessing the contents of a JSON value")
 struct ValueTests {
   let value = try! JSONValue.parse(
     #" {"name":"n1", "n" : 3, "list":[1, "two", {"x":null}],"flag":true,"nothing":null,"#
@@ -21,7 +21,7 @@ struct ValueTests {
     #expect(value["name"]?["deeper"] == nil)
   }
 
-  @Test("kinds are told by the first byte")
+  @Test("a value's kind is determined by its first byte")
   func kinds() throws {
     #expect(value.kind == .object)
     #expect(
@@ -29,20 +29,20 @@ struct ValueTests {
         == [.array, .string, .number, .bool, .bool, .null])
   }
 
-  @Test("a value of another kind gives nil")
+  @Test("an accessor for a different kind of value returns nil")
   func otherKinds() {
     #expect(value.string == nil && value.int == nil && value.double == nil && value.bool == nil)
     #expect(value.elements == nil && value["name"]?.members == nil && value["name"]?.int == nil)
   }
 
-  @Test("parts are the author's bytes")
+  @Test("nested values keep their original bytes")
   func rawBytes() {
     #expect(value["list"]?.text == #"[1, "two", {"x":null}]"#)
     #expect(value["list"]?.elements?.map(\.text) == ["1", "\"two\"", #"{"x":null}"#])
     #expect(value["list"]?.detached.bytes.startIndex == 0)
   }
 
-  @Test("of two members with one name the last counts, and both are seen in order")
+  @Test("lookup returns the last of duplicate keys, and iteration visits all of them in order")
   func duplicates() throws {
     let value = try JSONValue.parse(#"{"a":1,"b":2,"\u0061":3}"#)
     #expect(value["a"]?.int == 3)
@@ -63,7 +63,7 @@ struct ValueTests {
     #expect(seen == ["T", "A", "other"])
   }
 
-  @Test("a walk ends where its closure throws")
+  @Test("iteration over members stops when the closure throws")
   func throwing() throws {
     struct Stop: Error {}
     var count = 0
@@ -76,7 +76,7 @@ struct ValueTests {
     #expect(count == 2)
   }
 
-  @Test("a string is compared with a literal without being made")
+  @Test("isString compares a string value with a literal, resolving escapes")
   func isString() throws {
     #expect(value["name"]?.isString("n1") == true)
     #expect(value["name"]?.isString("n2") == false)
@@ -84,7 +84,7 @@ struct ValueTests {
     #expect(try JSONValue.parse("17").isString("17") == false)
   }
 
-  @Test("brackets and commas inside strings are no structure")
+  @Test("brackets and commas inside strings are not structural characters")
   func stringsInside() throws {
     let value = try JSONValue.parse(#"{"a":"}],\"{","b":["]","\\"],"c":9}"#)
     #expect(value["a"]?.string == "}],\"{")
@@ -93,7 +93,7 @@ struct ValueTests {
   }
 
   @Test(
-    "pointers reach what RFC 6901 says they reach",
+    "JSON pointers resolve as RFC 6901 specifies",
     arguments: [
       ("", #"{"foo":["bar","baz"],"":0,"a/b":1,"c%d":2,"e^f":3,"g|h":4,"i\\j":5,"k\"l":6," ":7,"m~n":8}"#),
       ("/foo", #"["bar","baz"]"#), ("/foo/0", "\"bar\""), ("/", "0"), ("/a~1b", "1"), ("/c%d", "2"), ("/e^f", "3"),
@@ -107,7 +107,7 @@ struct ValueTests {
     #expect(document.at(pointer: pointer)?.text == expected)
   }
 
-  @Test("a pointer's text survives a round trip, and a malformed one says where")
+  @Test("a pointer's text survives a round trip, and a malformed pointer's error has the offset")
   func pointerText() throws {
     for text in ["", "/", "//", "/a~1b/~0", "/tasks/3/args"] { #expect(try JSONPointer(text).description == text) }
     #expect(JSONPointer().appending("a/b").appending(3).description == "/a~1b/3")

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("The writer")
 struct WriterTests {
-  @Test("commas stand where they belong")
+  @Test("commas are inserted between members and between elements")
   func commas() throws {
     let value = JSONValue.object {
       $0.member("index", 7)
@@ -27,7 +27,7 @@ struct WriterTests {
     #expect(try JSONValue.parse(value.text) == value)
   }
 
-  @Test("what a string may hold survives the way there and back")
+  @Test("strings with control characters, quotes and non-ASCII text are escaped and survive a round trip")
   func strings() throws {
     var scalars = String.UnicodeScalarView()
     for code in UInt32(0)..<0x300 { scalars.append(Unicode.Scalar(code)!) }
@@ -40,7 +40,7 @@ struct WriterTests {
   }
 
   @Test(
-    "a double is written with the fewest digits that read back",
+    "a double is written with the fewest digits that round-trip, or as null if it is not finite",
     arguments: [
       (0.1, "0.1"), (3, "3"), (-0.0, "-0"), (1e16, "1e+16"), (123456.5, "123456.5"), (.leastNonzeroMagnitude, "5e-324"),
       (1.7976931348623157e308, "1.7976931348623157e+308"), (.infinity, "null"), (-.infinity, "null"), (.nan, "null"),
@@ -52,7 +52,7 @@ struct WriterTests {
     if double.isFinite { #expect(try JSONValue.parse(value.text).double == double) }
   }
 
-  @Test("whole numbers and those of few decimals are written as the library writes them, and read back")
+  @Test("integers and short decimals are formatted as the standard library formats them, and round-trip")
   func decimals() throws {
     var state: UInt64 = 7
     for round in 0..<20_000 {
@@ -70,7 +70,7 @@ struct WriterTests {
     #expect(JSONValue.double(-0.0).text == "-0")
   }
 
-  @Test("random doubles read back bit by bit")
+  @Test("random doubles round-trip with the same bit pattern")
   func roundTrip() throws {
     var state: UInt64 = 88_172_645_463_325_252
     for _ in 0..<20_000 {
@@ -83,7 +83,7 @@ struct WriterTests {
     }
   }
 
-  @Test("a value written in another one loses its line breaks, for NDJSON")
+  @Test("line breaks are removed from an embedded value, for NDJSON")
   func oneLine() throws {
     let pretty = try JSONValue.parse("{\r\n  \"a\": \"x\\ny\",\n  \"b\": [1,\n2]\n}")
     var writer = JSONWriter()
@@ -109,7 +109,7 @@ struct WriterTests {
     #expect(value.text == "[-9223372036854775808,18446744073709551615,-1]")
   }
 
-  @Test("a writer continues behind bytes that are there")
+  @Test("a writer appends to an existing buffer")
   func appending() {
     var writer = JSONWriter(appendingTo: Array("data: ".utf8))
     writer.bool(true)
