@@ -36,7 +36,7 @@ private final class Notes: @unchecked Sendable {
     try await loop.spawn { try await body(loop) }.value
   }
 
-  @Test("what does not suspend shares one Swift task, and is begun in the order in which it came")
+  @Test("jobs that do not suspend share one Swift task and start in submission order")
   func shared() async throws {
     try await on { loop in
       let notes = Notes()
@@ -54,7 +54,7 @@ private final class Notes: @unchecked Sendable {
     }
   }
 
-  @Test("what suspends has a Swift task to itself, which is used again afterwards")
+  @Test("each suspended job has its own Swift task, which is reused afterwards")
   func suspended() async throws {
     try await on { loop in
       let notes = Notes()
@@ -78,7 +78,7 @@ private final class Notes: @unchecked Sendable {
     }
   }
 
-  @Test("one that was cancelled carries nothing else, so that nobody is born cancelled")
+  @Test("a canceled Swift task is not reused, so the next job does not start canceled")
   func cancelled() async throws {
     try await on { loop in
       let notes = Notes()
@@ -95,7 +95,7 @@ private final class Notes: @unchecked Sendable {
     }
   }
 
-  @Test("many that are started from a timer or an event leave the loop its other work")
+  @Test("jobs submitted in bulk from a timer are spread over iterations, so they do not starve the loop")
   func turns() async throws {
     try await on { loop in
       let notes = Notes()

@@ -74,7 +74,7 @@ private func shell(
 private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
 
 @Suite(.timeLimit(.minutes(1))) struct ChildProcessTests {
-  @Test("what a process writes comes in full before its end, which says how it was")
+  @Test("all of a process's output is delivered before its exit status")
   func outputs() async throws {
     try await onLoop { loop in
       let (child, listener) = try shell("echo out; echo err >&2; exit 7", loop)
@@ -86,7 +86,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("three megabytes go through a process and back, with congestion on the way, and the end of its input ends it")
+  @Test("three megabytes round-trip through a process under backpressure, and closing stdin ends it")
   func throughput() async throws {
     try await onLoop { loop in
       let (child, listener) = try shell("cat", loop)
@@ -101,7 +101,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("a process whose output is paused has to wait, and what it wrote comes in full behind that")
+  @Test("pausing stdout blocks the process, and all output is delivered after resuming")
   func paused() async throws {
     try await onLoop { loop in
       let (child, listener) = try shell("echo begun >&2; head -c 3000000 /dev/zero; echo through >&2", loop)
@@ -115,7 +115,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
   }
 
   @Test(
-    "what a process never read of its input is counted exactly, queued or in the kernel's hands",
+    "input that a process never read is counted exactly, whether it is queued or in the pipe buffer",
     arguments: [7, 5_000_000])
   func unread(_ bytes: Int) async throws {
     try await onLoop { loop in
@@ -127,7 +127,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("a process that closes its input, or its output, and lives on is told of")
+  @Test("the delegate is notified when a running process closes its stdin or stdout")
   func closes() async throws {
     try await onLoop { loop in
       let (child, listener) = try shell("exec sleep 600 <&- >&-", loop)
@@ -141,7 +141,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("the end of a process is the end of its group: a grandchild that holds its output is killed")
+  @Test("when a process exits, its process group is killed, including a grandchild that holds its stdout")
   func grandchild() async throws {
     try await onLoop { loop in
       let (_, listener) = try shell("sleep 600 & echo $!", loop)
@@ -153,7 +153,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("a group that is told to end has its time for that, though its leader goes first")
+  @Test("a terminated process group keeps its grace period even if its leader exits first")
   func gentle() async throws {
     try await onLoop { loop in
       let line = "sh -c 'trap \"echo cleaned up; exit\" TERM; echo ready; while :; do sleep 0.01; done' & read never"
@@ -166,7 +166,9 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("what does not heed SIGTERM is killed when patience is over, leader or not", arguments: ["", " & read never"])
+  @Test(
+    "a process that ignores SIGTERM is killed after the grace period, even if the group leader has exited",
+    arguments: ["", " & read never"])
   func stubborn(_ ending: String) async throws {
     try await onLoop { loop in
       let line = "sh -c 'trap \"\" TERM; echo ready; while :; do sleep 0.01; done'" + ending
@@ -179,7 +181,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("what is killed is told of at once, though one who has left its group holds its output")
+  @Test("a killed process is reported at once, even if a process that left its group still holds its stdout")
   func killedBesideStranger() async throws {
     try await onLoop { loop in
       let line = "trap '' TERM; setsid sh -c 'echo $$; exec sleep 600' & while :; do sleep 0.01; done"
@@ -193,7 +195,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("without pidfds the end is found by looking")
+  @Test("without a pidfd, a process's exit is detected by polling")
   func looking() async throws {
     try await onLoop { loop in
       let (child, listener) = try shell("echo out; exit 3", loop, watchesExit: false)
@@ -203,7 +205,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("a process has no signal blocked or ignored, only its own descriptors, and the environment that it is given")
+  @Test("a child has no blocked or ignored signals, only descriptors 0 to 2, and the given environment")
   func cleanSlate() async throws {
     try await onLoop { loop in
       Signals.block([SIGTERM, SIGUSR1])
@@ -220,7 +222,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("a program that is not there is told with its cause, and nothing is left open")
+  @Test("a missing executable is an error that gives the path and the cause, and leaks no descriptor")
   func missing() async throws {
     try await onLoop { loop in
       let before = openDescriptors()
@@ -233,7 +235,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("fifty processes leave neither a descriptor nor a zombie behind, though their owner lets go of them")
+  @Test("fifty processes leak no descriptor and leave no zombie, even if the caller drops its references")
   func nothingLeft() async throws {
     try await onLoop { loop in
       let before = openDescriptors()
@@ -253,7 +255,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("a flood of output starves nobody and ends with its process")
+  @Test("a flood of output does not starve the event loop, and the process can still be terminated")
   func flood() async throws {
     try await onLoop { loop in
       let (child, listener) = try shell("exec yes", loop)
@@ -265,7 +267,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     }
   }
 
-  @Test("a group gets its signal when we are gone, whoever of it reads its input")
+  @Test("a process group is signaled when its parent dies, even if its stdin is not a pipe")
   func lifeline() async throws {
     try await onLoop { loop in
       let before = writingPipes()

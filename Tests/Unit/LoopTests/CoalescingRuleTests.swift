@@ -13,7 +13,7 @@ import Testing
     #expect(rule.deadline(forWorkSince: at(0), at: at(9_050)) == nil)
   }
 
-  @Test("output waits until the interval ends, but no longer than a sixteenth of its work's time")
+  @Test("output is delayed until the interval ends, but by at most a sixteenth of the work's elapsed time")
   func trickle() {
     var rule = CoalescingRule(interval: .milliseconds(50))
     rule.flushed(at: at(9_000))

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Loop
 
-@Suite("Dialling") struct DialTests {
+@Suite("Dialing") struct DialTests {
   private func on(_ body: @escaping @Sendable (EventLoop) async throws -> Void) async throws {
     let loop = try EventLoop.start(name: "dial-test")
     defer { loop.stop() }
@@ -23,7 +23,7 @@ import Testing
     }
   }
 
-  @Test("the families take turns, the first address's first")
+  @Test("address families are interleaved, starting with the family of the first address")
   func turns() {
     let (v4, v6) = (["1.0.0.1", "1.0.0.2", "1.0.0.3"], ["::1", "::2"])
     let order = TCPDial.inTurns((v6 + v4).map { Self.local(1, $0) }).map(\.ip)
@@ -31,7 +31,7 @@ import Testing
     #expect(TCPDial.inTurns((v4 + v6).map { Self.local(1, $0) }).first?.ip == "1.0.0.1")
   }
 
-  @Test("an address that refuses gives way to the next at once, and the last error is told when all refuse")
+  @Test("a refused connection falls back to the next address, and the error is reported if all are refused")
   func refused() async throws {
     try await on { loop in
       let listener = try TCPListener(loop: loop, address: Self.local(0)) { $0.close() }
@@ -51,7 +51,7 @@ import Testing
   }
 
   @Test(
-    "an address that says nothing is passed over after a moment, and the attempt there ends with the other's success")
+    "an unresponsive address falls back to the next, and its attempt is closed when that one connects")
   func quiet() async throws {
     try await on { loop in
       let full = try FullListener()
@@ -65,7 +65,7 @@ import Testing
     }
   }
 
-  @Test("time is one for all attempts, and a cancelled dial tells nobody and leaves no descriptor")
+  @Test("one timeout covers all attempts, and a canceled dial never calls back and leaks no descriptor")
   func bounds() async throws {
     try await on { loop in
       let full = try FullListener()
@@ -92,7 +92,7 @@ import Testing
     }
   }
 
-  @Test("a process can dial itself, once")
+  @Test("OwnListener accepts a connection from this process, which stays usable after the listener closes")
   func ownListener() async throws {
     try await on { loop in
       let before = Self.descriptors
@@ -129,7 +129,7 @@ import Testing
 }
 
 @Suite("Inbox") struct InboxTests {
-  @Test("what many threads leave comes complete, and in the order of each of them")
+  @Test("all jobs submitted by many threads run, in each thread's submission order")
   func order() async throws {
     let loop = try EventLoop.start(name: "inbox-test")
     defer { loop.stop() }
@@ -147,7 +147,7 @@ import Testing
     #expect(seen.numbers == Array(repeating: Array(0..<perThread), count: threads))
   }
 
-  @Test("who finds it empty must wake the loop, and nobody else")
+  @Test("only a push to an empty inbox has to wake the event loop")
   func wakeUps() {
     let inbox = Inbox()
     #expect(inbox.isEmpty)

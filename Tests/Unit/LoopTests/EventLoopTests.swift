@@ -17,7 +17,7 @@ import Testing
     return try await loop.spawn { () async throws -> Value in try await body(loop) }.value
   }
 
-  @Test("timers fire in the order of their deadlines, equal ones in the order they were set, cancelled ones never")
+  @Test("timers fire in deadline order, ties in scheduling order, and canceled timers never fire")
   func timerOrder() async throws {
     let order: [Int] = try await onLoop { loop in
       await withUnsafeContinuation { continuation in
@@ -34,7 +34,7 @@ import Testing
     #expect(order == [1, 3, 5, 2, 0])
   }
 
-  @Test("a timer that sets another for now leaves the loop its other work, and one that cancels another is heeded")
+  @Test("a timer that keeps rescheduling itself does not starve the loop, and a timer can cancel a due one")
   func timersInTimers() async throws {
     let loop = try EventLoop.start(name: "timers")
     defer { loop.stop() }
@@ -65,7 +65,7 @@ import Testing
     }.value
   }
 
-  @Test("ten thousand timers set and cancelled in a scrambled order leave the rest in order")
+  @Test("canceling a random half of ten thousand timers leaves the rest firing in order")
   func timerStorm() async throws {
     let isSorted: Bool = try await onLoop { loop in
       await withUnsafeContinuation { continuation in
@@ -86,7 +86,7 @@ import Testing
     #expect(isSorted)
   }
 
-  @Test("a cancelled sleep ends at once with CancellationError, before and after it began")
+  @Test("a sleep that is canceled before or after it starts throws CancellationError at once")
   func sleepCancelled() async throws {
     try await onLoop { loop in
       let begun = loop.spawn { () async throws in try await loop.sleep(for: .seconds(3600)) }
@@ -99,7 +99,7 @@ import Testing
     }
   }
 
-  @Test("work from many threads runs on the loop, each thread's in its order")
+  @Test("jobs from many threads run on the event loop, in each thread's submission order")
   func foreignWork() async throws {
     let loop = try EventLoop.start(name: "test")
     defer { loop.stop() }
@@ -120,7 +120,7 @@ import Testing
     #expect(numbers == Array(repeating: Array(0..<1000), count: 4))
   }
 
-  @Test("a loop that was kept from its descriptors says for how long")
+  @Test("an event loop that was blocked reports the duration as its lag")
   func lag() async throws {
     let lag: Duration = try await onLoop { loop in
       let end = MonotonicClock.now + .milliseconds(30)

@@ -14,7 +14,7 @@ import Testing
     try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int
   }
 
-  @Test("a replacement is whole and private, and leaves no temporary file")
+  @Test("an atomic write replaces the whole file, with mode 0600, and leaves no temporary file")
   func replaced() throws {
     let path = "\(root)/file"
     for text in ["first", "", String(repeating: "longer than one page ", count: 10_000)] {
@@ -25,7 +25,7 @@ import Testing
     #expect(try FileManager.default.contentsOfDirectory(atPath: root) == ["file"])
   }
 
-  @Test("a replacement that is dropped or fails leaves the old file, and nothing else")
+  @Test("an atomic write that is abandoned or fails keeps the old file and leaves no temporary file")
   func abandoned() throws {
     try AtomicFile.write([1], to: "\(root)/file")
     try AtomicFile(replacing: "\(root)/file").file.write([2])
@@ -70,7 +70,7 @@ import Testing
     #expect(try File.contents(at: file.name, limit: 3) == [0, 0, 1])
   }
 
-  @Test("only a sync that may be unsupported accepts a device")
+  @Test("syncIfSupported succeeds on a device that cannot be synced, whereas sync throws")
   func unsupportedSync() throws {
     let device = try File("/dev/null", .writeOnly)
     try device.syncIfSupported(.data)
@@ -89,7 +89,7 @@ import Testing
     }
   }
 
-  @Test("a move to a new name replaces nothing")
+  @Test("an exclusive move does not overwrite an existing file")
   func exclusiveMove() throws {
     let directory = try Directory(root)
     try AtomicFile.write([1], to: "\(root)/a")
@@ -100,7 +100,7 @@ import Testing
     #expect(!Directory.exists("a", in: directory))
   }
 
-  @Test("removing a tree does not follow its links")
+  @Test("removing a tree does not follow symbolic links")
   func links() throws {
     try Directory.createWithParents("\(root)/tree/inner")
     try Directory.createWithParents("\(root)/kept/inner")
@@ -110,7 +110,7 @@ import Testing
     #expect(try Directory.names(in: root) == ["kept"] && Directory.names(in: "\(root)/kept") == ["inner"])
   }
 
-  @Test("a lasting lock outlives its file")
+  @Test("a lock from lockUntilReleased is still held after its file is closed")
   func lastingLock() throws {
     let path = "\(root)/lock"
     let lock = try File(path, [.readWrite, .create]).lockUntilReleased()

@@ -47,7 +47,7 @@ import Testing
     #expect(counts.foreign == 0)
   }
 
-  @Test("a call of another actor on the same loop costs none")
+  @Test("calling another actor on the same loop costs no enqueue")
   func sameLoopActor() async throws {
     let counts = try await enqueues { loop in
       let other = Other(loop)

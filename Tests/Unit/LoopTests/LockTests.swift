@@ -3,7 +3,7 @@ import Testing
 
 @Suite("A lock")
 struct LockTests {
-  @Test("threads that meet at a lock change its value one after the other")
+  @Test("a contended lock gives threads mutually exclusive access to its value")
   func contention() async {
     let lock = Lock((first: 0, second: 0))
     await withTaskGroup { group in
@@ -22,7 +22,7 @@ struct LockTests {
     #expect(lock.withLock { $0.second } == 80_000)
   }
 
-  @Test("an error inside leaves the lock open")
+  @Test("the lock is released when the body throws")
   func errors() {
     struct Refused: Error {}
     let lock = Lock(1)

@@ -10,7 +10,7 @@ import Testing
     }
   }
 
-  @Test("a process that has a name says it first in every line")
+  @Test("the process name, if set, is the first field of a log line")
   func processName() {
     let log = Log(level: .info, format: .text, process: "n 1") { line in Self.kept.withLock { $0 += line } }
     log.info("ready", ["port": "1"])
@@ -23,7 +23,7 @@ import Testing
 
   private static let kept = Lock<[UInt8]>([])
 
-  @Test("an event is one line whatever its fields hold, and debug is left out")
+  @Test("an event is one line with control characters escaped, and debug events are omitted at level info")
   func oneLine() {
     let text = lines(.text) {
       $0.debug("unseen")

@@ -2,14 +2,14 @@ import Testing
 
 @testable import Loop
 
-@Suite("Who has a port") struct PortUseTests {
+@Suite("Detecting listeners on a port") struct PortUseTests {
   private static let table = """
       sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
        0: 0100007F:1F0A 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100 0 0 10 0
        1: 0100007F:D431 0100007F:1F0A 01 00000000:00000000 00:00000000 00000000     0        0 2 1 0 20 4 30 10 -1
     """
 
-  @Test("a listener is told from an outgoing connection")
+  @Test("a listening socket is distinguished from an outgoing connection")
   func table() {
     #expect(PortUse.listens(Self.table, on: 0x1f0a))
     #expect(!PortUse.listens(Self.table, on: 0xd431))
@@ -18,7 +18,7 @@ import Testing
     #expect(PortUse.listens(datagrams, on: 0x1f0b))
   }
 
-  @Test("the kernel's own table is read")
+  @Test("a real listener is found in the kernel's socket table")
   func kernel() async throws {
     let loop = try EventLoop.start(name: "ports")
     defer { loop.stop() }

@@ -2,8 +2,8 @@ import Foundation
 import Loop
 import Testing
 
-@Suite("What a process takes") struct ProcessUsageTests {
-  @Test("it has memory, a limit, and a start that is past and stays where it is")
+@Suite("Process resource usage") struct ProcessUsageTests {
+  @Test("resident memory, the descriptor limit and a stable start time in the past are reported")
   func figures() {
     let (first, second) = (ProcessUsage(), ProcessUsage())
     #expect(first.residentBytes > 1 << 20)
@@ -13,7 +13,7 @@ import Testing
     #expect(age > 0 && age < 86_400)
   }
 
-  @Test("its CPU time rises as it works")
+  @Test("CPU time increases while the process runs")
   func cpu() {
     let before = ProcessUsage().cpuSeconds
     var after = before

@@ -81,7 +81,7 @@ private final class LocalNameServer: TCPConnectionDelegate {
     }
   }
 
-  @Test("thousands of names get their own addresses, from changing ports; cancelled ones get no callback")
+  @Test("thousands of names resolve correctly from varying source ports, and a canceled lookup never calls back")
   func many() async throws {
     try await withServer { resolver, server in
       let silent = resolver.lookUp("mute.test") { _ in }

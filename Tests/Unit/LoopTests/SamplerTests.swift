@@ -4,7 +4,7 @@ import Testing
 @testable import Loop
 
 @Suite(.timeLimit(.minutes(1))) struct SamplerTests {
-  @Test("a measurement that hangs blocks no reader, and its last value expires until it returns")
+  @Test("a hung measurement does not block readers; the last value expires, and sampling resumes when it returns")
   func hang() async throws {
     let gate = DispatchSemaphore(value: 0)
     let hangs = Lock(false)

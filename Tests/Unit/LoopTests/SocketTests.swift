@@ -75,7 +75,7 @@ import Testing
     }
   }
 
-  @Test("three megabytes go there and back, through congestion on the way", .timeLimit(.minutes(1)))
+  @Test("three megabytes are echoed intact under backpressure", .timeLimit(.minutes(1)))
   func echo() async throws {
     try await onLoop { loop in
       let echo = try Echo(loop)
@@ -123,7 +123,7 @@ import Testing
   }
 
   @Test(
-    "what is written whenever a connection has drained is sent though no timer wakes the loop", .timeLimit(.minutes(1)))
+    "data written from the drain callback is sent even if no timer wakes the loop", .timeLimit(.minutes(1)))
   func writeOnDrain() async throws {
     let writing = try EventLoop.start(name: "writer")
     defer { writing.stop() }
@@ -144,7 +144,7 @@ import Testing
     await writing.spawn { for connection in echo.connections { connection.close() } }.value
   }
 
-  @Test("a peer's reset ends the connection with its reason, read while paused too", .timeLimit(.minutes(1)))
+  @Test("a reset by the peer ends the connection with an error, even while reading is paused", .timeLimit(.minutes(1)))
   func reset() async throws {
     try await onLoop { loop in
       let echo = try Echo(loop, onAccept: { _ in })
@@ -158,7 +158,7 @@ import Testing
     }
   }
 
-  @Test("a port in use and a port where nobody listens are named", .timeLimit(.minutes(1)))
+  @Test("errors for an address in use and for a refused connection include the address", .timeLimit(.minutes(1)))
   func badAddresses() async throws {
     try await onLoop { loop in
       let echo = try Echo(loop)
@@ -175,7 +175,7 @@ import Testing
     }
   }
 
-  @Test("datagrams arrive whole, with their sender", .timeLimit(.minutes(1)))
+  @Test("a datagram arrives intact, with its source address", .timeLimit(.minutes(1)))
   func datagrams() async throws {
     try await onLoop { loop in
       let any = SocketAddress(ip: "127.0.0.1", port: 0)!
@@ -197,7 +197,7 @@ import Testing
     }
   }
 
-  @Test("names are resolved off the loop, numbers at once, nonsense with a reason", .timeLimit(.minutes(1)))
+  @Test("IP literals and localhost resolve, and the error for an unknown host names it", .timeLimit(.minutes(1)))
   func resolve() async throws {
     try await onLoop { loop in
       #expect(try await Resolver.resolve(host: "::1", port: 80, on: loop).map(\.description) == ["[::1]:80"])
@@ -212,7 +212,7 @@ import Testing
   }
 
   @Test(
-    "an address is written as people write it",
+    "a socket address is formatted as ip:port, with IPv6 in brackets and IPv4-mapped addresses as IPv4",
     arguments: [("127.0.0.1", "127.0.0.1:80"), ("::1", "[::1]:80"), ("::ffff:10.0.0.1", "10.0.0.1:80")])
   func addressText(_ ip: String, _ text: String) { #expect(SocketAddress(ip: ip, port: 80)?.description == text) }
 }

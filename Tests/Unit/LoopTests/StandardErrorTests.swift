@@ -17,7 +17,7 @@ import Testing
     return String(decoding: text, as: UTF8.self)
   }
 
-  @Test("a reader that stalls stops nobody: lines are dropped, and the next one that it gets says how many")
+  @Test("a stalled reader does not block the writer: lines are dropped, and their count is reported later")
   func stalledReader() throws {
     var ends: [Int32] = [0, 0]
     try #require(pipe(&ends) == 0)
@@ -32,7 +32,7 @@ import Testing
     #expect(read(ends[0]) == "\(1000 - written) log lines were dropped: stderr was not being read\nback\n")
   }
 
-  @Test("a line larger than a pipe is written whole to one who reads")
+  @Test("a line larger than the pipe buffer is written in full if the pipe is being read")
   func longLine() async throws {
     var ends: [Int32] = [0, 0]
     try #require(pipe(&ends) == 0)

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Stray processes") struct StrayProcessTests {
   @Test(
-    "what carries the mark ends when whoever marked it was killed, in whatever session and environment it is",
+    "the watchdog ends a marked process when the parent dies, even in a new session or with no environment",
     arguments: ["sleep 60", "env -i sleep 60"])
   func killed(line: String) async throws {
     let loop = try EventLoop.start(name: "strays")
@@ -29,7 +29,7 @@ import Testing
     #expect(hasEnded)
   }
 
-  @Test("what carries the mark ends, and others live on")
+  @Test("processes with the given mark are terminated, and those with another mark keep running")
   func marked() async throws {
     let loop = try EventLoop.start(name: "strays")
     defer { loop.stop() }

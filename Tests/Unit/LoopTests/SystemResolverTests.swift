@@ -31,7 +31,7 @@ import Testing
     }
   }
 
-  @Test("ten thousand names at once are looked up by a bounded number of threads, and each gets its own answer")
+  @Test("ten thousand concurrent lookups use a bounded number of threads, and each gets its own result")
   func many() async throws {
     let loop = try EventLoop.start(name: "resolver-test")
     defer { loop.stop() }
@@ -50,7 +50,7 @@ import Testing
     #expect(gate.state.withLock(\.most) == LoopLimits.resolverThreads)
   }
 
-  @Test("a lookup has its time from when a thread takes it, and who waited for it is told")
+  @Test("a blocked lookup fails with a timeout error, and later lookups still succeed")
   func timeout() async throws {
     let loop = try EventLoop.start(name: "resolver-test")
     defer { loop.stop() }

@@ -12,7 +12,9 @@ import Testing
     var events: [String] = []
   }
 
-  @Test("an urgent descriptor is served in the middle of a long turn, and others after it", arguments: Backlog.allCases)
+  @Test(
+    "an urgent descriptor is served in the middle of a long iteration, and an ordinary one after it",
+    arguments: Backlog.allCases)
   func interrupts(backlog: Backlog) async throws {
     let loop = try EventLoop.start(name: "urgent")
     defer { loop.stop() }
