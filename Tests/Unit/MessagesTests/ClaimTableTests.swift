@@ -19,7 +19,7 @@ import Testing
     }
   }
 
-  @Test("a process that raises its epoch keeps its record, and its requests in flight are obeyed")
+  @Test("a process that raises its epoch keeps its record, and its in-flight requests are still accepted")
   func raisedEpoch() {
     var table = ClaimTable(limit: 3)
     table.note(first, live: [])
@@ -58,7 +58,7 @@ import Testing
     #expect(record.bytes.count < ClaimRecord.maxBytes && ClaimRecord(record.bytes) == record)
   }
 
-  @Test("of too many identities, the one that was silent longest is forgotten, but none that has shards")
+  @Test("over the limit, the least recently active identity is evicted, but never one that has shards")
   func forgetting() {
     var table = ClaimTable(limit: 3)
     func note(_ name: String, _ epoch: Int, live: Set<String> = []) {

@@ -7,7 +7,7 @@ import Testing
 @Suite struct SecretsTests {
   private static let secret = #"s3/cr"t +é&key"#
 
-  @Test("placeholders are filled in any string, and a value that looks like one is not filled again")
+  @Test("placeholders are substituted in any string, and a value that looks like one is not expanded again")
   func fill() throws {
     let secrets = try Secrets(["A": Self.secret, "B": "{{$secret.A}}"])
     let filled = try secrets.fill(JSONValue.parse(#"["x {{$secret.A}}","{{$secret.A|url}}","{{$secret.B}}"]"#))
@@ -15,20 +15,22 @@ import Testing
     #expect(texts == ["x " + Self.secret, "s3%2Fcr%22t%20%2B%C3%A9%26key", "{{$secret.A}}"])
   }
 
-  @Test("no error or description quotes a value", arguments: ["{{$secret.B}}", "{{$secret.A|trim}}", "{{$secret.A"])
+  @Test(
+    "no error or description contains a secret's value",
+    arguments: ["{{$secret.B}}", "{{$secret.A|trim}}", "{{$secret.A"])
   func refusals(text: String) throws {
     let secrets = try Secrets(["A": "planted"])
     let error = #expect(throws: Secrets.Invalid.self) { try secrets.fill(.string(text)) }
     #expect("\(secrets) \(error?.message ?? "")".firstRange(of: "planted") == nil)
   }
 
-  @Test("an echo is masked in Basic credentials of every alignment", arguments: ["a:", "ab:", "abc:"])
+  @Test("an echoed secret is masked in Basic credentials at every Base64 alignment", arguments: ["a:", "ab:", "abc:"])
   func base64(user: String) {
     let header = Base64.encode(Array((user + Self.secret).utf8))
     #expect(SecretMask([Self.secret]).text(header).utf8.count <= 12)
   }
 
-  @Test("an echo is masked in names, in strings, and in JSON inside a string")
+  @Test("an echoed secret is masked in keys, in strings, and in JSON embedded in a string")
   func value() {
     let inner = JSONValue.object { $0.member(Self.secret, PercentEncoding.encoded(Self.secret)) }
     let masked = SecretMask([Self.secret]).value(
@@ -40,7 +42,7 @@ import Testing
   }
 
   @Test(
-    "an echo is masked whichever characters are escaped",
+    "an echoed secret is masked under JSON escaping, percent-encoding and HTML character references",
     arguments: [
       #"s3\/cr\u0022t \u002B\u00E9\u0026key"#, #"s3/cr\"t +\u00e9&key"#, "s3/cr%22t%20+%c3%a9&key",
       "s3%2Fcr%22t+%2B%C3%A9%26key", "s3&#x2F;cr&quot;t &#43;é&amp;key",
@@ -49,9 +51,9 @@ import Testing
     #expect(SecretMask([Self.secret]).value(.string("<\(echo)>")).string == "<…>")
   }
 
-  @Test("the plain part of a secret alone is not masked, also at the ends of a text")
+  @Test("a secret's alphanumeric part alone is not masked, even at the start or end of a text")
   func anchorAlone() { #expect(SecretMask(["+key/"]).text("key/ keys %2Bkey%2F +key") == "key/ keys … +key") }
 
-  @Test("the start of a secret is masked where a message was cut")
+  @Test("a prefix of a secret is masked at the end of a truncated message")
   func cut() { #expect(SecretMask(["planted-secret"]).text("key planted-s", mayBeCut: true) == "key …") }
 }

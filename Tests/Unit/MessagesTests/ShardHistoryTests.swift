@@ -8,7 +8,7 @@ import Testing
     return (0..<count).map { UUIDv7(at: Timestamp(milliseconds: Int64($0)), using: &generator) }
   }
 
-  @Test("a shard that was never taken is proven missing, also among later ones, until a later one is evicted")
+  @Test("a shard that was never accepted is proven missing until a shard with a later id is evicted")
   func missing() {
     var (history, ids) = (ShardHistory(id: 7, limit: 2), Self.ids(6))
     let missing = ids.remove(at: 1)
@@ -19,7 +19,7 @@ import Testing
   }
 
   @Test(
-    "no shard that was taken is ever proven missing, in whatever order the ids come",
+    "an accepted shard is never proven missing, in whatever order the ids arrive",
     arguments: 1...10 as ClosedRange<UInt64>)
   func taken(seed: UInt64) {
     var (history, generator) = (ShardHistory(id: 7, limit: 5), SplitMix64(seed: seed))

@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct ShardLineTests {
   @Test(
-    "an error says which store failed and whether a response had begun, which older nodes show by a status",
+    "an error has the failed store and whether a response had begun, which an older node's HTTP status implies",
     arguments: [
       (#"{},"pauses":true,"store":"files""#, "files", false), (#"{},"store":"files","responded":true"#, nil, true),
       (#"{"http":{"status":200}},"pauses":true"#, nil, true),
@@ -16,7 +16,7 @@ import Testing
     #expect(error.failedStore == store && error.hadResponse == hadResponse)
   }
 
-  @Test("a failure to load travels in the line, and not in the error that users see", arguments: [false, true])
+  @Test("the load failure flag is sent in the shard line, but not in the user-visible error", arguments: [false, true])
   func loadFailure(_ hasFailedToLoad: Bool) {
     let json = Array(#"{"code":"internal"}"#.utf8)[...]
     var (sent, writer) = (
@@ -30,7 +30,7 @@ import Testing
     #expect(read.hasFailedToLoad == hasFailedToLoad && read.json == json)
   }
 
-  @Test("a node's lines are attempts, loads and the end, and anything else is nothing")
+  @Test("attempt, load and end lines are parsed, and any other line is rejected")
   func shardLines() throws {
     func line(_ text: String) -> ShardLine? { ShardLine(Array(text.utf8)[...]) }
     guard case .attempt(let ok)? = line(#"{"index":7,"status":"ok","value":[1],"started_ms":2,"duration_ms":18.4}"#)
@@ -75,7 +75,7 @@ import Testing
     ] { #expect(line(bad) == nil, "\(bad)") }
   }
 
-  @Test("a line means the same however its writer sets it, and no garbage passes where the usual line is read")
+  @Test("whitespace, key order and extra keys do not affect parsing, and the fast path rejects malformed lines")
   func usualLine() {
     func end(_ text: String) -> AttemptEnd? {
       if case .attempt(let end)? = ShardLine(Array(text.utf8)[...]) { end } else { nil }

@@ -10,7 +10,7 @@ import Testing
 
   private static func sent(_ items: [Query.Item]) -> Query { Query(Array(Query(items: items).encoded.utf8)) }
 
-  @Test("what a coordinator says in a query reads back as it was written")
+  @Test("the query parameters of a coordinator's shard requests survive a round trip")
   func roundTrip() throws {
     for heading in [
       ShardHeading(id: Self.ids[0], batch: "b", sender: Self.sender, done: Array(Self.ids[1...])),
@@ -26,7 +26,7 @@ import Testing
     ] { #expect(try ShardCancellation(Self.sent(wish.items)) == wish) }
   }
 
-  @Test("what cannot be read is named, with what should stand there")
+  @Test("the error for an invalid query parameter has its name, its value and the expected format")
   func faults() {
     #expect(throws: QueryFault(name: "id", text: "x", wanted: "a UUIDv7")) {
       try ShardHeading(Query(Array("id=x".utf8)))
@@ -42,7 +42,7 @@ import Testing
     }
   }
 
-  @Test("a newer epoch is a field; of a node of the first release it is the greatest number in its sentence")
+  @Test("the newer epoch is read from its field or, for a first-release node, as the largest number in the detail")
   func epochs() {
     let sentence = "The coordinator 'c1' was replaced: epoch 5 is older than 9."
     #expect(ShardAnswerField.epoch([ShardAnswerField.epoch: "8"], detail: sentence) == 8)
@@ -50,7 +50,7 @@ import Testing
     #expect(ShardAnswerField.epoch([:], detail: nil) == nil)
   }
 
-  @Test("a task's line has its place before the submitter's members")
+  @Test("a task line has the index and the attempt number before the submitted members")
   func tasks() throws {
     var bytes: [UInt8] = []
     ShardTask.write(index: 7, attempt: 2, task: Array(#"{"task":"echo"}"#.utf8)[...], into: &bytes)
@@ -62,7 +62,7 @@ import Testing
     #expect(place.index == 7 && place.attempt == 2 && others == ["task"])
   }
 
-  @Test("a task's line is added without a copy of those before it")
+  @Test("a task line is appended in place, without copying the buffer")
   func tasksInPlace() {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(1_000)
@@ -73,7 +73,7 @@ import Testing
     }
   }
 
-  @Test("a node's list of shards reads back, and what is no such list is told as what it is")
+  @Test("a node's shard list survives a round trip, and a malformed list throws ListError")
   func held() throws {
     let shards = [
       KeptShard(id: Self.ids[0], batch: Self.ids[1], epoch: 7, indexes: [3, 9], ended: 1, isAttached: true),
@@ -96,7 +96,7 @@ import Testing
     }
   }
 
-  @Test("a node's load reads back; one of the first release says less")
+  @Test("a node's load survives a round trip, and fields that a first-release node omits get defaults")
   func load() throws {
     var load = MemberLoad(
       capacity: 10, running: 3, queued: 1, coordinators: 2, done: 5, failed: 1, ratePerSecond: 2.5,

@@ -7,7 +7,9 @@ struct TaskFieldsTests {
     try TaskFields(parsing: Array(text.utf8)[...], for: reader)
   }
 
-  @Test("null is absent, so the field may still follow", arguments: [TaskFields.Reader.node, .coordinator])
+  @Test(
+    "a null field counts as absent, so the same key may follow it, but no key may repeat after a value",
+    arguments: [TaskFields.Reader.node, .coordinator])
   func afterNull(reader: TaskFields.Reader) throws {
     let fields = try parse(#"{"id":null,"id":"x"}"#, for: reader)
     #expect(fields.id?.string == "x" && fields.concernsCoordinator)
@@ -17,7 +19,7 @@ struct TaskFieldsTests {
   }
 
   @Test(
-    "a node accepts what only a coordinator must bound",
+    "a node accepts out-of-range values of fields that only the coordinator validates",
     arguments: [#"{"key":""}"#, #"{"where":{}}"#, #"{"deadline_s":0.0001}"#])
   func bounds(text: String) {
     #expect(throws: Never.self) { try parse(text, for: .node) }

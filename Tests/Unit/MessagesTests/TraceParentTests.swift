@@ -1,17 +1,17 @@
 import Messages
 import Testing
 
-@Suite("The story that a request belongs to") struct TraceParentTests {
+@Suite("W3C trace context (traceparent)") struct TraceParentTests {
   private static let trace = "0af7651916cd43dd8448eb211c80319c"
   static let example = TraceParent("00-\(trace)-b7ad6b7169203331-01")!
 
-  @Test("the next request keeps the trace and the flags, and has a step of its own")
+  @Test("an outgoing request keeps the trace id and the flags, and gets its own span id")
   func next() {
     #expect(Self.example.trace == Self.trace)
     #expect(Self.example.next(0xab) == "00-\(Self.trace)-00000000000000ab-01")
   }
 
-  @Test("a later version's beginning is read, and what is none is not")
+  @Test("the known fields of a future version are parsed, and invalid headers are rejected")
   func reading() {
     #expect(TraceParent("cc-\(Self.trace)-b7ad6b7169203331-01-more") == Self.example)
     let zeros = String(repeating: "0", count: 32)
