@@ -5,8 +5,10 @@ import Testing
 
 @testable import Net
 
-@Suite("Bodies that come at the same time") struct BodyBudgetTests {
-  @Test("beyond their bound all but the oldest wait, and each one is whole in the end", arguments: Engines.allCases)
+@Suite("The memory budget for concurrent response bodies") struct BodyBudgetTests {
+  @Test(
+    "over the budget, all bodies but the oldest are paused, and each eventually arrives intact",
+    arguments: Engines.allCases)
   func bound(engines: Engines) async throws {
     let (count, size, limit) = (24, 512 << 10, 1 << 20)
     let bodies = BodyBudget(limit: limit)
@@ -43,7 +45,7 @@ import Testing
     }
   }
 
-  @Test("a body counts as long as somebody holds on to it, and so does what is made of it where there is room")
+  @Test("a body counts against the budget until it is released, and only one reservation may exceed the limit")
   func shares() async throws {
     let bodies = BodyBudget(limit: 1 << 20)
     var configuration = HTTPClientConfiguration()
@@ -71,7 +73,7 @@ import Testing
     #expect(bodies.heldBytes == 0)
   }
 
-  @Test("the time in which a body waits for room is not the server's", arguments: Engines.allCases)
+  @Test("the time that a body is paused by the budget does not count toward the timeout", arguments: Engines.allCases)
   func timeouts(engines: Engines) async throws {
     var configuration = HTTPClientConfiguration()
     let bodies = BodyBudget(limit: 256 << 10)
@@ -91,7 +93,7 @@ import Testing
     }
   }
 
-  @Test("when every body stalls, passing over them stops within the total")
+  @Test("when every body stalls, the overdraft is used up and memory use stays bounded")
   func allStalled() async throws {
     let (total, size, count) = (9 << 20, 1 << 20, 16)
     let bodies = BodyBudget(total: total)

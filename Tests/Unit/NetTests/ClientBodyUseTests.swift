@@ -5,9 +5,9 @@ import Testing
 
 @testable import Net
 
-@Suite("HTTP client and bodies that nobody wants")
+@Suite("HTTP client and discarded response bodies")
 struct ClientBodyUseTests {
-  @Test("a limit on bodies does not concern one that is not wanted", arguments: Engines.allCases)
+  @Test("the body size limit does not apply to a body that is dropped or only counted", arguments: Engines.allCases)
   func dropped(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -31,7 +31,9 @@ struct ClientBodyUseTests {
     }
   }
 
-  @Test("nor the body of an answer that points on, nor a length without a body", arguments: Engines.allCases)
+  @Test(
+    "the body size limit does not apply to a redirect's body or to the Content-Length of a 304",
+    arguments: Engines.allCases)
   func withoutBody(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in

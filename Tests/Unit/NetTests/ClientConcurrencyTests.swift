@@ -6,7 +6,7 @@ import Testing
 
 @Suite("HTTP client under load")
 struct ClientConcurrencyTests {
-  @Test("a thousand requests at once are answered, each with its own answer", arguments: Engines.allCases)
+  @Test("a thousand concurrent requests each receive their own response", arguments: Engines.allCases)
   func thousand(engines: Engines) async throws {
     var configuration = HTTPClientConfiguration()
     configuration.maxConnectionsPerHost = 1000
@@ -31,7 +31,7 @@ struct ClientConcurrencyTests {
   }
 
   @Test(
-    "no more than the limit go to one host, in the order they came, on the same connections",
+    "requests over the per-host connection limit are queued in FIFO order and reuse the same connections",
     arguments: Engines.allCases)
   func perHost(engines: Engines) async throws {
     var configuration = HTTPClientConfiguration()
@@ -82,7 +82,7 @@ struct ClientConcurrencyTests {
     }
   }
 
-  @Test("a place is given on when a transfer fails, times out or is cancelled", arguments: Engines.allCases)
+  @Test("a connection slot is released when a transfer fails, times out or is canceled", arguments: Engines.allCases)
   func placesComeBack(engines: Engines) async throws {
     var configuration = HTTPClientConfiguration()
     configuration.maxConnectionsPerHost = 1
@@ -116,7 +116,9 @@ struct ClientConcurrencyTests {
     }
   }
 
-  @Test("who gives up while waiting leaves nothing behind, though no place comes free", arguments: Engines.allCases)
+  @Test(
+    "a transfer that is canceled while queued is removed at once, even if no slot becomes free",
+    arguments: Engines.allCases)
   func waitersGiveUp(engines: Engines) async throws {
     var configuration = HTTPClientConfiguration()
     configuration.maxConnectionsPerHost = 1

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Net
 
-@Suite("HTTP client and passwords by digest")
+@Suite("HTTP client Digest authentication")
 struct ClientDigestTests {
   /// The expected digests by method, for the challenge in `server`, the user `me` and the password `secret` (RFC 7616,
   /// section 3.4). The challenge has no `qop`, so the digests are deterministic.
@@ -12,7 +12,7 @@ struct ClientDigestTests {
     "GET": "97a1e59ec0667a9f77b096d390454801", "POST": "5dfae501ddcee275f02c2a53ea0d3729",
   ]
 
-  @Test("one question and one answer, each with the body: nobody knows before whether the server asks")
+  @Test("a challenge is answered with a second request, and both requests carry the body")
   func answered() async throws {
     try await withClient { loop, client in
       let server = try Self.server(loop)
@@ -33,7 +33,7 @@ struct ClientDigestTests {
     }
   }
 
-  @Test("a server that does not ask has the request as it was meant, and its redirect is followed")
+  @Test("a server that sends no challenge receives the body once, and its redirect is followed")
   func unasked() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -52,7 +52,8 @@ struct ClientDigestTests {
   }
 
   @Test(
-    "no body is lost by requests that follow on connections where a password was asked for", arguments: [true, false])
+    "requests that follow Digest-authenticated ones keep their bodies, directly and through a proxy",
+    arguments: [true, false])
   func neighbours(throughProxy: Bool) async throws {
     try await withClient { loop, client in
       let server = try Self.server(loop)
@@ -71,7 +72,7 @@ struct ClientDigestTests {
     }
   }
 
-  @Test("a question that was too old is asked anew, and answered anew")
+  @Test("a stale nonce causes another attempt with the new nonce")
   func stale() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { [counter = Counter()] connection, request in
@@ -96,7 +97,7 @@ struct ClientDigestTests {
     var value = 0
   }
 
-  @Test("a body that is still being made cannot be sent again, and whoever makes it is told")
+  @Test("a streamed upload cannot be resent after a challenge, and the error says that authentication is required")
   func upload() async throws {
     try await withClient { loop, client in
       let server = try Self.server(loop)
@@ -111,7 +112,7 @@ struct ClientDigestTests {
     }
   }
 
-  @Test("a wrong password ends with the server's refusal")
+  @Test("a wrong password returns the server's 401 after one attempt to authenticate")
   func refused() async throws {
     try await withClient { loop, client in
       let server = try Self.server(loop)
@@ -126,7 +127,7 @@ struct ClientDigestTests {
     }
   }
 
-  @Test("a server that asks for another scheme is not answered")
+  @Test("no credentials are sent in response to a challenge with another scheme")
   func otherScheme() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in

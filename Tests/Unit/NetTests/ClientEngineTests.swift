@@ -59,7 +59,7 @@ struct ClientEngineTests {
     return ears.bytes
   }
 
-  @Test("a session's cookies need no libcurl")
+  @Test("a session's cookies are handled without starting libcurl")
   func cookies() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -87,7 +87,7 @@ struct ClientEngineTests {
     return request
   }
 
-  @Test("what is handed over goes to no connection that libcurl has kept")
+  @Test("a response that is relayed to libcurl does not use a connection that libcurl keeps alive")
   func keptConnection() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -102,7 +102,7 @@ struct ClientEngineTests {
     }
   }
 
-  @Test("it is asked for once, though libcurl has a connection of its own to the server that idles")
+  @Test("a request whose response is relayed is sent once, even if libcurl has an idle connection to the server")
   func besideIdle() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -122,7 +122,7 @@ struct ClientEngineTests {
     }
   }
 
-  @Test("a redirect that sets a cookie keeps it, and the next hop sends it")
+  @Test("a cookie that a redirect sets is stored and sent on the next hop")
   func redirectWithCookie() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -142,7 +142,7 @@ struct ClientEngineTests {
   ]
 
   @Test(
-    "a compressed answer in any framing and any pieces is decoded on its way, and asked for once",
+    "a gzip response is decompressed with any framing and any read size, and is requested only once",
     arguments: ["length", "chunked", "close"], [1, 7, 1000])
   func compression(framing: String, pieceBytes: Int) async throws {
     try await withClient { loop, client in
@@ -196,7 +196,7 @@ struct ClientEngineTests {
     @Sendable func run() { work() }
   }
 
-  @Test("an answer that libcurl reads on is bounded like any other, and its connection closed with it")
+  @Test("the body size limit applies to a response relayed to libcurl, and exceeding it closes the connection")
   func relayedLimit() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -212,7 +212,7 @@ struct ClientEngineTests {
     }
   }
 
-  @Test("who waits for an answer that libcurl reads on is told when it breaks off, stands still, or is cancelled")
+  @Test("a response relayed to libcurl fails with the right error when it is truncated, stalls or is canceled")
   func relayedEnds() async throws {
     for path in ["/broken", "/stuck", "/cancelled"] {
       try await withClient { loop, client in
@@ -240,7 +240,7 @@ struct ClientEngineTests {
     }
   }
 
-  @Test("a request that was answered had its effect, though the process has no descriptor left to read the answer by")
+  @Test("if the relay runs out of file descriptors, the error says that the request may have taken effect")
   func relayWithoutDescriptors() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -258,7 +258,7 @@ struct ClientEngineTests {
     }
   }
 
-  @Test("with no descriptor left, connections that nobody uses are closed for one that is needed")
+  @Test("when file descriptors run out, idle connections are closed so that a new one can be opened")
   func descriptorsUsedUp() async throws {
     try await withClient { loop, client in
       var held: [ScriptedConnection] = []
@@ -283,7 +283,7 @@ struct ClientEngineTests {
     }
   }
 
-  @Test("a large answer that libcurl reads on is slowed down by a paused reader, and comes whole")
+  @Test("pausing a large response relayed to libcurl applies backpressure, and the body still arrives in full")
   func relayedBackPressure() async throws {
     try await withClient { loop, client in
       let size = 24 << 20
@@ -316,7 +316,7 @@ struct ClientEngineTests {
     }
   }
 
-  @Test("connections beyond the limit are closed, the longest unused first")
+  @Test("idle connections over the limit are closed, least recently used first")
   func limit() async throws {
     var configuration = HTTPClientConfiguration()
     configuration.maxConnections = 4

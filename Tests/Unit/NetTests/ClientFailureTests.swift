@@ -7,7 +7,7 @@ import Testing
 
 @Suite("HTTP client failures")
 struct ClientFailureTests {
-  @Test("a refused connection says so, names the host, and surely had no effect", arguments: Engines.allCases)
+  @Test("a refused connection is a connect error that names the host and is safe to retry", arguments: Engines.allCases)
   func refused(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop)
@@ -21,7 +21,7 @@ struct ClientFailureTests {
     }
   }
 
-  @Test("a name that does not exist is a dns failure that names it")
+  @Test("a host name that does not exist is a DNS error that includes the name")
   func unknownName() async throws {
     try await withClient { _, client in
       let error = try await failure(of: HTTPClientRequest("http://nosuchhost.invalid/"), on: client)
@@ -32,7 +32,7 @@ struct ClientFailureTests {
   }
 
   @Test(
-    "what is no URL to dial is refused before anything is sent",
+    "an invalid or unsupported URL is rejected before anything is sent",
     arguments: [
       "", "nonsense", "ftp://127.0.0.1/", "file:///etc/passwd", "http://", "http://?x", "http://127.0.0.1:99999/",
       "http://[::1/", "http://a b/", "http://127.0.0.1/\u{1}", "http://127.0.0.1/a\0b",
@@ -53,7 +53,7 @@ struct ClientFailureTests {
     }
   }
 
-  @Test("a method that is no token and a HEAD with a body are refused")
+  @Test("a method that is not a valid token and a HEAD request with a body are rejected")
   func badRequest() async throws {
     try await withClient { _, client in
       for method in ["", "GET /x HTTP/1.1\r\nX: y", "GE T"] {
@@ -66,7 +66,7 @@ struct ClientFailureTests {
   }
 
   @Test(
-    "an answer that breaks off is closed, whatever was missing",
+    "a truncated response fails with the error code closed, wherever it is cut off",
     arguments: [
       "", "HTTP/1.1 200 OK\r\nContent-Le", "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nabc",
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nab",
@@ -87,7 +87,7 @@ struct ClientFailureTests {
   }
 
   @Test(
-    "what is not HTTP is a protocol error",
+    "a response that is not valid HTTP is a protocol error",
     arguments: [
       "garbage\r\n\r\n", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\nab\r\n0\r\n\r\n",
       "HTTP/1.1 2x0 OK\r\n\r\n", "\u{1}\u{2}\u{3}\r\n\r\n",
@@ -103,7 +103,7 @@ struct ClientFailureTests {
     }
   }
 
-  @Test("a head without end is broken off", arguments: Engines.allCases)
+  @Test("a response head over the size limit fails the request", arguments: Engines.allCases)
   func endlessHead(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -116,7 +116,8 @@ struct ClientFailureTests {
   }
 
   @Test(
-    "a body over the limit ends the transfer, announced or not, and the connection with it", arguments: Engines.allCases
+    "a body over the limit fails the transfer and closes the connection, with or without Content-Length",
+    arguments: Engines.allCases
   )
   func tooLarge(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
@@ -139,7 +140,7 @@ struct ClientFailureTests {
     }
   }
 
-  @Test("a body of exactly the limit is no error", arguments: Engines.allCases)
+  @Test("a body of exactly the size limit is accepted", arguments: Engines.allCases)
   func exactlyLarge(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -153,7 +154,7 @@ struct ClientFailureTests {
   }
 
   @Test(
-    "a request that may not repeat is not sent twice when its kept-alive connection dies; one that may is",
+    "when a reused connection closes, an idempotent request is resent and a POST is not",
     arguments: Engines.allCases)
   func notSentTwice(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
@@ -176,7 +177,7 @@ struct ClientFailureTests {
   }
 
   @Test(
-    "a request whose kept-alive connection dies may have had an effect, though no other connection can be made",
+    "a request on a reused connection that closes may have taken effect, even if reconnecting is refused",
     arguments: Engines.allCases, ["POST", "PUT", "DELETE"])
   func diesForGood(engines: Engines, method: String) async throws {
     try await withClient(engines) { loop, client in
@@ -197,7 +198,7 @@ struct ClientFailureTests {
     }
   }
 
-  @Test("an upload that ends before its announced length breaks the request off", arguments: Engines.allCases)
+  @Test("an upload that ends before its declared length fails the request", arguments: Engines.allCases)
   func shortUpload(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop)

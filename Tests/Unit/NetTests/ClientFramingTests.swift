@@ -8,7 +8,7 @@ import Testing
 @Suite("HTTP client framing")
 struct ClientFramingTests {
   @Test(
-    "an answer ends where its framing says, and the connection serves the next request where that allows it",
+    "a response ends where its framing says, and the connection is reused only if the response allows it",
     arguments: [
       Framing("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc", "abc", isKept: true),
       Framing(
@@ -60,7 +60,7 @@ struct ClientFramingTests {
   }
 
   @Test(
-    "an answer whose framing two readers could take for two is refused by both engines alike",
+    "both engines reject a response with ambiguous or invalid framing",
     arguments: [
       "Content-Length: 3\r\nContent-Length: 5",
       "Content-Length: +3", "Content-Length: -3", "Content-Length: abc", "Content-Length: 99999999999999999999",
@@ -81,7 +81,7 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("an answer of a later version than HTTP/1.1 is refused by both engines", arguments: Engines.allCases)
+  @Test("both engines reject an HTTP/1.2 response", arguments: Engines.allCases)
   func laterVersion(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -109,7 +109,7 @@ struct ClientFramingTests {
   }
 
   @Test(
-    "what browsers read is read: without a coding by its name, after blank lines, of a radio, with odd names",
+    "responses that browsers tolerate are accepted: identity coding, ICY, bad header names, extra spaces",
     arguments: [
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: identity\r\n\r\nabc", "ICY 200 OK\r\n\r\nabc",
       "HTTP/1.1 200 OK\r\nX : y\r\nX(y): z\r\n\r\nabc", "HTTP/1.1  200  OK\r\n\r\nabc",
@@ -127,7 +127,7 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("lines of a head that are no fields are passed over, and nothing follows on such a connection")
+  @Test("malformed header lines are skipped, and the connection is not reused")
   func noFields() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -139,7 +139,7 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("a HEAD's answer has no body, whatever it announces", arguments: Engines.allCases)
+  @Test("a response to HEAD has no body, even if its headers declare one", arguments: Engines.allCases)
   func head(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -153,7 +153,7 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("a body that a server sends for HEAD all the same is nobody's answer", arguments: Engines.allCases)
+  @Test("a body that a server wrongly sends for HEAD does not corrupt the next response", arguments: Engines.allCases)
   func headWithBody(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in connection.send(body: request.method) }
@@ -165,7 +165,7 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("what comes behind an answer is no one's, and costs the connection", arguments: Engines.allCases)
+  @Test("extra bytes after a response are discarded, and the connection is not reused", arguments: Engines.allCases)
   func unasked(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -178,7 +178,7 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("a server that refuses to be asked first is sent the body once, without the question")
+  @Test("a request with Expect: 100-continue succeeds against a server that responds to that header with 417")
   func refusedExpectation() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -197,7 +197,7 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("interim answers without end are broken off", arguments: Engines.allCases)
+  @Test("too many interim (1xx) responses fail the request", arguments: Engines.allCases)
   func endlessInterim(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -209,7 +209,7 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("a server that answers before it has the whole body is heard", arguments: Engines.allCases)
+  @Test("a response that arrives before the whole request body is sent is delivered", arguments: Engines.allCases)
   func earlyAnswer(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try EarlyServer(loop)
@@ -224,7 +224,9 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("a server that answers while a body is still being made is heard", arguments: Engines.allCases, [nil, 100])
+  @Test(
+    "a response that arrives while a streamed upload is unfinished is delivered", arguments: Engines.allCases,
+    [nil, 100])
   func earlyAnswerToUpload(engines: Engines, byteCount: Int?) async throws {
     try await withClient(engines) { loop, client in
       let server = try EarlyServer(loop)
@@ -236,7 +238,9 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("libcurl does not end an upload as a success", arguments: Engines.allCases.filter { $0 != .both })
+  @Test(
+    "with libcurl, an early 2xx response fails a request that requires its whole body to be sent",
+    arguments: Engines.allCases.filter { $0 != .both })
   func unfinishedUpload(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       // A long body that is dropped ends the transfer at the response's head.
@@ -252,7 +256,9 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("paused, an answer whose server has gone away is still read to its end", arguments: Engines.allCases)
+  @Test(
+    "a paused response is read to its end after resuming, even if the server has closed the connection",
+    arguments: Engines.allCases)
   func pausedPastTheEnd(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -275,7 +281,7 @@ struct ClientFramingTests {
     }
   }
 
-  @Test("localhost is dialled by both of its addresses", arguments: Engines.allCases)
+  @Test("a request to localhost reaches a server that listens only on IPv4", arguments: Engines.allCases)
   func localhost(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in connection.send(body: request.header("host") ?? "")
@@ -287,7 +293,7 @@ struct ClientFramingTests {
   }
 
   @Test(
-    "the stages of an answer come in their order, and a kept-alive connection costs none", arguments: Engines.allCases)
+    "the timings of a response's phases are in order, on a new and on a reused connection", arguments: Engines.allCases)
   func timing(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in

@@ -7,9 +7,9 @@ import Testing
 
 @testable import Net
 
-@Suite("HTTP client and what happens at a TLS handshake")
+@Suite("HTTP client TLS handshakes")
 struct ClientHandshakeTests {
-  @Test("the loop's own engine speaks TLS, keeps the connection, and goes on with its session on the next one")
+  @Test("the HTTP/1.1 engine supports TLS, reuses the connection, and resumes the session on the next one")
   func ownEngine() async throws {
     let authority = TestAuthority()
     try await withClient { loop, client in
@@ -29,7 +29,7 @@ struct ClientHandshakeTests {
     }
   }
 
-  @Test("requests that trust others, or show another certificate, share no connection")
+  @Test("requests with different TLS verification settings, CAs or client certificates share no connection")
   func demands() async throws {
     let (authority, other) = (TestAuthority(), TestAuthority("other"))
     try await withClient { loop, client in
@@ -49,7 +49,7 @@ struct ClientHandshakeTests {
     }
   }
 
-  @Test("a server that speaks nothing but HTTP/2 is asked by libcurl, and not by the own engine again")
+  @Test("a server that supports only HTTP/2 falls back to libcurl, and the HTTP/1.1 engine is not tried again")
   func onlyHTTP2() async throws {
     let authority = TestAuthority()
     try await withClient { loop, client in
@@ -63,7 +63,7 @@ struct ClientHandshakeTests {
     }
   }
 
-  @Test("texts that are no certificates are refused with what is missing, before anything is dialled")
+  @Test("a CA setting that is not PEM is rejected before connecting, and the error names the missing PEM header")
   func badTexts() async throws {
     try await withClient { loop, client in
       var request = HTTPClientRequest("https://127.0.0.1:1/")
@@ -73,7 +73,7 @@ struct ClientHandshakeTests {
     }
   }
 
-  @Test("a peer that says nothing, or stops within the handshake, is given up in time")
+  @Test("a silent peer causes a connect timeout, and a peer that closes during the handshake causes a TLS error")
   func silentPeer() async throws {
     try await withClient { loop, client in
       var held: [TCPConnection] = []
@@ -95,7 +95,7 @@ struct ClientHandshakeTests {
     }
   }
 
-  @Test("where no authorities are, a request says so, and takes no place from those that ask for none")
+  @Test("without a CA bundle, a verifying request fails with a hint and does not leak its connection slot")
   func noAuthorities() async throws {
     var configuration = HTTPClientConfiguration()
     (configuration.authoritiesFile, configuration.maxConnectionsPerHost) = (nil, 2)
@@ -112,7 +112,9 @@ struct ClientHandshakeTests {
     }
   }
 
-  @Test("who must show a certificate and has none is told so, and nothing has happened", arguments: Engines.allCases)
+  @Test(
+    "a missing client certificate that the server requires is a TLS error that is safe to retry",
+    arguments: Engines.allCases)
   func missingCertificate(engines: Engines) async throws {
     let (authority, clients) = (TestAuthority(), TestAuthority("clients"))
     try await withClient(engines) { loop, client in
@@ -126,7 +128,7 @@ struct ClientHandshakeTests {
     }
   }
 
-  @Test("an answer under TLS that only libcurl reads is handed over opened")
+  @Test("a response over TLS that only libcurl can decode is relayed to it decrypted")
   func relayed() async throws {
     let authority = TestAuthority()
     try await withClient { loop, client in
@@ -139,7 +141,7 @@ struct ClientHandshakeTests {
     }
   }
 
-  @Test("an end that comes while nobody reads on waits for the rest of the answer")
+  @Test("a connection that closes while the transfer is paused still delivers the whole response")
   func pausedEnd() async throws {
     let authority = TestAuthority()
     try await withClient { loop, client in
@@ -161,7 +163,7 @@ struct ClientHandshakeTests {
     }
   }
 
-  @Test("an end without a word is an answer's end only where its length was told")
+  @Test("a close-delimited response over TLS is complete only if it ends with close_notify")
   func unprovenEnd() async throws {
     let authority = TestAuthority()
     try await withClient { loop, client in

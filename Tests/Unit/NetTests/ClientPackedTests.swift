@@ -5,7 +5,7 @@ import Testing
 @testable import Net
 
 /// Tests of compressed responses that the HTTP/1.1 engine decompresses.
-@Suite("HTTP client and packed answers", .timeLimit(.minutes(1))) struct ClientPackedTests {
+@Suite("HTTP client and compressed responses", .timeLimit(.minutes(1))) struct ClientPackedTests {
   /// One mebibyte of zeros, compressed with gzip.
   private static let zeros: [UInt8] =
     [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3, 0xed, 0xc1, 0x31, 1, 0, 0, 0, 0xc2, 0xa0, 0xf5, 0x4f, 0x6d, 8, 0x5f, 0xa0]
@@ -15,7 +15,7 @@ import Testing
     Array("HTTP/1.1 200 OK\r\nContent-Encoding: \(coding)\r\nContent-Length: \(body.count)\r\n\r\n".utf8) + body
   }
 
-  @Test("a small answer that holds a thousand times as much comes in pieces, as its reader wants them")
+  @Test("a response with a 1000:1 compression ratio is delivered in bounded chunks, with and without pauses")
   func large() async throws {
     let members = 8
     let body = (0..<members).flatMap { _ in Self.zeros }
@@ -43,7 +43,7 @@ import Testing
     }
   }
 
-  @Test("the limit counts what is unpacked, and a fault says how far the body came")
+  @Test("the body size limit counts decompressed bytes, and a truncated gzip stream is a protocol error")
   func faults() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in

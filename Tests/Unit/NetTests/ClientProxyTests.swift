@@ -38,7 +38,7 @@ struct ClientProxyTests {
     }
   }
 
-  @Test("a tunnel needs no libcurl, speaks HTTP/1.1, and is reused only with the same credentials")
+  @Test("a CONNECT tunnel needs no libcurl, uses HTTP/1.1, and is reused only with the same credentials")
   func tunnels() async throws {
     try await withClient { loop, client in
       let proxy = try Self.proxy(loop)
@@ -128,7 +128,7 @@ struct ClientProxyTests {
   }
 
   @Test(
-    "the response to CONNECT is judged by its head alone, however it is split",
+    "only the head of the response to CONNECT determines the result, however it is split",
     arguments: [
       ("HTTP/1.1 200 OK\r\n\r\n", TunnelHandshake.Progress.established),
       ("HTTP/1.0 200 Connection established\r\nContent-Length: 7\r\n\r\n", .established),

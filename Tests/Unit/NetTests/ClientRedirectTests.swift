@@ -7,7 +7,8 @@ import Testing
 @Suite("HTTP client redirects")
 struct ClientRedirectTests {
   @Test(
-    "redirects are followed, relative ones too, and nobody sees their heads and bodies", arguments: Engines.allCases)
+    "redirects are followed, including relative ones, and the caller sees only the final response",
+    arguments: Engines.allCases)
   func followed(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -48,7 +49,9 @@ struct ClientRedirectTests {
     }
   }
 
-  @Test("not followed, a redirect is an answer", arguments: Engines.allCases)
+  @Test(
+    "a redirect is returned as the response if following is disabled or it has no Location", arguments: Engines.allCases
+  )
   func notFollowed(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -92,7 +95,8 @@ struct ClientRedirectTests {
   }
 
   @Test(
-    "secrets go to no other server; what points at something else than the web is refused", arguments: Engines.allCases)
+    "credentials are not forwarded to another origin, and a redirect to a file: URL is rejected",
+    arguments: Engines.allCases)
   func otherServer(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let other = try ScriptedServer(loop) { connection, _ in connection.send(body: "other") }
@@ -118,7 +122,8 @@ struct ClientRedirectTests {
     }
   }
 
-  @Test("a path in another charset is asked for by the server's own bytes", arguments: Engines.allCases)
+  @Test(
+    "a Location that is not UTF-8 is requested with its original bytes percent-encoded", arguments: Engines.allCases)
   func bytes(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -133,7 +138,7 @@ struct ClientRedirectTests {
     }
   }
 
-  @Test("a URL's password goes along to pages of the same server, however they are named, and to no other")
+  @Test("a URL's credentials follow relative and absolute redirects to the same origin, and to no other")
   func password() async throws {
     try await withClient { loop, client in
       let other = try ScriptedServer(loop) { connection, _ in connection.send(body: "other") }
@@ -170,7 +175,7 @@ struct ClientRedirectTests {
     #expect(!keeps("http://shop.example/", "https://www.shop.example/"))
   }
 
-  @Test("the message of a redirect that leads nowhere keeps what may be secret to itself")
+  @Test("the error for a redirect to an invalid URL omits that URL's credentials and query")
   func secretsInLocation() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("HTTP client streams")
 struct ClientStreamTests {
-  @Test("a streamed answer is handed over as it comes, head first", arguments: Engines.allCases)
+  @Test("a streamed response is delivered as it arrives, head first", arguments: Engines.allCases)
   func pieces(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -34,7 +34,7 @@ struct ClientStreamTests {
     }
   }
 
-  @Test("a slow trickle is an answer like any other", arguments: Engines.allCases)
+  @Test("a response that arrives one byte at a time is read correctly", arguments: Engines.allCases)
   func trickle(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let text = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nslow!"
@@ -49,7 +49,7 @@ struct ClientStreamTests {
   }
 
   @Test(
-    "a paused transfer hands nothing over and slows the server down; resumed, nothing is missing",
+    "a paused transfer delivers nothing and applies backpressure, and no data is lost after it resumes",
     arguments: Engines.allCases)
   func backPressure(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
@@ -85,7 +85,7 @@ struct ClientStreamTests {
   }
 
   @Test(
-    "cancelling a transfer ends it once, at once, and the server sees the connection close", arguments: Engines.allCases
+    "canceling a transfer ends it immediately and exactly once, and closes the connection", arguments: Engines.allCases
   )
   func cancelled(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
@@ -131,7 +131,7 @@ struct ClientStreamTests {
     }
   }
 
-  @Test("cancelling the task that awaits an answer closes the connection", arguments: [true, false], Engines.allCases)
+  @Test("canceling the task that awaits a response closes the connection", arguments: [true, false], Engines.allCases)
   func taskCancelled(fromOtherThread: Bool, engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop)
@@ -164,7 +164,7 @@ struct ClientStreamTests {
   }
 
   @Test(
-    "closing the client ends what runs and what waits, from within every callback too",
+    "closing the client cancels running and queued transfers, also when called from any callback",
     arguments: [nil, "head", "body", "end"], Engines.allCases)
   func closed(fromInside place: String?, engines: Engines) async throws {
     let loop = try EventLoop.start(name: "client-test")

@@ -8,7 +8,7 @@ import Testing
 @testable import Net
 
 /// Tests of the TLS errors that libcurl detects. The HTTP/1.1 engine detects the same errors with its own code.
-@Suite("HTTP client over libcurl: why a server is not believed")
+@Suite("HTTP client over libcurl: causes of TLS errors")
 struct ClientTLSCauseTests {
   private static let root = TestAuthority("root")
 
@@ -40,7 +40,7 @@ struct ClientTLSCauseTests {
     }
   }
 
-  @Test("each flaw of a certificate is told with its cause and the way out", arguments: Flaw.allCases)
+  @Test("each kind of certificate verification failure is reported with its cause", arguments: Flaw.allCases)
   func flaws(flaw: Flaw) async throws {
     try await withClient(.libcurl) { loop, client in
       let server = try TLSAnswers(loop, flaw.identity())
@@ -53,7 +53,7 @@ struct ClientTLSCauseTests {
     }
   }
 
-  @Test("own authorities are believed instead of the system's, and own certificates are shown")
+  @Test("a request's CA bundle is trusted, and its client certificate is presented")
   func ownCertificates() async throws {
     try await withClient(.libcurl) { loop, client in
       let server = try TLSAnswers(loop, Self.root.issue().text, believing: Self.root)
@@ -68,7 +68,7 @@ struct ClientTLSCauseTests {
     }
   }
 
-  @Test("texts that are no certificates are told from a server's own")
+  @Test("an invalid CA bundle or a client certificate without a key is a request error, not a TLS error")
   func badTexts() async throws {
     try await withClient(.libcurl) { loop, client in
       let server = try TLSAnswers(loop, Self.root.issue().text)
@@ -82,7 +82,7 @@ struct ClientTLSCauseTests {
     }
   }
 
-  @Test("a port without TLS is told from one with a bad certificate")
+  @Test("the error for a port that does not use TLS says so, and is safe to retry")
   func noTLS() async throws {
     try await withClient(.libcurl) { loop, client in
       let plain = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) {

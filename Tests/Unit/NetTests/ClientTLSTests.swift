@@ -8,7 +8,7 @@ import Testing
 
 @Suite("HTTP client over TLS")
 struct ClientTLSTests {
-  @Test("a certificate that nobody vouches for is refused before anything is sent, unless the request says otherwise")
+  @Test("a self-signed certificate is rejected before anything is sent, unless the request disables verification")
   func selfSigned() async throws {
     let server = try TLSServer()
     try await withClient { _, client in
@@ -24,7 +24,7 @@ struct ClientTLSTests {
     }
   }
 
-  @Test("the client's own authorities are believed, for the names that the certificate holds")
+  @Test("the client's configured CA file is trusted, but only for the names in the certificate")
   func ownAuthority() async throws {
     let server = try TLSServer()
     var configuration = HTTPClientConfiguration()
@@ -36,7 +36,7 @@ struct ClientTLSTests {
     }
   }
 
-  @Test("a server that speaks no TLS is a tls failure")
+  @Test("an HTTPS request to a plaintext server is a TLS error")
   func plainServer() async throws {
     try await withClient { loop, client in
       let plain = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) {

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("HTTP client")
 struct ClientTests {
-  @Test("an answer comes whole: status, version, headers in order, body, timing", arguments: Engines.allCases)
+  @Test("a response includes its status, version, headers in order, body and timing", arguments: Engines.allCases)
   func wholeAnswer(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -31,7 +31,7 @@ struct ClientTests {
     }
   }
 
-  @Test("one kept-alive connection serves requests that follow each other", arguments: Engines.allCases)
+  @Test("sequential requests reuse one keep-alive connection", arguments: Engines.allCases)
   func keptAlive(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in connection.send(body: request.target) }
@@ -45,7 +45,7 @@ struct ClientTests {
   }
 
   @Test(
-    "a kept-alive connection that the server has closed is replaced, and costs no wake-ups meanwhile",
+    "a keep-alive connection that the server has closed is replaced",
     arguments: Engines.allCases)
   func staleConnection(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
@@ -62,7 +62,9 @@ struct ClientTests {
     }
   }
 
-  @Test("every method is sent as it is, with a length where a body may be", arguments: Engines.allCases)
+  @Test(
+    "every method is sent unchanged, with Content-Length: 0 for an empty POST, PUT or PATCH",
+    arguments: Engines.allCases)
   func methods(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -83,7 +85,8 @@ struct ClientTests {
   }
 
   @Test(
-    "bodies of every size arrive as they were, without libcurl's own headers", arguments: [0, 1, 65_536, 300_000],
+    "request bodies of every size arrive intact, without an added Content-Type or Expect header",
+    arguments: [0, 1, 65_536, 300_000],
     Engines.allCases)
   func bodies(size: Int, engines: Engines) async throws {
     try await withClient(engines) { loop, client in
@@ -101,7 +104,7 @@ struct ClientTests {
   }
 
   @Test(
-    "a body that is still being made is sent in pieces, and the writer hears when there is room again",
+    "a streamed upload is sent incrementally, and the writer is notified when its buffer drains",
     arguments: Engines.allCases)
   func upload(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
@@ -159,7 +162,7 @@ struct ClientTests {
   }
 
   @Test(
-    "a compressed answer is decoded when the request asks for it, and left alone when not",
+    "a compressed response is decompressed only if the request accepts compression",
     arguments: ["gzip", "deflate", "br", "zstd"], Engines.allCases)
   func compression(coding: String, engines: Engines) async throws {
     let compressed: [String: [UInt8]] = [
@@ -188,7 +191,7 @@ struct ClientTests {
     }
   }
 
-  @Test("interim answers and trailers are not taken for the answer", arguments: Engines.allCases)
+  @Test("interim responses and trailers do not affect the final status or headers", arguments: Engines.allCases)
   func interimAndTrailers(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -219,7 +222,7 @@ struct ClientTests {
   }
 
   @Test(
-    "a name is looked up once for all who ask at the same time, and its addresses reach libcurl",
+    "concurrent requests to one host share a single DNS lookup",
     arguments: Engines.allCases)
   func nameIsLookedUp(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
@@ -244,7 +247,8 @@ struct ClientTests {
     }
   }
 
-  @Test("a proxy is asked for the whole URL, and a proxy that is not there is named", arguments: Engines.allCases)
+  @Test(
+    "a proxy receives the absolute URL, and the error for an unreachable proxy names it", arguments: Engines.allCases)
   func proxy(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in connection.send(body: "from the proxy") }
@@ -261,7 +265,9 @@ struct ClientTests {
     }
   }
 
-  @Test("a proxy that opens no way to the server, or closes, is named; nothing was sent", arguments: Engines.allCases)
+  @Test(
+    "a proxy that rejects CONNECT or closes is named in the error, and the request is safe to retry",
+    arguments: Engines.allCases)
   func refusedTunnel(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       for answer in ["HTTP/1.1 403 No\r\nContent-Length: 0\r\n\r\n", ""] {
@@ -282,7 +288,9 @@ struct ClientTests {
     }
   }
 
-  @Test("an awaited answer costs one enqueue, and none from another thread", arguments: Engines.allCases)
+  @Test(
+    "awaiting a response costs one enqueue on the event loop, and none from another thread", arguments: Engines.allCases
+  )
   func enqueues(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in connection.send(body: "x") }

@@ -6,9 +6,11 @@ import Testing
 
 @testable import Net
 
-@Suite("HTTP client time-outs")
+@Suite("HTTP client timeouts")
 struct ClientTimeoutTests {
-  @Test("a server that does not answer costs the whole timeout, and sees the close", arguments: Engines.allCases)
+  @Test(
+    "a request that gets no response fails after the total timeout and closes its connection",
+    arguments: Engines.allCases)
   func whole(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop)
@@ -27,7 +29,7 @@ struct ClientTimeoutTests {
   }
 
   @Test(
-    "silence ends a stream by the idle timeout; a trickle keeps it alive longer than that", arguments: Engines.allCases)
+    "the idle timeout ends a silent stream, but not one that keeps receiving data slowly", arguments: Engines.allCases)
   func idle(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -49,7 +51,7 @@ struct ClientTimeoutTests {
     }
   }
 
-  @Test("a paused stream is not silent", arguments: Engines.allCases)
+  @Test("the idle timeout does not run while a transfer is paused", arguments: Engines.allCases)
   func pausedIsNotIdle(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in connection.send(body: "abc") }
@@ -93,7 +95,7 @@ struct ClientTimeoutTests {
   }
 
   @Test(
-    "an address where nobody answers costs the connect timeout and surely had no effect", arguments: Engines.allCases)
+    "an unanswered connection attempt fails with a timeout and is safe to retry", arguments: Engines.allCases)
   func connect(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let full = try FullListener()
@@ -110,7 +112,7 @@ struct ClientTimeoutTests {
     }
   }
 
-  @Test("a request that waits for a place times out there, and had no effect", arguments: Engines.allCases)
+  @Test("a request that times out while it waits for a connection slot is safe to retry", arguments: Engines.allCases)
   func waiting(engines: Engines) async throws {
     var configuration = HTTPClientConfiguration()
     configuration.maxConnectionsPerHost = 1

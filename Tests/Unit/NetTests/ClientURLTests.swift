@@ -7,7 +7,7 @@ import Testing
 /// End-to-end tests of URLs as users write them, checked against the request that a server receives.
 @Suite("HTTP client URLs")
 struct ClientURLTests {
-  @Test("a URL as people have it is asked for as browsers do")
+  @Test("URLs are normalized and percent-encoded as browsers do before they are requested")
   func asked() async throws {
     let written = [
       "/find?q=über": "/find?q=%C3%BCber", "/summer sale.html ": "/summer%20sale.html", "/page.html\r\n": "/page.html",
@@ -31,7 +31,7 @@ struct ClientURLTests {
     }
   }
 
-  @Test("user name and password of a URL are told to its server and shown to nobody else")
+  @Test("a URL's credentials are sent as Basic authentication, and are omitted from the response's URL")
   func credentials() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in connection.send(body: "x") }
@@ -47,7 +47,7 @@ struct ClientURLTests {
     }
   }
 
-  @Test("the message of a control character in a URL names it and its place")
+  @Test("the error for a control character in a URL names the character and its position")
   func control() async throws {
     try await withClient { _, client in
       let error = try await failure(of: HTTPClientRequest("http://127.0.0.1/a\nb"), on: client)
@@ -55,7 +55,7 @@ struct ClientURLTests {
     }
   }
 
-  @Test("an expectation is not sent, so that nobody refuses it again and again")
+  @Test("an Expect: 100-continue header is not sent, so a server cannot reject it with 417")
   func expectation() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -69,7 +69,7 @@ struct ClientURLTests {
     }
   }
 
-  @Test("a proxy gets URLs in their normal form, and is named by the port that is dialled")
+  @Test("a proxy receives normalized URLs, and the name of a proxy without a port includes the default port")
   func proxy() async throws {
     try await withClient { loop, client in
       let proxy = try ScriptedServer(loop) { connection, _ in connection.send(body: "x") }

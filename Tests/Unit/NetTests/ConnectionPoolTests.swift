@@ -72,7 +72,7 @@ struct ConnectionPoolTests {
     }
   }
 
-  @Test("a host that completes no handshake is dialled gradually, yet all its requests fail within a few timeouts")
+  @Test("a host that completes no handshake is dialed gradually, and all its requests fail with a connect error")
   func silentHost() async throws {
     try await withClient { loop, client in
       let server = try Self.secureServer(loop, accepting: 0) { _ in }
@@ -91,7 +91,8 @@ struct ConnectionPoolTests {
   }
 
   @Test(
-    "while many handshakes are under way, a new host gets one at a time, unless it is urgent", arguments: [false, true])
+    "while many handshakes are in progress, a new host gets only one, unless its requests have a start time",
+    arguments: [false, true])
   func manyHosts(hasStartTime: Bool) async throws {
     var configuration = HTTPClientConfiguration()
     configuration.prefersReuse = true
@@ -111,7 +112,7 @@ struct ConnectionPoolTests {
     }
   }
 
-  @Test("a failed handshake retains nothing")
+  @Test("a transfer is released after its handshake fails")
   func failedHandshake() async throws {
     try await withClient { loop, client in
       let server = try Self.secureServer(loop) { _ in }
@@ -202,7 +203,9 @@ struct ConnectionPoolTests {
     }
   }
 
-  @Test("a TLS connection that is cut after the head keeps the status", arguments: Engines.allCases)
+  @Test(
+    "the status is still reported when a TLS connection closes without close_notify after the head",
+    arguments: Engines.allCases)
   func noCloseNotify(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try Self.secureServer(loop) { connection in

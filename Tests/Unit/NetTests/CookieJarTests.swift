@@ -3,7 +3,7 @@ import Testing
 
 @testable import Net
 
-@Suite("A jar of cookies")
+@Suite("The cookie jar")
 struct CookieJarTests {
   private func place(_ path: String, host: String = "www.shop.co.uk") -> CookiePlace {
     CookiePlace(url: "http://\(host)\(path)", host: host, isTLS: false)
@@ -13,7 +13,7 @@ struct CookieJarTests {
     jar.field(for: place(path)).map { String(decoding: $0, as: UTF8.self) }
   }
 
-  @Test("it gives back what one answer after the other sets, until it is emptied")
+  @Test("the jar returns the cookies that successive responses set, by path, until it is cleared")
   func takes() {
     let jar = CookieJar()
     #expect(field(jar, "/") == nil && jar.cookies.isEmpty)
@@ -27,7 +27,7 @@ struct CookieJarTests {
   }
 
   @Test(
-    "a site has cookies for its own domain and none for a registry's, whether the system has a list of those or not")
+    "a site can set a cookie for its own domain, but not for a public suffix")
   func suffixes() {
     let jar = CookieJar()
     jar.take(["Set-Cookie": "a=1; Domain=shop.co.uk"], from: place("/"))

@@ -7,7 +7,7 @@ import Testing
 /// Tests of which requests the HTTP/1.1 engine handles. The choice is not visible to the client's callers.
 @Suite("The choice of an HTTP client engine")
 struct EngineChoiceTests {
-  @Test("any spelling of a URL and any header field are the loop's own engine's")
+  @Test("the HTTP/1.1 engine handles non-normalized URLs and special header fields")
   func own() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in connection.send(body: "x") }
@@ -25,7 +25,8 @@ struct EngineChoiceTests {
   }
 
   @Test(
-    "what only libcurl reads is asked for by libcurl from the beginning", arguments: ["br", "zstd;q=0.5, gzip;q=0"])
+    "a request that accepts only encodings that need libcurl is sent by libcurl from the start",
+    arguments: ["br", "zstd;q=0.5, gzip;q=0"])
   func libcurls(codings: String) async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in connection.send(body: "x") }
@@ -43,7 +44,7 @@ struct EngineChoiceTests {
   }
 
   @Test(
-    "a browser's own Accept-Encoding asks for what the engine reads",
+    "a browser's Accept-Encoding is reduced to the encodings that the HTTP/1.1 engine supports",
     arguments: [
       ("gzip, deflate, br, zstd", "gzip, deflate"), ("br;q=1.0, gzip;q=0.8, *;q=0.1", "gzip;q=0.8"),
       ("identity", "identity"),

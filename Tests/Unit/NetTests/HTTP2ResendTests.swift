@@ -4,7 +4,7 @@ import Testing
 
 @testable import Net
 
-@Suite("HTTP/2 requests that meet no answer")
+@Suite("Resending HTTP/2 requests")
 struct HTTP2ResendTests {
   /// The ways in which a server refuses one or both of two requests, on a connection that has already served one.
   enum Fate: CaseIterable {
@@ -23,7 +23,7 @@ struct HTTP2ResendTests {
     }
   }
 
-  @Test("what a server refuses unprocessed is sent again, a POST too")
+  @Test("a request that the server refuses without processing it is resent, even a POST")
   func refused() async throws {
     try await withServer { server in
       for fate in Fate.allCases {
@@ -35,7 +35,7 @@ struct HTTP2ResendTests {
     }
   }
 
-  @Test("what a server may have acted upon before it closed is sent again only where that does no harm")
+  @Test("a request that the server may have processed before it closed is resent only if it is idempotent")
   func lost() async throws {
     try await withServer { server in
       for method in ["GET", "POST"] {
@@ -54,7 +54,7 @@ struct HTTP2ResendTests {
     }
   }
 
-  @Test("a request that failed within the server is not sent again")
+  @Test("a POST whose stream is reset with INTERNAL_ERROR is not resent")
   func failedInside() async throws {
     try await withServer { server in
       let outcomes = try await server.outcomes(of: "POST") { connection, streams in
@@ -68,7 +68,7 @@ struct HTTP2ResendTests {
     }
   }
 
-  @Test("a server that refuses everything is believed in the end, and surely has done nothing")
+  @Test("a request that the server keeps refusing fails after a bounded number of attempts and is safe to retry")
   func endlessRefusal() async throws {
     try await withServer { server in
       for farewell in [false, true] {
@@ -83,7 +83,7 @@ struct HTTP2ResendTests {
     }
   }
 
-  @Test("an answer that comes before the body is sent is heard, though the server never takes the rest")
+  @Test("a response that arrives before the body is sent is delivered, even if flow control blocks the rest")
   func earlyAnswer() async throws {
     try await withServer { server in
       server.isHasty = true
@@ -98,7 +98,7 @@ struct HTTP2ResendTests {
     }
   }
 
-  @Test("a success that resets the stream before a required body is sent fails, and may have taken effect")
+  @Test("a 200 followed by RST_STREAM before a required body is sent is an error, and may have taken effect")
   func bodyCutOff() async throws {
     try await withServer { server in
       server.isHasty = true
@@ -115,7 +115,7 @@ struct HTTP2ResendTests {
     }
   }
 
-  @Test("an answer is heard that comes before a small body, with the word that the server takes none")
+  @Test("a response followed by RST_STREAM with NO_ERROR succeeds, even if it precedes a small request body")
   func answerBeforeBody() async throws {
     // The server runs on its own event loop, so that it can respond while the client is still sending.
     let serverLoop = try EventLoop.start(name: "server-test")
@@ -144,7 +144,7 @@ struct HTTP2ResendTests {
     await serverLoop.spawn { server.close() }.value
   }
 
-  @Test("requests go elsewhere when a connection that carries others has fallen silent")
+  @Test("a request uses a new connection when the existing one has stopped responding to its streams")
   func silentConnection() async throws {
     try await withServer { server in
       let client = HTTPClient(loop: server.loop)

@@ -4,9 +4,9 @@ import Testing
 
 @testable import Net
 
-@Suite("HTTP client and connections that rest")
+@Suite("HTTP client and idle keep-alive connections")
 struct KeptConnectionTests {
-  @Test("what comes while nobody asks is no answer, and ends the connection", arguments: Engines.allCases)
+  @Test("unsolicited data on an idle connection is discarded and closes the connection", arguments: Engines.allCases)
   func lateAnswer(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -22,7 +22,9 @@ struct KeptConnectionTests {
     }
   }
 
-  @Test("no POST is lost on connections that their server closes without a word", arguments: Engines.allCases)
+  @Test(
+    "no POST is lost when the server closes each connection without sending Connection: close",
+    arguments: Engines.allCases)
   func closingServer(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -38,7 +40,7 @@ struct KeptConnectionTests {
   }
 
   @Test(
-    "a POST takes a connection that rests where the server is known to keep them", arguments: Engines.allCases)
+    "a POST reuses an idle connection if the server is known to keep connections alive", arguments: Engines.allCases)
   func trustedServer(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in connection.send(body: "x") }
@@ -50,7 +52,9 @@ struct KeptConnectionTests {
     }
   }
 
-  @Test("where only POSTs are sent, a server is found to keep its connections, too", arguments: Engines.allCases)
+  @Test(
+    "the client learns that a server keeps connections alive even if it sends only POST requests",
+    arguments: Engines.allCases)
   func provenByPosts(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in connection.send(body: "x") }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Net
 
-@Suite("Lines of a stream")
+@Suite("Splitting a stream into lines")
 struct LineSplitterTests {
   private static func lines(_ chunks: [String], limit: Int = 100) throws -> [String] {
     var splitter = LineSplitter(limit: limit)
@@ -15,7 +15,7 @@ struct LineSplitterTests {
     return lines
   }
 
-  @Test("are cut wherever the chunks are, empty ones counted and skipped, the last one complete without its break")
+  @Test("lines may span chunks, blank lines are counted but skipped, and the last line needs no newline")
   func cut() throws {
     let whole = "one\n\n  \r\ntwo\r\nthree"
     let expected = ["1:one", "4:two", "5:three"]
@@ -24,13 +24,13 @@ struct LineSplitterTests {
     #expect(try Self.lines([]) == [])
   }
 
-  @Test("of exactly the limit are taken, a carriage return not counted")
+  @Test("a line of exactly the limit is accepted, not counting a carriage return")
   func limit() throws {
     #expect(try Self.lines(["1234567890\r", "\nxy"], limit: 10) == ["1:1234567890", "2:xy"])
     #expect(try Self.lines(["1234567890"], limit: 10) == ["1:1234567890"])
   }
 
-  @Test("longer than the limit are refused with their number and their beginning, also before they are whole")
+  @Test("a line over the limit is rejected with its number and prefix, even before it is complete")
   func tooLong() throws {
     let cases = [
       ["a\n" + String(repeating: "x", count: 11)], ["a\n", "xxxxxx", "xxxxxx"], ["a\nxxxxxxxxxxx\n"],
@@ -43,7 +43,7 @@ struct LineSplitterTests {
     }
   }
 
-  @Test("are given only as long as they are wanted, and what is left can be taken later")
+  @Test("splitting stops when the callback returns false, and the remaining bytes can be passed in later")
   func untilUnwanted() throws {
     var splitter = LineSplitter(limit: 100)
     var lines: [String] = []

@@ -28,7 +28,7 @@ struct OriginTableTests {
     #expect(table.count <= ClientLimits.origins)
   }
 
-  @Test("libcurl forgets the evicted names that it knows, and no others")
+  @Test("only the evicted origins that are in libcurl's DNS cache are removed from it")
   func forgotten() throws {
     var names = CurlNameCache()
     let table = OriginTable { names.forget($0) }
@@ -40,7 +40,7 @@ struct OriginTableTests {
     #expect(names.takeEntries(for: last) == ["-h0.example:80"])
   }
 
-  @Test("entries that libcurl never saw go with the next transfer, before newer ones")
+  @Test("DNS cache entries that libcurl never received are passed with the next transfer, before newer ones")
   func restored() throws {
     var names = CurlNameCache()
     let origin = try origin(0, in: OriginTable())

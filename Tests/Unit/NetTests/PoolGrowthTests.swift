@@ -36,7 +36,7 @@ struct PoolGrowthTests {
       growth.nextDial(queued: 50, connections: 2, patience: .seconds(4), load: .handshaking) == now + .seconds(4))
   }
 
-  @Test("behind a congested consumer, a slow host's pool grows, but not that of a fast host which falls silent")
+  @Test("while the consumer is congested, a slow host's pool grows, but a silent fast host's growth is delayed")
   func congested() {
     var (slow, fast) = (PoolGrowth(), PoolGrowth())
     slow.responseDidEnd(latency: .seconds(1), at: now)
@@ -54,7 +54,8 @@ struct PoolGrowthTests {
     #expect(growth.nextDial(queued: 1000, connections: 100, patience: .seconds(1)) <= now)
   }
 
-  @Test("a handshake must pay for more responses than a plain connection", arguments: [false, true])
+  @Test(
+    "a TLS pool needs more responses than a plaintext pool to justify another connection", arguments: [false, true])
   func price(isTLS: Bool) {
     var growth = PoolGrowth(isTLS: isTLS)
     for _ in 0..<30 { growth.responseDidEnd(latency: .milliseconds(50), at: now) }

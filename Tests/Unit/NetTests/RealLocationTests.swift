@@ -7,7 +7,7 @@ import Testing
 /// Tests of `Location` headers from real sites that other HTTP clients mishandled, according to their users' reports.
 @Suite("Redirects of real sites")
 struct RealLocationTests {
-  @Test("what a site sends leads where it leads a browser", arguments: Engines.allCases)
+  @Test("Location headers from real sites resolve to the same targets as in a browser", arguments: Engines.allCases)
   func locations(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       var location: [UInt8] = []
@@ -43,7 +43,7 @@ struct RealLocationTests {
     }
   }
 
-  @Test("a Location that nobody can read is an answer where redirects are not followed, and told where they are")
+  @Test("an invalid Location is an error if redirects are followed, and is returned unchanged if they are not")
   func unreadable() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
@@ -59,7 +59,7 @@ struct RealLocationTests {
     }
   }
 
-  @Test("the request's own Host stays with its server")
+  @Test("a custom Host header is kept on a same-origin redirect and dropped on a cross-origin one")
   func ownHost() async throws {
     try await withClient { loop, client in
       let other = try ScriptedServer(loop) { connection, _ in connection.send(body: "other") }
@@ -75,7 +75,7 @@ struct RealLocationTests {
     }
   }
 
-  @Test("a fragment goes along to the end, unless a Location has its own")
+  @Test("a fragment is preserved across redirects, unless a Location has its own")
   func fragment() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in

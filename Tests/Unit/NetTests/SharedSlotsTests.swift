@@ -5,7 +5,7 @@ import Testing
 
 @testable import Net
 
-@Suite("Places shared by several clients")
+@Suite("Connection slots shared by several clients")
 struct SharedSlotsTests {
   /// A fixture with a server that delays each response, and several clients. Each runs on its own event loop.
   private final class Bench: @unchecked Sendable {
@@ -84,7 +84,9 @@ struct SharedSlotsTests {
     }
   }
 
-  @Test("the limit holds over all of them, whether it can be divided or not", arguments: [1, 2, 3, 5, 6])
+  @Test(
+    "the per-host limit holds across all clients, whether or not it divides evenly among them",
+    arguments: [1, 2, 3, 5, 6])
   func limit(limit: Int) async throws {
     let bench = try Bench(clients: 3)
     try await bench.open(limit: limit, holding: .milliseconds(1))
@@ -97,7 +99,7 @@ struct SharedSlotsTests {
     await bench.close()
   }
 
-  @Test("one that always has work does not keep the others waiting")
+  @Test("a busy client does not starve another client of a shared slot")
   func turns() async throws {
     let bench = try Bench(clients: 2)
     try await bench.open(limit: 1, holding: .milliseconds(1))
@@ -114,7 +116,7 @@ struct SharedSlotsTests {
     await bench.close()
   }
 
-  @Test("a client that closes gives back what it had, and what is granted to it later")
+  @Test("a client that closes returns the slots that it holds and those granted to it later")
   func closed() async throws {
     let bench = try Bench(clients: 2)
     try await bench.open(limit: 1, holding: .seconds(30))
@@ -131,7 +133,7 @@ struct SharedSlotsTests {
     await bench.close()
   }
 
-  @Test("a division without a rest shares nothing")
+  @Test("a limit that divides evenly among the clients leaves no shared slots")
   func even() throws {
     let loop = try EventLoop.start(name: "places-even")
     defer { loop.stop() }

@@ -34,7 +34,7 @@ struct TransferStateMachineTests {
     #expect(run.send([.nextHop(mayHaveActed: true)] + Self.path.dropFirst()).contains(.requestStart))
   }
 
-  @Test("an hour in any queue costs none of the timeout", arguments: 1...5)
+  @Test("an hour in any queue does not count toward the timeout", arguments: 1...5)
   func queues(step: Int) {
     var run = Run()
     run.send(Self.path.prefix(step) + [.blocked])
@@ -47,7 +47,7 @@ struct TransferStateMachineTests {
     #expect(run.machine.clock.expiry(at: run.now) == .total(.seconds(10)))
   }
 
-  @Test("dialling counts toward the timeout, and so do queues unless they are excluded")
+  @Test("connecting counts toward the timeout, and so does queueing unless it is excluded")
   func counted() {
     var dialling = Run()
     dialling.send(Self.path.prefix(4) + [.blocked, .dialStarted])
@@ -57,7 +57,7 @@ struct TransferStateMachineTests {
     #expect(dialling.hasExpired && queued.hasExpired)
   }
 
-  @Test("a body that the memory budget pauses is neither late nor idle")
+  @Test("neither the total nor the idle timeout runs while the memory budget pauses a body")
   func memory() {
     var run = Run(excludesWaits: false, idleTimeout: .seconds(1))
     run.send(Self.path + [.blocked])
@@ -94,7 +94,7 @@ struct TransferStateMachineTests {
     #expect(run.send([.startGranted, .dialStarted, .connectionAssigned]) == [.requestConnection, .none, .send])
   }
 
-  @Test("after a failure nothing is started, and no wait stays open", arguments: 0...5)
+  @Test("after an abort, no input causes an action and no wait remains", arguments: 0...5)
   func aborted(step: Int) {
     var run = Run()
     run.send(Self.path.prefix(step) + (step > 0 ? [.blocked, .abort] : [.abort]))

@@ -3,10 +3,10 @@ import Testing
 
 @testable import Net
 
-@Suite("URLs to dial")
+@Suite("Parsing request and proxy URLs")
 struct WebURLTests {
   @Test(
-    "a host in any spelling is the one that libcurl dials",
+    "a host is normalized to the form that libcurl connects to",
     arguments: [
       ("http://Shop.Example/", "shop.example:80"), ("https://shop.example:443/", "shop.example:443"),
       ("http://bücher.example/", "xn--bcher-kva.example:80"), ("https://STRASSE.example/", "strasse.example:443"),
@@ -26,7 +26,7 @@ struct WebURLTests {
   }
 
   @Test(
-    "what is written in many ways has one form",
+    "equivalent spellings of a URL normalize to the same text",
     arguments: [
       "HTTP://Shop.Example:80/a b?q=ü", " http://shop.example/x/../a%20b?q=ü\n", "http:\\\\shop.example\\a b?q=%C3%BC",
     ])
@@ -34,7 +34,7 @@ struct WebURLTests {
     #expect(try WebURL(text).text == "http://shop.example/a%20b?q=%C3%BC")
   }
 
-  @Test("what is no host is told, and no password with it")
+  @Test("the error for an invalid host or a missing scheme gives the cause and omits credentials")
   func flaws() throws {
     for (text, says) in [
       ("http://a b/", "its host name contains a space"), ("http://a$b/", "its host \"a$b\" is invalid: bad hostname"),
@@ -51,7 +51,7 @@ struct WebURLTests {
     #expect(throws: URLFlaw.self) { try WebURL("http://a.example\(text)b.example/") }
   }
 
-  @Test("a URL keeps its user name and password, in a form that can be read again")
+  @Test("a URL keeps its user name and password, percent-encoded so that it parses again")
   func credentials() throws {
     let url = try WebURL("http://ann:p@ss wörd@shop.example/x")
     #expect(url.text == "http://ann:p%40ss%20w%C3%B6rd@shop.example/x")
@@ -60,7 +60,7 @@ struct WebURLTests {
   }
 
   @Test(
-    "a proxy without a port is dialled where libcurl dials it",
+    "a proxy URL without a port gets libcurl's default port",
     arguments: [
       ("http://127.0.0.1", "http://127.0.0.1:1080"), ("proxy.example", "http://proxy.example:1080"),
       ("proxy.example:3128/", "http://proxy.example:3128"), ("https://Proxy.example/", "https://proxy.example:443"),

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Net
 
-@Suite("A locked server", .timeLimit(.minutes(1))) struct DoorkeeperTests {
+@Suite("A server that requires authentication", .timeLimit(.minutes(1))) struct DoorkeeperTests {
   private static let tokens = AccessRole.allCases.map { (role: $0, token: AccessToken.generate()) }
 
   private static func token(_ role: AccessRole) -> String { tokens.first { $0.role == role }!.token.text }
@@ -31,7 +31,7 @@ import Testing
     }
   }
 
-  @Test("without a token 401, with too small a role 403, with the right one the answer")
+  @Test("a request gets 401 without a bearer token, 403 with an insufficient role, and 200 with the required one")
   func roles() async throws {
     try await withLock { url, client, _ in
       var request = HTTPClientRequest(url + "/")
@@ -47,7 +47,7 @@ import Testing
     }
   }
 
-  @Test("a browser gets a page, exchanges its token for a cookie that scripts cannot read, and goes on where it was")
+  @Test("a browser gets a login page, exchanges its token for an HttpOnly cookie, and is redirected back")
   func login() async throws {
     try await withLock { url, client, _ in
       var page = HTTPClientRequest(url + "/batches?x=%3Cb%3E", headers: ["Accept": "text/html"])
@@ -78,7 +78,7 @@ import Testing
     }
   }
 
-  @Test("further wrong tokens of one address are answered later and later, up to a bound; who was right is not held up")
+  @Test("repeated authentication failures from one address are delayed with capped backoff, and others are not")
   func guesses() {
     var failures = FailedCalls()
     let address = SocketAddress(ip: "192.0.2.1", port: 1)!
@@ -93,7 +93,7 @@ import Testing
     #expect(failures.note(SocketAddress(ip: "2001:db8::99", port: 1)!, at: now).pause > .zero)
   }
 
-  @Test("a tokens file with a mistake says which line, and never what stands there")
+  @Test("an error in a tokens file reports the line number and does not reveal a secret on that line")
   func mistakes() throws {
     let good = TokenList.line(AccessToken("a"), name: "ci", role: .submit)
     #expect(try TokenList("# note\n\n" + good).count == 1)
@@ -106,7 +106,7 @@ import Testing
     }
   }
 
-  @Test("members prove their names on both sides; a stranger's certificate ends the handshake")
+  @Test("members authenticate each other with mTLS, and a certificate from another CA fails the handshake")
   func members() async throws {
     let authority = try CertificateAuthority(named: "mine")
     let node = try authority.issue(to: "node-*", hosts: ["localhost"])
@@ -145,7 +145,7 @@ import Testing
     }
   }
 
-  @Test("after a change of authorities, members of the old and of the new one understand each other")
+  @Test("after a CA rotation, members with certificates from the old and the new CA can connect to each other")
   func rotation() throws {
     let (old, new) = (try CertificateAuthority(named: "1"), try CertificateAuthority(named: "2"))
     let vouched = try old.vouch(for: new)

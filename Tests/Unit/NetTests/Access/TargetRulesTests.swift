@@ -4,7 +4,7 @@ import Testing
 
 @testable import Net
 
-@Suite("Where tasks may go") struct TargetRulesTests {
+@Suite("Target rules for tasks (SSRF protection)") struct TargetRulesTests {
   private func rules(allow: [String] = [], deny: [String] = [], guardsInner: Bool = false) throws -> TargetRules {
     var rules = TargetRules()
     rules.allowed = try allow.flatMap { try #require(TargetRules.Pattern.all($0), "\($0)") }
@@ -17,7 +17,7 @@ import Testing
     rules.denial(of: host, at: SocketAddress(ip: ip, port: 80)!, isMembers: isMembers) != nil
   }
 
-  @Test("a locked member's tasks reach neither the machine itself, nor its cloud's secrets, nor the cluster")
+  @Test("a secured member's tasks cannot reach loopback, link-local, cloud metadata or cluster addresses")
   func inner() throws {
     let rules = try rules(guardsInner: true)
     for ip in [
@@ -34,7 +34,7 @@ import Testing
     #expect(rules.denial(ofUnresolved: "a.localhost") != nil && rules.denial(ofUnresolved: "shop.example") == nil)
   }
 
-  @Test("what is allowed by its address is reached, also within the machine; a name opens no way there")
+  @Test("an internal address can be allowed by its address or as localhost, but not by another host name")
   func allowed() throws {
     #expect(!isDenied(try rules(allow: ["127.0.0.0/8"], guardsInner: true), "x", "127.0.0.1"))
     #expect(!isDenied(try rules(allow: ["localhost"], guardsInner: true), "localhost", "::1"))
@@ -42,7 +42,7 @@ import Testing
     #expect(!isDenied(try rules(allow: ["10.0.0.7"], guardsInner: true), "n1", "10.0.0.7", isMembers: true))
   }
 
-  @Test("hosts and addresses are denied each by its own kind, and all of them but some")
+  @Test("deny rules match by CIDR range, host name or wildcard, and allow rules make exceptions")
   func denied() throws {
     let some = try rules(deny: ["10.0.0.0/9", "*.intra.example", "bad.example"])
     #expect(isDenied(some, "a", "10.127.0.1") && !isDenied(some, "a", "10.128.0.1"))
@@ -57,11 +57,13 @@ import Testing
   }
 
   @Test(
-    "what is no rule is refused",
+    "a malformed rule is rejected",
     arguments: ["", "10.0.0.0/33", "a b", "http://x", "10.0.0.0/", "*.", "a/b", "10.77.16.300"])
   func malformed(_ text: String) { #expect(TargetRules.Pattern.all(text) == nil) }
 
-  @Test("both engines refuse to dial, redirects included, and say how it can be allowed", arguments: Engines.allCases)
+  @Test(
+    "both engines refuse a denied target, also after a redirect, and the error names the flag",
+    arguments: Engines.allCases)
   func client(engines: Engines) async throws {
     try await withServer { exchange in
       let next = exchange.request.query["to"] ?? ""

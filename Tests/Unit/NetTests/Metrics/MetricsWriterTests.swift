@@ -3,7 +3,7 @@ import Testing
 
 @testable import Net
 
-@Suite("Metrics as text") struct MetricsWriterTests {
+@Suite("Metrics text exposition formats") struct MetricsWriterTests {
   private func text(
     _ format: MetricsWriter.Format = .prometheus, _ write: (inout MetricsWriter) -> Void
   ) -> String {
@@ -21,7 +21,7 @@ import Testing
     metrics.counter("a_ended_total", "Ended.", 7)
   }
 
-  @Test("every family has its help and its type, every sample its labels in their order")
+  @Test("every metric family has HELP and TYPE lines, and every sample has its labels in order")
   func prometheus() {
     #expect(
       text(.prometheus, both) == """
@@ -39,14 +39,14 @@ import Testing
         """)
   }
 
-  @Test("to OpenMetrics a counter's family has no suffix, and the text says where it ends")
+  @Test("in OpenMetrics, a counter's family name has no _total suffix, and the output ends with # EOF")
   func openMetrics() {
     let text = text(.openMetrics, both)
     #expect(text.contains("# HELP a_ended Ended.\n# TYPE a_ended counter\na_ended_total 7\n"))
     #expect(text.hasSuffix("a_ended_total 7\n# EOF\n"))
   }
 
-  @Test("what would end a label's value or a line is escaped, and nothing else")
+  @Test("label values and help text escape only the characters that the format requires")
   func escaping() {
     let odd = "C:\\dir \"x\"\nnext, {é} = 1"
     func write(_ metrics: inout MetricsWriter) {
@@ -60,7 +60,7 @@ import Testing
         == #"# HELP a back\\slash, \"quote\"\nline"# + "\n# TYPE a gauge\n\(sample)\n# EOF\n")
   }
 
-  @Test("numbers that are none have the words that Prometheus reads")
+  @Test("infinities, NaN and extreme values are written in the form that Prometheus parses")
   func numbers() {
     let text = text {
       $0.gauge("a", "A.") {
@@ -74,7 +74,7 @@ import Testing
     #expect(lines.map { $0.split(separator: " ")[1] } == ["+Inf", "-Inf", "NaN", "1e-09", "9223372036854775807"])
   }
 
-  @Test("a histogram's buckets count all that took no longer, up to all there are")
+  @Test("a histogram's buckets are cumulative, and the +Inf bucket equals the count")
   func histogram() {
     var histogram = DurationHistogram()
     for duration in [.zero, .milliseconds(1), .microseconds(1_001), .seconds(1_800), .seconds(7_200)] as [Duration] {
@@ -94,14 +94,14 @@ import Testing
     #expect(counts == counts.sorted() && counts.count == DurationHistogram.bounds.count + 1)
   }
 
-  @Test("a sum goes on rising far beyond what nanoseconds in 64 bits hold")
+  @Test("a histogram's sum does not overflow beyond 64 bits of nanoseconds")
   func longSums() {
     var histogram = DurationHistogram()
     for _ in 0..<1_000 { histogram.record(.seconds(100_000_000)) }
     #expect(histogram.seconds == 1e11 && histogram.count == 1_000)
   }
 
-  @Test("the bounds rise, so that the first one that holds is the right one")
+  @Test("the histogram's bucket bounds are strictly increasing")
   func bounds() {
     #expect(DurationHistogram.bounds == DurationHistogram.bounds.sorted())
     #expect(Set(DurationHistogram.bounds).count == DurationHistogram.bounds.count)

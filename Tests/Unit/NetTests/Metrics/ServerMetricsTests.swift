@@ -50,7 +50,7 @@ import Testing
     return await client.take(endingWith: "route=\"other\",status=\"5xx\"} 0\n")
   }
 
-  @Test("answers are counted by route and class of status, those to what cannot be read among the others")
+  @Test("responses are counted by route and status class, and malformed requests count under the route other")
   func requests() async throws {
     try await withSite { site, client in
       for status in [200, 204, 301, 404, 404, 503] { client.send(get("/\(status)")) }
@@ -72,7 +72,7 @@ import Testing
     }
   }
 
-  @Test("connections are counted: those open, those ever opened, those refused")
+  @Test("opened and refused connections are counted")
   func connections() async throws {
     var limits = HTTPServerLimits()
     limits.connections = 2
@@ -94,7 +94,7 @@ import Testing
   }
 
   @Test(
-    "the format is the one that the client likes best",
+    "the format is negotiated from the Accept header",
     arguments: [
       (nil, "text/plain; version=0.0.4; charset=utf-8"), ("*/*", "text/plain; version=0.0.4; charset=utf-8"),
       ("text/html,*/*;q=0.8", "text/plain; version=0.0.4; charset=utf-8"),
@@ -116,7 +116,7 @@ import Testing
     }
   }
 
-  @Test("a client counts what is under way, what waits, what failed and why, and its connections by engine")
+  @Test("a client counts running and queued transfers, errors by code, and connections by engine")
   func client() async throws {
     let held = Notes()
     let hold: @Sendable (HTTPExchange) -> Void = { held.exchanges.append($0) }

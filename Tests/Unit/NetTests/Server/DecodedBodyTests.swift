@@ -24,7 +24,7 @@ import Testing
     "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: \(length)\r\n\r\n"
   }
 
-  @Test("a gzipped body whose reader pauses at each piece comes whole, in bounded pieces, and another request follows")
+  @Test("a gzip body that is paused at each chunk arrives in full in bounded chunks, and the connection is reused")
   func paused() async throws {
     let notes = Notes()
     let slow: @Sendable (HTTPExchange) -> Void = { exchange in
@@ -60,7 +60,7 @@ import Testing
     }
   }
 
-  @Test("a client that goes away while its body waits is told to the reader once")
+  @Test("a client that disconnects while its body is paused is reported to the reader once")
   func gone() async throws {
     let notes = Notes()
     let stuck: @Sendable (HTTPExchange) -> Void = { exchange in
@@ -88,7 +88,7 @@ import Testing
     }
   }
 
-  @Test("a body that is refused in its middle is read no further, and the connection lives on")
+  @Test("a body that decompresses to more than the limit gets 413, and the connection stays usable")
   func refused() async throws {
     let notes = Notes()
     let refusing: @Sendable (HTTPExchange) -> Void = { exchange in

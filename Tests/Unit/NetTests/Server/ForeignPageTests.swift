@@ -3,7 +3,7 @@ import Loop
 import Net
 import Testing
 
-@Suite("Requests of web pages", .timeLimit(.minutes(1))) struct ForeignPageTests {
+@Suite("Cross-origin requests from browsers", .timeLimit(.minutes(1))) struct ForeignPageTests {
   /// Returns a request with a body but no `Content-Type`, as a page's `fetch(url, {mode: "no-cors", body: new
   /// Blob([…])})` sends it.
   private func request(_ method: String, origin: String?) -> String {
@@ -12,7 +12,7 @@ import Testing
   }
 
   @Test(
-    "a page of another host or port can change nothing: it is told why with 403, and no handler hears of it",
+    "a cross-origin request with an unsafe method gets 403 with the reason, and never reaches the handler",
     arguments: ["POST", "PUT", "PATCH", "DELETE", "ODD"],
     ["http://evil.example", "http://node.example", "http://node.example:55569", "null"])
   func foreign(_ method: String, _ origin: String) async throws {
@@ -30,7 +30,7 @@ import Testing
     }
   }
 
-  @Test("a page of the server's own and a program may, and a foreign page may look at what it could not read anyway")
+  @Test("same-origin requests, requests without Origin and cross-origin GET requests are allowed")
   func others() async throws {
     try await withServer(names: ["Node.Example"], echo) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
@@ -45,7 +45,7 @@ import Testing
     }
   }
 
-  @Test("behind a refusal its connection goes on with the next request")
+  @Test("a connection serves the next request after a cross-origin request is rejected")
   func connectionGoesOn() async throws {
     try await withServer(names: ["Node.Example"], echo) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
@@ -55,7 +55,7 @@ import Testing
     }
   }
 
-  @Test("a name that was made to point here after its page was loaded changes nothing and opens no socket")
+  @Test("DNS rebinding: a POST or WebSocket handshake from a page with an unknown host name gets 403")
   func rebound() async throws {
     let notes = Notes()
     let handler: @Sendable (HTTPExchange) -> Void = { notes.exchanges.append($0) }

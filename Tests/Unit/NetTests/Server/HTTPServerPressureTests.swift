@@ -5,7 +5,7 @@ import Testing
 
 /// Tests of the backpressure, timeouts and limits that bound the resources used by a slow or silent client.
 @Suite(.timeLimit(.minutes(2))) struct HTTPServerPressureTests {
-  @Test("a streamed answer is chunked, and its writer is held back by a reader that stalls")
+  @Test("a streamed response is chunked, and a stalled reader applies backpressure to its writer")
   func streaming() async throws {
     let total = 64_000_000
     let notes = Notes()
@@ -35,7 +35,7 @@ import Testing
     }
   }
 
-  @Test("an answer that ends with a close arrives whole, however late it is read, and a draining server waits for it")
+  @Test("a connection's last response arrives in full even if it is read late, and a draining server waits for it")
   func largeLastAnswer() async throws {
     let body = Array(repeating: UInt8(98), count: 32_000_000)
     try await withServer({ $0.respond(status: 200, body: body) }) { server, loop in
@@ -58,7 +58,7 @@ import Testing
     }
   }
 
-  @Test("a connection whose answer came later is idle again: the next request is served, and a drain ends it at once")
+  @Test("after an asynchronous response a connection is idle: it serves the next request, and a drain closes it")
   func laterAnswer() async throws {
     let later: @Sendable (HTTPExchange) -> Void = { exchange in
       exchange.loop.execute { exchange.respond(status: 200, body: Array("later".utf8)) }
@@ -74,7 +74,7 @@ import Testing
     }
   }
 
-  @Test("a body may be read later, paused at its last byte and gone on with, and is whole")
+  @Test("a body that is read asynchronously, paused at its last byte and resumed arrives in full")
   func pausedBody() async throws {
     let notes = Notes()
     let slow: @Sendable (HTTPExchange) -> Void = { exchange in
@@ -101,7 +101,7 @@ import Testing
     }
   }
 
-  @Test("a client that sends on while nobody reads its body is slowed down")
+  @Test("a client is subject to backpressure while the handler does not read its body")
   func bodyBackPressure() async throws {
     let notes = Notes()
     try await withServer({ notes.exchanges.append($0) }) { server, loop in
@@ -119,7 +119,7 @@ import Testing
     }
   }
 
-  @Test("bodies collected in memory are bounded over all connections: one too many gets 503 and the way out")
+  @Test("buffered bodies share one memory limit across connections, and one over it gets 503 with Retry-After")
   func collectedBytes() async throws {
     var limits = HTTPServerLimits()
     limits.collectedBytes = 1000
@@ -138,7 +138,7 @@ import Testing
     }
   }
 
-  @Test("a peer that takes nothing of its answer is cut off")
+  @Test("a client that reads none of its response is disconnected after the write timeout")
   func writeDeadline() async throws {
     var limits = HTTPServerLimits()
     limits.writeTimeout = .milliseconds(50)
@@ -160,7 +160,7 @@ import Testing
     }
   }
 
-  @Test("of connections that have ended, no more wait for their peers than may; every answer arrives all the same")
+  @Test("the number of lingering closed connections is limited, and every response still arrives")
   func lingering() async throws {
     var limits = HTTPServerLimits()
     limits.lingering = 2
@@ -178,7 +178,7 @@ import Testing
     }
   }
 
-  @Test("a connection whose last answer is not taken still counts among those that there may be")
+  @Test("a closing connection with an unsent response still counts toward the connection limit")
   func closingCounts() async throws {
     var limits = HTTPServerLimits()
     limits.connections = 1
@@ -195,7 +195,7 @@ import Testing
     }
   }
 
-  @Test("a body whose reader lets it rest has no deadline, and one whose reader does not has one")
+  @Test("the body timeout applies unless the handler allows the body to be idle")
   func restingBody() async throws {
     var limits = HTTPServerLimits()
     limits.bodyTimeout = .milliseconds(20)
@@ -221,7 +221,7 @@ import Testing
     }
   }
 
-  @Test("an answer before the end of a body that may rest is the connection's last, and its sender is not waited for")
+  @Test("responding before the end of a body that may be idle closes the connection without waiting for the rest")
   func answeredEarly() async throws {
     let early: @Sendable (HTTPExchange) -> Void = { exchange in
       exchange.readBody(mayRest: true) { _ in exchange.respond(status: 400, body: Array("bad".utf8)) }
@@ -235,7 +235,7 @@ import Testing
     }
   }
 
-  @Test("what is held for a request counts until its answer, and no longer")
+  @Test("memory reserved for a request counts toward the limit until the response is sent or the client leaves")
   func heldBytes() async throws {
     var limits = HTTPServerLimits()
     limits.collectedBytes = 1_000

@@ -4,7 +4,7 @@ import Net
 import Testing
 
 @Suite(.timeLimit(.minutes(1))) struct HTTPServerTests {
-  @Test("a connection is kept for the next request, and pipelined ones are answered in their order")
+  @Test("a connection is kept alive, and pipelined requests get their responses in order")
   func pipelining() async throws {
     try await withServer(echo) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
@@ -19,7 +19,7 @@ import Testing
     }
   }
 
-  @Test("a request that arrives byte by byte is answered like one that comes whole")
+  @Test("a request that arrives one byte at a time is handled normally")
   func trickle() async throws {
     try await withServer(echo) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
@@ -33,7 +33,7 @@ import Testing
     }
   }
 
-  @Test("a client that waits for leave to send its body gets it, and only when the body is wanted")
+  @Test("100 Continue is sent only if the handler reads the body")
   func expectContinue() async throws {
     let head = "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n"
     try await withServer(echo) { server, loop in
@@ -51,7 +51,7 @@ import Testing
     }
   }
 
-  @Test("an HTTP/1.0 client gets its stream without chunks, ended by the close")
+  @Test("an HTTP/1.0 client gets a streamed response without chunked encoding, delimited by the close")
   func oldClient() async throws {
     let stream: @Sendable (HTTPExchange) -> Void = { exchange in
       exchange.startStream(status: 200)
@@ -66,7 +66,7 @@ import Testing
     }
   }
 
-  @Test("HEAD is answered with the length and without the body")
+  @Test("a response to HEAD has a Content-Length and no body")
   func head() async throws {
     try await withServer(echo) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
@@ -102,7 +102,7 @@ import Testing
   }
 
   @Test(
-    "what is no request is answered with its status and a problem that says why, and the connection closes",
+    "a malformed request gets an error status with problem details, and its connection is closed",
     arguments: Malformed.all)
   func malformed(_ malformed: Malformed) async throws {
     try await withServer(echo) { server, loop in
@@ -119,7 +119,7 @@ import Testing
     }
   }
 
-  @Test("a body over the handler's limit is refused, by its length or as it comes, and its client reads the answer")
+  @Test("a body over the handler's limit gets 413, whether it has a Content-Length or is chunked")
   func tooLarge() async throws {
     try await withServer(echo) { server, loop in
       let announced = try await RawClient.connect(server.localAddress, loop)
@@ -138,7 +138,7 @@ import Testing
     }
   }
 
-  @Test("a body cut short is an error for its handler and harms nobody else")
+  @Test("a truncated body is an error for its handler and does not affect other connections")
   func truncatedBody() async throws {
     let notes = Notes()
     let reader: @Sendable (HTTPExchange) -> Void = { exchange in
@@ -161,7 +161,7 @@ import Testing
     }
   }
 
-  @Test("a handler learns that its client left in mid-answer, and what it still writes is dropped")
+  @Test("a handler is notified when its client disconnects during the response, and later writes are dropped")
   func abort() async throws {
     let notes = Notes()
     try await withServer({ exchange in
@@ -182,7 +182,7 @@ import Testing
     }
   }
 
-  @Test("a head that does not arrive in time is answered with 408, an idle connection is closed without a word")
+  @Test("a head or body that times out gets 408, and an idle connection is closed without a response")
   func deadlines() async throws {
     var limits = HTTPServerLimits()
     limits.headTimeout = .milliseconds(20)
@@ -200,7 +200,7 @@ import Testing
     }
   }
 
-  @Test("a head or a body that comes at a trickle is cut off, however long it goes on")
+  @Test("a head or body that trickles in gets 408 even though data keeps arriving")
   func trickles() async throws {
     var limits = HTTPServerLimits()
     (limits.headTimeout, limits.bodyTimeout) = (.milliseconds(60), .milliseconds(60))
@@ -217,7 +217,7 @@ import Testing
     }
   }
 
-  @Test("a connection over the limit is told so, and those that ask for something live on")
+  @Test("a connection over the limit gets 503, and connections with a request in progress stay open")
   func connectionLimit() async throws {
     var limits = HTTPServerLimits()
     limits.connections = 1
@@ -234,7 +234,7 @@ import Testing
     }
   }
 
-  @Test("who comes while every connection asks for something waits for one of them, and is served")
+  @Test("a new connection waits while all connections are busy, and is then served")
   func patience() async throws {
     var limits = HTTPServerLimits()
     limits.connections = 2
@@ -256,7 +256,7 @@ import Testing
     }
   }
 
-  @Test("who only keeps a connection makes room for somebody new, the one that rested longest first")
+  @Test("at the connection limit, idle connections are closed for a new one, least recently used first")
   func roomForTheNext() async throws {
     var limits = HTTPServerLimits()
     limits.connections = 20

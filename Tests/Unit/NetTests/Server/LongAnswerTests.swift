@@ -4,7 +4,7 @@ import Testing
 
 @testable import Net
 
-@Suite("Answers of many megabytes", .timeLimit(.minutes(1))) struct LongAnswerTests {
+@Suite("Responses of many megabytes", .timeLimit(.minutes(1))) struct LongAnswerTests {
   private static let body = (0..<96).flatMap { [UInt8](repeating: $0, count: 65_537) }
 
   private static let long: @Sendable (HTTPExchange) -> Void = { exchange in
@@ -16,7 +16,7 @@ import Testing
     exchange.finish()
   }
 
-  @Test("one is whole, however late it is taken, also for a client that has said its last word")
+  @Test("large responses arrive in full when they are read late, and when the client has half-closed")
   func halfClosed() async throws {
     try await withServer(Self.long) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
@@ -34,7 +34,7 @@ import Testing
     }
   }
 
-  @Test("what is written into a stream behind a long piece comes behind it")
+  @Test("data written to a stream after a large write arrives after it")
   func stream() async throws {
     try await withServer(Self.long) { server, loop in
       let client = HTTPClient(loop: loop)
@@ -44,7 +44,7 @@ import Testing
     }
   }
 
-  @Test("a long answer leaves in pieces of a bounded size, in their order")
+  @Test("a large response is dequeued in order, in chunks of bounded size")
   func pieces() {
     var backlog = AnswerBacklog()
     backlog.append(Self.body[100...])

@@ -8,9 +8,9 @@ import Testing
 
 @testable import Net
 
-@Suite("HTTP server under TLS")
+@Suite("HTTP server over TLS")
 struct SecureServerTests {
-  @Test("requests and answers of every size pass, streamed ones included", arguments: Engines.allCases)
+  @Test("request and response bodies of every size are transferred intact", arguments: Engines.allCases)
   func bodies(engines: Engines) async throws {
     let authority = TestAuthority()
     let security = try TLSContext.server(as: TLSIdentity(pem: authority.issue().text))
@@ -35,7 +35,7 @@ struct SecureServerTests {
     }
   }
 
-  @Test("who begins a handshake and says no more is cut off, and keeps nobody else out")
+  @Test("clients that stall in the TLS handshake are disconnected and do not block other clients")
   func halfHandshakes() async throws {
     let authority = TestAuthority()
     let security = try TLSContext.server(as: TLSIdentity(pem: authority.issue().text))
@@ -62,7 +62,7 @@ struct SecureServerTests {
     }
   }
 
-  @Test("who speaks plain HTTP to it is not kept waiting")
+  @Test("a plaintext HTTP request to the TLS port fails instead of hanging")
   func plainClient() async throws {
     let security = try TLSContext.server(as: TLSIdentity(pem: TestAuthority().issue().text))
     try await withServer(security: security, echo) { (server, loop) async throws in

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Net
 
-@Suite("Whether a peer lives")
+@Suite("WebSocket keep-alive")
 struct KeepAliveTests {
   private static let limits = {
     var limits = WebSocketConnectionLimits()
@@ -21,7 +21,7 @@ struct KeepAliveTests {
     keepAlive.judge(at: second(number), sentBytes: sent, queuedBytes: queued, isReading: isReading)
   }
 
-  @Test("a silent peer is pinged, and given up when it answers nothing")
+  @Test("a silent peer is pinged, and times out if it does not respond")
   func silent() {
     var keepAlive = KeepAlive(Self.limits, at: second(0))
     #expect(judge(&keepAlive, at: 0) == .wait(until: second(30)))
@@ -30,7 +30,7 @@ struct KeepAliveTests {
     #expect(judge(&keepAlive, at: 40) == .silent)
   }
 
-  @Test("whatever is heard is a sign of life, before the ping and after it")
+  @Test("any received data resets the ping timer, before or after a ping")
   func heard() {
     var keepAlive = KeepAlive(Self.limits, at: second(0))
     keepAlive.heard(at: second(20))
@@ -40,7 +40,7 @@ struct KeepAliveTests {
     #expect(judge(&keepAlive, at: 60) == .wait(until: second(89)))
   }
 
-  @Test("an answered ping is followed by the next one in time, however long an answer may take")
+  @Test("after a pong, the next ping is sent on time even if the pong timeout exceeds the ping interval")
   func patient() {
     var limits = Self.limits
     limits.pongTimeout = .seconds(300)
@@ -55,7 +55,7 @@ struct KeepAliveTests {
     #expect(judge(&keepAlive, at: 361) == .silent)
   }
 
-  @Test("a peer that is not read from is not blamed for its silence")
+  @Test("the pong timeout does not expire while reading from the peer is paused")
   func notRead() {
     var keepAlive = KeepAlive(Self.limits, at: second(0))
     #expect(judge(&keepAlive, at: 30) == .ping)
@@ -63,7 +63,7 @@ struct KeepAliveTests {
     #expect(judge(&keepAlive, at: 70) == .ping)
   }
 
-  @Test("a peer that takes what is queued, however slowly, lives; one that takes nothing has stalled")
+  @Test("a peer that reads queued data, however slowly, is alive, and one that reads nothing has stalled")
   func stalled() {
     var keepAlive = KeepAlive(Self.limits, at: second(0))
     for number in stride(from: 0, through: 500, by: 50) {
@@ -74,7 +74,7 @@ struct KeepAliveTests {
     #expect(judge(&keepAlive, at: 560, sent: 501, queued: 9, isReading: false) == .stalled)
   }
 
-  @Test("with nothing queued there is nothing to take")
+  @Test("the write timeout does not run while nothing is queued")
   func nothingQueued() {
     var keepAlive = KeepAlive(Self.limits, at: second(0))
     _ = judge(&keepAlive, at: 10, queued: 9)

@@ -7,35 +7,42 @@ import Testing
 /// write and, if it is short, also byte by byte.
 @Suite("WebSocket conformance", .timeLimit(.minutes(5)))
 struct WebSocketConformanceTests {
-  @Test("1: messages of every length form come back", arguments: ConformanceCase.framing)
+  @Test(
+    "1: messages with every payload length encoding are echoed, and invalid encodings are rejected",
+    arguments: ConformanceCase.framing)
   func framing(_ conformance: ConformanceCase) async throws { try await conformance.check() }
 
-  @Test("2: pings are answered with their own bytes, pongs are not answered", arguments: ConformanceCase.pings)
+  @Test("2: a ping gets a pong with the same payload, and a pong gets no reply", arguments: ConformanceCase.pings)
   func pings(_ conformance: ConformanceCase) async throws { try await conformance.check() }
 
   @Test(
-    "3: a reserved bit ends the connection, behind what was right before it", arguments: ConformanceCase.reservedBits)
+    "3: a reserved bit closes the connection, after the preceding valid frames are processed",
+    arguments: ConformanceCase.reservedBits)
   func reservedBits(_ conformance: ConformanceCase) async throws { try await conformance.check() }
 
   @Test("4: a reserved opcode ends the connection", arguments: ConformanceCase.opcodes)
   func opcodes(_ conformance: ConformanceCase) async throws { try await conformance.check() }
 
-  @Test("5: fragments are put together, control frames between them heard", arguments: ConformanceCase.fragments)
+  @Test(
+    "5: fragments are reassembled, and control frames between them are processed", arguments: ConformanceCase.fragments)
   func fragments(_ conformance: ConformanceCase) async throws { try await conformance.check() }
 
   @Test("6: text is UTF-8 or the connection ends with 1007", arguments: ConformanceCase.texts)
   func texts(_ conformance: ConformanceCase) async throws { try await conformance.check() }
 
-  @Test("7: a Close is answered, once, and is the last thing heard", arguments: ConformanceCase.closes)
+  @Test(
+    "7: a Close frame gets exactly one Close in reply, and later frames are ignored", arguments: ConformanceCase.closes)
   func closes(_ conformance: ConformanceCase) async throws { try await conformance.check() }
 
-  @Test("9: large messages come back up to the limits, and beyond end with 1009", arguments: ConformanceCase.limits)
+  @Test(
+    "9: messages up to the limits are echoed, and those over the limits close the connection with 1009",
+    arguments: ConformanceCase.limits)
   func limits(_ conformance: ConformanceCase) async throws { try await conformance.check() }
 
-  @Test("10: mixed sizes and fragments of every size come back in order", arguments: ConformanceCase.mixed)
+  @Test("10: messages and fragments of mixed sizes are echoed in order", arguments: ConformanceCase.mixed)
   func mixed(_ conformance: ConformanceCase) async throws { try await conformance.check() }
 
-  @Test("what is not masked ends the connection")
+  @Test("an unmasked frame closes the connection with a protocol error")
   func unmasked() async throws {
     let bytes = frame(.text, "one") + rawFrame(0x81, Array("two".utf8), isMasked: false)
     try await ConformanceCase("unmasked", bytes, [.text("one"), .close(.protocolError)]).check()

@@ -3,9 +3,9 @@ import Loop
 import Net
 import Testing
 
-@Suite("A server's WebSockets", .timeLimit(.minutes(2)))
+@Suite("WebSocket server connections", .timeLimit(.minutes(2)))
 struct WebSocketConnectionTests {
-  @Test("a handshake is answered with 101, and messages are echoed both ways")
+  @Test("a handshake gets a 101 response, and text and binary messages are echoed")
   func echo() async throws {
     try await withEchoes { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
@@ -19,7 +19,7 @@ struct WebSocketConnectionTests {
     }
   }
 
-  @Test("frames right behind the handshake are heard, whole and torn")
+  @Test("frames sent together with the handshake are received, whether complete or partial")
   func pipelined() async throws {
     try await withEchoes { server, loop, _ in
       let torn = frame(.text, "torn")
@@ -31,7 +31,7 @@ struct WebSocketConnectionTests {
     }
   }
 
-  @Test("a socket that is opened later hears what came meanwhile, and an earlier request is answered before it")
+  @Test("a delayed upgrade receives the frames sent meanwhile, and an earlier request gets its response first")
   func openedLater() async throws {
     let echoes = WebSocketEchoes()
     let later: @Sendable (HTTPExchange) -> Void = { exchange in
@@ -49,7 +49,7 @@ struct WebSocketConnectionTests {
     }
   }
 
-  @Test("what opens no WebSocket is refused with its way out, and the connection serves the next request")
+  @Test("a request that is not an upgrade gets 426 with an Upgrade header, and the connection stays usable")
   func refused() async throws {
     try await withEchoes { server, loop, echoes in
       let client = try await RawClient.connect(server.localAddress, loop)
@@ -64,7 +64,7 @@ struct WebSocketConnectionTests {
     }
   }
 
-  @Test("the deadlines of HTTP do not cut a WebSocket off")
+  @Test("the HTTP timeouts do not apply to a WebSocket")
   func noDeadlines() async throws {
     var limits = HTTPServerLimits()
     (limits.idleTimeout, limits.headTimeout) = (.milliseconds(30), .milliseconds(30))
@@ -81,7 +81,7 @@ struct WebSocketConnectionTests {
     }
   }
 
-  @Test("WebSockets count among the connections that a server may hold")
+  @Test("WebSockets count toward the server's connection limit")
   func counted() async throws {
     var limits = HTTPServerLimits()
     limits.connections = 1
@@ -97,7 +97,7 @@ struct WebSocketConnectionTests {
     }
   }
 
-  @Test("an upgraded exchange is answered: it lets go of the connection, and nobody's leave is told to it")
+  @Test("an upgraded exchange is no longer open, and its abort callback is not called on disconnect")
   func exchange() async throws {
     let notes = Notes()
     let echoes = WebSocketEchoes()
@@ -115,7 +115,7 @@ struct WebSocketConnectionTests {
     }
   }
 
-  @Test("a client that left before its socket was opened gets none")
+  @Test("no WebSocket is created if the client disconnects before the upgrade")
   func goneBefore() async throws {
     let notes = Notes()
     let echoes = WebSocketEchoes()
@@ -130,7 +130,7 @@ struct WebSocketConnectionTests {
     }
   }
 
-  @Test("a greeting may be sent before the first message has come")
+  @Test("the server can send a message before it receives the first one")
   func greeting() async throws {
     try await withEchoes({ $0.socket?.send(text: "welcome".utf8) }) { server, loop, _ in
       let client = try await WebSocketClient.open(server.localAddress, loop, behind: frame(.text, "hello"))
@@ -158,7 +158,7 @@ struct WebSocketConnectionTests {
     }
   }
 
-  @Test("messages cost no task and no continuation: callbacks on the loop alone")
+  @Test("echoing messages uses only callbacks, and enqueues no tasks on the event loop")
   func thrift() async throws {
     let clients = try EventLoop.start(name: "clients")
     defer { clients.stop() }

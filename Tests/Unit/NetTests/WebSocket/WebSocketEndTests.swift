@@ -3,9 +3,9 @@ import Loop
 import Net
 import Testing
 
-@Suite("The end of a WebSocket", .timeLimit(.minutes(2)))
+@Suite("Closing a WebSocket", .timeLimit(.minutes(2)))
 struct WebSocketEndTests {
-  @Test("a client's Close is answered with its own code, told with its reason, and nothing is left")
+  @Test("a client's Close is echoed with its code and reported with its reason, and the socket is released")
   func clientCloses() async throws {
     try await withEchoes { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
@@ -20,7 +20,7 @@ struct WebSocketEndTests {
     }
   }
 
-  @Test("a Close without a code is answered without one, and told as 1005")
+  @Test("a Close without a code gets a reply without one, and is reported as 1005")
   func noCode() async throws {
     try await withEchoes { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
@@ -31,7 +31,7 @@ struct WebSocketEndTests {
     }
   }
 
-  @Test("a server that closes waits for the answer, and drops what is still said and sent meanwhile")
+  @Test("after sending Close, the server waits for the reply and drops further messages in both directions")
   func serverCloses() async throws {
     try await withEchoes({ echo in
       echo.whenReceived = { socket, _ in
@@ -68,7 +68,7 @@ struct WebSocketEndTests {
     }
   }
 
-  @Test("a client that does not answer a Close is cut off")
+  @Test("a client that does not reply to a Close is disconnected after the close timeout")
   func noAnswer() async throws {
     var limits = HTTPServerLimits()
     limits.webSocket.closeTimeout = .milliseconds(20)
@@ -84,7 +84,7 @@ struct WebSocketEndTests {
     }
   }
 
-  @Test("a client that vanishes is told as 1006, whether it ended or broke the connection", arguments: [true, false])
+  @Test("a disconnect without a Close frame is reported as 1006, whether by FIN or by RST", arguments: [true, false])
   func vanishes(_ resets: Bool) async throws {
     try await withEchoes { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
@@ -97,7 +97,7 @@ struct WebSocketEndTests {
     }
   }
 
-  @Test("a client that vanishes while it is not read from is told too")
+  @Test("a disconnect is reported even while reading is paused")
   func vanishesUnread() async throws {
     try await withEchoes({ echo in echo.whenReceived = { socket, _ in socket.pause() } }) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
@@ -109,7 +109,7 @@ struct WebSocketEndTests {
     }
   }
 
-  @Test("a server that stops tells its sockets with 1001, and is empty once they have answered")
+  @Test("a draining server closes its WebSockets with 1001, and has no connections once the clients reply")
   func stops() async throws {
     try await withEchoes { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
@@ -121,7 +121,7 @@ struct WebSocketEndTests {
     }
   }
 
-  @Test("a socket that still owes something outlives the server's stop until that is sent")
+  @Test("a WebSocket stays usable on a draining server until its delegate closes it")
   func owes() async throws {
     try await withEchoes({ $0.endsWhenTold = false }) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
@@ -136,7 +136,7 @@ struct WebSocketEndTests {
     }
   }
 
-  @Test("a socket that is opened while the server stops is told at once")
+  @Test("a WebSocket that is opened while the server drains is notified immediately")
   func opensWhileStopping() async throws {
     let notes = Notes()
     let echoes = WebSocketEchoes()
@@ -153,7 +153,7 @@ struct WebSocketEndTests {
     }
   }
 
-  @Test("a server that closes ends its sockets at once and tells so")
+  @Test("closing the server ends its WebSockets immediately and reports 1006")
   func closes() async throws {
     try await withEchoes { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)

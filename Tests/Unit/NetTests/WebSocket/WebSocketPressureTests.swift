@@ -6,7 +6,7 @@ import Testing
 /// Tests of the backpressure, timeouts and limits that bound the resources used by a slow or silent WebSocket client.
 @Suite("Slow WebSockets", .timeLimit(.minutes(2)))
 struct WebSocketPressureTests {
-  @Test("a client that is given up while a long message leaves still gets that, and the reason")
+  @Test("a client that is closed while a large message is being sent receives that message, then the Close")
   func longBeforeEnd() async throws {
     let text = String(repeating: "0123456789", count: 300_000)
     var limits = HTTPServerLimits()
@@ -19,7 +19,7 @@ struct WebSocketPressureTests {
     }
   }
 
-  @Test("pings are answered while results are on their way to a client that takes them slowly, messages wait")
+  @Test("while the socket is congested by a slow reader, a ping gets its pong and incoming messages wait")
   func pings() async throws {
     let text = String(repeating: "0123456789", count: 2_000_000)
     try await withEchoes({ $0.whenReceived = { socket, _ in socket.send(text: text.utf8) } }) { server, loop, echoes in
@@ -34,7 +34,7 @@ struct WebSocketPressureTests {
     }
   }
 
-  @Test("a long message leaves as its peer takes it, and nothing comes between its pieces, nor does the Close")
+  @Test("a large message is queued and sent in full before later messages and the Close frame")
   func long() async throws {
     let text = String(repeating: "0123456789", count: 300_000)
     try await withEchoes({ echo in
@@ -53,7 +53,7 @@ struct WebSocketPressureTests {
 
   private static let large = Array(repeating: UInt8(ascii: "x"), count: 1 << 20)
 
-  @Test("a client that does not read is not read from, and all is there once it reads on")
+  @Test("the server stops reading from a client that does not read, and no message is lost when it resumes")
   func congestion() async throws {
     try await withEchoes { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
@@ -74,7 +74,7 @@ struct WebSocketPressureTests {
     }
   }
 
-  @Test("pings that a client does not read the answers of are not answered without bound")
+  @Test("a ping flood from a client that does not read its pongs causes backpressure, not unbounded buffering")
   func pingFlood() async throws {
     try await withEchoes { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
@@ -99,7 +99,7 @@ struct WebSocketPressureTests {
     }
   }
 
-  @Test("a client that takes nothing of what is queued for it is cut off and told as 1006")
+  @Test("a client that reads none of its queued data is disconnected and reported as 1006")
   func stalled() async throws {
     var limits = HTTPServerLimits()
     limits.webSocket.writeTimeout = .milliseconds(50)
@@ -117,7 +117,7 @@ struct WebSocketPressureTests {
     }
   }
 
-  @Test("a client that answers nothing is pinged, then closed with 1008")
+  @Test("a client that never responds is pinged, then closed with 1008")
   func silent() async throws {
     var limits = HTTPServerLimits()
     (limits.webSocket.pingInterval, limits.webSocket.pongTimeout) = (.milliseconds(20), .milliseconds(20))
@@ -130,7 +130,7 @@ struct WebSocketPressureTests {
     }
   }
 
-  @Test("a client that answers pings lives on, and is pinged again")
+  @Test("a client that responds to pings stays connected, and is pinged again")
   func answering() async throws {
     var limits = HTTPServerLimits()
     limits.webSocket.pingInterval = .milliseconds(5)
@@ -141,7 +141,7 @@ struct WebSocketPressureTests {
     }
   }
 
-  @Test("a client that stops in the middle of a frame is given up like a silent one")
+  @Test("a client that stops in the middle of a frame is closed with 1008, like a silent one")
   func halfFrame() async throws {
     var limits = HTTPServerLimits()
     (limits.webSocket.pingInterval, limits.webSocket.pongTimeout) = (.milliseconds(20), .milliseconds(20))
@@ -154,7 +154,7 @@ struct WebSocketPressureTests {
     }
   }
 
-  @Test("messages in the making are bounded over all sockets: the one too many is closed with 1013, the others go on")
+  @Test("incomplete messages share one memory limit, and only the socket that exceeds it is closed with 1013")
   func unfinishedMessages() async throws {
     var limits = HTTPServerLimits()
     limits.collectedBytes = 3 << 20
@@ -179,7 +179,7 @@ struct WebSocketPressureTests {
     }
   }
 
-  @Test("a message whose end does not come in time ends its socket with 1008, though it answers pings")
+  @Test("a message that is not completed in time closes its socket with 1008, even if the client sends pongs")
   func endlessMessage() async throws {
     var limits = HTTPServerLimits()
     limits.webSocket.messageTimeout = .milliseconds(50)
@@ -193,7 +193,7 @@ struct WebSocketPressureTests {
     }
   }
 
-  @Test("a message that is dealt with later counts until then")
+  @Test("a message counts toward the memory limit until its paused socket is resumed")
   func heldMessage() async throws {
     var limits = HTTPServerLimits()
     limits.collectedBytes = 3 << 20
