@@ -31,7 +31,7 @@ extension Pattern {
 
 @Suite("Patterns against known answers")
 struct KnownAnswerTests {
-  @Test("what Python's re finds, with all its groups, is found here")
+  @Test("matches and capture groups agree with Python's re module")
   func known() throws {
     #expect(KnownAnswer.all.count == 900)
     for answer in KnownAnswer.all {
@@ -40,7 +40,7 @@ struct KnownAnswerTests {
     }
   }
 
-  @Test("a search may begin later and still sees what lies before")
+  @Test("a search can start at an offset, and assertions still see the preceding text")
   func from() throws {
     let text = Array("foo foo".utf8)
     #expect(try Pattern("foo").firstMatch(in: text.span, from: 1)?.range == 4..<7)
@@ -49,7 +49,7 @@ struct KnownAnswerTests {
     #expect(try Pattern("$").firstMatch(in: text.span, from: 7)?.range == 7..<7)
   }
 
-  @Test("groups that are not wanted are not noted, and change nothing else")
+  @Test("capture groups that are not requested are not recorded, and the match is unchanged")
   func wanted() throws {
     let text = Array("key=value".utf8)
     let pattern = try Pattern("(\\w+)=(?<right>\\w+)")
@@ -60,7 +60,7 @@ struct KnownAnswerTests {
     #expect(try pattern.matches(text.span))
   }
 
-  @Test("flags last until their group ends, and a minus takes them back")
+  @Test("inline flags apply until the end of their group, and a minus sign clears them")
   func flags() throws {
     #expect(try Pattern("a(?i)b").first(in: "aB") != nil)
     #expect(try Pattern("a(?i)b").first(in: "AB") == nil)
@@ -70,7 +70,7 @@ struct KnownAnswerTests {
     #expect(try Pattern("(?ms)^b.c$").first(in: "a\nb\nc\nd")?.range == 2..<5)
   }
 
-  @Test("bytes that are no UTF-8 match as U+FFFD one by one, and what lies around them is found")
+  @Test("each invalid UTF-8 byte matches as U+FFFD, and the surrounding text still matches")
   func badUTF8() throws {
     let text: [UInt8] = [0x61, 0xff, 0xc3, 0x28, 0xe2, 0x82, 0x62, 0xed, 0xa0, 0x80]
     #expect(try Pattern("a.{2}\\(").firstMatch(in: text.span)?.range == 0..<4)
@@ -79,7 +79,7 @@ struct KnownAnswerTests {
     #expect(try Pattern("\\bb\\b").firstMatch(in: text.span)?.range == 6..<7)
   }
 
-  @Test("an empty iteration does not end the search of a loop's other choices")
+  @Test("an empty iteration does not stop a loop from trying its other alternatives")
   func emptyIterations() throws {
     #expect(try Pattern("(?:a*)*").first(in: "aa")?.range == 0..<2)
     #expect(try Pattern("(?:a*|b)+").first(in: "ab")?.range == 0..<2)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Pattern
 
-@Suite("Searches that would never end elsewhere")
+@Suite("Linear-time matching")
 struct LinearTimeTests {
   /// Estimates the number of steps that a search takes, by binary search for the smallest sufficient budget.
   private func steps(_ pattern: String, _ text: [UInt8]) throws -> Int {
@@ -19,20 +19,22 @@ struct LinearTimeTests {
   }
 
   @Test(
-    "the classic catastrophes end within a few steps for each byte of 100 kB",
+    "classic catastrophic backtracking patterns finish within the step budget on 100 kB of text",
     arguments: ["(a+)+$", "(a|aa)*b", "(.*)*x"])
   func catastrophes(_ pattern: String) throws {
     let text = [UInt8](repeating: UInt8(ascii: "a"), count: 100_000) + Array("!".utf8)
     #expect(try Pattern(pattern).firstMatch(in: text.span, groups: 1) == nil)
   }
 
-  @Test("so do their relatives", arguments: ["(a*)*b", "(?:a?){20}a{20}b", "(a+a+)+y", "^(a|a)*$", "(.*){1,8}x"])
+  @Test(
+    "variants of the catastrophic backtracking patterns finish within the step budget",
+    arguments: ["(a*)*b", "(?:a?){20}a{20}b", "(a+a+)+y", "^(a|a)*$", "(.*){1,8}x"])
   func relatives(_ pattern: String) throws {
     let text = [UInt8](repeating: UInt8(ascii: "a"), count: 5_000) + Array("!".utf8)
     #expect(try Pattern(pattern).firstMatch(in: text.span, groups: 1) == nil)
   }
 
-  @Test("twice the text costs twice the steps")
+  @Test("doubling the text less than triples the number of steps")
   func linear() throws {
     for pattern in ["(a+)+$", "(a|aa)*b", "(.*)*x"] {
       let text = [UInt8](repeating: UInt8(ascii: "a"), count: 2000) + Array("!".utf8)
@@ -41,7 +43,7 @@ struct LinearTimeTests {
     }
   }
 
-  @Test("a search beyond its budget is given up with an error that says so")
+  @Test("a search that exceeds its step budget fails with tooManySteps")
   func budget() throws {
     let text = [UInt8](repeating: UInt8(ascii: "a"), count: 1000)
     let error = #expect(throws: PatternError.self) {
@@ -51,7 +53,7 @@ struct LinearTimeTests {
     #expect(try Pattern("a").firstMatch(in: text.span, steps: 100)?.range == 0..<1)
   }
 
-  @Test("where nothing can begin, bytes are skipped many for a step")
+  @Test("bytes that cannot start a match are skipped, many per step")
   func skips() throws {
     let text = [UInt8](repeating: UInt8(ascii: "-"), count: 100_000) + Array("token=7".utf8)
     #expect(try Pattern("token=(\\d)").firstMatch(in: text.span, steps: 7_000)?.range == 100_000..<100_007)

@@ -11,7 +11,7 @@ private func refusal(_ text: String) -> PatternError? {
 
 @Suite("Patterns that are refused")
 struct RefusalTests {
-  @Test("what cannot be searched for in linear time, or is no pattern, is refused with its cause and place")
+  @Test("invalid patterns and unsupported constructs are rejected with an error code and an offset")
   func refused() {
     let cases: [(String, PatternError.Code, Int)] = [
       ("(a)\\1", .backreference, 3), ("(?P<n>a)(?P=n)", .backreference, 8), ("(?<n>a)\\k<n>", .backreference, 7),
@@ -30,7 +30,7 @@ struct RefusalTests {
     for (text, code, offset) in cases { #expect(refusal(text) == PatternError(code, at: offset), "\(text)") }
   }
 
-  @Test("every limit holds at its number and refuses beyond it")
+  @Test("a pattern at each limit is accepted, and one beyond it is rejected")
   func limits() {
     func groups(_ count: Int) -> String { String(repeating: "()", count: count) }
     func nested(_ depth: Int) -> String {
@@ -54,7 +54,7 @@ struct RefusalTests {
     #expect(refusal("(?:(?:(?:(?:|){1000}){1000}){1000}){1000}")?.code == .programTooLarge)
   }
 
-  @Test("an error names the cause, the way out and the place")
+  @Test("an error's description has the cause and the byte offset")
   func text() {
     #expect("\(refusal("(a)\\1")!)".contains("back-references are not supported"))
     #expect("\(refusal("(a)\\1")!)".hasSuffix("(at byte 3)"))

@@ -43,14 +43,16 @@ private struct NaiveSet {
   }
 }
 
-@Suite("Classes of scalars")
+@Suite("Character classes")
 struct ScalarSetTests {
   /// ASCII, Latin, Greek and Cyrillic, which include both adjacent and distant case pairs, and some characters with
   /// irregular case mappings: ǅ, ſ, ß, İ, the Kelvin sign and the iota subscript.
   private let scalars: [UInt32] =
     Array(0..<0x500) + [0x1e9e, 0x2126, 0x212a, 0x2160, 0x2170, 0x24b6, 0xac00, 0xfffd, 0x1f600]
 
-  @Test("a class holds what a look at each of its members says", arguments: [1, 2, 3] as [UInt64])
+  @Test(
+    "membership in a random character class agrees with a naive reference implementation",
+    arguments: [1, 2, 3] as [UInt64])
   func naive(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     for _ in 0..<60 {
@@ -74,7 +76,7 @@ struct ScalarSetTests {
   /// Every second code point from Ā on, so that no two of them merge into a range.
   private let scattered = (0..<900).map { String(Unicode.Scalar(0x100 + 2 * UInt32($0))!) }.joined()
 
-  @Test("beyond ASCII a class is searched by bisection, and what that costs is charged")
+  @Test("non-ASCII scalars are looked up by binary search, whose cost is charged to the step budget")
   func bisection() throws {
     func steps(_ pattern: String, _ text: String) throws -> Int {
       var left = PatternLimits.steps
@@ -90,7 +92,7 @@ struct ScalarSetTests {
     #expect(try steps("[\(scattered)]x", ascii) < 200)
   }
 
-  @Test("a thousand copies of a class are asked once for each scalar")
+  @Test("a class repeated 999 times is compiled once and evaluated once per scalar")
   func asked() throws {
     let program = try CompiledPattern(
       PatternParser.parse("[^\(scattered)]{999}x").node, sizeLimit: PatternLimits.programSize)
@@ -104,7 +106,7 @@ struct ScalarSetTests {
     #expect(PatternLimits.steps - left < 2000 * (1000 + 30))
   }
 
-  @Test("to begin a search costs what it takes to make its memory ready")
+  @Test("initializing a search's memory is charged to the step budget")
   func beginning() throws {
     let pattern = try Pattern("^(?:[ab]{1000}){9}")
     var left = PatternLimits.steps
