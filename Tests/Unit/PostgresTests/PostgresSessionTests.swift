@@ -61,7 +61,7 @@ import Testing
     try SCRAMExchange.verify("v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=", serverSignature: signature)
   }
 
-  @Test("only one byte may follow the TLS request, and a refusal is final where TLS is required")
+  @Test("the reply to SSLRequest must be a single S or N, and N is fatal if TLS is required")
   func tlsReply() throws {
     for reply in ["SR", "NR", "E"] {
       var script = try Script(encryption: .ifOffered)
@@ -81,7 +81,7 @@ import Testing
     }
   }
 
-  @Test("channel_binding=require refuses every other way in, and prefer reports a missing offer")
+  @Test("channel_binding=require rejects unbound authentication, and prefer signals that binding was not offered")
   func downgrade() throws {
     let unbound = authentication(10, "SCRAM-SHA-256\0\0")
     for request in [authentication(0), authentication(3), authentication(5, "salt"), unbound] {
@@ -103,7 +103,7 @@ import Testing
   }
 
   @Test(
-    "an unreasonable SCRAM challenge is refused before any work",
+    "an invalid or too expensive SCRAM challenge is rejected before key derivation",
     arguments: [
       ("r=AAAAB,s=c2FsdA==,i=1000001", "iterations"), ("r=BBBBB,s=c2FsdA==,i=1", "nonce"),
       ("r=AAAAB,s=c2FsdA==,i=0", "malformed"), ("m=x,r=AAAAB,s=c2FsdA==,i=1", "malformed"),
@@ -114,7 +114,7 @@ import Testing
     #expect(script.refusal(of: authentication(11, text)).contains(cause))
   }
 
-  @Test("oversized and foreign messages are refused at their header")
+  @Test("messages with an invalid length and non-PostgreSQL data are rejected as soon as the header arrives")
   func bounds() throws {
     for header in [Array("HTTP/".utf8), [0x45] + int32(1 << 21), [0x45] + int32(3), [0x44] + int32(1 << 21)] {
       var script = try Script()

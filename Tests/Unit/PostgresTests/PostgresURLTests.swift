@@ -29,7 +29,7 @@ import Testing
   }
 
   @Test(
-    "the last search_path in the options counts, in each of the server's spellings",
+    "the last search_path in PGOPTIONS wins, in each syntax that the server accepts",
     arguments: [
       ("-c search_path=jobs", "jobs"), ("-csearch_path=a -c work_mem=1MB  --Search-Path=b,\\ c", "b, c"),
       ("-c statement_timeout=0", nil),
@@ -61,7 +61,7 @@ import Testing
   }
 
   @Test(
-    "an invalid URL gets its fix, and no piece of the password",
+    "the error for an invalid URL suggests a fix and does not contain the password",
     arguments: [
       ("mysql://u:secret@h", "postgres://"), ("postgres://u:secret@/d", "needs a host"), ("postgres://h", "PGUSER"),
       ("postgres://u:1/secret@h/d", "percent-encode"), ("postgres://u:a@secret@h/d", "percent-encode"),
