@@ -4,7 +4,7 @@ import HTTP
 import Role
 import Testing
 
-@Suite("The cluster's flags") struct ClusterFlagTests {
+@Suite("Cluster flags") struct ClusterFlagTests {
   private func scan(_ arguments: [String], environment: [String: String] = [:]) throws(UsageError) -> ScannedFlags {
     let flags =
       ClusterFlags.declarations(for: .node) + [Flag("json", .toggle, "for machines")]
@@ -22,7 +22,7 @@ import Testing
     } catch { return "\(error)" }
   }
 
-  @Test("a node and a coordinator have the contract's defaults")
+  @Test("a node and a coordinator have the documented defaults")
   func defaults() throws {
     let node = try options([])
     #expect(node.http == Authority(host: "127.0.0.1", port: 55568))
@@ -35,7 +35,7 @@ import Testing
     #expect(coordinator.http.port == 55555 && coordinator.membership.gossip.port == 7946)
   }
 
-  @Test("both spellings of a flag, lists and repeats are read")
+  @Test("--flag=value, --flag value, comma-separated lists and repeated flags are parsed")
   func spellings() throws {
     let read = try options([
       "--name=n1", "--http", "[::1]:0", "--join", "a:1,b:2", "--join=[::1]:3", "--profile", "local",
@@ -58,7 +58,7 @@ import Testing
     }
   }
 
-  @Test("the environment gives what the command line leaves out, and no more")
+  @Test("environment variables supply missing flags, and the command line takes precedence")
   func environment() throws {
     let variables = ["IGNAREO_JOIN": "a:1,b:2", "IGNAREO_DRAIN_TIMEOUT": "7", "IGNAREO_NAME": "from-environment"]
     let read = try options(["--name", "mine"], environment: variables)
@@ -69,7 +69,7 @@ import Testing
   }
 
   @Test(
-    "a usage error is one line that says which flag and why",
+    "a usage error is one line that gives the flag and the reason",
     arguments: [
       (["--nam", "x"], "flag --nam: unknown; did you mean --name?"),
       (["--drain", "3"], "flag --drain: unknown; did you mean --drain-timeout?"),

@@ -7,7 +7,7 @@ import Testing
 @testable import Role
 
 @Suite("The ready line") struct ReadyLineTests {
-  @Test("it is one JSON object on one line, whatever the name")
+  @Test("the ready line is one JSON object on one line, even if the name needs escaping")
   func readyLine() throws {
     let line = ReadyLine(role: .node, name: "a\"b\\c", http: "127.0.0.1:1", gossip: "[::1]:2").bytes
     #expect(line.last == 0x0a && line.count { $0 == 0x0a } == 1)
@@ -17,7 +17,9 @@ import Testing
     #expect(value["http"]?.string == "127.0.0.1:1" && (value["pid"]?.int ?? 0) > 0)
   }
 
-  @Test("systemd is told, at a socket with a name in the file system or without", arguments: ["/tmp/", "@"])
+  @Test(
+    "READY=1 is sent to systemd's notification socket, whether it is a path or an abstract socket",
+    arguments: ["/tmp/", "@"])
   func serviceManager(prefix: String) throws {
     let path = "\(prefix)ignareo-notify-\(getpid())"
     let manager = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)

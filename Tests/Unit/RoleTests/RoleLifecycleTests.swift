@@ -10,7 +10,7 @@ import Testing
 
 @testable import Role
 
-@Suite("A role's life", .timeLimit(.minutes(2))) struct RoleLifecycleTests {
+@Suite("Role lifecycle", .timeLimit(.minutes(2))) struct RoleLifecycleTests {
   /// A thread-safe, ordered record of lifecycle events.
   private final class Story: Sendable {
     private let lines = Lock<[String]>([])
@@ -74,7 +74,7 @@ import Testing
       }, close: { story.tell("close") })
   }
 
-  @Test("one that is told to stop while its start waits for something ends at once, and well")
+  @Test("a drain request during startup cancels the startup and exits with status 0")
   func stoppedWhileStarting() async throws {
     let story = Story()
     let status = try await run(Self.options(), story) { lifecycle in
@@ -85,7 +85,7 @@ import Testing
     #expect(status == 0 && story.all.isEmpty)
   }
 
-  @Test("it says ready, drains when asked, leaves the cluster, closes, and exits with 0")
+  @Test("a role reports ready, drains on request, leaves the cluster, closes, and exits with status 0")
   func drains() async throws {
     let witness = try await Witness(Self.member("w"))
     var options = Self.options()
@@ -104,7 +104,7 @@ import Testing
     await witness.end()
   }
 
-  @Test("the signals that come together after a requested drain are absorbed")
+  @Test("a burst of signals during a requested drain does not abort the process, but a later signal does")
   func signalAfterRequest() async throws {
     let story = Story()
     let loop = try EventLoop(name: "role")
@@ -129,7 +129,7 @@ import Testing
     #expect(story.all == ["drain", "signalled", "aborted with 143", "close"])
   }
 
-  @Test("work that does not end is cancelled at the drain timeout")
+  @Test("unfinished work is canceled at the drain timeout")
   func drainTimeout() async throws {
     let story = Story()
     let status = try await run(Self.options(drainTimeout: .milliseconds(50)), story) { lifecycle in
@@ -144,7 +144,7 @@ import Testing
     #expect(story.all.contains("cancelled"))
   }
 
-  @Test("a start that fails ends with its exit status, and nothing was ready")
+  @Test("a failed startup exits with the error's status and prints no ready line")
   func failedStart() async throws {
     let story = Story()
     #expect(try await run(Self.options(), story) { _ in throw StartError("taken") } == 1)

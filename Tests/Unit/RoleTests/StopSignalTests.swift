@@ -3,9 +3,9 @@ import Testing
 
 @testable import Role
 
-@Suite("Signals that tell a process to stop")
+@Suite("Stop signals")
 struct StopSignalTests {
-  @Test("the first one stops, others within a second mean the same, a later one means at once")
+  @Test("the first signal requests a stop, others within 150 ms are duplicates, and a later one forces an exit")
   func meaning() {
     var signals = StopSignals()
     let start = Instant(nanoseconds: 5_000_000_000)
