@@ -7,7 +7,7 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
 }
 
 @Suite struct ReferenceTests {
-  @Test("functions stand behind a place, with or without blanks")
+  @Test("functions follow a reference after a |, with or without whitespace")
   func functions() throws {
     #expect(try parts("q|url") == #"q [] ["url"]"#)
     #expect(try parts("a.b/c | trim |number") == #"a ["b", "c"] ["trim", "number"]"#)
@@ -15,7 +15,7 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
     #expect(try parts("$uuid|base64") == #"$uuid [] ["base64"]"#)
   }
 
-  @Test("a member may be called with a | as ever, unless it ends in a function's name")
+  @Test("a member name may contain a |, unless a function name follows it at the end")
   func members() throws {
     #expect(try parts("row.min|max") == #"row ["min|max"] []"#)
     #expect(try parts("row/a|b|url") == #"row ["a|b"] ["url"]"#)
@@ -26,7 +26,7 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
   }
 
   @Test(
-    "a function that is none is refused with the nearest one",
+    "an unknown function is rejected, and the error suggests the closest name",
     arguments: [
       ("q|ulr", "url"), ("q|urlencode", "url"), ("q|unescap", "unescape"), ("q|b64", "base64"), ("q|strip", "trim"),
       ("q|Number", "number"), ("q|nubmer|trim", "number"), ("item.json/id|nubmer", "number"), ("a.b|trim()", "trim"),
@@ -37,7 +37,7 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
     #expect(complaint.contains("did you mean \(nearest)?"), "\(complaint)")
   }
 
-  @Test("a place has a few functions at most")
+  @Test("the number of functions in a reference is limited")
   func many() throws {
     let chain = { String(repeating: "|trim", count: $0) }
     #expect(try Reference("q" + chain(TextFunction.most), extended: true).functions.count == TextFunction.most)
@@ -46,11 +46,13 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
     }
   }
 
-  @Test("elsewhere than in a flow, what was no name is none", arguments: ["q|url", "$uuid", "$now", "q |url"])
+  @Test(
+    "without the extended syntax of flows, functions, $uuid and $now are rejected",
+    arguments: ["q|url", "$uuid", "$now", "q |url"])
   func plain(_ text: String) { #expect(throws: Reference.Problem.self) { try Reference(text) } }
 }
 
-@Suite("Places in a URL's query") struct QueryPlaceTests {
+@Suite("Placeholders in a URL's query") struct QueryPlaceTests {
   /// Substitutes `x` for every placeholder except `link`. A placeholder that is a query parameter's entire value is
   /// shown in brackets.
   private static func filled(_ url: String) throws -> String {
@@ -70,7 +72,7 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
   }
 
   @Test(
-    "a place is a parameter's value if it is all of it",
+    "a placeholder counts as a query value only if it is the parameter's entire value",
     arguments: [
       ("http://h/?q={{q}}", "http://h/?q=[x]"), ("http://h/?q={{q}}&page={{p}}#top", "http://h/?q=[x]&page=[x]#top"),
       ("http://h/?{{name}}={{q}}", "http://h/?x=[x]"), ("{{link}}&q={{q}}", "http://h/?a=1&q=[x]"),
@@ -84,7 +86,7 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
   func places(_ url: String, _ filled: String) throws { #expect(try Self.filled(url) == filled) }
 
   @Test(
-    "there, what would cut it short is encoded, and what may be encoded already stays",
+    "in a query value, delimiters and unsafe characters are percent-encoded, and existing escapes are kept",
     arguments: [
       ("R&B #1 50%", "R%26B%20%231%2050%25"), ("a+b%20c%2", "a+b%20c%252"), ("é;\"<>\u{0}", "%C3%A9%3B%22%3C%3E%00"),
       ("2026-01-02T03:04:05Z", "2026-01-02T03:04:05Z"), ("a=b/c?d,e@f", "a=b/c?d,e@f"), ("100%zz", "100%25zz"),

@@ -15,7 +15,7 @@ import Testing
     }
   }
 
-  @Test("a text is cut at its substitutions, which may lead into what they name")
+  @Test("a template is split into literals and references, which may have a path")
   func cuts() throws {
     #expect(try Self.cut("") == [""])
     #expect(try Self.cut("plain") == ["plain"])
@@ -25,7 +25,9 @@ import Testing
     #expect(try Self.cut(#"\{{a}} {{b}}"#) == ["{{a}} ", "<b>"])
   }
 
-  @Test("what names nothing is refused", arguments: ["{{", "{{a", "{{}}", "{{1}}", "{{a.}}", "{{a/~}}", "{{a b}}"])
+  @Test(
+    "an unclosed placeholder or an invalid reference is rejected",
+    arguments: ["{{", "{{a", "{{}}", "{{1}}", "{{a.}}", "{{a/~}}", "{{a b}}"])
   func refused(text: String) {
     #expect(throws: Refusal.self) { try Self.cut(text) }
   }

@@ -6,7 +6,7 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
 }
 
 @Suite struct TextFunctionTests {
-  @Test("url encodes all that may mean something anywhere in a URL")
+  @Test("url percent-encodes everything except unreserved characters")
   func url() throws {
     #expect(try applied(.url, "aZ09-._~") == "aZ09-._~")
     #expect(try applied(.url, "R&B #1 50%/é?+") == "R%26B%20%231%2050%25%2F%C3%A9%3F%2B")
@@ -14,7 +14,7 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
   }
 
   @Test(
-    "unescape reads the entities that pages use, each once, and leaves what is none",
+    "unescape decodes HTML character references once, and leaves other text unchanged",
     arguments: [
       ("a &amp;lt; b", "a &lt; b"), ("&#39;&#x2019;&#X41;&apos;", "'\u{2019}A'"), ("&eacute;&hellip;&euro;", "é…€"),
       ("&nbsp;|&ccaron;|&lpar;", "\u{a0}|č|("),
@@ -30,7 +30,7 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
     ])
   func unescape(_ text: String, _ read: String) throws { #expect(try applied(.unescape, text) == read) }
 
-  @Test("base64 takes the value's bytes, whatever they are")
+  @Test("base64 encodes arbitrary bytes")
   func base64() throws {
     for (text, code) in [
       ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("user:pässword", "dXNlcjpww6Rzc3dvcmQ="),
@@ -38,7 +38,7 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
     #expect(try TextFunction.base64.applied(to: [0xff, 0xfe, 0x00]) == Array("//4A".utf8))
   }
 
-  @Test("trim takes all blanks away at both ends, and none inside")
+  @Test("trim removes leading and trailing Unicode whitespace, and keeps inner whitespace")
   func trim() throws {
     #expect(try applied(.trim, " \r\n\t\u{a0}a  b\u{202f}\u{3000}\u{feff}\n") == "a  b")
     #expect(try applied(.trim, " \n ") == "")
@@ -46,9 +46,9 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
   }
 }
 
-@Suite("A number as pages show it") struct ShownNumberTests {
+@Suite("Parsing numbers formatted for display") struct ShownNumberTests {
   @Test(
-    "marks, signs and currencies are read as they are meant",
+    "numbers with grouping and decimal separators, signs and currency symbols are parsed",
     arguments: [
       ("1,234.50", "1234.5"), ("1 234,50 €", "1234.5"), ("$19.99", "19.99"), ("1.234,50", "1234.5"), ("42", "42"),
       ("1\u{202f}234\u{202f}567,8 EUR", "1234567.8"), ("CHF 1’234.–", "1234"), ("1.299,- €", "1299"), ("12,-", "12"),
@@ -63,14 +63,15 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
   func read(_ shown: String, _ number: String) throws { #expect(try applied(.number, shown) == number) }
 
   @Test(
-    "what may be two numbers is refused with both", arguments: [("1,234", "1234 or 1.234"), ("€ 19.999", "19999 or")])
+    "an ambiguous number is rejected, and the error gives both interpretations",
+    arguments: [("1,234", "1234 or 1.234"), ("€ 19.999", "19999 or")])
   func ambiguous(_ shown: String, _ readings: String) {
     let failure = #expect(throws: TextFunction.Failure.self) { try applied(.number, shown) }
     #expect(failure?.cause.hasPrefix("'\(shown)' may be \(readings)") == true, "\(failure?.cause ?? "")")
   }
 
   @Test(
-    "what is not one number is refused with its text",
+    "text that is not exactly one number is rejected, and the error quotes it",
     arguments: [
       "", "free", "12k", "1.2M", "20 %", "3 for $5", "$10 - $20", "12:30", "2026-01-02", "(5)", "1.2.3", "1,23,4",
       "5 kg",
@@ -81,7 +82,7 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
     #expect(failure?.cause.hasPrefix("'\(shown)' ") == true, "\(failure?.cause ?? "")")
   }
 
-  @Test("a price that is written as in any country is read as it was meant, or refused as two numbers")
+  @Test("random prices in several locale formats are parsed correctly, or rejected if they are ambiguous")
   func countries() throws {
     var random = Sequence(state: 7)
     let marks = [(",", "."), (".", ","), (" ", ","), ("\u{202f}", ","), ("’", "."), ("", "."), ("", ",")]
@@ -114,7 +115,7 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
     }
   }
 
-  @Test("a refusal shows no more than the beginning of a long text")
+  @Test("the error for a long text quotes only its beginning")
   func long() {
     let failure = #expect(throws: TextFunction.Failure.self) {
       try applied(.number, String(repeating: "7", count: 5000))
