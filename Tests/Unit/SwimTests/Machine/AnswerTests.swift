@@ -2,9 +2,9 @@ import Clockwork
 import Swim
 import Testing
 
-@Suite("answering and relaying pings")
+@Suite("acking and relaying pings")
 struct AnswerTests {
-  @Test("a ping is answered where its source says, else where it came from")
+  @Test("the ack goes to the source address in the ping, or to the packet's sender if there is none")
   func answerAddress() {
     var lab = Lab(others: 1)
     lab.pass(.seconds(5))
@@ -15,7 +15,7 @@ struct AnswerTests {
     #expect(plain.first?.messages.first == .ack(Ack(sequence: 6)))
   }
 
-  @Test("a ping for another name is not answered")
+  @Test("a ping addressed to another member name is not acked")
   func otherName() {
     var lab = Lab(others: 1)
     #expect(lab.hear(.ping(Ping(sequence: 5, node: "old-me"))) == [.ignored(.pingForAnother)])
@@ -24,7 +24,7 @@ struct AnswerTests {
     #expect(effects == [.ignored(.pingForAnother), .close(exchange)])
   }
 
-  @Test("a ping on a stream is answered on it with its number")
+  @Test("a ping on a stream is acked on that stream with the same sequence number")
   func streamPing() {
     var lab = Lab()
     let exchange = Swim.IncomingExchange(number: 4)
@@ -33,7 +33,8 @@ struct AnswerTests {
         == [.reply(exchange, .ack(Ack(sequence: 5)))])
   }
 
-  @Test("one that pings and is held for dead or gone is told so, since it must have started again", arguments: [0, 1])
+  @Test(
+    "a dead or left member that pings is sent a rate-limited dead message so that it can refute", arguments: [0, 1])
   func backAgain(by accuser: Int) throws {
     var lab = Lab(others: 2)
     // A dead message from the member itself (n1) marks it as left; one from any other member marks it as dead.
@@ -65,7 +66,7 @@ struct AnswerTests {
 
   private struct Unexpected: Error {}
 
-  @Test("a relayed ping has a number of its own, its answer the requester's and no payload")
+  @Test("a relayed ping has its own sequence number, and the forwarded ack has the requester's and no payload")
   func relay() throws {
     var lab = Lab()
     let sequence = try ask(&lab)
@@ -76,7 +77,7 @@ struct AnswerTests {
 
   /// The requester's probe interval ends two probe timeouts after its own ping, which is one timeout after its indirect
   /// ping request. A nack sent only at the timeout would arrive one round trip too late.
-  @Test("silence is reported before the probe time-out, and an answer is relayed until then")
+  @Test("a relay sends a nack before the probe timeout, and still forwards an ack until that timeout")
   func nack() throws {
     var lab = Lab()
     let sequence = try ask(&lab)
@@ -90,7 +91,7 @@ struct AnswerTests {
     #expect(lab.hear(.ack(Ack(sequence: next)), from: 7).ignored == [.unknownSequence])
   }
 
-  @Test("no nack where none was wanted; the answer goes to the packet's source where none was named")
+  @Test("a relay sends no nack unless requested, and acks to the packet's sender if the request has no source")
   func bareRequest() throws {
     var lab = Lab()
     var request = Self.request
@@ -101,7 +102,7 @@ struct AnswerTests {
     #expect(lab.pass(.seconds(1)).effects.messages.allSatisfy { $0 != .nack(Nack(sequence: 900)) })
   }
 
-  @Test("port 0 of a target stands for the port listened on here")
+  @Test("port 0 in the target of an indirect ping means the local gossip port")
   func ownPort() throws {
     var lab = Lab()
     var request = Self.request
@@ -109,7 +110,7 @@ struct AnswerTests {
     _ = try ask(&lab, request)
   }
 
-  @Test("relays have a limit")
+  @Test("concurrent relayed pings are limited, with a lower limit for non-members")
   func relayLimit() {
     var lab = Lab(others: 1)
     var stranger = Self.request

@@ -2,7 +2,7 @@ import Clockwork
 import Swim
 import Testing
 
-@Suite("self-awareness")
+@Suite("the local health multiplier")
 struct AwarenessTests {
   /// Returns the local health multiplier after a failed probe during which `nacks` nacks arrived. An indirect probe
   /// uses up to three relays.
@@ -16,13 +16,15 @@ struct AwarenessTests {
     return lab.swim.awareness
   }
 
-  @Test("a failed probe counts the nacks that did not come", arguments: [(0, 3), (1, 2), (3, 0), (5, 0)])
+  @Test(
+    "a failed probe raises the local health multiplier by the number of missed nacks",
+    arguments: [(0, 3), (1, 2), (3, 0), (5, 0)])
   func missingNacks(_ nacks: Int, _ score: Int) throws { #expect(try awareness(afterNacks: nacks) == score) }
 
-  @Test("a failed probe with nobody to ask counts one")
+  @Test("a failed probe with no relays available raises the local health multiplier by one")
   func nobodyToAsk() throws { #expect(try awareness(afterNacks: 0, others: 1) == 1) }
 
-  @Test("a refutation counts one, a successful probe takes one away, never below zero")
+  @Test("a refutation raises the local health multiplier, and a successful probe lowers it, not below zero")
   func upAndDown() throws {
     var lab = Lab(others: 1)
     lab.hear(.suspect(Lab.accusation("me", by: "n1")))
@@ -34,14 +36,14 @@ struct AwarenessTests {
     }
   }
 
-  @Test("the score stops below the multiplier's limit")
+  @Test("the local health multiplier is capped at one below the configured maximum")
   func limit() {
     var lab = Lab(others: 1)
     for round in 1...20 { lab.hear(.suspect(Lab.accusation("me", by: "n1", UInt32(round)))) }
     #expect(lab.swim.awareness == 7)
   }
 
-  @Test("a doubtful process gives the probed member more time")
+  @Test("a raised local health multiplier gives the probed member more time to ack")
   func moreTime() throws {
     var lab = Lab(others: 1)
     lab.hear(.suspect(Lab.accusation("me", by: "n1")))
@@ -52,7 +54,7 @@ struct AwarenessTests {
     #expect(lab.state("n1") == .suspect)
   }
 
-  @Test("a late loop makes doubtful once an interval, a punctual one does not")
+  @Test("event loop lag raises the local health multiplier at most once per interval, and small lag is ignored")
   func lag() {
     var lab = Lab(others: 1)
     #expect(lab(.lagged(.milliseconds(20))).ignored == [.nothingToDo])
@@ -61,7 +63,7 @@ struct AwarenessTests {
     #expect(lab.swim.awareness == 1)
   }
 
-  @Test("a delay that the machine finds and its shell tells of counts once")
+  @Test("a delay seen both as a stall and as event loop lag raises the local health multiplier only once")
   func stallAndLag() throws {
     var lab = Lab(others: 3)
     _ = try lab.passUntilPing()
@@ -71,7 +73,7 @@ struct AwarenessTests {
     #expect(lab.swim.awareness == 1)
   }
 
-  @Test("a process that was stopped reads its answers before it judges")
+  @Test("after a stall, pending acks are processed before the probe can fail")
   func stall() throws {
     var lab = Lab(others: 3)
     let (ping, _) = try lab.passUntilPing()
@@ -84,7 +86,7 @@ struct AwarenessTests {
     #expect(lab.swim.reachableCount == 3)
   }
 
-  @Test("a process that is always late still finds the dead")
+  @Test("a member that stalls repeatedly still detects a dead peer")
   func alwaysLate() {
     var lab = Lab(others: 1)
     for _ in 0..<60 {

@@ -2,7 +2,7 @@ import Clockwork
 import Swim
 import Testing
 
-@Suite("Challenging an accused member") struct ChallengeTests {
+@Suite("Challenging a suspect or dead member") struct ChallengeTests {
   /// Returns a challenger that lists n1 as suspect or dead, and n1 itself, which is unaware of that.
   private func pair(isDead: Bool) -> (challenger: Lab, accused: Lab) {
     var challenger = Lab(others: 2)
@@ -16,7 +16,7 @@ import Testing
     return (challenger, accused)
   }
 
-  @Test("the refutation returns with the ack", arguments: [true, false])
+  @Test("the challenged member's refutation is piggybacked on its ack", arguments: [true, false])
   func datagram(isDead: Bool) {
     var (challenger, accused) = pair(isDead: isDead)
     let challenge = challenger(.challenge("n1", overStream: false))
@@ -28,7 +28,8 @@ import Testing
     #expect(challenger(.challenge("n1", overStream: true)) == [.ignored(.nothingToDo)])
   }
 
-  @Test("without UDP it takes two small push-pulls, which accuse nobody else", arguments: [true, false])
+  @Test(
+    "without UDP, a challenge takes two push/pulls that list only the two members involved", arguments: [true, false])
   func stream(isDead: Bool) {
     var (challenger, accused) = pair(isDead: isDead)
     var effects = challenger(.challenge("n1", overStream: true))
@@ -45,7 +46,7 @@ import Testing
     #expect(exchanges == 2 && challenger.state("n1") == .alive && challenger.state("n2") == .alive)
   }
 
-  @Test("the number of push-pulls is bounded")
+  @Test("the number of concurrent push/pulls for challenges is bounded")
   func bounded() {
     var lab = Lab(others: 100)
     let opened = (1...100).flatMap { number in

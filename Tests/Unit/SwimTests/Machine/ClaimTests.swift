@@ -2,9 +2,9 @@ import Clockwork
 import Swim
 import Testing
 
-@Suite("what is said about others")
+@Suite("alive, suspect and dead messages about other members")
 struct ClaimTests {
-  @Test("an alive about an unknown name admits it and is passed on")
+  @Test("an alive message about an unknown member adds it and is rebroadcast")
   func admitted() {
     var lab = Lab()
     let effects = lab.hear(.alive(Lab.alive(1, 7, meta: [1, 2])))
@@ -15,7 +15,7 @@ struct ClaimTests {
     #expect(lab.pass(.seconds(1)).news(of: "n1").first == .alive(Lab.alive(1, 7, meta: [1, 2])))
   }
 
-  @Test("incarnation 0 says nothing, since everybody begins as dead with 0")
+  @Test("an alive message about an unknown member is ignored if its incarnation is 0")
   func zero() {
     var lab = Lab()
     #expect(lab.hear(.alive(Lab.alive(1, 0))) == [.ignored(.oldIncarnation)])
@@ -23,7 +23,7 @@ struct ClaimTests {
   }
 
   @Test(
-    "an alive with an unusable vector is ignored, one without any is let in",
+    "an alive message with invalid protocol versions is ignored, and one without versions is accepted",
     arguments: [
       (Versions(0, 5, 2, 0, 0, 0), false), (Versions(1, 0, 2, 0, 0, 0), false), (Versions(4, 3, 4, 0, 0, 0), false),
       (Versions(6, 9, 6, 0, 0, 0), true), (Versions(1, 5, 2, 2, 5, 5), true), (nil, true),
@@ -34,7 +34,7 @@ struct ClaimTests {
     #expect((lab.state("n1") == .alive) == isAdmitted)
   }
 
-  @Test("an alive of the same incarnation neither ends a suspicion nor changes meta")
+  @Test("an alive message with the same incarnation neither clears a suspicion nor changes metadata")
   func sameIncarnation() {
     var lab = Lab(others: 1)
     lab.hear(.suspect(Lab.accusation("n1", by: "x")))
@@ -43,7 +43,7 @@ struct ClaimTests {
     #expect(lab.swim.member(named: "n1")?.meta == [])
   }
 
-  @Test("a higher alive refutes, updates or brings back")
+  @Test("an alive message with a higher incarnation refutes a suspicion, updates metadata or revives a dead member")
   func higher() {
     var lab = Lab(others: 1)
     lab.hear(.suspect(Lab.accusation("n1", by: "x")))
@@ -56,7 +56,7 @@ struct ClaimTests {
     #expect(lab.hear(.alive(Lab.alive(1, 5))).events == [.joined(lab.swim.member(named: "n1")!)])
   }
 
-  @Test("an accusation of an unknown member or of an old incarnation is ignored")
+  @Test("a suspect or dead message is ignored if the member is unknown or the incarnation is old")
   func oldAccusations() {
     var lab = Lab()
     lab.hear(.alive(Lab.alive(1, 5)))
@@ -67,7 +67,7 @@ struct ClaimTests {
     #expect(lab.state("n1") == .alive)
   }
 
-  @Test("an accusation above the known incarnation is taken over")
+  @Test("a suspect message with a higher incarnation raises the member's known incarnation")
   func higherAccusation() {
     var lab = Lab(others: 1)
     lab.hear(.suspect(Lab.accusation("n1", by: "x", 8)))
@@ -76,7 +76,7 @@ struct ClaimTests {
     #expect(lab.state("n1") == .suspect)
   }
 
-  @Test("a dead by its own word has left; after a death a leave changes nothing, nor does a suspicion")
+  @Test("a dead message from the member itself is a leave; a dead member cannot leave, nor a left one be suspected")
   func leave() {
     var lab = Lab(others: 2)
     #expect(lab.hear(.dead(Lab.accusation("n1", by: "n1"))).events == [.left(lab.swim.member(named: "n1")!)])
@@ -87,7 +87,7 @@ struct ClaimTests {
     #expect(lab.state("n2") == .dead)
   }
 
-  @Test("another address for a living name is a conflict, told once a minute")
+  @Test("an alive message with another address for a live member is a name conflict, reported only once")
   func conflict() {
     var lab = Lab(others: 1)
     var thief = Lab.alive(1, 9)
@@ -98,7 +98,7 @@ struct ClaimTests {
     #expect(lab.swim.member(named: "n1")?.address == Lab.address(1))
   }
 
-  @Test("a name that was left may be used from elsewhere at once, a dead one's only if configured")
+  @Test("a left member's name can be reclaimed from another address, a dead member's only if configured")
   func reclaimed() {
     var configuration = Swim.Configuration.lan
     for (reclaim, isTaken) in [(Duration.zero, false), (.seconds(5), true)] {
@@ -116,7 +116,7 @@ struct ClaimTests {
     }
   }
 
-  @Test("port 0 in an alive stands for the port listened on here")
+  @Test("port 0 in an alive message means the local gossip port")
   func portZero() {
     var lab = Lab()
     var alive = Lab.alive(1)
@@ -125,7 +125,7 @@ struct ClaimTests {
     #expect(lab.swim.member(named: "n1")?.address == Lab.address(1))
   }
 
-  @Test("empty and endless names, and what no packet holds, are ignored")
+  @Test("empty or overlong names, metadata too large for a packet, and user messages are ignored")
   func unusable() {
     var lab = Lab()
     var alive = Lab.alive(1)

@@ -2,7 +2,7 @@ import Clockwork
 import Swim
 import Testing
 
-@Suite("joining and dialling the dead")
+@Suite("joining and redialing dead members")
 struct DialTests {
   private typealias Dial = (exchange: Swim.OutgoingExchange, to: Swim.Address, isJoin: Bool)
 
@@ -46,7 +46,7 @@ struct DialTests {
     return found
   }
 
-  @Test("all addresses are dialled at the start, our own is not, and one answer is enough")
+  @Test("every seed except the local address is dialed at startup, and one response completes the join")
   func join() {
     var lab = Lab(started: false)
     lab(.join([Lab.address(1), Lab.home, Lab.address(2), Lab.address(1)]))
@@ -59,7 +59,7 @@ struct DialTests {
     #expect(lab(.exchangeFailed(dialled[1].exchange, reason: "refused")).events.isEmpty)
   }
 
-  @Test("alone, an unreachable address is tried at least once a minute for ever, and said once a minute")
+  @Test("a member with no peers keeps retrying an unreachable seed, and reports the failure once a minute")
   func unreachable() {
     var lab = Lab()
     lab(.join([Lab.address(1)]))
@@ -72,7 +72,7 @@ struct DialTests {
     #expect(zip(found.told.dropFirst(), found.told).allSatisfy { abs(($0 - $1) / .seconds(60) - 1) < 0.01 })
   }
 
-  @Test("the complaint names the addresses and the cause")
+  @Test("the join failure event includes the seed addresses and the cause")
   func complaint() throws {
     var lab = Lab()
     let dialled = dials(lab(.join([Lab.address(1)])))
@@ -80,7 +80,7 @@ struct DialTests {
     #expect(events == [.joinFailing(addresses: [Lab.address(1)], reason: "127.0.0.2:7946: no route", seconds: 0)])
   }
 
-  @Test("an address that leads to this process is not tried again and is no failure")
+  @Test("a seed that turns out to be the local member is not retried or reported as a failure")
   func alias() {
     var lab = Lab()
     let dialled = dials(lab(.join([Lab.address(1)])))
@@ -92,7 +92,7 @@ struct DialTests {
     #expect(found.told.isEmpty)
   }
 
-  @Test("in company an address behind which nobody known sits is tried about once a minute")
+  @Test("a member with peers retries a seed that matches no known member about once a minute")
   func inCompany() {
     var lab = Lab(others: 1)
     lab(.join([Lab.address(1), Lab.address(40)]))
@@ -112,7 +112,7 @@ struct DialTests {
     #expect(14...24 ~= tries)
   }
 
-  @Test("a dead member is dialled for ever, long after it is listed no more")
+  @Test("a dead member is still redialed after it has been removed from the member list")
   func forEver() {
     var lab = Lab(.local, others: 1)
     lab.hear(.dead(Lab.accusation("n1", by: "x")))
@@ -123,7 +123,7 @@ struct DialTests {
     #expect(found.dials.allSatisfy { $0.1 == Lab.address(1) })
   }
 
-  @Test("whatever the profile, a lonely member dials one that was cut off within 45 seconds, again and again")
+  @Test("in every profile, a member with no peers redials a dead member at least every 45 seconds, with jitter")
   func everyProfile() {
     for profile in [Swim.Configuration.lan, .wan, .local] {
       var lab = Lab(profile, others: 1)
@@ -135,7 +135,7 @@ struct DialTests {
     }
   }
 
-  @Test("those who died last are dialled soon, though thousands died before them and never come back")
+  @Test("recently dead members are redialed soon, even if thousands died before them")
   func lastDead() {
     var lab = Lab(.lan, others: 4)
     for number in 100..<3100 {
@@ -164,7 +164,7 @@ struct DialTests {
     }
   }
 
-  @Test("a lonely process that is pinged asks who pings for the cluster, once a second at most")
+  @Test("a member with no peers joins through the sender of a ping, at most once a second")
   func knock() throws {
     var lab = Lab()
     let asked = dials(lab.hear(.ping(Lab.ping(1, by: 1)), from: 1))
@@ -181,7 +181,7 @@ struct DialTests {
     #expect(dials(bare.hear(.ping(Ping(sequence: 1, node: "")))).isEmpty)
   }
 
-  @Test("a dead member that answers is dialled again at once, so that its refutation comes")
+  @Test("a dead member that responds to a redial is dialed again a second later to fetch its refutation")
   func secondLook() throws {
     var lab = Lab(.local, others: 1)
     lab.hear(.dead(Lab.accusation("n1", by: "x")))
@@ -196,14 +196,14 @@ struct DialTests {
     #expect(lab.state("n1") == .alive)
   }
 
-  @Test("one that left is not dialled")
+  @Test("a member that left is not redialed")
   func left() {
     var lab = Lab(.local, others: 1)
     lab.hear(.dead(Lab.accusation("n1", by: "n1")))
     #expect(refuse(&lab, for: .seconds(300)).dials.isEmpty)
   }
 
-  @Test("when the last of the others has gone, the addresses are tried again soon")
+  @Test("the seeds are retried promptly when the last peer leaves")
   func aloneAgain() {
     var lab = Lab(.local, others: 1)
     lab(.join([Lab.address(40)]))

@@ -9,7 +9,8 @@ struct GossipTests {
   }
 
   @Test(
-    "news is sent retransmit multiplier times the digits of the cluster's size", arguments: [(1, 4), (9, 8), (99, 12)])
+    "the number of transmissions of a broadcast is the retransmit multiplier times ceil(log10(members + 1))",
+    arguments: [(1, 4), (9, 8), (99, 12)])
   func transmits(_ others: Int, _ expected: Int) {
     var lab = Lab(others: others)
     lab.hear(.alive(Lab.alive(1, 50)))
@@ -17,7 +18,7 @@ struct GossipTests {
     #expect(happened.effects.messages.count { $0 == .alive(Lab.alive(1, 50)) } == expected)
   }
 
-  @Test("in a small local cluster news is sent as often as there are others")
+  @Test("in a small cluster with the local profile, a broadcast is transmitted as many times as there are peers")
   func smallCluster() {
     var lab = Lab(.local, others: 5)
     for number in 1...5 { lab.hear(.alive(Lab.alive(number, 2))) }
@@ -27,7 +28,7 @@ struct GossipTests {
     #expect(Self.sends(happened, of: "n1") == 5)
   }
 
-  @Test("each round goes to up to three different members, not to us")
+  @Test("a gossip round goes to three distinct members, never to the local one")
   func targets() throws {
     var lab = Lab(others: 8)
     let round = lab.pass(.milliseconds(25)).effects.sent
@@ -36,7 +37,7 @@ struct GossipTests {
     #expect(!round.map(\.to).contains(Lab.home))
   }
 
-  @Test("pings, answers and their like carry news")
+  @Test("broadcasts are piggybacked on an ack")
   func piggyback() {
     var lab = Lab(others: 1)
     let ack = lab.hear(.ping(Lab.ping(9, by: 1))).sent.first?.messages
@@ -44,7 +45,7 @@ struct GossipTests {
     #expect(ack?.contains(.alive(Lab.alive(1))) == true)
   }
 
-  @Test("what strangers are answered carries no news and takes none from the members, however often they ask")
+  @Test("packets sent for non-members carry no broadcasts and do not use up their retransmissions")
   func strangers() {
     var lab = Lab(others: 3)
     let request = IndirectPing(sequence: 5, target: Lab.address(70), node: "n70", wantsNack: true)
@@ -60,7 +61,7 @@ struct GossipTests {
     for number in 1...3 { #expect(told.contains(.alive(Lab.alive(number)))) }
   }
 
-  @Test("no packet is larger than the limit with its wrapping, or has more than 127 parts")
+  @Test("no packet exceeds the size limit, including encryption overhead, or has more than 127 parts")
   func packetSize() {
     var configuration = Swim.Configuration.lan
     configuration.wrappingBytes = EncryptionFrame.overheadBytes
@@ -81,7 +82,7 @@ struct GossipTests {
     #expect(sent.allSatisfy { $0.messages.count <= 127 })
   }
 
-  @Test("the dead get gossip for a while, so that one that lives can refute; those that left get none")
+  @Test("dead members receive gossip for a while so that they can refute, and members that left receive none")
   func toTheDead() {
     var lab = Lab(others: 2)
     lab.pass(.seconds(10))
@@ -96,7 +97,7 @@ struct GossipTests {
     #expect(!later.contains { $0.to == Lab.address(1) })
   }
 
-  @Test("with no news nothing but probes is sent, and the machine sleeps between")
+  @Test("with an empty broadcast queue, only probes are sent")
   func quiet() {
     var lab = Lab(others: 1)
     for _ in 0..<20 {

@@ -39,7 +39,7 @@ struct LargeClusterTests {
     return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
   }
 
-  @Test("all come in by one push-pull, are listed, and take suspicions and deaths")
+  @Test("one push/pull adds all members, and suspect and dead messages about them are applied")
   func everybody() {
     var lab = Self.merged(10_000)
     #expect(lab.swim.reachableCount == 10_000)
@@ -49,7 +49,7 @@ struct LargeClusterTests {
     #expect(lab.swim.reachableCount == 9000)
   }
 
-  @Test("a message costs about the same as among one hundred")
+  @Test("the CPU time per message is less than 12 times that in a cluster of one hundred")
   func cost() {
     var (small, large) = (Self.merged(100), Self.merged(10_000))
     // Drains the broadcasts of the initial joins.

@@ -2,9 +2,9 @@ import Clockwork
 import Swim
 import Testing
 
-@Suite("leaving, and being forgotten")
+@Suite("leaving and reaping")
 struct LeaveTests {
-  @Test("the good-bye goes to everybody at once, in our own name and incarnation")
+  @Test("a leave immediately sends every peer a dead message from and about the local member")
   func goodBye() {
     var lab = Lab(others: 3)
     let sent = lab(.leave).sent
@@ -13,7 +13,7 @@ struct LeaveTests {
     #expect(lab.swim.me.state == .left)
   }
 
-  @Test("where datagrams do not get through, a few hear the good-bye on a stream, and the leave waits for them")
+  @Test("if UDP is blocked, a leave is sent to a few peers by push/pull and waits for them up to a timeout")
   func onStreams() {
     var lab = Lab(others: 6)
     // Every probed member acks only the TCP fallback ping.
@@ -39,7 +39,7 @@ struct LeaveTests {
     #expect(!Lab(others: 6).isToldOnStreams)
   }
 
-  @Test("it goes on answering for a second, and then is done")
+  @Test("a leave completes after one to two seconds, and the member still acks pings but sends none")
   func goesOn() {
     var lab = Lab(others: 3)
     lab(.leave)
@@ -53,7 +53,7 @@ struct LeaveTests {
     #expect(lab(.leave) == [.ignored(.leaving)])
   }
 
-  @Test("while leaving it neither refutes nor believes in its own life")
+  @Test("a leaving member ignores messages about itself, metadata changes and joins")
   func noRefutation() {
     var lab = Lab(others: 3)
     lab(.leave)
@@ -66,7 +66,7 @@ struct LeaveTests {
     #expect(lab(.join([Lab.address(9)])) == [.ignored(.leaving)])
   }
 
-  @Test("alone or not even started there is nobody to wait for")
+  @Test("a leave completes immediately if the member has no peers or has not started")
   func alone() {
     var lab = Lab()
     #expect(lab(.leave) == [.left])
@@ -74,7 +74,7 @@ struct LeaveTests {
     #expect(idle(.leave) == [.left])
   }
 
-  @Test("one that left still answers with its state, in which it has left")
+  @Test("a member that left still responds to a push/pull, listing itself as left")
   func stateAfterwards() {
     var lab = Lab()
     lab(.leave)
@@ -87,7 +87,7 @@ struct LeaveTests {
     #expect(state.states.map(\.state) == [.left])
   }
 
-  @Test("the protocol forgets the dead and the left after its time, the list after an hour")
+  @Test("dead and left members are reaped from the push/pull state first, and from the member list after an hour")
   func forgotten() {
     var lab = Lab(others: 3)
     lab.hear(.dead(Lab.accusation("n1", by: "x")), .dead(Lab.accusation("n2", by: "n2")))

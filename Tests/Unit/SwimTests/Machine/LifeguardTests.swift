@@ -3,7 +3,7 @@ import Swim
 import Testing
 
 /// Checks that each Lifeguard component can be disabled for an experiment without affecting the others.
-@Suite("Lifeguard in parts")
+@Suite("disabling Lifeguard components")
 struct LifeguardTests {
   private static func lab(_ lifeguard: Swim.Lifeguard, others: Int = 5) -> Lab {
     var configuration = Swim.Configuration.lan
@@ -11,7 +11,9 @@ struct LifeguardTests {
     return Lab(configuration, others: others)
   }
 
-  @Test("without awareness nobody doubts itself", arguments: [Swim.Lifeguard.whole, .none])
+  @Test(
+    "without Local Health Aware Probe, a refutation leaves the local health multiplier at zero",
+    arguments: [Swim.Lifeguard.whole, .none])
   func awareness(_ lifeguard: Swim.Lifeguard) {
     var lab = Self.lab(lifeguard)
     lab.hear(.suspect(Lab.accusation("me", by: "n2")))
@@ -19,7 +21,7 @@ struct LifeguardTests {
   }
 
   @Test(
-    "without the longer time a suspicion that nobody shares ends after the shortest",
+    "without Local Health Aware Suspicion, an unconfirmed suspicion expires after the minimum timeout",
     arguments: [(Swim.Lifeguard.whole, false), (.paper, false), (.stalls, true), (.none, true)])
   func suspicion(_ lifeguard: Swim.Lifeguard, _ isShort: Bool) throws {
     var lab = Self.lab(lifeguard)
@@ -31,7 +33,7 @@ struct LifeguardTests {
   }
 
   @Test(
-    "unless stalls are forgiven, whoever wakes late accuses at once",
+    "without stall compensation, a member suspects its probe target immediately after a stall",
     arguments: [(Swim.Lifeguard.whole, MemberState.alive), (.paper, .suspect)])
   func stalls(_ lifeguard: Swim.Lifeguard, _ state: MemberState) throws {
     var lab = Self.lab(lifeguard, others: 1)
@@ -41,7 +43,7 @@ struct LifeguardTests {
     #expect(lab.state("n1") == state)
   }
 
-  @Test("what was assumed is known, and told to nobody")
+  @Test("preloaded members are known, but cause no events or broadcasts")
   func assumed() {
     var lab = Lab(started: false)
     lab.swim.assume(

@@ -2,14 +2,16 @@ import Clockwork
 import Swim
 import Testing
 
-@Suite("what is said about this process")
+@Suite("alive, suspect and dead messages about the local member")
 struct OwnNameTests {
   private func refutation(_ lab: inout Lab) -> Alive? {
     for case .alive(let claim) in lab.pass(.seconds(1)).news(of: "me") { return claim }
     return nil
   }
 
-  @Test("an accusation is refuted above it", arguments: [(1, 2), (5, 6)])
+  @Test(
+    "a suspect or dead message about the local member is refuted with a higher incarnation",
+    arguments: [(1, 2), (5, 6)])
   func accused(_ claimed: UInt32, _ answer: UInt32) {
     for isDeath in [true, false] {
       var lab = Lab(others: 1)
@@ -20,7 +22,7 @@ struct OwnNameTests {
     }
   }
 
-  @Test("whoever still accuses us of what was refuted hears of it at once, and nobody else does")
+  @Test("an already refuted suspect or dead message gets a direct alive reply only if its originator sent it")
   func enlightened() {
     var lab = Lab(others: 2)
     lab.hear(.suspect(Lab.accusation("me", by: "n1", 5)))
@@ -38,14 +40,14 @@ struct OwnNameTests {
     #expect(lab.hear(.suspect(Lab.accusation("me", by: "n9", 5)), from: 9).sent.isEmpty)
   }
 
-  @Test("an old accusation is ignored")
+  @Test("a dead message with an old incarnation is ignored")
   func oldAccusation() {
     var lab = Lab(others: 1)
     lab.hear(.suspect(Lab.accusation("me", by: "n1", 5)))
     #expect(lab.hear(.dead(Lab.accusation("me", by: "n1", 5))) == [.ignored(.oldIncarnation)])
   }
 
-  @Test("an alive from an earlier life is outdone, our own words are not")
+  @Test("an alive message from before a restart is refuted, and an echo of the current one is ignored")
   func earlierLife() {
     var lab = Lab(others: 1)
     var claim = Alive(incarnation: 1, node: "me", address: Lab.home, meta: [], versions: .plain)
@@ -59,7 +61,7 @@ struct OwnNameTests {
     #expect(lab.swim.me.meta == [])
   }
 
-  @Test("our name at another address is a conflict and not refuted")
+  @Test("an alive message with the local name and another address is a name conflict and is not refuted")
   func conflict() {
     var lab = Lab(others: 1)
     let claim = Alive(incarnation: 9, node: "me", address: Lab.address(70), meta: [], versions: .plain)
@@ -68,7 +70,7 @@ struct OwnNameTests {
     #expect(lab.swim.me.incarnation == 1)
   }
 
-  @Test("a name that others hold dead at another address is claimed again once it may be taken over")
+  @Test("a member listed as dead at another address announces itself again once its name can be reclaimed")
   func claimedAgain() throws {
     var lab = Lab(.lan.asRun, others: 2)
     lab.pass(.seconds(1))
@@ -99,7 +101,7 @@ struct OwnNameTests {
     #expect(patient.pass(.seconds(2)).news(of: "me").isEmpty)
   }
 
-  @Test("the highest incarnation cannot be outdone and does no harm")
+  @Test("a suspect message with the maximum incarnation is ignored, and the incarnation never overflows")
   func exhausted() {
     var lab = Lab(others: 1)
     #expect(lab.hear(.suspect(Lab.accusation("me", by: "n1", .max))) == [.ignored(.incarnationExhausted)])
@@ -108,7 +110,7 @@ struct OwnNameTests {
     #expect(lab(.setMeta([1])) == [.ignored(.incarnationExhausted)])
   }
 
-  @Test("changed meta raises the incarnation and is gossiped; too much or the same is refused")
+  @Test("a metadata change raises the incarnation and is gossiped; oversized or unchanged metadata is ignored")
   func meta() {
     var lab = Lab(others: 1)
     lab(.setMeta([7]))
@@ -119,7 +121,7 @@ struct OwnNameTests {
     #expect(lab.swim.me.meta == [7])
   }
 
-  @Test("before the start everything but meta and join is ignored")
+  @Test("before the start, pings and push/pulls are ignored but metadata can be set; a second start is ignored")
   func beforeStart() {
     var lab = Lab(started: false)
     #expect(lab.hear(.ping(Ping(sequence: 1, node: "me"))) == [.ignored(.notStarted)])

@@ -18,7 +18,7 @@ struct ProbeTests {
     #expect(pings == 10)
   }
 
-  @Test("everybody is probed once in each round")
+  @Test("every peer is probed once in each round")
   func rounds() throws {
     var lab = Lab(others: 7)
     for _ in 0..<3 {
@@ -32,7 +32,7 @@ struct ProbeTests {
     }
   }
 
-  @Test("a ping carries its number, whom it means and where to answer; numbers rise from 1")
+  @Test("a ping carries a sequence number starting at 1, the target's name and the source address")
   func pingFields() throws {
     var lab = Lab(others: 1)
     let (ping, address) = try lab.passUntilPing()
@@ -40,7 +40,7 @@ struct ProbeTests {
     #expect(address == Lab.address(1))
   }
 
-  @Test("a direct answer gives the round trip and ends the probe")
+  @Test("a direct ack records the round-trip time and ends the probe")
   func roundTrip() throws {
     var lab = Lab(others: 1)
     let (ping, _) = try lab.passUntilPing()
@@ -51,7 +51,7 @@ struct ProbeTests {
     #expect(lab.state("n1") == .alive)
   }
 
-  @Test("one late answer moves the round trip by an eighth only")
+  @Test("the smoothed round-trip time moves by one eighth of the difference to a new sample")
   func smoothRoundTrip() throws {
     var lab = Lab(others: 1)
     for (delay, shown) in [(8, 8.0), (88, 18), (18, 18)] {
@@ -62,7 +62,7 @@ struct ProbeTests {
     }
   }
 
-  @Test("without an answer others are asked with the same number, and a stream is tried")
+  @Test("a probe timeout sends indirect pings with the same sequence number and a TCP fallback ping")
   func indirect() throws {
     var lab = Lab(others: 5)
     lab.hear(.alive(Lab.alive(6, versions: Versions(1, 3, 2, 0, 0, 0))))
@@ -82,7 +82,7 @@ struct ProbeTests {
     #expect(streams.first?.1 == ping)
   }
 
-  @Test("a member whose protocol is below 3 is not pinged on a stream")
+  @Test("a member whose maximum protocol version is below 3 gets no TCP fallback ping")
   func noStream() throws {
     var lab = Lab()
     lab.hear(.alive(Lab.alive(1, versions: Versions(1, 2, 2, 0, 0, 0))))
@@ -90,7 +90,7 @@ struct ProbeTests {
     #expect(lab.pass(.milliseconds(600)).effects.allSatisfy { if case .openStreamPing = $0 { false } else { true } })
   }
 
-  @Test("a relayed answer counts until the interval's end, and drops the stream")
+  @Test("an indirect ack counts until the probe interval ends, and cancels the TCP fallback ping")
   func relayedAnswer() throws {
     var lab = Lab(others: 3)
     let (ping, _) = try lab.passUntilPing()
@@ -102,7 +102,7 @@ struct ProbeTests {
     #expect(lab.swim.member(named: ping.node)?.roundTrip == nil)
   }
 
-  @Test("no answer within the interval makes a suspect")
+  @Test("a member that does not ack within the probe interval becomes suspect and is notified directly")
   func suspicion() throws {
     var lab = Lab(others: 3)
     let (ping, _) = try lab.passUntilPing()
@@ -115,7 +115,7 @@ struct ProbeTests {
     #expect(happened.last { if case .event(.suspected) = $0.effect { true } else { false } }?.after == .seconds(1))
   }
 
-  @Test("an answer on the stream alone saves the member, and is told once")
+  @Test("a member that acks only over TCP stays alive, and is reported once as unreachable over UDP")
   func streamAnswer() throws {
     var lab = Lab(others: 1)
     var told = 0
@@ -134,7 +134,7 @@ struct ProbeTests {
     #expect(lab.swim.member(named: "n1")?.streamOnlyProbes == 0)
   }
 
-  @Test("an answer on the stream with another number does not count")
+  @Test("an ack over TCP with the wrong sequence number is ignored")
   func wrongStreamAnswer() throws {
     var lab = Lab(others: 1)
     let (ping, _) = try lab.passUntilPing()
@@ -146,7 +146,7 @@ struct ProbeTests {
     #expect(lab.state("n1") == .suspect)
   }
 
-  @Test("a suspect is told of its suspicion with the ping, and of nothing else")
+  @Test("a ping to a suspect carries the suspect message and no other broadcast")
   func suspectIsTold() throws {
     var lab = Lab(others: 1)
     lab.hear(.suspect(Lab.accusation("n1", by: "n2")))
@@ -158,7 +158,7 @@ struct ProbeTests {
     #expect(sent.last == .suspect(Lab.accusation("n1", by: "me")))
   }
 
-  @Test("a member that refuted during its probe is not accused")
+  @Test("a member that raises its incarnation during a failing probe is not suspected")
   func refutedMeanwhile() throws {
     var lab = Lab(others: 1)
     _ = try lab.passUntilPing()
@@ -169,7 +169,7 @@ struct ProbeTests {
     #expect(lab.state("n1") == .alive)
   }
 
-  @Test("where a ping cannot even be sent, others are asked and a stream is tried at once; without an answer: suspect")
+  @Test("a failed send starts the indirect and TCP pings at once, and the target becomes suspect if none is acked")
   func unsent() throws {
     var lab = Lab(others: 3)
     let (ping, address) = try lab.passUntilPing()
@@ -186,7 +186,7 @@ struct ProbeTests {
     #expect(lab.state(ping.node) == .suspect)
   }
 
-  @Test("a member that only others can send to stays alive")
+  @Test("a member stays alive if the direct ping cannot be sent but an indirect ack arrives")
   func unsentButRelayed() throws {
     var lab = Lab(others: 3)
     let (ping, address) = try lab.passUntilPing()
@@ -196,7 +196,7 @@ struct ProbeTests {
     #expect(lab.state(ping.node) == .alive)
   }
 
-  @Test("an answer that nobody waits for is ignored")
+  @Test("an ack or nack with an unknown sequence number is ignored")
   func strangeAnswers() {
     var lab = Lab(others: 1)
     #expect(

@@ -5,7 +5,7 @@ import Testing
 /// timing.
 @Suite("profiles")
 struct ProfileTests {
-  @Test("the LAN profile has memberlist's figures")
+  @Test("the LAN profile matches memberlist's defaults")
   func lan() {
     let figures = Swim.Configuration.lan
     #expect(figures.probeInterval == .seconds(1) && figures.probeTimeout == .milliseconds(500))
@@ -18,7 +18,7 @@ struct ProfileTests {
     #expect(figures.deadNodeReclaim == .zero)
   }
 
-  @Test("the WAN profile has memberlist's figures")
+  @Test("the WAN profile matches memberlist's defaults")
   func wan() {
     let figures = Swim.Configuration.wan
     #expect(figures.probeInterval == .seconds(5) && figures.probeTimeout == .seconds(3))
@@ -30,7 +30,7 @@ struct ProfileTests {
     #expect(figures.streamTimeout == .seconds(30) && figures.packetBytes == 1400)
   }
 
-  @Test("the local profile has memberlist's figures")
+  @Test("the local profile matches memberlist's defaults")
   func local() {
     let figures = Swim.Configuration.local
     #expect(figures.probeInterval == .seconds(1) && figures.probeTimeout == .milliseconds(200))

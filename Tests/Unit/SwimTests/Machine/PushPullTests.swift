@@ -2,7 +2,7 @@ import Clockwork
 import Swim
 import Testing
 
-@Suite("push-pull")
+@Suite("push/pull")
 struct PushPullTests {
   private static let exchange = Swim.IncomingExchange(number: 3)
 
@@ -24,7 +24,7 @@ struct PushPullTests {
     return state.states
   }
 
-  @Test("the answer goes first and does not yet hold what came")
+  @Test("the response is sent before the remote state is merged")
   func answerFirst() throws {
     var lab = Lab(others: 1)
     let effects = receive(&lab, state(5, .alive))
@@ -33,7 +33,7 @@ struct PushPullTests {
     #expect(effects.events.count == 1)
   }
 
-  @Test("the state holds everybody with their vectors, the dead and the left too")
+  @Test("the state lists every member with its protocol versions, including dead and left members")
   func everybody() throws {
     var lab = Lab(others: 3)
     lab.hear(.dead(Lab.accusation("n1", by: "x")), .dead(Lab.accusation("n2", by: "n2")))
@@ -42,7 +42,7 @@ struct PushPullTests {
     #expect(states.allSatisfy { $0.versions == .plain })
   }
 
-  @Test("a death that others believe in is only our suspicion; a leave is believed")
+  @Test("a remote dead state is merged as suspect, and a remote left state as left")
   func merged() {
     var lab = Lab(others: 3)
     receive(&lab, state(1, .dead), state(2, .suspect), state(3, .left), state(4, .dead))
@@ -54,7 +54,8 @@ struct PushPullTests {
   }
 
   @Test(
-    "our own entry in an answer, dead or left from an earlier life, is refuted", arguments: [MemberState.dead, .left])
+    "a remote state that lists the local member as dead or left from before a restart is refuted",
+    arguments: [MemberState.dead, .left])
   func rejoin(_ old: MemberState) {
     var lab = Lab()
     let own = PushPull.State(
@@ -66,7 +67,7 @@ struct PushPullTests {
   }
 
   @Test(
-    "one member of the wrong versions, in any state, spoils the whole exchange",
+    "the whole push/pull is rejected if one member, in any state, has incompatible protocol versions",
     arguments: [
       Versions(1, 5, 2, 2, 5, 5), Versions(6, 9, 6, 0, 0, 0), Versions(1, 5, 6, 0, 0, 0), nil,
     ])
@@ -81,7 +82,7 @@ struct PushPullTests {
     }
   }
 
-  @Test("a serf agent among the others is named with its address, and with what it speaks")
+  @Test("the version mismatch event for a Serf agent gives its name, address and protocol versions")
   func serf() throws {
     var lab = Lab()
     let effects = receive(&lab, state(1, .alive), state(2, .alive, versions: Versions(1, 5, 2, 2, 5, 5)))
@@ -94,7 +95,7 @@ struct PushPullTests {
         + "2 with no delegate protocol")
   }
 
-  @Test("a plain vector whose present version is plain passes beside an able one")
+  @Test("members with other version ranges are accepted if the current versions are compatible")
   func compatible() {
     var lab = Lab()
     receive(
@@ -104,7 +105,7 @@ struct PushPullTests {
   }
 
   @Test(
-    "one alive member is asked in each interval, and the exchange has its time",
+    "the push/pull interval scales with the cluster size, and a push/pull without a response times out",
     arguments: [(20, 30), (40, 60), (100, 90)])
   func interval(_ others: Int, _ seconds: Int) throws {
     var configuration = Swim.Configuration.lan

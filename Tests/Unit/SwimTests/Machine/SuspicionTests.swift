@@ -4,7 +4,7 @@ import Testing
 
 @Suite("suspicion")
 struct SuspicionTests {
-  @Test("each new accuser is passed on while it is wanted, and listed")
+  @Test("each independent confirmation is recorded and rebroadcast, up to the expected number")
   func confirmations() {
     var lab = Lab(others: 4)
     lab.pass(.seconds(3))
@@ -14,7 +14,7 @@ struct SuspicionTests {
     #expect(lab.pass(.milliseconds(300)).news(of: "n1").contains(.suspect(Lab.accusation("n1", by: "c"))))
   }
 
-  @Test("when it ends the member is dead, by our word")
+  @Test("when the suspicion times out, the local member declares the suspect dead and gossips it")
   func death() throws {
     var lab = Lab(others: 1)
     lab.hear(.suspect(Lab.accusation("n1", by: "n2", 3)))
@@ -23,7 +23,7 @@ struct SuspicionTests {
     #expect(lab.pass(.seconds(1)).news(of: "n1").first == .dead(Lab.accusation("n1", by: "me", 3)))
   }
 
-  @Test("a refutation ends it, and the old timer means nothing to a later one")
+  @Test("a refutation cancels the suspicion, and its timer does not affect a later suspicion")
   func oldTimer() {
     var lab = Lab(.lan, others: 1)
     lab.hear(.suspect(Lab.accusation("n1", by: "x")))

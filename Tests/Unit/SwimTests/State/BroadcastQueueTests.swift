@@ -3,7 +3,7 @@ import Testing
 
 @testable import Swim
 
-@Suite("the queue of news")
+@Suite("the broadcast queue")
 struct BroadcastQueueTests {
   private func news(_ name: String, _ metaBytes: Int = 0) -> Message {
     .alive(
@@ -15,7 +15,7 @@ struct BroadcastQueueTests {
     messages.compactMap { if case .alive(let claim) = $0 { claim.node } else { nil } }
   }
 
-  @Test("newer news about a member replaces what was queued")
+  @Test("a newer broadcast about a member replaces the queued one")
   func replaced() {
     var queue = BroadcastQueue()
     queue.put(news("a"), about: "a")
@@ -24,7 +24,7 @@ struct BroadcastQueueTests {
     #expect(queue.count == 1)
   }
 
-  @Test("each message is taken as often as the limit says")
+  @Test("a broadcast is removed when it reaches the retransmit limit")
   func limit() {
     var queue = BroadcastQueue()
     queue.put(news("a"), about: "a")
@@ -34,7 +34,7 @@ struct BroadcastQueueTests {
     #expect(!queue.contains("a"))
   }
 
-  @Test("what was sent least goes first, then the longest, then the newest")
+  @Test("broadcasts are ordered by fewest transmissions, then largest size, then newest")
   func order() {
     var queue = BroadcastQueue()
     for name in ["a", "b"] { queue.put(news(name), about: name) }
@@ -43,7 +43,7 @@ struct BroadcastQueueTests {
     #expect(names(queue.take(room: 1400, parts: 127, limit: 9)) == ["d", "e", "c", "b", "a"])
   }
 
-  @Test("a message that does not fit waits, and a shorter one goes in its place")
+  @Test("a broadcast that does not fit stays queued, and smaller ones are sent instead")
   func fit() {
     var queue = BroadcastQueue()
     queue.put(news("long", 300), about: "long")
@@ -54,7 +54,7 @@ struct BroadcastQueueTests {
     #expect(names(queue.take(room: 1400, parts: 1, limit: 9)) == ["long"])
   }
 
-  @Test("ten thousand news drain in order of their sends")
+  @Test("ten thousand broadcasts are each transmitted up to the limit before the queue is empty")
   func many() {
     var queue = BroadcastQueue()
     for number in 0..<10_000 { queue.put(news("n\(number)", number % 7), about: "n\(number)") }

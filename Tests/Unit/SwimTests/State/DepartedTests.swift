@@ -3,7 +3,7 @@ import Testing
 
 @testable import Swim
 
-@Suite("members that the protocol forgot", .timeLimit(.minutes(1)))
+@Suite("tombstones of dead and left members", .timeLimit(.minutes(1)))
 struct DepartedTests {
   private func member(_ number: Int, _ state: MemberState = .dead) -> Member {
     Member(
@@ -11,7 +11,7 @@ struct DepartedTests {
       since: .zero)
   }
 
-  @Test("beyond the limit the first to come go, however many come, and who came back counts anew")
+  @Test("the oldest tombstone is evicted at the limit, and reinserting a member makes it the newest")
   func limit() {
     let limit = Swim.Limits.departedMembers
     var departed = Departed()
@@ -28,7 +28,7 @@ struct DepartedTests {
     #expect(departed.listed("n\(10 * limit - 1)") != nil && departed.listed("n\(9 * limit - 1)") == nil)
   }
 
-  @Test("the last dead to come are found among many, without the left and those taken out")
+  @Test("sampling favors the most recently dead members, and skips left and removed ones")
   func recent() {
     var generator = SplitMix64(seed: 1)
     var departed = Departed()

@@ -3,11 +3,11 @@ import Testing
 
 @testable import Swim
 
-@Suite("the machine's own time")
+@Suite("the stall-compensating clock")
 struct StallClockTests {
   private func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
 
-  @Test("it follows the shell's while timers are served in time")
+  @Test("the clock follows the shell's time while timers fire within the tolerance")
   func inTime() {
     var clock = StallClock(tolerance: .milliseconds(100))
     #expect(clock.advance(to: at(1000), nextTimer: nil) == false)
@@ -16,7 +16,7 @@ struct StallClockTests {
     #expect(clock.shellTime(of: at(2000)) == at(2000))
   }
 
-  @Test("an overdue timer is given its tolerance once more, and then fires")
+  @Test("an overdue timer is postponed once by the tolerance, and then fires")
   func overdue() {
     var clock = StallClock(tolerance: .milliseconds(100))
     _ = clock.advance(to: at(900), nextTimer: nil)
@@ -27,7 +27,7 @@ struct StallClockTests {
     #expect(clock.time == at(1900))
   }
 
-  @Test("it never goes back")
+  @Test("the clock never goes backward")
   func monotonic() {
     var clock = StallClock(tolerance: .milliseconds(100))
     _ = clock.advance(to: at(990), nextTimer: nil)

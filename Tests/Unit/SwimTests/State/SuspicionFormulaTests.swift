@@ -3,10 +3,10 @@ import Testing
 
 @testable import Swim
 
-@Suite("the length of a suspicion")
+@Suite("the suspicion timeout")
 struct SuspicionFormulaTests {
   @Test(
-    "it is memberlist's, shortened by each new accuser up to those wanted",
+    "the timeout follows memberlist's formula, and shrinks with each confirmation up to the expected number",
     arguments: [
       // With two members no confirmation is possible, so the timeout starts at the minimum.
       (Swim.Configuration.lan, 2, "x", 4000),
@@ -26,7 +26,8 @@ struct SuspicionFormulaTests {
     #expect(suspicion.deadline - .zero == .milliseconds(milliseconds))
   }
 
-  @Test("the logarithm is that of the C library", arguments: [1.0, 2, 3, 9.99, 10, 30, 100, 1000, 10_000, 123_456])
+  @Test(
+    "the natural logarithm matches the C library's", arguments: [1.0, 2, 3, 9.99, 10, 30, 100, 1000, 10_000, 123_456])
   func logarithm(_ number: Double) {
     let known = [
       1.0: 0, 2: 0.6931471805599453, 3: 1.0986122886681098, 9.99: 2.301584592660462, 10: 2.302585092994046,
@@ -36,7 +37,7 @@ struct SuspicionFormulaTests {
     #expect(abs(Logarithm.natural(number) - known[number]!) < 1e-13 * max(1, known[number]!))
   }
 
-  @Test("logarithms of counts are rounded up")
+  @Test("the integer logarithms to base 10 and base 2 round up")
   func counts() {
     #expect([1, 2, 10, 11, 100, 101, 10_001].map { Logarithm.decimalDigitsUp($0) } == [0, 1, 1, 2, 2, 3, 5])
     #expect([1, 2, 32, 33, 64, 65, 1000].map { Logarithm.bitsUp($0) } == [0, 1, 5, 6, 6, 7, 10])

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("timers")
 struct TimerQueueTests {
-  @Test("a member that is accused and refutes for ever leaves a bounded number of timers behind")
+  @Test("a member that is suspected and refutes repeatedly leaves a bounded number of timers")
   func accusedForEver() {
     var lab = Lab(others: 3)
     for round in 1...20_000 {
@@ -19,7 +19,7 @@ struct TimerQueueTests {
     #expect(lab.state("n1") == .dead && lab.state("n2") == .dead)
   }
 
-  @Test("what is kept of a crowd fires in its order")
+  @Test("the timers that remain after pruning fire in deadline order")
   func order() {
     var queue = TimerQueue()
     for number in 0..<2000 {

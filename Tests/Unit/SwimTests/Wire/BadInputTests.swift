@@ -2,10 +2,10 @@ import Clockwork
 import Swim
 import Testing
 
-@Suite("bytes that are no message")
+@Suite("malformed input")
 struct BadInputTests {
   @Test(
-    "a damaged datagram is a fault with its reason and place, never a trap",
+    "a malformed datagram yields an error with a reason and a byte offset, and never traps",
     arguments: [
       ("", WireError(.empty, at: 0)),
       ("63", WireError(.unknownType(99), at: 0)),
@@ -48,7 +48,7 @@ struct BadInputTests {
     #expect(fault.description.contains("byte \(fault.offset)"))
   }
 
-  @Test("a damaged part takes nothing from its neighbours")
+  @Test("a malformed part of a compound message does not affect the other parts")
   func neighbours() {
     let good = Message.nack(Nack(sequence: 1)).encoded
     var bytes: [UInt8] = [7, 4, 0, UInt8(good.count), 0, 1, 0, 0, 0, UInt8(good.count)]
@@ -58,7 +58,7 @@ struct BadInputTests {
     #expect(contents.faults.map(\.code) == [.unknownType(0x63), .emptyPart])
   }
 
-  @Test("compounds within compounds are read to a depth and no further")
+  @Test("nested compound messages are decoded up to the depth limit and rejected beyond it")
   func depth() {
     func nested(_ depth: Int) -> [UInt8] {
       (0..<depth).reduce(Message.nack(Nack(sequence: 1)).encoded) { inner, _ in
@@ -69,7 +69,7 @@ struct BadInputTests {
     #expect(Packet.decode(nested(Swim.Limits.nesting + 1)).faults.map(\.code) == [.tooDeep])
   }
 
-  @Test("a datagram that expands beyond the limit is refused")
+  @Test("a datagram that decompresses beyond the size limit is rejected")
   func bomb() {
     // About 360 LZW codes in 430 bytes.
     let bytes = Self.compressed(.bomb(words: 364))
@@ -81,7 +81,7 @@ struct BadInputTests {
     #expect(Packet.decode(Self.compressed(.bomb(words: 3837))).faults.map(\.code) == [.tooLarge])
   }
 
-  @Test("all compressed parts of a datagram share what it may expand to, and each costs something")
+  @Test("the compressed parts of a datagram share one decompression budget, with a minimum charge per part")
   func bombs() {
     let nack = Message.nack(Nack(sequence: 1)).encoded
     var writer = CodeWriter()
@@ -99,7 +99,7 @@ struct BadInputTests {
     #expect(after.messages.isEmpty && after.faults.map(\.code) == [.tooLarge, .tooLarge])
   }
 
-  @Test("a stream that expands far beyond its own size is refused")
+  @Test("a stream that exceeds the maximum decompression ratio is rejected")
   func streamBomb() {
     let bytes = Self.compressed(.bomb(words: 3837))
     #expect(CodeWriter.bomb(words: 3837).expandedBytes < Swim.Limits.streamBytesExpanded)
@@ -110,7 +110,7 @@ struct BadInputTests {
     #expect(fault == .tooLarge)
   }
 
-  @Test("a stream of members without names is refused at the first, and members read count as memory held")
+  @Test("a push/pull is rejected at its first nameless member, and decoded members count as buffered bytes")
   func heldMembers() throws {
     var decoder = StreamDecoder(readsLabel: true)
     decoder.append([UInt8](hex: "0681a54e6f646573cd03e8") + [UInt8](repeating: 0x80, count: 1000))
@@ -128,7 +128,7 @@ struct BadInputTests {
     [9, 0x81, 0xa3, 0x42, 0x75, 0x66, 0xda] + writer.lengthAndBytes
   }
 
-  @Test("random damage to real packets never traps", arguments: UInt64(1)...8)
+  @Test("random corruption of real packets never traps", arguments: UInt64(1)...8)
   func damage(_ seed: UInt64) {
     var generator = SplitMix64(seed: seed)
     for vector in Vector.readable where vector.bytes.count < 2000 {

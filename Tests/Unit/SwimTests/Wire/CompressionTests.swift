@@ -13,16 +13,16 @@ import Testing
     return inner.first == 9 ? (vector.file, Array(inner)) : nil
   }
 
-  @Test("what memberlist compressed, compressed again, gives its very bytes", arguments: compressed)
+  @Test("recompressing a message that memberlist compressed gives identical bytes", arguments: compressed)
   func vectors(_ name: String, _ bytes: [UInt8]) throws {
     var reader = MessagePackReader(bytes, from: 1)
     let plain = try reader.expansion(limit: 1 << 20)
     #expect(Compression.encode(plain) == bytes)
   }
 
-  @Test("there are vectors to compare with") func present() { #expect(Self.compressed.count >= 20) }
+  @Test("there are at least 20 compressed test vectors") func present() { #expect(Self.compressed.count >= 20) }
 
-  @Test("whatever is compressed expands to itself, through full tables too")
+  @Test("LZW round-trips random input, including input that fills the code table")
   func roundTrip() throws {
     var generator = SplitMix64(seed: 4)
     for count in [1, 2, 3, 255, 256, 257, 3837, 3838, 3839, 3840, 5000, 20_000, 70_000] {
@@ -34,7 +34,7 @@ import Testing
     #expect(try LZW.expand(LZW.compress([]), limit: 0) == [])
   }
 
-  @Test("what would become longer is left as it is, and what becomes shorter decodes to the same message")
+  @Test("a message is compressed only if that makes it smaller, and then decodes to the same message")
   func shorten() {
     let short = Message.nack(Nack(sequence: 1)).encoded
     #expect(Compression.shorten(short) == short)

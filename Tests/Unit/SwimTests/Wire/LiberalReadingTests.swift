@@ -1,7 +1,7 @@
 import Swim
 import Testing
 
-@Suite("msgpack as others may write it")
+@Suite("alternative MessagePack encodings")
 struct LiberalReadingTests {
   private func ping(_ hex: String) -> Ping? {
     let contents = Packet.decode([UInt8](hex: "00" + hex))
@@ -10,7 +10,7 @@ struct LiberalReadingTests {
   }
 
   @Test(
-    "a ping reads the same in every form",
+    "equivalent encodings of a ping decode to the same value",
     arguments: [
       "82a44e6f6465a161a55365714e6f07",
       // Keys in reverse order; an unknown key whose value is a map; trailing bytes.
@@ -31,13 +31,13 @@ struct LiberalReadingTests {
     ])
   func forms(_ hex: String) { #expect(ping(hex) == Ping(sequence: 7, node: "a")) }
 
-  @Test("missing fields are empty")
+  @Test("missing and nil fields decode as zero values")
   func missing() {
     #expect(ping("80") == Ping(sequence: 0, node: ""))
     #expect(ping("81a44e6f6465c0") == Ping(sequence: 0, node: ""))
   }
 
-  @Test("a vector may be raw, bin or an array of small integers")
+  @Test("the protocol version vector may be raw, bin or an array of small integers")
   func vectorForms() {
     for form in ["a6010502000000", "c406010502000000", "96010502000000", "dc0006010502000000"] {
       let contents = Packet.decode([UInt8](hex: "0482a441646472a47f000001a356736e" + form))
@@ -49,7 +49,7 @@ struct LiberalReadingTests {
     }
   }
 
-  @Test("a flag may be a bool or an integer, a payload nil, empty or full")
+  @Test("a flag may be encoded as a bool, an integer or nil")
   func others() {
     for (form, flag) in [("c3", true), ("01", true), ("c2", false), ("00", false), ("c0", false)] {
       let contents = Packet.decode([UInt8](hex: "0182a44e61636b" + form + "a6546172676574a47f000001"))
@@ -61,7 +61,7 @@ struct LiberalReadingTests {
     }
   }
 
-  @Test("an address of 16 bytes is kept apart from the same in 4")
+  @Test("an IPv4-mapped IPv6 address differs from the IPv4 address, and IPv6 addresses print in compressed form")
   func mapped() {
     let mapped = Swim.Address(ipBytes: [UInt8](hex: "00000000000000000000ffff7f000001"), port: 1)
     #expect(mapped != Swim.Address(version4: 0x7f00_0001, port: 1))

@@ -10,7 +10,7 @@ struct StreamTests {
   }
 
   @Test(
-    "what has no place on a stream is refused at once",
+    "a stream with a misplaced message type, an invalid length or malformed content is rejected immediately",
     arguments: [
       ("03", WireError(.misplacedType(3), at: 0)), ("04", WireError(.misplacedType(4), at: 0)),
       ("07", WireError(.misplacedType(7), at: 0)), ("0c", WireError(.misplacedType(12), at: 0)),
@@ -32,7 +32,7 @@ struct StreamTests {
   }
 
   @Test(
-    "one odd member of a push-pull is left out and told, in whatever pieces it comes, and the others are read",
+    "a malformed member in a push/pull is skipped and reported, and the rest is decoded, at any chunk size",
     arguments: [
       // {"Name": "b"} with no address, a 1-byte address, or a 5-byte version vector; a name that is not UTF-8; the
       // invalid states 9 and 256.
@@ -64,12 +64,12 @@ struct StreamTests {
     #expect(whole.skipped?.first.code == code)
   }
 
-  @Test("an answer has no label header")
+  @Test("a label header in a response is rejected")
   func answerLabel() {
     #expect(throws: WireError(.misplacedType(0xf4), at: 0)) { try event("f4016100", readsLabel: false) }
   }
 
-  @Test("a push-pull of ten thousand members comes through in small pieces")
+  @Test("a push/pull of ten thousand members is decoded from small chunks")
   func large() throws {
     let states = (0..<10_000).map { number in
       PushPull.State(
@@ -87,7 +87,7 @@ struct StreamTests {
     #expect(found == .message(message))
   }
 
-  @Test("padding after decryption is checked in full")
+  @Test("PKCS #7 padding is fully validated after decryption")
   func padding() throws {
     let whole = Array<UInt8>(repeating: 16, count: 16)
     #expect(try EncryptionFrame.unpad([1, 2] + whole, version: 1).count == 18)
@@ -98,7 +98,7 @@ struct StreamTests {
     }
   }
 
-  @Test("a frame is split into its parts, and unknown versions and short frames are refused")
+  @Test("an encrypted frame splits into nonce, ciphertext and tag; unknown versions and short frames are rejected")
   func frame() throws {
     let bytes = [UInt8](repeating: 1, count: 40)
     let parts = try EncryptionFrame.split(bytes[...])

@@ -1,10 +1,10 @@
 import Swim
 import Testing
 
-@Suite("memberlist's own bytes")
+@Suite("test vectors captured from memberlist")
 struct VectorTests {
   @Test(
-    "every datagram that needs no key decodes to what the index says",
+    "every unencrypted datagram decodes to the messages listed in the index",
     arguments: Vector.readable.filter { !$0.isStream })
   func datagram(_ vector: Vector) throws {
     let (label, rest) = try LabelHeader.split(vector.bytes[...])
@@ -15,7 +15,8 @@ struct VectorTests {
   }
 
   @Test(
-    "every stream that needs no key decodes to what the index says", arguments: Vector.readable.filter { $0.isStream })
+    "every unencrypted stream decodes to the message listed in the index",
+    arguments: Vector.readable.filter { $0.isStream })
   func stream(_ vector: Vector) throws {
     let isReply = vector.label.hasSuffix("-reply")
     var decoder = StreamDecoder(readsLabel: !isReply)
@@ -34,7 +35,7 @@ struct VectorTests {
   }
 
   @Test(
-    "a stream decodes the same when its bytes come one by one",
+    "a stream decodes to the same message when it arrives one byte at a time",
     arguments: Vector.readable.filter { $0.isStream && $0.bytes.count < 2000 })
   func bytewise(_ vector: Vector) throws {
     var decoder = StreamDecoder(readsLabel: !vector.label.hasSuffix("-reply"))
@@ -48,7 +49,7 @@ struct VectorTests {
   }
 
   @Test(
-    "a plain message encodes to the very bytes of memberlist",
+    "an uncompressed, unencrypted message encodes to the same bytes as in memberlist",
     arguments: Vector.readable.filter { $0.file.hasPrefix("golden") })
   func encoding(_ vector: Vector) throws {
     if vector.isStream {
@@ -64,7 +65,7 @@ struct VectorTests {
   }
 
   @Test(
-    "an encrypted stream is handed out as its header and its frame",
+    "an encrypted stream is returned as its header and its encrypted frame",
     arguments: Vector.all.filter { $0.isEncrypted && $0.isStream })
   func encrypted(_ vector: Vector) throws {
     let label = vector.label.hasSuffix("-reply") ? "" : vector.label
@@ -75,7 +76,7 @@ struct VectorTests {
     #expect(try decoder.next() == .encrypted(header: Array(body.prefix(5)), frame: Array(body.dropFirst(5))))
   }
 
-  @Test("what every encrypted message holds decodes to what the index says", arguments: Vector.opened)
+  @Test("the plaintext of every encrypted vector decodes to the messages listed in the index", arguments: Vector.opened)
   func opened(_ vector: Vector, _ plain: [UInt8]) throws {
     if vector.isStream {
       #expect([try StreamDecoder.decode(decrypted: plain).message.json] == vector.messages)
@@ -86,7 +87,7 @@ struct VectorTests {
     }
   }
 
-  @Test("no vector is left out") func whole() {
+  @Test("all test vectors are loaded") func whole() {
     #expect(Vector.all.count == 185 && Vector.opened.count == 61 && Vector.readable.count == 124)
   }
 }
