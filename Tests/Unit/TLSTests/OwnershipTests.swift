@@ -15,7 +15,7 @@ struct OwnershipTests {
     #expect(failure?.text.contains(cause) == true && ERR_peek_error() == 0)
   }
 
-  @Test("the names of an issued certificate can be read from its text")
+  @Test("the host and member names of an issued certificate can be read from its PEM text")
   func names() throws {
     let hosts = ["a.example", "127.0.0.7", "::1"]
     let issued = try CertificateAuthority(named: "ca").issue(to: "node-*", hosts: hosts)

@@ -4,9 +4,9 @@ import Testing
 
 @testable import TLS
 
-@Suite("TLS as bytes in and bytes out")
+@Suite("TLS streams over in-memory buffers")
 struct TLSStreamTests {
-  @Test("two sides agree, and each reads what the other wrote, however the bytes are cut")
+  @Test("the handshake completes and data flows in both directions, however the bytes are split")
   func exchange() throws {
     for piece in [1, 7, 1000, 65_536] {
       var pair = try Pair(to: "localhost")
@@ -21,7 +21,7 @@ struct TLSStreamTests {
     }
   }
 
-  @Test("a later connection goes on with a ticket, and shows no certificate")
+  @Test("a later connection resumes the session with a ticket")
   func resumption() throws {
     var first = try Pair(to: "localhost")
     try first.shakeHands()
@@ -34,7 +34,7 @@ struct TLSStreamTests {
     #expect(second.client.isResumed)
   }
 
-  @Test("the end is told, so that an answer that was cut short is known from one that is whole")
+  @Test("close_notify is reported to the peer, so that it can tell a complete response from a truncated one")
   func end() throws {
     var pair = try Pair(to: "localhost")
     try pair.shakeHands()
@@ -45,7 +45,7 @@ struct TLSStreamTests {
   }
 
   @Test(
-    "a certificate that does not prove who the server is ends the handshake with its cause",
+    "an invalid server certificate fails the handshake with the cause",
     arguments: [
       (Flaw.expired, "expired"), (.notYetValid, "not yet valid"), (.otherName, "is for other.example, *.other.example"),
       (.noIssuer, "unable to get local issuer"), (.selfSigned, "self-signed"),
@@ -72,7 +72,7 @@ struct TLSStreamTests {
 
   enum Flaw { case expired, notYetValid, otherName, noIssuer, selfSigned }
 
-  @Test("what a server showed a moment ago proves as much, but for no other name")
+  @Test("a cached certificate chain is accepted again for the same host, but not for another host")
   func shownAgain() throws {
     let authority = TestAuthority()
     let contexts = try (
@@ -88,7 +88,7 @@ struct TLSStreamTests {
     }
   }
 
-  @Test("names are checked as a browser does, addresses as addresses")
+  @Test("host names match DNS names and wildcards, and IP addresses match IP entries or the common name")
   func names() throws {
     let authority = TestAuthority()
     func isAccepted(_ host: String, _ names: [String], subject: String = "server") throws -> Bool {
@@ -106,7 +106,7 @@ struct TLSStreamTests {
     #expect(try isAccepted("127.0.0.1", [], subject: "127.0.0.2") == false)
   }
 
-  @Test("an alert is no end: what it cuts off is not whole")
+  @Test("a fatal alert is an error, not a clean shutdown")
   func alert() throws {
     var pair = try Pair(to: "localhost")
     try pair.shakeHands()
@@ -118,7 +118,7 @@ struct TLSStreamTests {
     #expect(failure?.cause == .alert(20) && !pair.client.peerHasEnded)
   }
 
-  @Test("an authority below another is believed where it is named, and so is a server's own certificate")
+  @Test("an intermediate CA or a self-signed server certificate can be used as a trust anchor")
   func partialChains() throws {
     let between = TestAuthority("between", under: TestAuthority())
     var pair = try Pair(to: "localhost", between.issue(showsIssuers: false), believing: between)
@@ -131,7 +131,7 @@ struct TLSStreamTests {
     #expect(pair.client.isOpen && own.client.isOpen)
   }
 
-  @Test("a server is told its name without the dot behind it, and no address")
+  @Test("SNI is sent without a trailing dot, and not at all for an IP address")
   func serverName() throws {
     for (host, name) in [("localhost.", "localhost"), ("localhost", "localhost"), ("127.0.0.1", nil)] {
       var pair = try Pair(to: host)
@@ -141,7 +141,7 @@ struct TLSStreamTests {
     }
   }
 
-  @Test("a server may ask for a certificate late, as some do with TLS 1.2, but not again and again")
+  @Test("a TLS 1.2 server may renegotiate to request a client certificate, but only a limited number of times")
   func lateCertificates() throws {
     let authority = TestAuthority()
     let server = try TLSContext.server(as: TLSIdentity(pem: authority.issue().text))
@@ -171,7 +171,7 @@ struct TLSStreamTests {
     #expect(throws: TLSFailure.self) { for _ in 0..<5 { try askAnew() } }
   }
 
-  @Test("who speaks something else is told from who speaks TLS badly")
+  @Test("a peer that sends plaintext HTTP causes a notTLS error")
   func plainPeer() throws {
     let pair = try Pair(to: "localhost")
     let failure = #expect(throws: TLSFailure.self) {
@@ -184,7 +184,7 @@ struct TLSStreamTests {
     #expect(request?.cause == .notTLS)
   }
 
-  @Test("a server that wants to know its clients believes those that its authorities vouch for")
+  @Test("an mTLS server accepts only clients with a certificate signed by a CA that it trusts")
   func clientCertificates() throws {
     let (authority, clients) = (TestAuthority(), TestAuthority("clients"))
     let server = try TLSContext.server(
@@ -202,7 +202,7 @@ struct TLSStreamTests {
     #expect(try isLetIn(nil) == false)
   }
 
-  @Test("a client certificate is sent when the server asks for it after the request")
+  @Test("a client certificate is sent when the server requests post-handshake authentication")
   func postHandshakeAuthentication() throws {
     let authority = TestAuthority()
     let trusted = try TLSAuthorities(pem: authority.certificate)
@@ -217,7 +217,7 @@ struct TLSStreamTests {
     #expect(try pair.answer([2]) == [2] && pair.server.peerNames != nil)
   }
 
-  @Test("texts that are no certificates are refused with what is missing")
+  @Test("an invalid PEM identity is rejected with an error that says what is wrong")
   func badTexts() throws {
     let (one, other) = (TestAuthority().issue(), TestAuthority().issue())
     let cases = [
