@@ -50,26 +50,26 @@ extension Swim {
     package var description: String {
       switch ip {
       case .version4: ipBytes.map { String($0) }.joined(separator: ".") + ":\(port)"
-      case .version6(let high, let low): "[\(Self.text(high: high, low: low))]:\(port)"
+      case .version6(let high, let low): "[\(Self.formatIPv6(high: high, low: low))]:\(port)"
       }
     }
 
     /// Formats an IPv6 address, replacing the first longest run of two or more zero groups with `::`.
-    private static func text(high: UInt64, low: UInt64) -> String {
+    private static func formatIPv6(high: UInt64, low: UInt64) -> String {
       let groups = (0..<8).map { UInt16(truncatingIfNeeded: ($0 < 4 ? high : low) >> (48 - 16 * UInt64($0 % 4))) }
-      var longest = 0..<0
+      var longestZeroRun = 0..<0
       var start = 0
       while start < 8 {
         var end = start
         while end < 8, groups[end] == 0 { end += 1 }
-        if end - start > max(longest.count, 1) { longest = start..<end }
+        if end - start > max(longestZeroRun.count, 1) { longestZeroRun = start..<end }
         start = max(end, start + 1)
       }
       func joined(_ part: some Sequence<UInt16>) -> String {
         part.map { String($0, radix: 16) }.joined(separator: ":")
       }
-      guard !longest.isEmpty else { return joined(groups) }
-      return joined(groups[..<longest.lowerBound]) + "::" + joined(groups[longest.upperBound...])
+      guard !longestZeroRun.isEmpty else { return joined(groups) }
+      return joined(groups[..<longestZeroRun.lowerBound]) + "::" + joined(groups[longestZeroRun.upperBound...])
     }
   }
 }

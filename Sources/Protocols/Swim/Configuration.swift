@@ -25,12 +25,12 @@ extension Swim {
     package var gossipNodes: Int
     /// How long a dead member still receives gossip, so that it can refute if it is in fact alive. After that it is
     /// removed from the member table.
-    package var gossipToTheDead: Duration
+    package var gossipToTheDeadTime: Duration
     package var pushPullInterval: Duration
     /// The timeout for a whole TCP exchange, including the connect.
     package var streamTimeout: Duration
     /// How long a member must have been dead before another address may reclaim its name. Zero means never.
-    package var deadNodeReclaim: Duration
+    package var deadNodeReclaimTime: Duration
     /// The average interval between attempts to reconnect to a dead member. The attempts never stop, so that a healed
     /// partition merges. The WAN preset keeps the LAN value, because recovery is just as urgent there.
     package var redialInterval: Duration
@@ -39,56 +39,57 @@ extension Swim {
     package var packetBytes: Int
     /// The overhead that the I/O layer adds to each datagram: `EncryptionFrame.overheadBytes` if encryption is on, plus
     /// the label header.
-    package var wrappingBytes: Int
-    package var lifeguard = Lifeguard.whole
+    package var overheadBytes: Int
+    package var lifeguard = Lifeguard.all
 
     package static let lan = Configuration(
       probeInterval: .seconds(1), probeTimeout: .milliseconds(500), indirectChecks: 3, retransmitMultiplier: 4,
       suspicionMultiplier: 4, suspicionMaxTimeoutMultiplier: 6, awarenessMaxMultiplier: 8,
-      gossipInterval: .milliseconds(200), gossipNodes: 3, gossipToTheDead: .seconds(30), pushPullInterval: .seconds(30),
-      streamTimeout: .seconds(10), deadNodeReclaim: .zero, redialInterval: .seconds(30), packetBytes: 1400,
-      wrappingBytes: 0)
+      gossipInterval: .milliseconds(200), gossipNodes: 3, gossipToTheDeadTime: .seconds(30),
+      pushPullInterval: .seconds(30),
+      streamTimeout: .seconds(10), deadNodeReclaimTime: .zero, redialInterval: .seconds(30), packetBytes: 1400,
+      overheadBytes: 0)
 
     /// The preset for a wide-area network, which has longer round trips and more packet loss than a LAN.
     package static let wan: Configuration = {
-      var figures = lan
-      figures.probeInterval = .seconds(5)
-      figures.probeTimeout = .seconds(3)
-      figures.suspicionMultiplier = 6
-      figures.gossipInterval = .milliseconds(500)
-      figures.gossipNodes = 4
-      figures.gossipToTheDead = .seconds(60)
-      figures.pushPullInterval = .seconds(60)
-      figures.streamTimeout = .seconds(30)
-      return figures
+      var configuration = lan
+      configuration.probeInterval = .seconds(5)
+      configuration.probeTimeout = .seconds(3)
+      configuration.suspicionMultiplier = 6
+      configuration.gossipInterval = .milliseconds(500)
+      configuration.gossipNodes = 4
+      configuration.gossipToTheDeadTime = .seconds(60)
+      configuration.pushPullInterval = .seconds(60)
+      configuration.streamTimeout = .seconds(30)
+      return configuration
     }()
 
     /// The preset for members on one host, with negligible latency and packet loss.
     package static let local: Configuration = {
-      var figures = lan
-      figures.probeTimeout = .milliseconds(200)
-      figures.indirectChecks = 1
-      figures.retransmitMultiplier = 2
-      figures.suspicionMultiplier = 3
-      figures.gossipInterval = .milliseconds(100)
-      figures.gossipToTheDead = .seconds(15)
-      figures.pushPullInterval = .seconds(15)
-      figures.streamTimeout = .seconds(1)
-      figures.redialInterval = .seconds(10)
-      return figures
+      var configuration = lan
+      configuration.probeTimeout = .milliseconds(200)
+      configuration.indirectChecks = 1
+      configuration.retransmitMultiplier = 2
+      configuration.suspicionMultiplier = 3
+      configuration.gossipInterval = .milliseconds(100)
+      configuration.gossipToTheDeadTime = .seconds(15)
+      configuration.pushPullInterval = .seconds(15)
+      configuration.streamTimeout = .seconds(1)
+      configuration.redialInterval = .seconds(10)
+      return configuration
     }()
 
-    /// This preset as Ignareo members use it. It differs from memberlist's only in `deadNodeReclaim`: a process that
-    /// was killed and restarted at another address must get its name back without operator action.
-    package var asRun: Configuration {
-      var figures = self
-      figures.deadNodeReclaim = .seconds(5)
-      return figures
+    /// This preset as Ignareo members use it. It differs from memberlist's only in `deadNodeReclaimTime`: a process
+    /// that was killed and restarted at another address must get its name back without operator action.
+    package var withNameReclaim: Configuration {
+      var configuration = self
+      configuration.deadNodeReclaimTime = .seconds(5)
+      return configuration
     }
 
     /// Whether the configuration is usable: intervals are at least 1 ms, counts and multipliers are in range, and an
     /// alive message with the longest name and metadata fits in a packet.
-    package var isSane: Bool {
+    package var isValid: Bool {
       let intervals = [probeInterval, probeTimeout, gossipInterval, pushPullInterval, streamTimeout, redialInterval]
       return intervals.allSatisfy { $0 >= .milliseconds(1) } && payloadBytes >= 1024 && suspicionMultiplier > 0
         && suspicionMaxTimeoutMultiplier > 0 && retransmitMultiplier > 0 && awarenessMaxMultiplier > 0
@@ -96,6 +97,6 @@ extension Swim {
     }
 
     /// The number of bytes in a packet that are available for protocol messages.
-    package var payloadBytes: Int { packetBytes - wrappingBytes }
+    package var payloadBytes: Int { packetBytes - overheadBytes }
   }
 }

@@ -13,7 +13,7 @@ extension Swim {
     /// machine enforces the timeout.
     case openStreamPing(OutgoingExchange, to: Address, Ping)
     /// Close an outgoing stream and report no further input for it.
-    case abandon(OutgoingExchange)
+    case cancel(OutgoingExchange)
     /// Send this response on an incoming stream, then close the stream.
     case reply(IncomingExchange, Reply)
     /// Close an incoming stream without a response.
@@ -22,7 +22,7 @@ extension Swim {
     case wake(at: Instant)
     case event(MemberEvent)
     /// An input, or one of its messages, had no effect for the given reason.
-    case ignored(Ignored)
+    case ignored(IgnoreReason)
     /// The graceful leave is complete, so the sockets may be closed.
     case left
   }
@@ -48,16 +48,16 @@ package enum MemberEvent: Sendable, Equatable {
   /// A member left gracefully.
   case left(Member)
   /// A dead or left member is no longer listed, because an hour has passed or its tombstone was evicted at the limit.
-  case forgotten(Member)
-  /// A process at `claimed` uses the name of the member at `held`, which may be the local member. Reported at most once
-  /// a minute per name.
-  case nameConflict(name: String, held: Swim.Address, claimed: Swim.Address)
+  case reaped(Member)
+  /// A process at `conflicting` uses the name of the member at `existing`, which may be the local member. Reported at
+  /// most once a minute per name.
+  case nameConflict(name: String, existing: Swim.Address, conflicting: Swim.Address)
   /// A member acks pings over TCP but not over UDP, so UDP traffic is blocked or lost. Reported at most once a minute
   /// per member.
   case unreachableByDatagram(Member)
   /// A push/pull was not merged, because a member in the local or remote state uses a protocol version that not all
   /// alive members support. Reported at most once a minute.
-  case versionsDisagree(with: Swim.Address?, reason: String)
+  case versionMismatch(with: Swim.Address?, reason: String)
   /// The local member is alone and no join address led to a cluster. Reported after the first failure, then once a
   /// minute. `seconds` is the time since the first attempt.
   case joinFailing(addresses: [Swim.Address], reason: String, seconds: Int)
@@ -66,7 +66,7 @@ package enum MemberEvent: Sendable, Equatable {
 }
 
 /// The reason why an input, or one of its messages, had no effect.
-package enum Ignored: Sendable, Hashable, CaseIterable {
+package enum IgnoreReason: Sendable, Hashable, CaseIterable {
   case notStarted, alreadyStarted, leaving, nothingToDo
   /// In order: a ping addressed to another name, an ack or nack with a sequence number that is not pending, and the
   /// result of an exchange that is not pending.

@@ -22,12 +22,12 @@ extension Swim {
     /// A datagram arrived from this address with these messages, in order.
     case datagram([Message], from: Address)
     /// Sending a datagram to this address failed with a local error (no buffer space, no route).
-    case datagramUnsent(to: Address)
+    case datagramSendFailed(to: Address)
     /// Sets the seed addresses to join through, replacing those of an earlier `join`. The local member's own address is
     /// skipped.
     case join([Address])
     /// Starts a single push/pull with the member at this address.
-    case meet(Address)
+    case pushPullWith(Address)
     /// Sends a suspect message to the named suspect or dead member, so that it can refute directly to the local member.
     /// `overStream` also starts a push/pull, for a member that UDP does not reach.
     case challenge(String, overStream: Bool)
@@ -36,9 +36,9 @@ extension Swim {
     /// A peer opened a stream and sent a ping. A `.reply` or `.close` effect for the same exchange follows.
     case streamPingReceived(Ping, exchange: IncomingExchange)
     /// The response to an `.openPushPull` arrived. The shell closes the stream itself.
-    case pushPullAnswered(OutgoingExchange, PushPull)
+    case pushPullResponseReceived(OutgoingExchange, PushPull)
     /// The response to an `.openStreamPing` arrived. The shell closes the stream itself.
-    case streamPingAnswered(OutgoingExchange, Ack)
+    case streamAckReceived(OutgoingExchange, Ack)
     /// An outgoing stream failed to connect, broke, or carried an unexpected response. `reason` is human-readable, such
     /// as "connection refused".
     case exchangeFailed(OutgoingExchange, reason: String)

@@ -16,11 +16,11 @@ extension Swim {
     package static let buddy = Lifeguard(rawValue: 4)
     /// Stall compensation: time during which this process was not running does not count toward timeouts. See
     /// `StallClock`.
-    package static let stalls = Lifeguard(rawValue: 8)
+    package static let stallCompensation = Lifeguard(rawValue: 8)
 
     /// The extensions that the paper describes and memberlist implements.
     package static let paper: Lifeguard = [.awareness, .suspicion, .buddy]
-    package static let whole: Lifeguard = [.awareness, .suspicion, .buddy, .stalls]
+    package static let all: Lifeguard = [.awareness, .suspicion, .buddy, .stallCompensation]
     /// Plain SWIM, without extensions.
     package static let none: Lifeguard = []
   }

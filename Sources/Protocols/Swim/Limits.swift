@@ -10,51 +10,51 @@ extension Swim {
     package static let members = 100_000
     /// The maximum number of tombstones: dead or left members that were removed from the member table but are still
     /// listed or redialed. The oldest is evicted first.
-    package static let departedMembers = 16_384
+    package static let tombstones = 16_384
     /// How long a dead or left member stays listed.
-    package static let listedAfterEnd = Duration.seconds(3600)
-    /// The maximum duration of a graceful leave, from `.leave` to `.left`, on the state machine's `StallClock`.
-    package static let leave = Duration.seconds(5)
+    package static let tombstoneListingTime = Duration.seconds(3600)
+    /// The maximum duration of a graceful leave, from `.leaveTimeout` to `.left`, on the state machine's `StallClock`.
+    package static let leaveTimeout = Duration.seconds(5)
     /// The maximum number of concurrent pings relayed for other members' indirect probes.
     package static let relays = 1024
     /// The number of concurrent relayed pings at which requests from non-members are rejected.
-    package static let relaysForStrangers = 256
+    package static let relaysForNonMembers = 256
     /// The maximum number of addresses used from one `join`.
     package static let joinAddresses = 256
     /// The maximum number of incoming streams served concurrently, as in memberlist.
     package static let incomingExchanges = 127
     /// The maximum number of dead members that one member redials per interval.
-    package static let redialsAtOnce = 8
+    package static let redialsPerInterval = 8
     /// The maximum number of concurrent push/pulls that challenge suspect or dead members. Each response carries the
     /// whole member table.
     package static let challengeExchanges = 32
     /// The minimum interval between two reports of the same problem.
-    package static let complaintInterval = Duration.seconds(60)
+    package static let reportInterval = Duration.seconds(60)
 
     /// The maximum number of messages in a compound message. memberlist 0.2.2 misparses one with 128 or more.
     package static let compoundParts = 127
     /// The maximum size of an incoming datagram.
-    package static let packetBytesRead = 65_535
+    package static let incomingPacketBytes = 65_535
     /// The maximum total decompressed size of all compressed parts of one datagram. It matches what a datagram can
     /// carry uncompressed.
-    package static let packetBytesExpanded = 1 << 16
-    /// The minimum that each compressed part counts toward `packetBytesExpanded`, because even the smallest part
+    package static let decompressedPacketBytes = 1 << 16
+    /// The minimum that each compressed part counts toward `decompressedPacketBytes`, because even the smallest part
     /// allocates the decoder's tables.
-    package static let packetPartBytesExpanded = 4096
-    /// The defense against decompression bombs: data may decompress to `expansionRatio` times its size or to
-    /// `expansionAlways` bytes, whichever is larger. Real member states compress about 10:1; much higher ratios come
-    /// from repeated bytes meant to exhaust the receiver.
-    package static let expansionRatio = 64
-    package static let expansionAlways = 1 << 16
+    package static let minDecompressedPartCost = 4096
+    /// The defense against decompression bombs: data may decompress to `decompressionRatio` times its size or to
+    /// `decompressionAllowance` bytes, whichever is larger. Real member states compress about 10:1; much higher ratios
+    /// come from repeated bytes meant to exhaust the receiver.
+    package static let decompressionRatio = 64
+    package static let decompressionAllowance = 1 << 16
     /// The maximum nesting depth of compound and compressed messages.
-    package static let nesting = 8
+    package static let nestingDepth = 8
     /// The maximum size of one encrypted stream message, which is memberlist's own limit. `streamBytes` is the maximum
     /// for an unencrypted one.
-    package static let streamBytesEncrypted = 20 << 20
+    package static let encryptedStreamBytes = 20 << 20
     package static let streamBytes = 40 << 20
     /// The maximum decompressed size of a stream message, enough for about 60,000 member states. Decompression runs in
     /// one step and blocks the event loop.
-    package static let streamBytesExpanded = 8 << 20
+    package static let decompressedStreamBytes = 8 << 20
     /// The maximum number of states in a push/pull: a full member table plus the sender.
     package static let pushPullStates = members + 1
     package static let userBytes = 20 << 20
@@ -62,6 +62,6 @@ extension Swim {
     /// values skipped in unknown fields.
     package static let fields = 64
     package static let skippedValues = 4096
-    package static let skippedNesting = 32
+    package static let skippedNestingDepth = 32
   }
 }

@@ -22,19 +22,19 @@ package enum MemberState: UInt8, Sendable, Hashable, CaseIterable, CustomStringC
 package struct Versions: Hashable, Sendable {
   package var protocolMin: UInt8
   package var protocolMax: UInt8
-  package var protocolNow: UInt8
+  package var protocolCurrent: UInt8
   package var applicationMin: UInt8
   package var applicationMax: UInt8
-  package var applicationNow: UInt8
+  package var applicationCurrent: UInt8
 
   /// The versions of a default memberlist node: it supports protocols 1 to 5, uses 2, and has no application version.
-  package static let plain = Versions(1, 5, 2, 0, 0, 0)
+  package static let memberlistDefault = Versions(1, 5, 2, 0, 0, 0)
   /// The versions assumed for a member that sent none.
   package static let none = Versions(0, 0, 0, 0, 0, 0)
 
-  package init(_ pmin: UInt8, _ pmax: UInt8, _ pnow: UInt8, _ amin: UInt8, _ amax: UInt8, _ anow: UInt8) {
-    (protocolMin, protocolMax, protocolNow) = (pmin, pmax, pnow)
-    (applicationMin, applicationMax, applicationNow) = (amin, amax, anow)
+  package init(_ pmin: UInt8, _ pmax: UInt8, _ pcur: UInt8, _ amin: UInt8, _ amax: UInt8, _ acur: UInt8) {
+    (protocolMin, protocolMax, protocolCurrent) = (pmin, pmax, pcur)
+    (applicationMin, applicationMax, applicationCurrent) = (amin, amax, acur)
   }
 
   static let byteCount = 6
@@ -47,11 +47,11 @@ package struct Versions: Hashable, Sendable {
   }
 
   package var bytes: [UInt8] {
-    [protocolMin, protocolMax, protocolNow, applicationMin, applicationMax, applicationNow]
+    [protocolMin, protocolMax, protocolCurrent, applicationMin, applicationMax, applicationCurrent]
   }
 
   /// Whether the member acks pings over TCP, which protocol version 3 introduced.
-  package var answersStreamPings: Bool { protocolMax >= 3 }
+  package var supportsStreamPings: Bool { protocolMax >= 3 }
   /// Whether the member sends a nack when the target of an indirect probe does not respond, which protocol version 4
   /// introduced.
   package var sendsNacks: Bool { protocolMax >= 4 }
@@ -78,7 +78,8 @@ package struct Member: Sendable, Equatable {
   package internal(set) var streamOnlyProbes = 0
 
   package init(
-    name: String, address: Swim.Address, meta: [UInt8] = [], versions: Versions = .plain, incarnation: UInt32,
+    name: String, address: Swim.Address, meta: [UInt8] = [], versions: Versions = .memberlistDefault,
+    incarnation: UInt32,
     state: MemberState, since: Instant, suspectedBy: [String] = [], roundTrip: Duration? = nil
   ) {
     self.name = name
@@ -94,7 +95,7 @@ package struct Member: Sendable, Equatable {
 
   /// Adds a sample to the smoothed round-trip time. Uses TCP's gain of 1/8 (RFC 6298, section 2), because one late ack
   /// says little about the path.
-  mutating func noteRoundTrip(_ measured: Duration) {
-    roundTrip = roundTrip.map { ($0 * 7 + measured) / 8 } ?? measured
+  mutating func recordRoundTrip(_ sample: Duration) {
+    roundTrip = roundTrip.map { ($0 * 7 + sample) / 8 } ?? sample
   }
 }

@@ -17,9 +17,9 @@ package struct Ping: Hashable, Sendable {
   package var sequence: UInt32
   /// The name of the intended receiver, or empty for any receiver. A member with a different name does not ack.
   package var node: String
-  package var source: Source?
+  package var source: PingSource?
 
-  package init(sequence: UInt32, node: String, source: Source? = nil) {
+  package init(sequence: UInt32, node: String, source: PingSource? = nil) {
     self.sequence = sequence
     self.node = node
     self.source = source
@@ -27,7 +27,7 @@ package struct Ping: Hashable, Sendable {
 }
 
 /// The sender of a ping and the address for its ack.
-package struct Source: Hashable, Sendable {
+package struct PingSource: Hashable, Sendable {
   package var name: String
   /// The reply address; nil if the sender omitted it or gave port 0. The ack then goes to the packet's source address.
   package var address: Swim.Address?
@@ -45,9 +45,9 @@ package struct IndirectPing: Hashable, Sendable {
   package var target: Swim.Address
   package var node: String
   package var wantsNack: Bool
-  package var source: Source?
+  package var source: PingSource?
 
-  package init(sequence: UInt32, target: Swim.Address, node: String, wantsNack: Bool, source: Source? = nil) {
+  package init(sequence: UInt32, target: Swim.Address, node: String, wantsNack: Bool, source: PingSource? = nil) {
     self.sequence = sequence
     self.target = target
     self.node = node

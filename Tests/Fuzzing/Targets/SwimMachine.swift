@@ -58,8 +58,8 @@ private struct Bench {
       switch stream(bytes) {
       case .pushPull(let state):
         heard += state.states.count
-        feed(.pushPullAnswered(exchange, state))
-      case .ack(let ack): feed(.streamPingAnswered(exchange, ack))
+        feed(.pushPullResponseReceived(exchange, state))
+      case .ack(let ack): feed(.streamAckReceived(exchange, ack))
       default: feed(.exchangeFailed(exchange, reason: "fuzz"))
       }
     case 4: feed(.setMeta(Array(bytes.prefix(600))))
@@ -107,6 +107,6 @@ private struct Bench {
     require(swim.me.incarnation >= incarnation, "our own incarnation fell to \(swim.me.incarnation)")
     incarnation = swim.me.incarnation
     require(swim.members(at: now).count <= heard + 1, "more members than anybody spoke of")
-    require((0...7).contains(swim.awareness), "an awareness of \(swim.awareness)")
+    require((0...7).contains(swim.localHealthMultiplier), "an awareness of \(swim.localHealthMultiplier)")
   }
 }

@@ -4,20 +4,20 @@ import Swim
 func fuzzSwimPackets(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let contents = Packet.decode(bytes)
-  require(contents.messages.count + contents.faults.count > 0, "a datagram that says nothing")
-  for fault in contents.faults { require(fault.offset >= 0 && !fault.description.isEmpty, "a fault before its bytes") }
+  require(contents.messages.count + contents.errors.count > 0, "a datagram that says nothing")
+  for fault in contents.errors { require(fault.offset >= 0 && !fault.description.isEmpty, "a fault before its bytes") }
   let messages = contents.messages
   for message in messages.prefix(64) {
     let encoded = message.encoded
-    guard encoded.count <= Swim.Limits.packetBytesRead else { continue }
+    guard encoded.count <= Swim.Limits.incomingPacketBytes else { continue }
     let again = Packet.decode(encoded)
-    require(again.messages == [message] && again.faults.isEmpty, "\(message) reads otherwise once written: \(again)")
+    require(again.messages == [message] && again.errors.isEmpty, "\(message) reads otherwise once written: \(again)")
   }
   if (1...Swim.Limits.compoundParts).contains(messages.count),
     messages.allSatisfy({ $0.encoded.count < 512 })
   {
     let again = Packet.decode(Packet.encode(messages))
-    require(again.messages == messages && again.faults.isEmpty, "a compound reads otherwise once written")
+    require(again.messages == messages && again.errors.isEmpty, "a compound reads otherwise once written")
   }
   if let (label, rest) = try? LabelHeader.split(bytes[...]) {
     require(LabelHeader.encode(Array(label)) + rest == bytes, "a label's header is written otherwise")

@@ -36,7 +36,8 @@ struct Flood: Sendable {
     var generator = SplitMix64(seed: 11)
     var all = (0..<300).map { size in (0..<size).map { _ in UInt8.random(in: 0...255, using: &generator) } }
     let ping = Ping(
-      sequence: 1, node: "", source: Source(name: "stranger", address: Swim.Address(version4: 0x7f00_0001, port: 9)))
+      sequence: 1, node: "", source: PingSource(name: "stranger", address: Swim.Address(version4: 0x7f00_0001, port: 9))
+    )
     let messages: [Message] = [
       .ping(ping), .ack(Ack(sequence: 3)), .nack(Nack(sequence: 3)), .user([1, 2, 3]),
       .indirectPing(
@@ -54,8 +55,8 @@ struct Flood: Sendable {
       [10, 0, 0, 0, 1], [4, 0xdf, 0xff, 0xff, 0xff, 0xff], [0xf4, 3, 1, 2, 3, 0, 0x80], [13, 0x80],
     ]
     // One 64 KiB decompression bomb, and sixteen small ones in one packet. Both reach the decompression limit.
-    let bomb = Compression.shorten([UInt8](repeating: 99, count: 65_000))
-    let part = Compression.shorten([UInt8](repeating: 99, count: 4096))
+    let bomb = Compression.compressIfSmaller([UInt8](repeating: 99, count: 65_000))
+    let part = Compression.compressIfSmaller([UInt8](repeating: 99, count: 4096))
     let parts = (0..<16).flatMap { _ in [UInt8(part.count >> 8), UInt8(part.count & 0xff)] }
     all.append(bomb)
     all.append([7, 16] + parts + (0..<16).flatMap { _ in part })

@@ -152,7 +152,8 @@ import Testing
           Message.alive(
             Alive(
               incarnation: 1, node: "n\(20 * packet + number)",
-              address: Swim.Address(version4: 0x7f00_0002, port: UInt16(1000 + number)), meta: [], versions: .plain))
+              address: Swim.Address(version4: 0x7f00_0002, port: UInt16(1000 + number)), meta: [],
+              versions: .memberlistDefault))
         }
         socket.send(Packet.encode(messages), to: target)
       }

@@ -89,7 +89,7 @@ import Testing
   }
 
   private static func old(_ membership: Membership) -> Int {
-    [Ignored.oldIncarnation, .alreadyKnown, .notAlive, .unknownSequence, .pingForAnother].reduce(0) {
+    [IgnoreReason.oldIncarnation, .alreadyKnown, .notAlive, .unknownSequence, .pingForAnother].reduce(0) {
       $0 + (membership.ignoredCounts[$1] ?? 0)
     }
   }

@@ -75,7 +75,7 @@ import Testing
     let label = [UInt8](repeating: 65, count: 255)
     let overhead = Envelope.overheadBytes(isEncrypted: true, label: label)
     let figures = GossipProfile.lan.figures(wrappingBytes: overhead)
-    #expect(figures.isSane)
+    #expect(figures.isValid)
     let message = Message.user([UInt8](repeating: 1, count: figures.payloadBytes - 1))
     let datagram = Envelope(keyring: Keyring(keys: [.generate()]), label: label).datagram([message])
     #expect(datagram.count == figures.packetBytes)

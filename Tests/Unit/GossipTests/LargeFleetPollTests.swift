@@ -22,7 +22,7 @@ import Testing
       let meta = MemberMeta(role: .node, http: Authority(host: "127.0.0.1", port: 55568)).bytes
       let address = Swim.Address(membership.address)
       let claims = (0..<Self.size).map {
-        Message.alive(Alive(incarnation: 1, node: "n\($0)", address: address, meta: meta, versions: .plain))
+        Message.alive(Alive(incarnation: 1, node: "n\($0)", address: address, meta: meta, versions: .memberlistDefault))
       }
       membership.feed(.datagram(claims, from: address))
       board = LoadBoard(membership: membership, mode: .follow) { [unowned self] name, _, _, then in
@@ -77,7 +77,7 @@ import Testing
       fleet.membership.feed(.datagram([.suspect(Accusation(incarnation: 1, node: "n7", from: "n8"))], from: address))
       #expect(fleet.respond() == ["n7"])
       let meta = fleet.membership.member(named: "n7")?.meta.bytes ?? []
-      let refutation = Alive(incarnation: 2, node: "n7", address: address, meta: meta, versions: .plain)
+      let refutation = Alive(incarnation: 2, node: "n7", address: address, meta: meta, versions: .memberlistDefault)
       fleet.membership.feed(.datagram([.alive(refutation)], from: address))
       #expect(fleet.membership.member(named: "n7")?.isAlive == true)
       for _ in 0..<8 { #expect(fleet.round().contains("n7")) }

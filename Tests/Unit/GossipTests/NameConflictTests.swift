@@ -14,7 +14,7 @@ import Testing
   {
     let meta = MemberMeta(role: .node, http: nil, started: started)
     return PushPull.State(
-      name: "a", address: address, meta: meta.bytes, incarnation: 1, state: state, versions: .plain)
+      name: "a", address: address, meta: meta.bytes, incarnation: 1, state: state, versions: .memberlistDefault)
   }
 
   @Test("of two that started together both sides see the same one as the later; else the listed one stays")
@@ -71,7 +71,7 @@ import Testing
     let witness = try await Party.start("w", join: [second.gossip])
     try await witness.sees("a", "w")
     let address = await witness.on { Swim.Address($0.address) }
-    await first.on { $0.feed(.meet(address)) }
+    await first.on { $0.feed(.pushPullWith(address)) }
     try await second.waits("it has lost its name") { _ in second.membership.hasLostName }
     #expect(await second.on { $0.nameConflict }?.contains("\(first.gossip)") == true)
     #expect(await second.members().first { $0.name == "a" }?.problem?.contains("is taken") == true)

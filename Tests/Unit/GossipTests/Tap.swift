@@ -36,7 +36,7 @@ final class Tap: Sendable {
   /// Announces the tap to `party` as an alive member, so that it receives gossip.
   func introduce(to party: Party) async {
     let alive = Alive(
-      incarnation: 1, node: "tap", address: Swim.Address(socket.localAddress), meta: [], versions: .plain)
+      incarnation: 1, node: "tap", address: Swim.Address(socket.localAddress), meta: [], versions: .memberlistDefault)
     let packet = keyring.seal(Packet.encode([.alive(alive)]))
     await loop.spawn { [socket] in socket.send(packet, to: party.membership.boundAddress) }.value
   }

@@ -7,7 +7,7 @@ struct ScenarioParserTests {
   @Test("steps come in the order of their times, conditions first")
   func order() throws {
     let scenario = try Scenario(name: "x", text: "profile wan\nat 20s heal\nat 10s crash 1 # not 2\nloss 5%\nuntil 30s")
-    #expect(scenario.profile == .wan.asRun)
+    #expect(scenario.profile == .wan.withNameReclaim)
     #expect(scenario.steps.map(\.text) == ["loss 5%", "crash 1", "heal"])
     #expect(scenario.end == .seconds(30))
   }
@@ -35,7 +35,7 @@ struct ScenarioParserTests {
     let scenario = try Scenario(name: "x", text: text)
     #expect(scenario.isWarm && !scenario.isChecked && scenario.late == .allBut(3))
     #expect(scenario.members == 9 && scenario.seed == 5 && scenario.steps.isEmpty)
-    var profile = Swim.Configuration.lan.asRun
+    var profile = Swim.Configuration.lan.withNameReclaim
     profile.lifeguard = .paper
     #expect(scenario.profile == profile)
   }

@@ -53,7 +53,7 @@ extension BatchWorld {
     case .suspected(let subject): (member, rumour) = (subject, .suspected)
     case .died(let subject, _): (member, rumour) = (subject, .died)
     case .left(let subject): (member, rumour) = (subject, .left)
-    case .updated, .forgotten, .nameConflict, .unreachableByDatagram, .versionsDisagree, .joinFailing, .joinSucceeded:
+    case .updated, .reaped, .nameConflict, .unreachableByDatagram, .versionMismatch, .joinFailing, .joinSucceeded:
       return
     }
     guard coordinator != nil, let node = VirtualNode.number(of: member.name), node < workers.count else { return }

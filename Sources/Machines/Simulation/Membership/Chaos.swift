@@ -47,7 +47,8 @@ private struct Chaos {
     steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
     let profile = isLocal ? Swim.Configuration.local : .lan
     return Scenario(
-      name: "chaos", profile: profile.asRun, steps: steps, end: time + (isLocal ? .seconds(90) : .seconds(150)))
+      name: "chaos", profile: profile.withNameReclaim, steps: steps,
+      end: time + (isLocal ? .seconds(90) : .seconds(150)))
   }
 
   private mutating func milliseconds(_ range: ClosedRange<Int64>) -> Duration {

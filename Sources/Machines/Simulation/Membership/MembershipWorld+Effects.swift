@@ -8,7 +8,7 @@ extension MembershipWorld {
     case .openPushPull(let exchange, let address, let state):
       open(exchange, from: number, to: address, .pushPull(state))
     case .openStreamPing(let exchange, let address, let ping): open(exchange, from: number, to: address, .ping(ping))
-    case .abandon(let exchange): abandoned.insert(key(number, nodes[number].life, exchange))
+    case .cancel(let exchange): abandoned.insert(key(number, nodes[number].life, exchange))
     case .reply(let incoming, .pushPull(let state)):
       answer(incoming, from: number, .bytes(StreamMessage.pushPull(state).encoded))
     case .reply(let incoming, .ack(let ack)): answer(incoming, from: number, .bytes(StreamMessage.ack(ack).encoded))
@@ -106,8 +106,8 @@ extension MembershipWorld {
     case .failure(let reason): deliver(.exchangeFailed(exchange, reason: reason), to: number)
     case .bytes(let bytes):
       switch Self.decode(bytes) {
-      case .pushPull(let state): deliver(.pushPullAnswered(exchange, state), to: number)
-      case .ack(let ack): deliver(.streamPingAnswered(exchange, ack), to: number)
+      case .pushPull(let state): deliver(.pushPullResponseReceived(exchange, state), to: number)
+      case .ack(let ack): deliver(.streamAckReceived(exchange, ack), to: number)
       case .ping, .user, .error: preconditionFailure("a machine answered a stream with a request")
       }
     }
@@ -151,7 +151,7 @@ extension MembershipWorld {
         checkers.accuracy.died(nodes[subject], seenBy: nodes[number], at: now, areConnected: hears(number, of: subject))
       }
       gauge.died(nodes[subject], seenBy: nodes[number], at: now)
-    case .forgotten, .nameConflict, .unreachableByDatagram, .versionsDisagree, .joinFailing, .joinSucceeded: break
+    case .reaped, .nameConflict, .unreachableByDatagram, .versionMismatch, .joinFailing, .joinSucceeded: break
     }
   }
 

@@ -58,7 +58,7 @@ extension MembershipWorld {
     let others = nodes.filter { $0.number != number }
     let isWellOtherwise =
       !withOthers && network.isClean && isSettled(without: number)
-      && others.allSatisfy { $0.condition == .running && $0.machine.awareness == 0 }
+      && others.allSatisfy { $0.condition == .running && $0.machine.localHealthMultiplier == 0 }
     guard isWellOtherwise else { return planLateCheck(number) }
     let bound = CompletenessChecker.bound(scenario.profile, members: nodes.count, isLeave: isLeave)
     let looking = Looking.early(disturbances, isLeave: isLeave)

@@ -62,7 +62,8 @@ extension MembershipWorld {
       let place = VirtualNode.number(of: name)! + (elsewhere ? VirtualNode.nowhere : 0)
       message = .alive(
         Alive(
-          incarnation: incarnation, node: name, address: VirtualNode.address(place), meta: [], versions: .plain))
+          incarnation: incarnation, node: name, address: VirtualNode.address(place), meta: [],
+          versions: .memberlistDefault))
     case .suspect(let subject, let incarnation, let from):
       message = .suspect(Accusation(incarnation: incarnation, node: name(subject), from: name(from)))
     case .dead(let subject, let incarnation, let from):
@@ -96,7 +97,7 @@ extension MembershipWorld {
       "\(member.name) \(member.state) \(member.incarnation)"
         + (member.state == .suspect ? " by \(member.suspectedBy.joined(separator: " "))" : "")
     }
-    let own = "\(node.name) \(node.machine.me.incarnation), awareness \(node.machine.awareness)"
+    let own = "\(node.name) \(node.machine.me.incarnation), awareness \(node.machine.localHealthMultiplier)"
     trace.note(now, ([own] + views).joined(separator: "; "))
   }
 }

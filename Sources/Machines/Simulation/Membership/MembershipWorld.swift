@@ -81,7 +81,7 @@ struct MembershipWorld {
     }
     if scenario.isWarm {
       let everybody = nodes.map(\.machine.me)
-      for place in nodes.indices { nodes[place].machine.assume(everybody) }
+      for place in nodes.indices { nodes[place].machine.preload(everybody) }
     }
     for number in punctual() {
       heap.plan(.start(number), at: .zero + (scenario.isWarm ? .zero : generator.jitter(upTo: .seconds(1))))

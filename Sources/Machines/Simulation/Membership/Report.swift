@@ -22,7 +22,7 @@ package struct Report: SimulationReport {
       }
     let lifeguard = Scenario.lifeguards.first { $0.value == scenario.profile.lifeguard }?.key ?? "on"
     return before + "ignareo simulate membership --seed \(seed) --members \(members) --scenario \(name)"
-      + (scenario.profile.lifeguard == .whole ? "" : " --lifeguard \(lifeguard)")
+      + (scenario.profile.lifeguard == .all ? "" : " --lifeguard \(lifeguard)")
   }
 
   package var headline: String {

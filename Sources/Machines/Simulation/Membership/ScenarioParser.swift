@@ -3,7 +3,7 @@ import Swim
 extension Scenario {
   /// Reads a text in the language `language`. Empty lines and what follows `#` do not count.
   package init(name: String, text: String) throws(ScenarioError) {
-    self.init(name: name, profile: .local.asRun, steps: [], end: .zero)
+    self.init(name: name, profile: .local.withNameReclaim, steps: [], end: .zero)
     origin = .inline(text)
     var line = 0
     for raw in text.split(separator: "\n", omittingEmptySubsequences: false) {
@@ -66,7 +66,7 @@ extension Scenario {
     return true
   }
 
-  /// False for what is none of `off`, `paper`, `stalls`, `on`.
+  /// False for what is none of `off`, `paper`, `stallCompensation`, `on`.
   package mutating func use(lifeguard name: String) -> Bool {
     guard let lifeguard = Self.lifeguards[name] else { return false }
     profile.lifeguard = lifeguard
@@ -74,9 +74,9 @@ extension Scenario {
   }
 
   static let profiles: [String: Swim.Configuration] = [
-    "lan": .lan.asRun, "wan": .wan.asRun, "local": .local.asRun,
+    "lan": .lan.withNameReclaim, "wan": .wan.withNameReclaim, "local": .local.withNameReclaim,
   ]
   static let lifeguards: [String: Swim.Lifeguard] = [
-    "off": .none, "paper": .paper, "stalls": .stalls, "on": .whole,
+    "off": .none, "paper": .paper, "stalls": .stallCompensation, "on": .all,
   ]
 }

@@ -30,10 +30,10 @@ extension MemberEvent {
       "\(member.name) died at \(member.incarnation)"
         + (member.suspectedBy.isEmpty ? "" : ", accused by \(member.suspectedBy.joined(separator: " "))")
     case .left(let member): "\(member.name) left at \(member.incarnation)"
-    case .forgotten(let member): "\(member.name) forgotten"
+    case .reaped(let member): "\(member.name) forgotten"
     case .nameConflict(let name, let held, let claimed): "\(name) is held by \(held) and claimed by \(claimed)"
     case .unreachableByDatagram(let member): "\(member.name) answers on streams only"
-    case .versionsDisagree(let address, let reason): "versions disagree with \(address?.description ?? "it"): \(reason)"
+    case .versionMismatch(let address, let reason): "versions disagree with \(address?.description ?? "it"): \(reason)"
     case .joinFailing(_, let reason, let seconds): "join has failed for \(seconds) s, \(reason)"
     case .joinSucceeded(let address): "joined through \(address)"
     }

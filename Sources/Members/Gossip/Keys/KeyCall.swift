@@ -66,7 +66,7 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
     bytes.withUnsafeBufferPointer { decoder.append($0) }  // Guarded by: the bytes live until this call returns.
     do throws(WireError) {
       guard let event = try decoder.next() else {
-        guard decoder.heldBytes <= 2 * GossipLimits.keyOrderBytes else { throw WireError(.tooLarge, at: 0) }
+        guard decoder.bufferedBytes <= 2 * GossipLimits.keyOrderBytes else { throw WireError(.tooLarge, at: 0) }
         return
       }
       take(event)

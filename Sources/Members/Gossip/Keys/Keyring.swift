@@ -74,14 +74,14 @@ package struct Keyring: Sendable {
   /// Encrypts `plain` with the primary key and a random nonce.
   package func seal(_ plain: [UInt8], associated: [UInt8] = []) -> [UInt8] {
     let nonce = GossipKey.random(EncryptionFrame.nonceBytes)
-    return seal(plain, version: EncryptionFrame.unpadded, nonce: nonce, associated: associated)
+    return seal(plain, version: EncryptionFrame.unpaddedVersion, nonce: nonce, associated: associated)
   }
 
   /// Encrypts `plain` with the given nonce. Only tests choose their own: reusing a nonce with the same key exposes both
   /// messages.
   func seal(_ plain: [UInt8], version: UInt8, nonce: [UInt8], associated: [UInt8]) -> [UInt8] {
     var padded = plain
-    if version == EncryptionFrame.padded {
+    if version == EncryptionFrame.paddedVersion {
       let padding = Self.paddingBlock - plain.count % Self.paddingBlock
       padded += [UInt8](repeating: UInt8(padding), count: padding)
     }

@@ -77,8 +77,8 @@ extension MemberEvent {
     case .refuted(let member): (.refuted, member)
     case .died(let member, _): (.died, member)
     case .left(let member): (.left, member)
-    case .forgotten(let member): (.forgotten, member)
-    case .nameConflict, .unreachableByDatagram, .versionsDisagree, .joinFailing, .joinSucceeded: nil
+    case .reaped(let member): (.forgotten, member)
+    case .nameConflict, .unreachableByDatagram, .versionMismatch, .joinFailing, .joinSucceeded: nil
     }
   }
 }

@@ -10,11 +10,11 @@ package enum GossipProfile: String, CaseIterable, Sendable {
   func figures(wrappingBytes: Int = 0) -> Swim.Configuration {
     var figures: Swim.Configuration =
       switch self {
-      case .lan: .lan.asRun
-      case .wan: .wan.asRun
-      case .local: .local.asRun
+      case .lan: .lan.withNameReclaim
+      case .wan: .wan.withNameReclaim
+      case .local: .local.withNameReclaim
       }
-    figures.wrappingBytes = wrappingBytes
+    figures.overheadBytes = wrappingBytes
     return figures
   }
 }

@@ -42,7 +42,7 @@ extension MemberEvent {
     case .left: "left"
     case .nameConflict: "name_conflict"
     case .unreachableByDatagram: "udp_unreachable"
-    case .updated, .forgotten, .versionsDisagree, .joinFailing, .joinSucceeded: nil
+    case .updated, .reaped, .versionMismatch, .joinFailing, .joinSucceeded: nil
     }
   }
 }

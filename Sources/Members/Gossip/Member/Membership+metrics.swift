@@ -24,7 +24,7 @@ extension Membership {
       "Gossip datagrams that the kernel dropped: they arrived faster than they were read.",
       datagramOverflow)
     metrics.counter("ignareo_gossip_ignored_total", "Gossip that changed nothing, by reason; mostly duplicates.") {
-      for reason in Ignored.allCases { $0.sample(ignoredCounts[reason] ?? 0, ["reason": reason.label]) }
+      for reason in IgnoreReason.allCases { $0.sample(ignoredCounts[reason] ?? 0, ["reason": reason.label]) }
     }
   }
 
@@ -71,7 +71,7 @@ extension Membership {
   }
 }
 
-extension Ignored {
+extension IgnoreReason {
   /// The case's name in snake case, such as `already_known`.
   fileprivate var label: String {
     "\(self)".reduce(into: "") { $0 += $1.isUppercase ? "_" + $1.lowercased() : String($1) }

@@ -32,7 +32,7 @@ package final class Membership: @unchecked Sendable {
   /// Resumes `leave`; set once leaving has begun.
   private var afterLeaving: FirstCall?
   /// Counts of messages that changed nothing, by reason. Most are duplicates.
-  private(set) var ignoredCounts: [Ignored: Int] = [:]
+  private(set) var ignoredCounts: [IgnoreReason: Int] = [:]
 
   private let arrivals: ArrivalRelay
   private let join: ClusterJoin
@@ -123,7 +123,7 @@ package final class Membership: @unchecked Sendable {
   /// Lifeguard's local health multiplier: 0 is healthy, and higher values lengthen probe timeouts.
   package var awareness: Int {
     loop.assertCurrent()
-    return machine.awareness
+    return machine.localHealthMultiplier
   }
 
   /// The number of datagrams that the kernel dropped because the receive buffer was full.
@@ -155,7 +155,8 @@ package final class Membership: @unchecked Sendable {
   /// Asks a suspect or dead member to refute; see `Swim.Input.challenge`.
   package func challenge(_ name: String, overStream: Bool) { feed(.challenge(name, overStream: overStream)) }
 
-  /// Leaves gracefully, and returns once that was gossiped: after about a second, and `Swim.Limits.leave` at most.
+  /// Leaves gracefully, and returns once that was gossiped: after about a second, and `Swim.Limits.leaveTimeout` at
+  /// most.
   package func leave() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in
@@ -203,12 +204,12 @@ package final class Membership: @unchecked Sendable {
   private func perform(_ effect: Swim.Effect) {
     switch effect {
     case .send(let messages, let address):
-      if !transport.send(messages, to: address) { feed(.datagramUnsent(to: address)) }
+      if !transport.send(messages, to: address) { feed(.datagramSendFailed(to: address)) }
     case .openPushPull(let exchange, let address, let pushPull):
       if pushPull.isJoin { join.recordAttempt(exchange) }
       transport.open(exchange, to: address, .pushPull(pushPull))
     case .openStreamPing(let exchange, let address, let ping): transport.open(exchange, to: address, .ping(ping))
-    case .abandon(let exchange):
+    case .cancel(let exchange):
       join.recordEnd(of: exchange, StreamFailure(.silent, "timed out"))
       transport.abandon(exchange)
     case .reply(let exchange, .pushPull(let pushPull)): transport.reply(.pushPull(pushPull), to: exchange)
@@ -241,7 +242,7 @@ package final class Membership: @unchecked Sendable {
     case .request(.user(let message), let exchange): keyDesk.take(message, of: exchange)
     case .request(_, let exchange): transport.close(exchange)
     case .answer(.pushPull(let pushPull), let exchange): handleResponse(pushPull, in: exchange)
-    case .answer(.ack(let ack), let exchange): feed(.streamPingAnswered(exchange, ack))
+    case .answer(.ack(let ack), let exchange): feed(.streamAckReceived(exchange, ack))
     case .answer(_, let exchange):
       fail(exchange, StreamFailure(.noGossip, "responded with an unexpected message"))
     case .failure(let exchange, let failure): fail(exchange, failure)
@@ -258,7 +259,7 @@ package final class Membership: @unchecked Sendable {
       join.finishStartup(.proceed)
     }
     perform(conflict.handleResponse(pushPull.states, at: loop.now))
-    feed(.pushPullAnswered(exchange, pushPull))
+    feed(.pushPullResponseReceived(exchange, pushPull))
   }
 
   private func fail(_ exchange: Swim.OutgoingExchange, _ failure: StreamFailure) {
@@ -274,7 +275,7 @@ package final class Membership: @unchecked Sendable {
           "name_taken",
           ["name": name, "held_by": "\(holder)", "way_out": "stop one of the two and start it with another --name"])
       case .logResolved: log.info("name_free", ["name": name])
-      case .notifyLoser(let address): feed(.meet(address))
+      case .notifyLoser(let address): feed(.pushPullWith(address))
       case .exit: onNameLost?()
       }
     }
@@ -314,7 +315,7 @@ package final class Membership: @unchecked Sendable {
       gossip: SocketAddress(ipBytes: member.address.ipBytes, port: member.address.port) ?? address,
       state: member.state, incarnation: member.incarnation, since: calendar.time(of: began, now: loop.now),
       meta: metas.meta(member.meta, of: member.name), suspectedBy: member.suspectedBy,
-      diesIn: member.state == .suspect ? machine.deathDue(of: member.name).map { $0 - loop.now } : nil,
+      diesIn: member.state == .suspect ? machine.suspicionDeadline(of: member.name).map { $0 - loop.now } : nil,
       roundTrip: isListening ? member.roundTrip : nil, problem: problem(of: member),
       lacksUDP: isListening && member.streamOnlyProbes >= GossipLimits.notableStreamOnlyProbes,
       isSelf: member.name == name)

@@ -37,7 +37,7 @@ final class MembershipLog: @unchecked Sendable {
           "suspected_by": member.suspectedBy.joined(separator: ","),
         ])
     case .left(let member): logMember("member_left", member)
-    case .forgotten(let member): log.debug("member_forgotten", ["name": member.name])
+    case .reaped(let member): log.debug("member_forgotten", ["name": member.name])
     case .joinSucceeded(let address): log.info("joined", ["through": "\(address)"])
     case .nameConflict(let name, let held, let claimed):
       log.warning(
@@ -52,7 +52,7 @@ final class MembershipLog: @unchecked Sendable {
             "open UDP on that port, not only TCP; or its replies are lost: it sends them to \(address), which must be "
             + "an address of this member (--advertise) that it reaches, of the same family as its own",
         ])
-    case .versionsDisagree(let address, let reason):
+    case .versionMismatch(let address, let reason):
       log.warning(
         "versions_disagree",
         [

@@ -64,7 +64,7 @@ struct Envelope: Sendable {
   ///
   /// - Parameter key: the key that encrypted the request, which the peer is known to have; nil for the primary key.
   func reply(_ message: StreamMessage, key: GossipKey? = nil) -> [UInt8] {
-    let message = compresses ? Compression.shorten(message.encoded) : message.encoded
+    let message = compresses ? Compression.compressIfSmaller(message.encoded) : message.encoded
     let keyring = key.flatMap { self.keyring?.led(by: $0) } ?? self.keyring
     return keyring?.sealStream(message, label: label) ?? message
   }

@@ -102,7 +102,7 @@ final class GossipTransport: @unchecked Sendable {
     }
     let contents = Packet.decode(plain)
     traffic.received.note(datagram: bytes.count, messages: contents.messages.count)
-    for fault in contents.faults { garbage.note(fault, from: source, at: loop.now) }
+    for fault in contents.errors { garbage.note(fault, from: source, at: loop.now) }
     if !contents.messages.isEmpty { arrived(.datagram(contents.messages, from: Swim.Address(source))) }
   }
 

@@ -16,7 +16,7 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
   private(set) var receivedBytes = 0
   private(set) var isAnswered = false
   /// The number of bytes buffered for this stream: the incomplete request or the unsent part of the response.
-  var heldBytes: Int { decoder.heldBytes + connection.queuedBytes }
+  var heldBytes: Int { decoder.bufferedBytes + connection.queuedBytes }
   private var deadline: LoopTimer?
 
   init(_ exchange: Swim.IncomingExchange, _ connection: TCPConnection, _ transport: GossipTransport) {

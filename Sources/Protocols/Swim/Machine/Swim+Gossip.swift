@@ -3,39 +3,39 @@ import Clockwork
 extension Swim {
   /// Queues a broadcast about the member `name` and schedules a gossip round. The gossip timer does not run while the
   /// queue is empty.
-  mutating func spread(_ message: Message, about name: String) {
-    queue.put(message, about: name)
+  mutating func broadcast(_ message: Message, about name: String) {
+    broadcastQueue.enqueue(message, about: name)
     guard !gossipIsScheduled, phase != .idle, phase != .left else { return }
     gossipIsScheduled = true
     // Wait briefly even if the last round was long ago, so that all broadcasts from one input go out together.
     let due = max(lastGossip + configuration.gossipInterval, time + configuration.gossipInterval / 10)
-    timers.set(.gossip, at: due)
+    timers.schedule(.gossip, at: due)
   }
 
   /// Runs one gossip round: sends queued broadcasts to up to `gossipNodes` random members.
   mutating func gossipTick() {
     gossipIsScheduled = false
-    guard phase != .left, !queue.isEmpty else { return }
+    guard phase != .left, !broadcastQueue.isEmpty else { return }
     lastGossip = time
-    let longest = configuration.gossipToTheDead
-    let targets = table.pick(configuration.gossipNodes, using: &generator) { [now] in
+    let maxDeadTime = configuration.gossipToTheDeadTime
+    let targets = table.randomMembers(configuration.gossipNodes, using: &generator) { [now] in
       switch $0.state {
       case .alive, .suspect: true
       // A recently dead member may be alive, and can refute only if it receives the dead message.
-      case .dead: now - $0.since <= longest
+      case .dead: now - $0.since <= maxDeadTime
       case .left: false
       }
     }
     // With no targets, gossip pauses until the next broadcast is queued, which happens when a member joins.
     guard !targets.isEmpty else { return }
     for target in targets {
-      let packets = takeNews()
+      let packets = dequeueBroadcasts()
       guard !packets.isEmpty else { break }
       for messages in packets { emit(.send(messages, to: target.address)) }
     }
-    guard !queue.isEmpty else { return }
+    guard !broadcastQueue.isEmpty else { return }
     gossipIsScheduled = true
-    set(.gossip, after: configuration.gossipInterval)
+    schedule(.gossip, after: configuration.gossipInterval)
   }
 
   /// Dequeues the broadcasts for one gossip target, grouped by datagram.
@@ -43,51 +43,55 @@ extension Swim {
   /// If the backlog exceeds one uncompressed datagram, up to twice as much is dequeued and sent compressed. Alive
   /// messages are similar and compress well, so a cluster whose members all start at once converges sooner. A batch
   /// that does not fit even when compressed is split into several datagrams.
-  private mutating func takeNews() -> [[Message]] {
-    let room = configuration.payloadBytes - Packet.compoundBytes
-    guard queue.byteCount > room else {
-      let messages = queue.take(room: room, parts: Limits.compoundParts, limit: transmitLimit)
+  private mutating func dequeueBroadcasts() -> [[Message]] {
+    let capacity = configuration.payloadBytes - Packet.compoundHeaderBytes
+    guard broadcastQueue.byteCount > capacity else {
+      let messages = broadcastQueue.dequeue(
+        capacity: capacity, maxMessages: Limits.compoundParts, transmitLimit: transmitLimit)
       return messages.isEmpty ? [] : [messages]
     }
-    let news = queue.take(room: 2 * room, parts: Limits.compoundParts, limit: transmitLimit)
-    guard !news.isEmpty, Packet.encode(news, within: configuration.payloadBytes).count > configuration.payloadBytes
-    else { return news.isEmpty ? [] : [news] }
-    var (packets, left) = ([[Message]](), 0)
-    for message in news {
-      let size = message.encoded.count + Packet.partBytes
-      if size > left {
+    let broadcasts = broadcastQueue.dequeue(
+      capacity: 2 * capacity, maxMessages: Limits.compoundParts, transmitLimit: transmitLimit)
+    guard !broadcasts.isEmpty,
+      Packet.encode(broadcasts, within: configuration.payloadBytes).count > configuration.payloadBytes
+    else { return broadcasts.isEmpty ? [] : [broadcasts] }
+    var (packets, remaining) = ([[Message]](), 0)
+    for message in broadcasts {
+      let size = message.encoded.count + Packet.partLengthBytes
+      if size > remaining {
         packets.append([])
-        left = room
+        remaining = capacity
       }
       packets[packets.count - 1].append(message)
-      left -= size
+      remaining -= size
     }
     return packets
   }
 
   /// Sends `message` immediately, piggybacking as many queued broadcasts as fit in the packet.
   mutating func send(_ message: Message, to address: Address) {
-    guard !queue.isEmpty else { return emit(.send([message], to: address)) }
-    let own = message.encoded.count + Packet.partBytes
-    let room = configuration.payloadBytes - Packet.compoundBytes - own
-    let news = queue.take(room: room, parts: Limits.compoundParts - 1, limit: transmitLimit)
-    emit(.send([message] + news, to: address))
+    guard !broadcastQueue.isEmpty else { return emit(.send([message], to: address)) }
+    let messageBytes = message.encoded.count + Packet.partLengthBytes
+    let capacity = configuration.payloadBytes - Packet.compoundHeaderBytes - messageBytes
+    let broadcasts = broadcastQueue.dequeue(
+      capacity: capacity, maxMessages: Limits.compoundParts - 1, transmitLimit: transmitLimit)
+    emit(.send([message] + broadcasts, to: address))
   }
 
-  /// The number of times that each broadcast is sent: memberlist's formula, but at least `enough` or the number of
-  /// other members, whichever is smaller.
+  /// The number of times that each broadcast is sent: memberlist's formula, but at least `minTransmits` or the number
+  /// of other members, whichever is smaller.
   ///
   /// If every member forwards a broadcast to f random members, a fraction of about e^-f never receives it. With the
   /// local preset's f = 2 in a cluster of five, that happens every few broadcasts, and only a push/pull many seconds
   /// later repairs it.
   package var transmitLimit: Int {
-    let enough = 8
-    let formula = configuration.retransmitMultiplier * Logarithm.decimalDigitsUp(knownCount + 1)
-    return max(formula, min(enough, table.count))
+    let minTransmits = 8
+    let memberlistLimit = configuration.retransmitMultiplier * Logarithm.ceilLog10(clusterSize + 1)
+    return max(memberlistLimit, min(minTransmits, table.count))
   }
 
   /// Returns whether `message` is small enough to be gossiped as part of a compound packet.
-  func fitsAPacket(_ message: Message) -> Bool {
-    message.encoded.count + Packet.compoundBytes + Packet.partBytes <= configuration.payloadBytes
+  func fitsInPacket(_ message: Message) -> Bool {
+    message.encoded.count + Packet.compoundHeaderBytes + Packet.partLengthBytes <= configuration.payloadBytes
   }
 }

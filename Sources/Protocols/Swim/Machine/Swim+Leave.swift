@@ -2,16 +2,16 @@ import Clockwork
 
 extension Swim {
   /// The minimum duration of a graceful leave, which gives every member time to probe the leaving member once. The
-  /// leave lasts longer while its message is still being sent, up to `Limits.leave`.
-  private static let leaveAtLeast = Duration.seconds(1)
-  private static let leaveStep = Duration.milliseconds(100)
+  /// leave lasts longer while its message is still being sent, up to `Limits.leaveTimeout`.
+  private static let minLeaveDuration = Duration.seconds(1)
+  private static let leavePollInterval = Duration.milliseconds(100)
   /// The maximum number of members that are sent the leave message directly. memberlist relies on gossip alone.
-  private static let toldDirectly = 64
+  private static let maxNotifiedDirectly = 64
   /// The maximum number of members that are notified over TCP because UDP does not reach them. They gossip the leave to
   /// the others.
-  private static let toldOnStreams = 4
+  private static let maxNotifiedOverStreams = 4
   /// How long a member counts as unreachable over UDP after it was last reported so.
-  private static let lossLasts = Limits.complaintInterval * 5
+  private static let datagramLossExpiry = Limits.reportInterval * 5
 
   /// Starts a graceful leave: stops probing and joining, and broadcasts a dead message about the local member.
   mutating func leave() {
@@ -23,38 +23,39 @@ extension Swim {
     phase = .leaving(time)
     me.state = .left
     me.since = now
-    finishProbe(trust: 0)
-    stopDialling()
+    finishProbe(healthDelta: 0)
+    stopJoining()
     guard reachableCount > 0 else { return finishLeaving() }
-    let goodBye = Message.dead(Accusation(incarnation: me.incarnation, node: me.name, from: me.name))
-    spread(goodBye, about: me.name)
-    for member in table.pick(
-      Self.toldDirectly, using: &generator, where: { $0.state == .alive || $0.state == .suspect })
+    let leaveMessage = Message.dead(Accusation(incarnation: me.incarnation, node: me.name, from: me.name))
+    broadcast(leaveMessage, about: me.name)
+    for member in table.randomMembers(
+      Self.maxNotifiedDirectly, using: &generator, where: { $0.state == .alive || $0.state == .suspect })
     {
-      emit(.send([goodBye], to: member.address))
+      emit(.send([leaveMessage], to: member.address))
     }
-    sayGoodByeOnStreams()
-    set(.leave, after: Self.leaveAtLeast)
+    announceLeaveOverStreams()
+    schedule(.leave, after: Self.minLeaveDuration)
   }
 
-  /// Finishes the leave once the leave message has been sent, no peer remains, or `Limits.leave` has passed.
+  /// Finishes the leave once the leave message has been sent, no peer remains, or `Limits.leaveTimeout` has passed.
   mutating func leaveTick() {
     guard case .leaving(let since) = phase else { return }
-    let isUnderWay = queue.contains(me.name) || !exchanges.isEmpty
-    guard isUnderWay, reachableCount > 0, time - since < Limits.leave else { return finishLeaving() }
-    set(.leave, after: Self.leaveStep)
+    let isSending = broadcastQueue.contains(me.name) || !exchanges.isEmpty
+    guard isSending, reachableCount > 0, time - since < Limits.leaveTimeout else { return finishLeaving() }
+    schedule(.leave, after: Self.leavePollInterval)
   }
 
   /// Starts a push/pull with a few members that UDP does not reach. The state that it sends lists the local member as
   /// left.
-  private mutating func sayGoodByeOnStreams() {
-    let unreached = Set(
-      table.entries.lazy.filter { [now] in $0.datagramLossTold.map { now - $0 < Self.lossLasts } ?? false }
-        .map(\.member.name))
-    guard !unreached.isEmpty else { return }
-    for member in table.pick(
-      Self.toldOnStreams, using: &generator,
-      where: { unreached.contains($0.name) && ($0.state == .alive || $0.state == .suspect) })
+  private mutating func announceLeaveOverStreams() {
+    let unreachableByDatagram = Set(
+      table.entries.lazy.filter { [now] in $0.datagramLossReportedAt.map { now - $0 < Self.datagramLossExpiry } ?? false
+      }
+      .map(\.member.name))
+    guard !unreachableByDatagram.isEmpty else { return }
+    for member in table.randomMembers(
+      Self.maxNotifiedOverStreams, using: &generator,
+      where: { unreachableByDatagram.contains($0.name) && ($0.state == .alive || $0.state == .suspect) })
     {
       openPushPull(.exchange, to: member.address, isJoin: false)
     }
@@ -65,7 +66,7 @@ extension Swim {
     me.state = .left
     timers.removeAll()
     relays.removeAll()
-    abandonExchanges()
+    cancelExchanges()
     emit(.left)
   }
 }

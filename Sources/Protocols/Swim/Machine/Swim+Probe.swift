@@ -5,14 +5,14 @@ import Clockwork
 struct Probe: Sendable {
   enum Stage: Sendable {
     case direct
-    case indirect(nacksExpected: Int, nacksHeard: Int, stream: StreamPing)
+    case indirect(nacksExpected: Int, nacksReceived: Int, stream: StreamPing)
   }
 
   /// The state of the TCP fallback ping.
   enum StreamPing: Sendable, Equatable {
     case none
     case open(Swim.OutgoingExchange)
-    case answered
+    case acked
   }
 
   let sequence: UInt32
@@ -26,121 +26,121 @@ struct Probe: Sendable {
 extension Swim {
   mutating func probeTick() {
     guard phase == .running else { return }
-    set(.probe, after: configuration.probeInterval)
+    schedule(.probe, after: configuration.probeInterval)
     if probe == nil { startProbe() } else { probeIsOverdue = true }
   }
 
   /// Pings the next member in round-robin order. At the end of a round, members that have been dead or left for
-  /// `gossipToTheDead` move from the table to the tombstones.
+  /// `gossipToTheDeadTime` move from the table to the tombstones.
   private mutating func startProbe() {
     probeIsOverdue = false
-    let ended = now + (.zero - configuration.gossipToTheDead)
-    var forgotten: [Member] = []
+    let reapCutoff = now + (.zero - configuration.gossipToTheDeadTime)
+    var expired: [Member] = []
     let target = table.nextToProbe(
-      using: &generator, isOver: { ($0.state == .dead || $0.state == .left) && $0.since <= ended },
-      remove: { forgotten.append($0) })
-    for member in forgotten {
-      if let unlisted = departed.insert(member) { emit(.event(.forgotten(unlisted))) }
+      using: &generator, isExpired: { ($0.state == .dead || $0.state == .left) && $0.since <= reapCutoff },
+      onRemove: { expired.append($0) })
+    for member in expired {
+      if let evicted = tombstones.insert(member) { emit(.event(.reaped(evicted))) }
     }
     guard let target else { return }
     let sequence = nextSequence()
     probe = Probe(sequence: sequence, target: target, sentAt: now)
-    let ping = Message.ping(Ping(sequence: sequence, node: target.name, source: ownSource))
+    let ping = Message.ping(Ping(sequence: sequence, node: target.name, source: localSource))
     if target.state == .suspect, configuration.lifeguard.contains(.buddy) {
       let accusation = Accusation(incarnation: target.incarnation, node: target.name, from: me.name)
       emit(.send([ping, .suspect(accusation)], to: target.address))
     } else {
       send(ping, to: target.address)
     }
-    set(.probeTimeout(sequence), after: configuration.probeTimeout)
-    set(.probeEnd(sequence), after: selfTrust.scaled(configuration.probeInterval))
+    schedule(.probeTimeout(sequence), after: configuration.probeTimeout)
+    schedule(.probeDeadline(sequence), after: localHealth.scaled(configuration.probeInterval))
   }
 
   /// Starts the indirect probe after the direct ping timed out, because other members may still reach the target. Also
   /// pings over TCP, which may work where UDP does not.
-  mutating func askOthers(_ sequence: UInt32) {
+  mutating func probeIndirectly(_ sequence: UInt32) {
     guard var probe, probe.sequence == sequence, case .direct = probe.stage else { return }
     let target = probe.target
-    let relays = table.pick(configuration.indirectChecks, using: &generator) {
+    let relays = table.randomMembers(configuration.indirectChecks, using: &generator) {
       $0.state == .alive && $0.name != target.name
     }
     for relay in relays {
       let request = IndirectPing(
         sequence: sequence, target: target.address, node: target.name, wantsNack: relay.versions.sendsNacks,
-        source: ownSource)
+        source: localSource)
       send(.indirectPing(request), to: relay.address)
     }
     var stream = Probe.StreamPing.none
-    if target.versions.answersStreamPings {
+    if target.versions.supportsStreamPings {
       let exchange = nextExchange(.streamPing(sequence))
       stream = .open(exchange)
-      let ping = Ping(sequence: sequence, node: target.name, source: ownSource)
+      let ping = Ping(sequence: sequence, node: target.name, source: localSource)
       emit(.openStreamPing(exchange, to: target.address, ping))
     }
     probe.stage = .indirect(
-      nacksExpected: relays.count { $0.versions.sendsNacks }, nacksHeard: 0, stream: stream)
+      nacksExpected: relays.count { $0.versions.sendsNacks }, nacksReceived: 0, stream: stream)
     self.probe = probe
   }
 
-  mutating func hear(_ ack: Ack, from source: Address) {
+  mutating func handleAck(_ ack: Ack, from source: Address) {
     if let probe, probe.sequence == ack.sequence {
-      if let place = table.place(of: probe.target.name) {
-        table[place].member.streamOnlyProbes = 0
-        if source == probe.target.address { table[place].member.noteRoundTrip(now - probe.sentAt) }
+      if let index = table.index(of: probe.target.name) {
+        table[index].member.streamOnlyProbes = 0
+        if source == probe.target.address { table[index].member.recordRoundTrip(now - probe.sentAt) }
       }
-      finishProbe(trust: -1)
+      finishProbe(healthDelta: -1)
     } else {
-      passOn(ack)
+      forwardAck(ack)
     }
   }
 
-  mutating func hear(_ nack: Nack) {
+  mutating func handleNack(_ nack: Nack) {
     guard var probe, probe.sequence == nack.sequence,
-      case .indirect(let expected, let heard, let stream) = probe.stage
+      case .indirect(let expected, let received, let stream) = probe.stage
     else { return ignore(.unknownSequence) }
-    probe.stage = .indirect(nacksExpected: expected, nacksHeard: heard + 1, stream: stream)
+    probe.stage = .indirect(nacksExpected: expected, nacksReceived: received + 1, stream: stream)
     self.probe = probe
   }
 
-  mutating func streamPingAnswered(_ exchange: OutgoingExchange, _ ack: Ack) {
+  mutating func handleStreamAck(_ exchange: OutgoingExchange, _ ack: Ack) {
     guard case .streamPing(let sequence)? = exchanges[exchange] else {
       return exchangeFailed(exchange, "an unexpected response type")
     }
     exchanges[exchange] = nil
     guard var probe, probe.sequence == sequence, ack.sequence == sequence,
-      case .indirect(let expected, let heard, _) = probe.stage
+      case .indirect(let expected, let received, _) = probe.stage
     else { return ignore(.unknownSequence) }
-    probe.stage = .indirect(nacksExpected: expected, nacksHeard: heard, stream: .answered)
+    probe.stage = .indirect(nacksExpected: expected, nacksReceived: received, stream: .acked)
     self.probe = probe
   }
 
   /// Ends a probe that got no ack over UDP, and suspects the target unless it acked over TCP. Each missed nack raises
   /// the local health multiplier.
-  mutating func endProbe(_ sequence: UInt32) {
+  mutating func probeDeadlineReached(_ sequence: UInt32) {
     guard let probe, probe.sequence == sequence else { return }
     let target = probe.target
-    guard case .indirect(let expected, let heard, let stream) = probe.stage else {
+    guard case .indirect(let expected, let received, let stream) = probe.stage else {
       // No indirect probe was started. This happens only if the probe interval is shorter than the probe timeout.
-      finishProbe(trust: 1)
-      return accuse(target)
+      finishProbe(healthDelta: 1)
+      return raiseSuspicion(target)
     }
-    if stream == .answered {
-      noteDatagramLoss(target)
-      return finishProbe(trust: -1)
+    if stream == .acked {
+      recordDatagramLoss(target)
+      return finishProbe(healthDelta: -1)
     }
-    finishProbe(trust: expected > 0 ? max(expected - heard, 0) : 1)
-    accuse(target)
+    finishProbe(healthDelta: expected > 0 ? max(expected - received, 0) : 1)
+    raiseSuspicion(target)
   }
 
   /// Suspects `target` and sends it the suspect message directly. Gossip picks its receivers at random, so one more
   /// lost packet could mean that the suspect never learns of the suspicion.
-  private mutating func accuse(_ target: Member) {
+  private mutating func raiseSuspicion(_ target: Member) {
     let accusation = Accusation(incarnation: target.incarnation, node: target.name, from: me.name)
-    weigh(suspect: accusation)
-    guard configuration.lifeguard.contains(.buddy), let place = table.place(of: target.name),
-      table[place].member.state == .suspect, table[place].member.incarnation == target.incarnation
+    apply(suspect: accusation)
+    guard configuration.lifeguard.contains(.buddy), let index = table.index(of: target.name),
+      table[index].member.state == .suspect, table[index].member.incarnation == target.incarnation
     else { return }
-    emit(.send([.suspect(accusation)], to: table[place].member.address))
+    emit(.send([.suspect(accusation)], to: table[index].member.address))
   }
 
   /// Asks a suspect or dead member to refute directly to the local member.
@@ -148,55 +148,55 @@ extension Swim {
   /// A refutation is normally gossiped to random members, which the suspect may be unable to reach. The suspect message
   /// precedes the ping, so that the refutation is piggybacked on the ack.
   mutating func challenge(_ name: String, overStream: Bool) {
-    guard let member = accused(name) else { return ignore(.nothingToDo) }
+    guard let member = suspectOrDeadMember(name) else { return ignore(.nothingToDo) }
     let accusation = Accusation(incarnation: member.incarnation, node: name, from: me.name)
-    let ping = Ping(sequence: nextSequence(), node: name, source: ownSource)
+    let ping = Ping(sequence: nextSequence(), node: name, source: localSource)
     emit(.send([.suspect(accusation), .ping(ping)], to: member.address))
     if overStream { openChallenge(to: member, isRepeat: false) }
   }
 
   /// Returns the named member if it is suspect or dead, and otherwise nil.
-  func accused(_ name: String) -> Member? {
-    guard let place = table.place(of: name) else { return nil }
-    let member = table[place].member
+  func suspectOrDeadMember(_ name: String) -> Member? {
+    guard let index = table.index(of: name) else { return nil }
+    let member = table[index].member
     return member.state == .suspect || member.state == .dead ? member : nil
   }
 
   /// Starts the indirect probe at once if the direct ping could not be sent, because other members or TCP may still
   /// reach the target. Without this, a member at an address that no member can send to would stay alive forever.
-  mutating func datagramUnsent(to address: Address) {
+  mutating func datagramSendFailed(to address: Address) {
     guard let probe, probe.target.address == address, case .direct = probe.stage else { return ignore(.nothingToDo) }
-    askOthers(probe.sequence)
+    probeIndirectly(probe.sequence)
   }
 
   /// Clears the current probe and starts the next one if it is overdue.
   ///
-  /// - Parameter trust: the change to the local health multiplier; a positive value means worse health.
-  mutating func finishProbe(trust: Int) {
+  /// - Parameter healthDelta: the change to the local health multiplier; a positive value means worse health.
+  mutating func finishProbe(healthDelta: Int) {
     guard let probe else { return }
     if case .indirect(_, _, .open(let exchange)) = probe.stage, exchanges.removeValue(forKey: exchange) != nil {
-      emit(.abandon(exchange))
+      emit(.cancel(exchange))
     }
-    selfTrust.change(by: trust)
+    localHealth.adjust(by: healthDelta)
     self.probe = nil
     if probeIsOverdue, phase == .running { startProbe() }
   }
 
-  private mutating func noteDatagramLoss(_ target: Member) {
-    guard let place = table.place(of: target.name) else { return }
-    table[place].member.streamOnlyProbes += 1
-    guard isTimeToTell(table[place].datagramLossTold) else { return }
-    table[place].datagramLossTold = now
-    emit(.event(.unreachableByDatagram(table[place].member)))
+  private mutating func recordDatagramLoss(_ target: Member) {
+    guard let index = table.index(of: target.name) else { return }
+    table[index].member.streamOnlyProbes += 1
+    guard isReportDue(table[index].datagramLossReportedAt) else { return }
+    table[index].datagramLossReportedAt = now
+    emit(.event(.unreachableByDatagram(table[index].member)))
   }
 
   /// Returns whether a problem that was last reported at `last` may be reported again, which is once a minute.
-  func isTimeToTell(_ last: Instant?) -> Bool { last.map { now - $0 >= Limits.complaintInterval } ?? true }
+  func isReportDue(_ last: Instant?) -> Bool { last.map { now - $0 >= Limits.reportInterval } ?? true }
 
   mutating func nextSequence() -> UInt32 {
     lastSequence &+= 1
     return lastSequence
   }
 
-  var ownSource: Source { Source(name: me.name, address: me.address) }
+  var localSource: PingSource { PingSource(name: me.name, address: me.address) }
 }

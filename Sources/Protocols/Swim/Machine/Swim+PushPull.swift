@@ -1,7 +1,7 @@
 import Clockwork
 
 /// The reason why the local member opened a stream, which determines how the response is handled.
-enum Purpose: Sendable, Equatable {
+enum ExchangePurpose: Sendable, Equatable {
   case streamPing(UInt32)
   case exchange
   case join(Swim.Address)
@@ -13,20 +13,20 @@ extension Swim {
   /// The interval between periodic push/pulls. It grows logarithmically above 32 members, because each exchange gets
   /// larger and gossip does most of the work.
   package var pushPullInterval: Duration {
-    knownCount <= 32
+    clusterSize <= 32
       ? configuration.pushPullInterval
-      : configuration.pushPullInterval * (Logarithm.bitsUp(knownCount) - 4)
+      : configuration.pushPullInterval * (Logarithm.ceilLog2(clusterSize) - 4)
   }
 
   mutating func pushPullTick() {
     guard phase == .running else { return }
-    set(.pushPull, after: pushPullInterval)
-    guard let member = table.pick(1, using: &generator, where: { $0.state == .alive }).first else { return }
+    schedule(.pushPull, after: pushPullInterval)
+    guard let member = table.randomMembers(1, using: &generator, where: { $0.state == .alive }).first else { return }
     openPushPull(.exchange, to: member.address, isJoin: false)
   }
 
-  mutating func openPushPull(_ purpose: Purpose, to address: Address, isJoin: Bool) {
-    open(purpose, to: address, sending: ownState(isJoin: isJoin))
+  mutating func openPushPull(_ purpose: ExchangePurpose, to address: Address, isJoin: Bool) {
+    open(purpose, to: address, sending: localState(isJoin: isJoin))
   }
 
   /// Starts a push/pull that asks a suspect or dead member to refute. Sends only the local member's and the target's
@@ -38,13 +38,13 @@ extension Swim {
     open(.challenge(name: member.name, isRepeat: isRepeat), to: member.address, sending: state)
   }
 
-  private mutating func open(_ purpose: Purpose, to address: Address, sending state: PushPull) {
+  private mutating func open(_ purpose: ExchangePurpose, to address: Address, sending state: PushPull) {
     let exchange = nextExchange(purpose)
-    set(.exchange(exchange), after: configuration.streamTimeout)
+    schedule(.exchange(exchange), after: configuration.streamTimeout)
     emit(.openPushPull(exchange, to: address, state))
   }
 
-  mutating func nextExchange(_ purpose: Purpose) -> OutgoingExchange {
+  mutating func nextExchange(_ purpose: ExchangePurpose) -> OutgoingExchange {
     lastExchange += 1
     let exchange = OutgoingExchange(number: lastExchange)
     exchanges[exchange] = purpose
@@ -52,26 +52,26 @@ extension Swim {
   }
 
   /// Returns the state of the local member and of every member in the table, including dead and left ones.
-  private func ownState(isJoin: Bool) -> PushPull {
+  private func localState(isJoin: Bool) -> PushPull {
     PushPull(isJoin: isJoin, states: [PushPull.State(me)] + table.entries.map { PushPull.State($0.member) })
   }
 
   /// Handles a push/pull that a peer started. Responds before merging, so that the peer's own state is not echoed back.
   mutating func pushPullReceived(_ state: PushPull, _ exchange: IncomingExchange) {
-    emit(.reply(exchange, .pushPull(ownState(isJoin: false))))
+    emit(.reply(exchange, .pushPull(localState(isJoin: false))))
     _ = merge(state, with: nil)
   }
 
   /// Handles the response to a push/pull that the local member started.
-  mutating func pushPullAnswered(_ exchange: OutgoingExchange, _ state: PushPull) {
+  mutating func handlePushPullResponse(_ exchange: OutgoingExchange, _ state: PushPull) {
     guard let purpose = exchanges.removeValue(forKey: exchange) else { return ignore(.unknownExchange) }
     switch purpose {
     case .streamPing: ignore(.nothingToDo)
     case .exchange: _ = merge(state, with: nil)
-    case .join(let address): joinAnswered(address, state)
-    case .redial(let name, let address, let tries):
-      if merge(state, with: address) { redialAnswered(name, address, tries) }
-    case .challenge(let name, let isRepeat): challengeAnswered(name, state, isRepeat: isRepeat)
+    case .join(let address): handleJoinResponse(address, state)
+    case .redial(let name, let address, let triesLeft):
+      if merge(state, with: address) { handleRedialResponse(name, address, triesLeft) }
+    case .challenge(let name, let isRepeat): handleChallengeResponse(name, state, isRepeat: isRepeat)
     }
   }
 
@@ -79,9 +79,9 @@ extension Swim {
   ///
   /// A member responds before it merges, so its refutation comes with a second exchange. Only its own state is merged:
   /// it suspects every member that it cannot reach, and each of those would be challenged in turn.
-  private mutating func challengeAnswered(_ name: String, _ state: PushPull, isRepeat: Bool) {
-    let own = PushPull(isJoin: false, states: state.states.filter { $0.name == name })
-    guard merge(own, with: nil), !isRepeat, let member = accused(name) else { return }
+  private mutating func handleChallengeResponse(_ name: String, _ state: PushPull, isRepeat: Bool) {
+    let targetState = PushPull(isJoin: false, states: state.states.filter { $0.name == name })
+    guard merge(targetState, with: nil), !isRepeat, let member = suspectOrDeadMember(name) else { return }
     openChallenge(to: member, isRepeat: true)
   }
 
@@ -95,7 +95,7 @@ extension Swim {
 
   mutating func exchangeTimedOut(_ exchange: OutgoingExchange) {
     guard let purpose = exchanges.removeValue(forKey: exchange) else { return }
-    emit(.abandon(exchange))
+    emit(.cancel(exchange))
     if case .join(let address) = purpose { joinFailed(address, "timed out") }
   }
 
@@ -106,11 +106,11 @@ extension Swim {
       ignore(.leaving)
       return false
     }
-    if let reason = versionDisagreement(with: remote) {
+    if let reason = versionMismatch(with: remote) {
       ignore(.unusableVersions)
-      if isTimeToTell(versionsTold) {
-        versionsTold = now
-        emit(.event(.versionsDisagree(with: address, reason: reason)))
+      if isReportDue(versionMismatchReportedAt) {
+        versionMismatchReportedAt = now
+        emit(.event(.versionMismatch(with: address, reason: reason)))
       }
       return false
     }
@@ -121,16 +121,16 @@ extension Swim {
   /// Merges one member's state. A member that the peer lists as dead is only suspected, so that it gets a chance to
   /// refute.
   private mutating func merge(_ state: PushPull.State) {
-    if state.name == me.name, state.address != me.address { noteOwnName(held: state.state) }
+    if state.name == me.name, state.address != me.address { scheduleNameReclaim(remoteState: state.state) }
     switch state.state {
     case .alive:
-      weigh(
+      apply(
         alive: Alive(
           incarnation: state.incarnation, node: state.name, address: state.address, meta: state.meta,
           versions: state.versions))
-    case .left: weigh(dead: Accusation(incarnation: state.incarnation, node: state.name, from: state.name))
+    case .left: apply(dead: Accusation(incarnation: state.incarnation, node: state.name, from: state.name))
     case .suspect, .dead:
-      weigh(suspect: Accusation(incarnation: state.incarnation, node: state.name, from: me.name))
+      apply(suspect: Accusation(incarnation: state.incarnation, node: state.name, from: me.name))
     }
   }
 
@@ -139,20 +139,24 @@ extension Swim {
   ///
   /// A single incompatible member fails the whole push/pull. That is memberlist's rule, and all members of a cluster
   /// must apply the same one.
-  private func versionDisagreement(with remote: PushPull) -> String? {
+  private func versionMismatch(with remote: PushPull) -> String? {
     var common = Versions(0, 255, 0, 0, 255, 0)
     for state in remote.states where state.state == .alive {
-      if let versions = state.versions { common.narrow(to: versions) }
+      if let versions = state.versions { common.intersect(with: versions) }
     }
-    if me.state == .alive { common.narrow(to: me.versions) }
-    for entry in table.entries where entry.member.state == .alive { common.narrow(to: entry.member.versions) }
-    let remoteOnes = remote.states.map { (name: $0.name, address: $0.address, versions: $0.versions ?? .none) }
-    let known = ([me] + table.entries.map(\.member)).map { (name: $0.name, address: $0.address, versions: $0.versions) }
-    let odd = (remoteOnes + known).filter { !common.contains($0.versions) }
+    if me.state == .alive { common.intersect(with: me.versions) }
+    for entry in table.entries where entry.member.state == .alive { common.intersect(with: entry.member.versions) }
+    let remoteMembers = remote.states.map { (name: $0.name, address: $0.address, versions: $0.versions ?? .none) }
+    let localMembers = ([me] + table.entries.map(\.member)).map {
+      (name: $0.name, address: $0.address, versions: $0.versions)
+    }
+    let incompatible = (remoteMembers + localMembers).filter { !common.contains($0.versions) }
     // One incompatible member can make all members fail the check, so prefer to name one that is incompatible with the
     // local member.
-    guard let one = odd.first(where: { !$0.versions.suits(me.versions) }) ?? odd.first else { return nil }
-    return "\(one.name) at \(one.address) speaks \(one.versions.words), this member \(me.versions.words)"
+    guard let culprit = incompatible.first(where: { !$0.versions.isCompatible(me.versions) }) ?? incompatible.first
+    else { return nil }
+    return
+      "\(culprit.name) at \(culprit.address) speaks \(culprit.versions.summary), this member \(me.versions.summary)"
   }
 }
 
@@ -166,7 +170,7 @@ extension PushPull.State {
 
 extension Versions {
   /// Intersects the supported version ranges with those of `other`.
-  fileprivate mutating func narrow(to other: Versions) {
+  fileprivate mutating func intersect(with other: Versions) {
     protocolMin = max(protocolMin, other.protocolMin)
     protocolMax = min(protocolMax, other.protocolMax)
     applicationMin = max(applicationMin, other.applicationMin)
@@ -175,23 +179,23 @@ extension Versions {
 
   /// Returns whether the current versions of `other` are within the supported ranges.
   fileprivate func contains(_ other: Versions) -> Bool {
-    protocolMin <= other.protocolNow && other.protocolNow <= protocolMax
-      && applicationMin <= other.applicationNow && other.applicationNow <= applicationMax
+    protocolMin <= other.protocolCurrent && other.protocolCurrent <= protocolMax
+      && applicationMin <= other.applicationCurrent && other.applicationCurrent <= applicationMax
   }
 
   /// Returns whether each side supports the versions that the other currently uses.
-  fileprivate func suits(_ other: Versions) -> Bool {
-    protocolMin <= other.protocolNow && other.protocolNow <= protocolMax
-      && other.protocolMin <= protocolNow && protocolNow <= other.protocolMax
-      && applicationMin <= other.applicationNow && other.applicationNow <= applicationMax
-      && other.applicationMin <= applicationNow && applicationNow <= other.applicationMax
+  fileprivate func isCompatible(_ other: Versions) -> Bool {
+    protocolMin <= other.protocolCurrent && other.protocolCurrent <= protocolMax
+      && other.protocolMin <= protocolCurrent && protocolCurrent <= other.protocolMax
+      && applicationMin <= other.applicationCurrent && other.applicationCurrent <= applicationMax
+      && other.applicationMin <= applicationCurrent && applicationCurrent <= other.applicationMax
   }
 
   /// The current versions as text for an error message. memberlist calls the application protocol the delegate
   /// protocol; a program without one has all zeros.
-  fileprivate var words: String {
+  fileprivate var summary: String {
     let delegate =
-      (applicationMin, applicationMax, applicationNow) == (0, 0, 0) ? "no" : "version \(applicationNow) of a"
-    return "protocol \(protocolNow) with \(delegate) delegate protocol"
+      (applicationMin, applicationMax, applicationCurrent) == (0, 0, 0) ? "no" : "version \(applicationCurrent) of a"
+    return "protocol \(protocolCurrent) with \(delegate) delegate protocol"
   }
 }

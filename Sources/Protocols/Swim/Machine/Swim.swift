@@ -11,7 +11,7 @@ package import Clockwork
 /// - The shell keeps a single timer, which `.wake(at:)` reschedules. When it fires, the shell sends the input `.wake`.
 /// - The shell decodes each datagram (`Packet.decode`) and passes all its messages in one input, with the source
 ///   address. The messages of a `.send` fit in one packet: `Packet.encode` produces a single or compound message, which
-///   the shell wraps. `Configuration.wrappingBytes` is the size of that wrapping (`EncryptionFrame.overheadBytes` and
+///   the shell wraps. `Configuration.overheadBytes` is the size of that wrapping (`EncryptionFrame.overheadBytes` and
 ///   the label header).
 /// - `.openPushPull` and `.openStreamPing` open a TCP stream, send one message (`StreamMessage.encoded`) and read one
 ///   response (`StreamDecoder`). The shell reports the result with the same `OutgoingExchange`, at most once and never
@@ -53,31 +53,31 @@ package struct Swim: Sendable {
 
   var phase = Phase.idle
   var table = MemberTable()
-  var departed = Departed()
-  var queue = BroadcastQueue()
+  var tombstones = Tombstones()
+  var broadcastQueue = BroadcastQueue()
   var timers = TimerQueue()
   var clock: StallClock
-  var selfTrust: Awareness
+  var localHealth: LocalHealthMultiplier
   var generator: SplitMix64
 
   var probe: Probe?
   /// Whether the next probe became due while the current one was still running.
   var probeIsOverdue = false
   /// The pings relayed for other members' indirect probes, by the sequence number of the relayed ping.
-  var relays: [UInt32: Relay] = [:]
+  var relays: [UInt32: RelayedPing] = [:]
   var lastSequence: UInt32 = 0
-  var lastSuspicion: UInt64 = 0
-  var exchanges: [OutgoingExchange: Purpose] = [:]
+  var lastSuspicionID: UInt64 = 0
+  var exchanges: [OutgoingExchange: ExchangePurpose] = [:]
   var lastExchange: UInt64 = 0
-  var dialling = Dialling()
+  var joinState = JoinState()
   var gossipIsScheduled = false
   var lastGossip = Instant.zero
-  var ownConflictTold: Instant?
+  var localConflictReportedAt: Instant?
   /// The last time that an ack carried a dead message about the sender of the ping.
-  var lastEndTold: Instant?
-  var nameClaimIsPlanned = false
-  var versionsTold: Instant?
-  var lagCounted: Instant?
+  var deadNoticeSentAt: Instant?
+  var isNameReclaimScheduled = false
+  var versionMismatchReportedAt: Instant?
+  var lagCountedAt: Instant?
 
   /// The time of the current input on the shell's clock. `time` is the same moment on the `StallClock`, which timers
   /// use.
@@ -96,14 +96,15 @@ package struct Swim: Sendable {
   ///   - seed: the seed of the random number generator, which is the only source of randomness.
   package init(name: String, address: Address, meta: [UInt8] = [], configuration: Configuration, seed: UInt64) {
     precondition(1...Limits.nameBytes ~= name.utf8.count, "a member's name has 1 to 255 bytes, not \(name.utf8.count)")
-    precondition(configuration.isSane, "an interval is zero, or a packet cannot hold a member: \(configuration)")
+    precondition(configuration.isValid, "an interval is zero, or a packet cannot hold a member: \(configuration)")
     precondition(meta.count <= Limits.metaBytes, "a member's meta has at most 512 bytes, not \(meta.count)")
     self.configuration = configuration
     me = Member(name: name, address: address, meta: meta, incarnation: 1, state: .alive, since: .zero)
     let lifeguard = configuration.lifeguard
     clock = StallClock(
-      tolerance: lifeguard.contains(.stalls) ? configuration.probeTimeout / 2 : .nanoseconds(Int64.max))
-    selfTrust = Awareness(maxMultiplier: lifeguard.contains(.awareness) ? configuration.awarenessMaxMultiplier : 1)
+      tolerance: lifeguard.contains(.stallCompensation) ? configuration.probeTimeout / 2 : .nanoseconds(Int64.max))
+    localHealth = LocalHealthMultiplier(
+      maxMultiplier: lifeguard.contains(.awareness) ? configuration.awarenessMaxMultiplier : 1)
     generator = SplitMix64(seed: seed)
   }
 
@@ -114,21 +115,21 @@ package struct Swim: Sendable {
     swap(&effects, &self.effects)
     defer { swap(&effects, &self.effects) }
     self.now = now
-    if clock.advance(to: now, nextTimer: timers.next) { doubt() }
+    if clock.advance(to: now, nextTimer: timers.next) { recordLag() }
     if case .wake = input { lastWake = nil }
-    take(input)
+    dispatch(input)
     while let timer = timers.pop(until: time) { fire(timer) }
-    if timers.isCrowded { dropStaleTimers() }
-    askForWake()
+    if timers.needsCompaction { dropStaleTimers() }
+    updateWakeTimer()
   }
 
   mutating func emit(_ effect: Effect) { effects.append(effect) }
-  mutating func ignore(_ reason: Ignored) { effects.append(.ignored(reason)) }
+  mutating func ignore(_ reason: IgnoreReason) { effects.append(.ignored(reason)) }
 
-  mutating func set(_ timer: Timer, after delay: Duration) { timers.set(timer, at: time + delay) }
+  mutating func schedule(_ timer: Timer, after delay: Duration) { timers.schedule(timer, at: time + delay) }
 
   /// Emits `.wake(at:)` if the earliest deadline differs from the one that the shell's timer is set to.
-  private mutating func askForWake() {
+  private mutating func updateWakeTimer() {
     guard let next = timers.next.map({ clock.shellTime(of: $0) }), next != lastWake else { return }
     lastWake = next
     emit(.wake(at: next))
@@ -138,7 +139,7 @@ package struct Swim: Sendable {
 // MARK: - Input handling
 
 extension Swim {
-  private mutating func take(_ input: Input) {
+  private mutating func dispatch(_ input: Input) {
     switch (input, phase) {
     case (.start, .idle): start()
     case (.start, _): ignore(.alreadyStarted)
@@ -151,30 +152,30 @@ extension Swim {
       emit(.close(exchange))
     case (_, .idle): ignore(.notStarted)
     case (.datagram(let messages, let source), _):
-      for message in messages { hear(message, from: source) }
-    case (.datagramUnsent(let address), _): datagramUnsent(to: address)
-    case (.meet(let address), .running): openPushPull(.exchange, to: address, isJoin: false)
+      for message in messages { receive(message, from: source) }
+    case (.datagramSendFailed(let address), _): datagramSendFailed(to: address)
+    case (.pushPullWith(let address), .running): openPushPull(.exchange, to: address, isJoin: false)
     case (.challenge(let name, let overStream), .running): challenge(name, overStream: overStream)
-    case (.meet, _), (.challenge, _): ignore(.leaving)
+    case (.pushPullWith, _), (.challenge, _): ignore(.leaving)
     case (.pushPullReceived(let state, let exchange), _): pushPullReceived(state, exchange)
     case (.streamPingReceived(let ping, let exchange), _): streamPingReceived(ping, exchange)
-    case (.pushPullAnswered(let exchange, let state), _): pushPullAnswered(exchange, state)
-    case (.streamPingAnswered(let exchange, let ack), _): streamPingAnswered(exchange, ack)
+    case (.pushPullResponseReceived(let exchange, let state), _): handlePushPullResponse(exchange, state)
+    case (.streamAckReceived(let exchange, let ack), _): handleStreamAck(exchange, ack)
     case (.exchangeFailed(let exchange, let reason), _): exchangeFailed(exchange, reason)
-    case (.lagged(let lag), _): lagged(lag)
+    case (.lagged(let lag), _): handleLag(lag)
     }
   }
 
-  private mutating func hear(_ message: Message, from source: Address) {
+  private mutating func receive(_ message: Message, from source: Address) {
     switch message {
     case .alive where phase == .left, .suspect where phase == .left, .dead where phase == .left: ignore(.leaving)
-    case .ping(let ping): answer(ping, from: source)
-    case .indirectPing(let request): relay(request, from: source)
-    case .ack(let ack): hear(ack, from: source)
-    case .nack(let nack): hear(nack)
-    case .alive(let claim): weigh(alive: claim)
-    case .suspect(let claim): weigh(suspect: claim, from: source)
-    case .dead(let claim): weigh(dead: claim, from: source)
+    case .ping(let ping): handlePing(ping, from: source)
+    case .indirectPing(let request): handleIndirectPing(request, from: source)
+    case .ack(let ack): handleAck(ack, from: source)
+    case .nack(let nack): handleNack(nack)
+    case .alive(let body): apply(alive: body)
+    case .suspect(let body): apply(suspect: body, from: source)
+    case .dead(let body): apply(dead: body, from: source)
     case .user: ignore(.userMessage)
     }
   }
@@ -182,20 +183,20 @@ extension Swim {
   private mutating func fire(_ timer: Timer) {
     switch timer {
     case .probe: probeTick()
-    case .probeTimeout(let sequence): askOthers(sequence)
-    case .probeEnd(let sequence): endProbe(sequence)
-    case .relay(let sequence): endRelay(sequence)
+    case .probeTimeout(let sequence): probeIndirectly(sequence)
+    case .probeDeadline(let sequence): probeDeadlineReached(sequence)
+    case .relay(let sequence): relayTimerFired(sequence)
     case .gossip: gossipTick()
     case .pushPull: pushPullTick()
     case .exchange(let exchange): exchangeTimedOut(exchange)
-    case .suspicion(let name, let number): suspicionTimer(name, number)
-    case .join(let round): joinTick(round)
+    case .suspicion(let name, let number): suspicionTimerFired(name, number)
+    case .join(let generation): joinTick(generation)
     case .redial: redialTick()
-    case .redialAgain(let name, let address, let tries): redialAgain(name, address, tries)
-    case .complain(let period): complainTick(period)
-    case .claimName: claimName()
+    case .retryRedial(let name, let address, let tries): retryRedial(name, address, tries)
+    case .reportJoinFailure(let series): joinFailureReportTick(series)
+    case .reclaimName: reclaimName()
     case .leave: leaveTick()
-    case .housekeeping: keepHouse()
+    case .housekeeping: reapTombstones()
     }
   }
 
@@ -204,16 +205,16 @@ extension Swim {
   private mutating func start() {
     phase = .running
     me.since = now
-    set(.probe, after: generator.jitter(upTo: configuration.probeInterval))
-    set(.pushPull, after: generator.jitter(upTo: pushPullInterval))
-    set(.redial, after: generator.jitter(upTo: configuration.redialInterval))
-    set(.housekeeping, after: Limits.complaintInterval)
-    spread(.alive(ownClaim), about: me.name)
+    schedule(.probe, after: generator.jitter(upTo: configuration.probeInterval))
+    schedule(.pushPull, after: generator.jitter(upTo: pushPullInterval))
+    schedule(.redial, after: generator.jitter(upTo: configuration.redialInterval))
+    schedule(.housekeeping, after: Limits.reportInterval)
+    broadcast(.alive(localAliveMessage), about: me.name)
     startJoining()
   }
 
-  private mutating func lagged(_ lag: Duration) {
-    guard lag >= clock.tolerance, doubt() else { return ignore(.nothingToDo) }
+  private mutating func handleLag(_ lag: Duration) {
+    guard lag >= clock.tolerance, recordLag() else { return ignore(.nothingToDo) }
   }
 
   /// Raises the local health multiplier after a stall or event loop lag, because a slow member mistakes its own delay
@@ -222,37 +223,38 @@ extension Swim {
   /// Counts at most once per probe interval, because the shell's `.lagged` input and the `StallClock` can report the
   /// same delay. Returns whether this call was counted.
   @discardableResult
-  private mutating func doubt() -> Bool {
-    if let lagCounted, now - lagCounted < configuration.probeInterval { return false }
-    lagCounted = now
-    selfTrust.change(by: 1)
+  private mutating func recordLag() -> Bool {
+    if let lagCountedAt, now - lagCountedAt < configuration.probeInterval { return false }
+    lagCountedAt = now
+    localHealth.adjust(by: 1)
     return true
   }
 
   private mutating func dropStaleTimers() {
     var kept = timers
-    kept.keep { isWanted($0) }
+    kept.compact { isPending($0) }
     timers = kept
   }
 
   /// Returns whether the probe, relay, exchange, suspicion or join round that a timer belongs to is still pending.
   /// Other timers are always kept.
-  private func isWanted(_ timer: Timer) -> Bool {
+  private func isPending(_ timer: Timer) -> Bool {
     switch timer {
-    case .probeTimeout(let sequence), .probeEnd(let sequence): probe?.sequence == sequence
+    case .probeTimeout(let sequence), .probeDeadline(let sequence): probe?.sequence == sequence
     case .relay(let sequence): relays[sequence] != nil
     case .exchange(let exchange): exchanges[exchange] != nil
-    case .suspicion(let name, let number): table.place(of: name).flatMap { table[$0].suspicion?.number } == number
-    case .join(let round): round == dialling.round
-    case .probe, .gossip, .pushPull, .redial, .redialAgain, .complain, .claimName, .leave, .housekeeping: true
+    case .suspicion(let name, let number): table.index(of: name).flatMap { table[$0].suspicion?.id } == number
+    case .join(let generation): generation == joinState.generation
+    case .probe, .gossip, .pushPull, .redial, .retryRedial, .reportJoinFailure, .reclaimName, .leave, .housekeeping:
+      true
     }
   }
 
-  /// Stops listing the members that died or left more than `Limits.listedAfterEnd` ago.
-  private mutating func keepHouse() {
-    set(.housekeeping, after: Limits.complaintInterval)
-    for member in departed.unlist(endedBefore: now + (.zero - Limits.listedAfterEnd)) {
-      emit(.event(.forgotten(member)))
+  /// Stops listing the members that died or left more than `Limits.tombstoneListingTime` ago.
+  private mutating func reapTombstones() {
+    schedule(.housekeeping, after: Limits.reportInterval)
+    for member in tombstones.unlist(endedBefore: now + (.zero - Limits.tombstoneListingTime)) {
+      emit(.event(.reaped(member)))
     }
   }
 }
@@ -264,30 +266,30 @@ extension Swim {
   /// stay listed for an hour.
   package func members(at now: Instant) -> [Member] {
     let others = table.entries.lazy.map(\.member).filter { Self.isListed($0, at: now) }
-    return [me] + others + departed.listed.filter { Self.isListed($0, at: now) }
+    return [me] + others + tombstones.listed.filter { Self.isListed($0, at: now) }
   }
 
   /// Returns the time, on the shell's clock, at which a suspect will be declared dead, or nil if the member is not
   /// suspect. A refutation cancels the deadline, and confirmations bring it forward.
-  package func deathDue(of name: String) -> Instant? {
-    table.place(of: name).flatMap { table[$0].suspicion }.map { clock.shellTime(of: $0.deadline) }
+  package func suspicionDeadline(of name: String) -> Instant? {
+    table.index(of: name).flatMap { table[$0].suspicion }.map { clock.shellTime(of: $0.deadline) }
   }
 
   package func member(named name: String) -> Member? {
     if name == me.name { return me }
-    return table.place(of: name).map { table[$0].member } ?? departed.listed(name)
+    return table.index(of: name).map { table[$0].member } ?? tombstones.listed(name)
   }
 
   /// The number of alive and suspect members, excluding the local member.
   package var reachableCount: Int { table.count(.alive) + table.count(.suspect) }
 
   /// The Lifeguard local health multiplier; 0 is healthy.
-  package var awareness: Int { selfTrust.score }
+  package var localHealthMultiplier: Int { localHealth.score }
 
   private static func isListed(_ member: Member, at now: Instant) -> Bool {
-    member.state == .alive || member.state == .suspect || now - member.since <= Limits.listedAfterEnd
+    member.state == .alive || member.state == .suspect || now - member.since <= Limits.tombstoneListingTime
   }
 
   /// The cluster size that timeouts and retransmit limits scale with: the local member plus every member in the table.
-  var knownCount: Int { table.count + 1 }
+  var clusterSize: Int { table.count + 1 }
 }

@@ -11,17 +11,17 @@ struct BroadcastQueue: Sendable {
   }
 
   /// A bucket of the items that have the same size and transmit count, oldest first.
-  private struct Shelf: Sendable {
+  private struct SizeBucket: Sendable {
     let byteCount: Int
-    var numbers: [UInt64]
+    var ids: [UInt64]
   }
 
   private var items: [UInt64: Item] = [:]
-  private var numbers: [String: UInt64] = [:]
+  private var ids: [String: UInt64] = [:]
   /// The buckets, indexed by transmit count. Each tier is sorted by message size, longest first.
-  private var tiers: [[Shelf]] = []
+  private var tiers: [[SizeBucket]] = []
   /// The ID of the newest item, which is also the number of items ever queued.
-  private(set) var lastNumber: UInt64 = 0
+  private(set) var lastID: UInt64 = 0
 
   /// The total size of the queued messages in a compound packet, including their length fields.
   private(set) var byteCount = 0
@@ -29,91 +29,92 @@ struct BroadcastQueue: Sendable {
   var isEmpty: Bool { items.isEmpty }
   var count: Int { items.count }
 
-  func contains(_ name: String) -> Bool { numbers[name] != nil }
+  func contains(_ name: String) -> Bool { ids[name] != nil }
 
   /// Queues a message about the member `name`, replacing any earlier message about it.
-  mutating func put(_ message: Message, about name: String) {
-    if let old = numbers[name], let item = items.removeValue(forKey: old) {
-      unshelve(old, item)
-      byteCount -= item.byteCount + Packet.partBytes
+  mutating func enqueue(_ message: Message, about name: String) {
+    if let old = ids[name], let item = items.removeValue(forKey: old) {
+      removeFromBucket(old, item)
+      byteCount -= item.byteCount + Packet.partLengthBytes
     }
-    lastNumber += 1
-    numbers[name] = lastNumber
+    lastID += 1
+    ids[name] = lastID
     let item = Item(name: name, message: message, byteCount: message.encoded.count, transmits: 0)
-    items[lastNumber] = item
-    byteCount += item.byteCount + Packet.partBytes
-    shelve(lastNumber, item)
+    items[lastID] = item
+    byteCount += item.byteCount + Packet.partLengthBytes
+    addToBucket(lastID, item)
   }
 
-  /// Returns the messages for one packet and increments their transmit counts. Removes those that reach `limit`.
+  /// Returns the messages for one packet and increments their transmit counts. Removes those that reach
+  /// `transmitLimit`.
   ///
   /// - Parameters:
-  ///   - room: the available bytes. Each message uses its encoded size plus `Packet.partBytes`.
-  ///   - parts: the maximum number of messages to return.
-  ///   - limit: the total number of times that each message is sent.
-  mutating func take(room: Int, parts: Int, limit: Int) -> [Message] {
+  ///   - capacity: the available bytes. Each message uses its encoded size plus `Packet.partLengthBytes`.
+  ///   - maxMessages: the maximum number of messages to return.
+  ///   - transmitLimit: the total number of times that each message is sent.
+  mutating func dequeue(capacity: Int, maxMessages: Int, transmitLimit: Int) -> [Message] {
     var taken: [(number: UInt64, item: Item)] = []
-    var room = room
+    var capacity = capacity
     for tier in tiers.indices {
-      var shelf = 0
-      while shelf < tiers[tier].count, taken.count < parts {
-        let size = tiers[tier][shelf].byteCount + Packet.partBytes
-        while size <= room, taken.count < parts, let number = tiers[tier][shelf].numbers.popLast() {
-          taken.append((number, items[number]!))
-          room -= size
+      var bucket = 0
+      while bucket < tiers[tier].count, taken.count < maxMessages {
+        let size = tiers[tier][bucket].byteCount + Packet.partLengthBytes
+        while size <= capacity, taken.count < maxMessages, let id = tiers[tier][bucket].ids.popLast() {
+          taken.append((id, items[id]!))
+          capacity -= size
         }
-        shelf += 1
+        bucket += 1
       }
-      tiers[tier].removeAll { $0.numbers.isEmpty }
+      tiers[tier].removeAll { $0.ids.isEmpty }
     }
-    for (number, item) in taken { countSent(number, item, limit: limit) }
+    for (id, item) in taken { recordTransmit(id, item, transmitLimit: transmitLimit) }
     return taken.map(\.item.message)
   }
 
-  private mutating func countSent(_ number: UInt64, _ item: Item, limit: Int) {
-    guard item.transmits + 1 < limit else {
-      items[number] = nil
-      numbers[item.name] = nil
-      byteCount -= item.byteCount + Packet.partBytes
+  private mutating func recordTransmit(_ id: UInt64, _ item: Item, transmitLimit: Int) {
+    guard item.transmits + 1 < transmitLimit else {
+      items[id] = nil
+      ids[item.name] = nil
+      byteCount -= item.byteCount + Packet.partLengthBytes
       return
     }
-    items[number]!.transmits += 1
-    shelve(number, items[number]!)
+    items[id]!.transmits += 1
+    addToBucket(id, items[id]!)
   }
 
-  private mutating func shelve(_ number: UInt64, _ item: Item) {
+  private mutating func addToBucket(_ id: UInt64, _ item: Item) {
     while tiers.count <= item.transmits { tiers.append([]) }
-    let place = shelfPlace(item)
-    if place == tiers[item.transmits].count || tiers[item.transmits][place].byteCount != item.byteCount {
-      tiers[item.transmits].insert(Shelf(byteCount: item.byteCount, numbers: []), at: place)
+    let index = bucketIndex(item)
+    if index == tiers[item.transmits].count || tiers[item.transmits][index].byteCount != item.byteCount {
+      tiers[item.transmits].insert(SizeBucket(byteCount: item.byteCount, ids: []), at: index)
     }
-    let position = Self.position(of: number, in: tiers[item.transmits][place].numbers)
-    tiers[item.transmits][place].numbers.insert(number, at: position)
+    let position = Self.position(of: id, in: tiers[item.transmits][index].ids)
+    tiers[item.transmits][index].ids.insert(id, at: position)
   }
 
-  private mutating func unshelve(_ number: UInt64, _ item: Item) {
-    let place = shelfPlace(item)
-    let position = Self.position(of: number, in: tiers[item.transmits][place].numbers)
-    tiers[item.transmits][place].numbers.remove(at: position)
-    if tiers[item.transmits][place].numbers.isEmpty { tiers[item.transmits].remove(at: place) }
+  private mutating func removeFromBucket(_ id: UInt64, _ item: Item) {
+    let index = bucketIndex(item)
+    let position = Self.position(of: id, in: tiers[item.transmits][index].ids)
+    tiers[item.transmits][index].ids.remove(at: position)
+    if tiers[item.transmits][index].ids.isEmpty { tiers[item.transmits].remove(at: index) }
   }
 
   /// Returns the index of the item's bucket in its tier, or the index at which to insert that bucket.
-  private func shelfPlace(_ item: Item) -> Int {
-    let shelves = tiers[item.transmits]
-    var (low, high) = (0, shelves.count)
+  private func bucketIndex(_ item: Item) -> Int {
+    let buckets = tiers[item.transmits]
+    var (low, high) = (0, buckets.count)
     while low < high {
       let middle = (low + high) / 2
-      if shelves[middle].byteCount > item.byteCount { low = middle + 1 } else { high = middle }
+      if buckets[middle].byteCount > item.byteCount { low = middle + 1 } else { high = middle }
     }
     return low
   }
 
-  private static func position(of number: UInt64, in numbers: [UInt64]) -> Int {
-    var (low, high) = (0, numbers.count)
+  private static func position(of id: UInt64, in ids: [UInt64]) -> Int {
+    var (low, high) = (0, ids.count)
     while low < high {
       let middle = (low + high) / 2
-      if numbers[middle] < number { low = middle + 1 } else { high = middle }
+      if ids[middle] < id { low = middle + 1 } else { high = middle }
     }
     return low
   }

@@ -2,7 +2,7 @@
 /// target does not import libm.
 enum Logarithm {
   /// Returns ceil(log10(`number`)). `number` must be at least 1.
-  static func decimalDigitsUp(_ number: Int) -> Int {
+  static func ceilLog10(_ number: Int) -> Int {
     var (digits, power) = (0, 1)
     while power < number {
       power *= 10
@@ -12,7 +12,7 @@ enum Logarithm {
   }
 
   /// Returns ceil(log2(`number`)). `number` must be at least 1.
-  static func bitsUp(_ number: Int) -> Int { Int.bitWidth - (number - 1).leadingZeroBitCount }
+  static func ceilLog2(_ number: Int) -> Int { Int.bitWidth - (number - 1).leadingZeroBitCount }
 
   /// Returns the natural logarithm of a number ≥ 1, accurate to about 1e-15.
   ///
@@ -29,5 +29,5 @@ enum Logarithm {
     return Double(number.exponent) * 0.693_147_180_559_945_3 + 2 * sum
   }
 
-  static func decimal(_ number: Double) -> Double { natural(number) / 2.302_585_092_994_045_7 }
+  static func base10(_ number: Double) -> Double { natural(number) / 2.302_585_092_994_045_7 }
 }

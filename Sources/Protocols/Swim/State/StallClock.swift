@@ -10,25 +10,25 @@ struct StallClock: Sendable {
   let tolerance: Duration
   private(set) var time = Instant.zero
   /// The total stall time left out so far.
-  private var skipped = Duration.zero
+  private var totalStallTime = Duration.zero
   /// The last deadline that was postponed because of a stall.
-  private var forgiven: Instant?
+  private var postponedDeadline: Instant?
 
   init(tolerance: Duration) { self.tolerance = tolerance }
 
   /// Advances the clock to the shell's time `now`, less any stalls. Returns true if it detected a new stall.
   mutating func advance(to now: Instant, nextTimer: Instant?) -> Bool {
-    let plain = now + (.zero - skipped)
-    guard let nextTimer, nextTimer != forgiven, plain - nextTimer > tolerance else {
-      time = max(time, plain)
+    let adjusted = now + (.zero - totalStallTime)
+    guard let nextTimer, nextTimer != postponedDeadline, adjusted - nextTimer > tolerance else {
+      time = max(time, adjusted)
       return false
     }
-    forgiven = nextTimer
+    postponedDeadline = nextTimer
     time = max(time, nextTimer + (.zero - tolerance))
-    skipped = now - time
+    totalStallTime = now - time
     return true
   }
 
   /// Converts a deadline on this clock to the shell's clock.
-  func shellTime(of deadline: Instant) -> Instant { deadline + skipped }
+  func shellTime(of deadline: Instant) -> Instant { deadline + totalStallTime }
 }

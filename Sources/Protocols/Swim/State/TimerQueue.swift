@@ -5,17 +5,17 @@ import Clockwork
 enum Timer: Sendable, Equatable {
   case probe
   case probeTimeout(UInt32)
-  case probeEnd(UInt32)
+  case probeDeadline(UInt32)
   case relay(UInt32)
   case gossip
   case pushPull
   case exchange(Swim.OutgoingExchange)
-  case suspicion(name: String, number: UInt64)
-  case join(round: UInt64)
+  case suspicion(name: String, id: UInt64)
+  case join(generation: UInt64)
   case redial
-  case redialAgain(name: String, address: Swim.Address, triesLeft: Int)
-  case complain(period: UInt64)
-  case claimName
+  case retryRedial(name: String, address: Swim.Address, triesLeft: Int)
+  case reportJoinFailure(series: UInt64)
+  case reclaimName
   case leave
   case housekeeping
 }
@@ -25,23 +25,23 @@ enum Timer: Sendable, Equatable {
 struct TimerQueue: Sendable {
   private struct Entry: Sendable {
     let deadline: Instant
-    let order: UInt64
+    let sequence: UInt64
     let timer: Timer
 
-    func isBefore(_ other: Entry) -> Bool { (deadline, order) < (other.deadline, other.order) }
+    func isBefore(_ other: Entry) -> Bool { (deadline, sequence) < (other.deadline, other.sequence) }
   }
 
   private var heap: [Entry] = []
-  private var orders: UInt64 = 0
-  private static let smallCrowd = 1024
-  private var crowd = smallCrowd
+  private var lastSequence: UInt64 = 0
+  private static let minCompactionThreshold = 1024
+  private var compactionThreshold = minCompactionThreshold
 
   var count: Int { heap.count }
   var next: Instant? { heap.first?.deadline }
 
-  mutating func set(_ timer: Timer, at deadline: Instant) {
-    orders += 1
-    heap.append(Entry(deadline: deadline, order: orders, timer: timer))
+  mutating func schedule(_ timer: Timer, at deadline: Instant) {
+    lastSequence += 1
+    heap.append(Entry(deadline: deadline, sequence: lastSequence, timer: timer))
     var child = heap.count - 1
     while child > 0, heap[child].isBefore(heap[(child - 1) / 2]) {
       heap.swapAt(child, (child - 1) / 2)
@@ -55,30 +55,30 @@ struct TimerQueue: Sendable {
     heap.removeLast()
     var parent = 0
     while true {
-      var least = parent
+      var smallest = parent
       for child in [2 * parent + 1, 2 * parent + 2] where child < heap.count {
-        if heap[child].isBefore(heap[least]) { least = child }
+        if heap[child].isBefore(heap[smallest]) { smallest = child }
       }
-      guard least != parent else { return first.timer }
-      heap.swapAt(parent, least)
-      parent = least
+      guard smallest != parent else { return first.timer }
+      heap.swapAt(parent, smallest)
+      parent = smallest
     }
   }
 
   mutating func removeAll() {
     heap.removeAll()
-    crowd = Self.smallCrowd
+    compactionThreshold = Self.minCompactionThreshold
   }
 
-  /// Whether the heap has grown enough that obsolete timers should be dropped with `keep`. Every refuted suspicion
+  /// Whether the heap has grown enough that obsolete timers should be dropped with `compact`. Every refuted suspicion
   /// leaves one behind, and forged messages can cause thousands of those per second.
-  var isCrowded: Bool { heap.count > crowd }
+  var needsCompaction: Bool { heap.count > compactionThreshold }
 
-  /// Drops the timers for which `isWanted` returns false. The next threshold is twice the remaining count, so that each
-  /// timer is examined an amortized constant number of times.
-  mutating func keep(_ isWanted: (Timer) -> Bool) {
+  /// Drops the timers for which `isPending` returns false. The next threshold is twice the remaining count, so that
+  /// each timer is examined an amortized constant number of times.
+  mutating func compact(_ isPending: (Timer) -> Bool) {
     // A sorted array is a valid heap.
-    heap = heap.filter { isWanted($0.timer) }.sorted { $0.isBefore($1) }
-    crowd = max(Self.smallCrowd, 2 * heap.count)
+    heap = heap.filter { isPending($0.timer) }.sorted { $0.isBefore($1) }
+    compactionThreshold = max(Self.minCompactionThreshold, 2 * heap.count)
   }
 }

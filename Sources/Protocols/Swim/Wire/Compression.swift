@@ -2,7 +2,7 @@
 /// compressed bytes of one whole message. The only algorithm is 0, LZW.
 package enum Compression {
   /// Returns the compressed message, or the original if compression does not make it shorter. Receivers accept both.
-  package static func shorten(_ message: [UInt8]) -> [UInt8] {
+  package static func compressIfSmaller(_ message: [UInt8]) -> [UInt8] {
     let compressed = encode(message)
     return compressed.count < message.count ? compressed : message
   }

@@ -10,8 +10,8 @@ package enum EncryptionFrame {
   /// The number of bytes that a version 1 frame adds to a message. Only version 1 is sent.
   package static let overheadBytes = versionBytes + nonceBytes + tagBytes
   /// The frame versions. Version 0 pads the plaintext to a multiple of 16 bytes (PKCS#7); version 1 does not.
-  package static let padded: UInt8 = 0
-  package static let unpadded: UInt8 = 1
+  package static let paddedVersion: UInt8 = 0
+  package static let unpaddedVersion: UInt8 = 1
   package static let streamHeaderBytes = 5
 
   /// Returns the version of a frame and its parts as ranges of `bytes`. Throws if the version is above 1 or the frame
@@ -20,7 +20,7 @@ package enum EncryptionFrame {
     _ bytes: ArraySlice<UInt8>
   ) throws(WireError) -> (version: UInt8, nonce: Range<Int>, ciphertext: Range<Int>, tag: Range<Int>) {
     guard let version = bytes.first else { throw WireError(.empty, at: 0) }
-    guard version <= unpadded else { throw WireError(.unknownEncryptionVersion(version), at: 0) }
+    guard version <= unpaddedVersion else { throw WireError(.unknownEncryptionVersion(version), at: 0) }
     guard bytes.count >= overheadBytes else { throw WireError(.truncated, at: bytes.count) }
     let nonce = bytes.startIndex + versionBytes
     let ciphertext = nonce + nonceBytes
@@ -36,11 +36,11 @@ package enum EncryptionFrame {
   }
 
   /// Validates and removes the padding of a decrypted version 0 message. Returns a version 1 message unchanged.
-  package static func unpad(_ plain: [UInt8], version: UInt8) throws(WireError) -> [UInt8] {
-    guard version == padded else { return plain }
-    guard let count = plain.last, 1...16 ~= count, plain.count.isMultiple(of: 16),
-      plain.suffix(Int(count)).allSatisfy({ $0 == count })
-    else { throw WireError(.badPadding, at: plain.count) }
-    return Array(plain.dropLast(Int(count)))
+  package static func unpad(_ plaintext: [UInt8], version: UInt8) throws(WireError) -> [UInt8] {
+    guard version == paddedVersion else { return plaintext }
+    guard let count = plaintext.last, 1...16 ~= count, plaintext.count.isMultiple(of: 16),
+      plaintext.suffix(Int(count)).allSatisfy({ $0 == count })
+    else { throw WireError(.badPadding, at: plaintext.count) }
+    return Array(plaintext.dropLast(Int(count)))
   }
 }

@@ -2,26 +2,26 @@
 /// significant bit first. Code 256 clears the table and 257 ends the data. There is no early change of the code width
 /// (as in GIF, unlike TIFF).
 enum LZW {
-  static let clear = 256
-  static let end = 257
+  static let clearCode = 256
+  static let endCode = 257
   static let tableSize = 4096
 
   /// Decompresses `input`.
   ///
   /// - Parameter limit: the maximum output size in bytes. Exceeding it throws `.tooLarge`.
-  static func expand(_ input: [UInt8], limit: Int) throws(WireError) -> [UInt8] {
+  static func decompress(_ input: [UInt8], limit: Int) throws(WireError) -> [UInt8] {
     var output: [UInt8] = []
     var codes = CodeReader(input: input)
     var table = Table()
     while true {
       guard let code = codes.next(width: table.width) else { throw WireError(.badCompression, at: input.count) }
-      if code == clear {
+      if code == clearCode {
         table.reset()
-      } else if code == end {
+      } else if code == endCode {
         return output
       } else {
-        guard table.append(code, to: &output) else { throw WireError(.badCompression, at: codes.place) }
-        guard output.count <= limit else { throw WireError(.tooLarge, at: codes.place) }
+        guard table.append(code, to: &output) else { throw WireError(.badCompression, at: codes.offset) }
+        guard output.count <= limit else { throw WireError(.tooLarge, at: codes.offset) }
       }
     }
   }
@@ -29,24 +29,24 @@ enum LZW {
   /// A reader that unpacks variable-width codes, least significant bit first.
   private struct CodeReader {
     let input: [UInt8]
-    var place = 0
-    private var held: UInt32 = 0
-    private var heldBits = 0
+    var offset = 0
+    private var bitBuffer: UInt32 = 0
+    private var bitCount = 0
 
     init(input: [UInt8]) { self.input = input }
 
     mutating func next(width: Int) -> Int? {
-      while heldBits < width {
-        guard place < input.count else { return nil }
-        held |= UInt32(input[place]) << UInt32(heldBits)
-        heldBits += 8
-        place += 1
+      while bitCount < width {
+        guard offset < input.count else { return nil }
+        bitBuffer |= UInt32(input[offset]) << UInt32(bitCount)
+        bitCount += 8
+        offset += 1
       }
       defer {
-        held >>= UInt32(width)
-        heldBits -= width
+        bitBuffer >>= UInt32(width)
+        bitCount -= width
       }
-      return Int(held & (1 << UInt32(width) - 1))
+      return Int(bitBuffer & (1 << UInt32(width) - 1))
     }
   }
 
@@ -58,10 +58,10 @@ enum LZW {
     private var defined = 258
     private var previous: Int?
     private var prefixes = [UInt16](repeating: 0, count: tableSize)
-    private var lasts = [UInt8](repeating: 0, count: tableSize)
+    private var suffixes = [UInt8](repeating: 0, count: tableSize)
     private var lengths = [Int](repeating: 1, count: tableSize)
 
-    init() { for literal in 0..<256 { lasts[literal] = UInt8(literal) } }
+    init() { for literal in 0..<256 { suffixes[literal] = UInt8(literal) } }
 
     mutating func reset() {
       width = 9
@@ -73,9 +73,9 @@ enum LZW {
     /// Appends the bytes of `code` to `output` and extends the dictionary. Returns false if the code is invalid.
     mutating func append(_ code: Int, to output: inout [UInt8]) -> Bool {
       if code < 256 || code < defined {
-        if let previous { define(previous, last: first(of: code)) }
+        if let previous { define(previous, last: firstByte(of: code)) }
       } else if code == next, let previous {
-        define(previous, last: first(of: previous))
+        define(previous, last: firstByte(of: previous))
       } else {
         return false
       }
@@ -95,12 +95,12 @@ enum LZW {
 
     private mutating func define(_ prefix: Int, last: UInt8) {
       prefixes[next] = UInt16(prefix)
-      lasts[next] = last
+      suffixes[next] = last
       lengths[next] = lengths[prefix] + 1
       defined = next + 1
     }
 
-    private func first(of code: Int) -> UInt8 {
+    private func firstByte(of code: Int) -> UInt8 {
       var code = code
       while code >= 256 { code = Int(prefixes[code]) }
       return UInt8(code)
@@ -110,13 +110,13 @@ enum LZW {
       let length = code < 256 ? 1 : lengths[code]
       output.append(contentsOf: repeatElement(0, count: length))
       var code = code
-      var place = output.count - 1
+      var offset = output.count - 1
       while code >= 256 {
-        output[place] = lasts[code]
+        output[offset] = suffixes[code]
         code = Int(prefixes[code])
-        place -= 1
+        offset -= 1
       }
-      output[place] = UInt8(code)
+      output[offset] = UInt8(code)
     }
   }
 }

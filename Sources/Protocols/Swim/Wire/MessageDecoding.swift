@@ -2,7 +2,7 @@
 // memberlist's Go struct, which matters when a sender encodes the message as an array instead of a map.
 
 extension MessagePackReader {
-  mutating func number() throws(WireError) -> UInt32 { UInt32(try unsigned(upTo: UInt64(UInt32.max))) }
+  mutating func uint32() throws(WireError) -> UInt32 { UInt32(try unsigned(upTo: UInt64(UInt32.max))) }
   mutating func port() throws(WireError) -> UInt16 { UInt16(try unsigned(upTo: UInt64(UInt16.max))) }
 
   mutating func count(upTo limit: Int) throws(WireError) -> Int {
@@ -26,7 +26,7 @@ extension MessagePackReader {
     var source = SourceFields()
     try fields(["SeqNo", "Node", "SourceAddr", "SourcePort", "SourceNode"]) { (reader, field) throws(WireError) in
       switch field {
-      case 0: ping.sequence = try reader.number()
+      case 0: ping.sequence = try reader.uint32()
       case 1: ping.node = try reader.text()
       case 2: source.ip = try reader.data() ?? []
       case 3: source.port = try reader.port()
@@ -46,7 +46,7 @@ extension MessagePackReader {
     try fields(["SeqNo", "Target", "Port", "Node", "Nack", "SourceAddr", "SourcePort", "SourceNode"]) {
       (reader, field) throws(WireError) in
       switch field {
-      case 0: sequence = try reader.number()
+      case 0: sequence = try reader.uint32()
       case 1: target = try reader.data() ?? []
       case 2: targetPort = try reader.port()
       case 3: node = try reader.text()
@@ -64,14 +64,14 @@ extension MessagePackReader {
   mutating func ack() throws(WireError) -> Ack {
     var ack = Ack(sequence: 0)
     try fields(["SeqNo", "Payload"]) { (reader, field) throws(WireError) in
-      if field == 0 { ack.sequence = try reader.number() } else { ack.payload = try reader.data() }
+      if field == 0 { ack.sequence = try reader.uint32() } else { ack.payload = try reader.data() }
     }
     return ack
   }
 
   mutating func nack() throws(WireError) -> Nack {
     var nack = Nack(sequence: 0)
-    try fields(["SeqNo"]) { (reader, _) throws(WireError) in nack.sequence = try reader.number() }
+    try fields(["SeqNo"]) { (reader, _) throws(WireError) in nack.sequence = try reader.uint32() }
     return nack
   }
 
@@ -79,7 +79,7 @@ extension MessagePackReader {
     var accusation = Accusation(incarnation: 0, node: "", from: "")
     try fields(["Incarnation", "Node", "From"]) { (reader, field) throws(WireError) in
       switch field {
-      case 0: accusation.incarnation = try reader.number()
+      case 0: accusation.incarnation = try reader.uint32()
       case 1: accusation.node = try reader.text()
       default: accusation.from = try reader.text()
       }
@@ -94,7 +94,7 @@ extension MessagePackReader {
     var versions: Versions?
     try fields(["Incarnation", "Node", "Addr", "Port", "Meta", "Vsn"]) { (reader, field) throws(WireError) in
       switch field {
-      case 0: incarnation = try reader.number()
+      case 0: incarnation = try reader.uint32()
       case 1: node = try reader.text()
       case 2: ip = try reader.data() ?? []
       case 3: port = try reader.port()
@@ -123,7 +123,7 @@ extension MessagePackReader {
       case 1: ip = try reader.data() ?? []
       case 2: port = try reader.port()
       case 3: meta = try reader.data() ?? []
-      case 4: incarnation = try reader.number()
+      case 4: incarnation = try reader.uint32()
       case 5: state = try reader.unsigned(upTo: .max)
       default: versions = try reader.data() ?? []
       }
@@ -142,7 +142,7 @@ extension MessagePackReader {
   }
 
   /// Reads the body of a compressed message and decompresses it to at most `limit` bytes.
-  mutating func expansion(limit: Int) throws(WireError) -> [UInt8] {
+  mutating func decompressedBody(limit: Int) throws(WireError) -> [UInt8] {
     let start = position
     var algorithm: UInt64 = 0
     var compressed: [UInt8] = []
@@ -150,10 +150,10 @@ extension MessagePackReader {
       if field == 0 { algorithm = try reader.unsigned(upTo: 255) } else { compressed = try reader.data() ?? [] }
     }
     guard algorithm == 0 else { throw WireError(.unknownCompression, at: start) }
-    let sane = max(Swim.Limits.expansionAlways, Swim.Limits.expansionRatio * compressed.count)
-    let plain = try LZW.expand(compressed, limit: min(limit, sane))
-    guard !plain.isEmpty else { throw WireError(.emptyExpansion, at: start) }
-    return plain
+    let ratioLimit = max(Swim.Limits.decompressionAllowance, Swim.Limits.decompressionRatio * compressed.count)
+    let decompressed = try LZW.decompress(compressed, limit: min(limit, ratioLimit))
+    guard !decompressed.isEmpty else { throw WireError(.emptyExpansion, at: start) }
+    return decompressed
   }
 }
 
@@ -163,8 +163,8 @@ private struct SourceFields {
   var port: UInt16 = 0
   var name = ""
 
-  var source: Source? {
+  var source: PingSource? {
     let address = port == 0 ? nil : Swim.Address(ipBytes: ip, port: port)
-    return address == nil && name.isEmpty ? nil : Source(name: name, address: address)
+    return address == nil && name.isEmpty ? nil : PingSource(name: name, address: address)
   }
 }

@@ -35,18 +35,18 @@ extension Message {
 
 extension Ping {
   func write(to writer: inout MessagePackWriter) {
-    writer.map(2 + Source.fieldCount(source))
+    writer.map(2 + PingSource.fieldCount(source))
     writer.key("Node")
     writer.raw(node.utf8)
     writer.key("SeqNo")
     writer.unsigned(UInt64(sequence))
-    Source.write(source, to: &writer)
+    PingSource.write(source, to: &writer)
   }
 }
 
 extension IndirectPing {
   fileprivate func write(to writer: inout MessagePackWriter) {
-    writer.map(5 + Source.fieldCount(source))
+    writer.map(5 + PingSource.fieldCount(source))
     writer.key("Nack")
     writer.bool(wantsNack)
     writer.key("Node")
@@ -55,20 +55,20 @@ extension IndirectPing {
     writer.unsigned(UInt64(target.port))
     writer.key("SeqNo")
     writer.unsigned(UInt64(sequence))
-    Source.write(source, to: &writer)
+    PingSource.write(source, to: &writer)
     writer.key("Target")
     writer.raw(target.ipBytes)
   }
 }
 
-extension Source {
+extension PingSource {
   /// Returns the number of source fields that `write` emits. Empty fields are omitted.
-  fileprivate static func fieldCount(_ source: Source?) -> Int {
+  fileprivate static func fieldCount(_ source: PingSource?) -> Int {
     guard let source else { return 0 }
     return (source.address == nil ? 0 : 2) + (source.name.isEmpty ? 0 : 1)
   }
 
-  fileprivate static func write(_ source: Source?, to writer: inout MessagePackWriter) {
+  fileprivate static func write(_ source: PingSource?, to writer: inout MessagePackWriter) {
     guard let source else { return }
     if let address = source.address {
       writer.key("SourceAddr")

@@ -5,7 +5,7 @@ struct MessagePackReader {
   let bytes: [UInt8]
   var position: Int
   private let end: Int
-  private var skippable = Swim.Limits.skippedValues
+  private var skipBudget = Swim.Limits.skippedValues
 
   init(_ bytes: [UInt8], from start: Int = 0, to end: Int? = nil) {
     self.bytes = bytes
@@ -21,11 +21,11 @@ struct MessagePackReader {
     _ names: [StaticString], _ body: (inout MessagePackReader, Int) throws(WireError) -> Void
   ) throws(WireError) {
     let start = position
-    let head = try byte()
+    let marker = try byte()
     let (count, isMap): (Int, Bool)
-    switch head {
-    case 0x80...0x8f: (count, isMap) = (Int(head & 15), true)
-    case 0x90...0x9f: (count, isMap) = (Int(head & 15), false)
+    switch marker {
+    case 0x80...0x8f: (count, isMap) = (Int(marker & 15), true)
+    case 0x90...0x9f: (count, isMap) = (Int(marker & 15), false)
     case 0xdc: (count, isMap) = (try length(2), false)
     case 0xde: (count, isMap) = (try length(2), true)
     case 0xdd: (count, isMap) = (try length(4), false)
@@ -33,8 +33,8 @@ struct MessagePackReader {
     default: throw WireError(.notAMap, at: start)
     }
     guard count <= Swim.Limits.fields else { throw WireError(.tooLarge, at: start) }
-    for place in 0..<count {
-      let field = isMap ? try key(among: names) : (place < names.count ? place : nil)
+    for index in 0..<count {
+      let field = isMap ? try key(among: names) : (index < names.count ? index : nil)
       if let field { try body(&self, field) } else { try skip() }
     }
   }
@@ -52,8 +52,8 @@ struct MessagePackReader {
     guard position < end, 0x90...0x9f ~= bytes[position] || bytes[position] == 0xdc else {
       return try rawRange().map { Array(bytes[$0]) }
     }
-    let head = try byte()
-    let count = head == 0xdc ? try length(2) : Int(head & 15)
+    let marker = try byte()
+    let count = marker == 0xdc ? try length(2) : Int(marker & 15)
     guard count <= remaining else { throw WireError(.truncated, at: end) }
     var data: [UInt8] = []
     data.reserveCapacity(count)
@@ -64,18 +64,18 @@ struct MessagePackReader {
   /// Reads a non-negative integer of any encoding, up to `limit`. A msgpack nil is read as 0.
   mutating func unsigned(upTo limit: UInt64) throws(WireError) -> UInt64 {
     let start = position
-    let head = try byte()
+    let marker = try byte()
     let value: UInt64
-    switch head {
-    case 0..<0x80: value = UInt64(head)
+    switch marker {
+    case 0..<0x80: value = UInt64(marker)
     case 0xc0: value = 0
-    case 0xcc...0xcf: value = try integer(1 << Int(head - 0xcc))
+    case 0xcc...0xcf: value = try integer(1 << Int(marker - 0xcc))
     case 0xd0...0xd3:
-      let width = 1 << Int(head - 0xd0)
+      let width = 1 << Int(marker - 0xd0)
       value = try integer(width)
       guard value >> UInt64(8 * width - 1) == 0 else { throw WireError(.outOfRange, at: start) }
     case 0xe0...0xff: throw WireError(.outOfRange, at: start)
-    default: throw WireError(.wrongKind(head), at: start)
+    default: throw WireError(.wrongKind(marker), at: start)
     }
     guard value <= limit else { throw WireError(.outOfRange, at: start) }
     return value
@@ -83,16 +83,16 @@ struct MessagePackReader {
 
   mutating func bool() throws(WireError) -> Bool {
     let start = position
-    let head = try byte()
-    switch head {
+    let marker = try byte()
+    switch marker {
     case 0xc3, 0x01: return true
     case 0xc2, 0x00, 0xc0: return false
-    default: throw WireError(.wrongKind(head), at: start)
+    default: throw WireError(.wrongKind(marker), at: start)
     }
   }
 
   /// Reads `count` bytes that are not msgpack-encoded, such as the payload that follows a header.
-  mutating func trailing(_ count: Int) throws(WireError) -> [UInt8] {
+  mutating func rawBytes(_ count: Int) throws(WireError) -> [UInt8] {
     guard count <= remaining else { throw WireError(.truncated, at: end) }
     defer { position += count }
     return Array(bytes[position..<position + count])
@@ -115,15 +115,15 @@ struct MessagePackReader {
   /// Consumes a raw, str or bin value and returns the range of its contents in `bytes`, or nil for a msgpack nil.
   private mutating func rawRange() throws(WireError) -> Range<Int>? {
     let start = position
-    let head = try byte()
+    let marker = try byte()
     let count: Int
-    switch head {
-    case 0xa0...0xbf: count = Int(head & 31)
+    switch marker {
+    case 0xa0...0xbf: count = Int(marker & 31)
     case 0xc0: return nil
     case 0xc4, 0xd9: count = try length(1)
     case 0xc5, 0xda: count = try length(2)
     case 0xc6, 0xdb: count = try length(4)
-    default: throw WireError(.wrongKind(head), at: start)
+    default: throw WireError(.wrongKind(marker), at: start)
     }
     guard count <= Swim.Limits.streamBytes else { throw WireError(.tooLarge, at: start) }
     guard count <= remaining else { throw WireError(.truncated, at: end) }
@@ -133,13 +133,13 @@ struct MessagePackReader {
 
   private mutating func skip(depth: Int = 0) throws(WireError) {
     let start = position
-    guard depth <= Swim.Limits.skippedNesting, skippable > 0 else { throw WireError(.tooDeep, at: start) }
-    skippable -= 1
-    let head = try byte()
-    switch head {
+    guard depth <= Swim.Limits.skippedNestingDepth, skipBudget > 0 else { throw WireError(.tooDeep, at: start) }
+    skipBudget -= 1
+    let marker = try byte()
+    switch marker {
     case 0...0x7f, 0xe0...0xff, 0xc0, 0xc2, 0xc3: return
-    case 0x80...0x8f: try skip(values: 2 * Int(head & 15), depth: depth)
-    case 0x90...0x9f: try skip(values: Int(head & 15), depth: depth)
+    case 0x80...0x8f: try skip(values: 2 * Int(marker & 15), depth: depth)
+    case 0x90...0x9f: try skip(values: Int(marker & 15), depth: depth)
     case 0xdc: try skip(values: try length(2), depth: depth)
     case 0xdd: try skip(values: try length(4), depth: depth)
     case 0xde: try skip(values: 2 * (try length(2)), depth: depth)
@@ -149,13 +149,13 @@ struct MessagePackReader {
       _ = try rawRange()
     case 0xca: try advance(4)
     case 0xcb: try advance(8)
-    case 0xcc...0xcf: try advance(1 << Int(head - 0xcc))
-    case 0xd0...0xd3: try advance(1 << Int(head - 0xd0))
-    case 0xd4...0xd8: try advance(1 + 1 << Int(head - 0xd4))
+    case 0xcc...0xcf: try advance(1 << Int(marker - 0xcc))
+    case 0xd0...0xd3: try advance(1 << Int(marker - 0xd0))
+    case 0xd4...0xd8: try advance(1 + 1 << Int(marker - 0xd4))
     case 0xc7: try advance(1 + (try length(1)))
     case 0xc8: try advance(1 + (try length(2)))
     case 0xc9: try advance(1 + (try length(4)))
-    default: throw WireError(.wrongKind(head), at: start)
+    default: throw WireError(.wrongKind(marker), at: start)
     }
   }
 
@@ -179,7 +179,7 @@ struct MessagePackReader {
   private mutating func integer(_ width: Int) throws(WireError) -> UInt64 {
     guard width <= remaining else { throw WireError(.truncated, at: end) }
     var value: UInt64 = 0
-    for place in position..<position + width { value = value << 8 | UInt64(bytes[place]) }
+    for index in position..<position + width { value = value << 8 | UInt64(bytes[index]) }
     position += width
     return value
   }

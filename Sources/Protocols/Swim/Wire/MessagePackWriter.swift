@@ -37,8 +37,8 @@ struct MessagePackWriter {
     bytes.append(contentsOf: value)
   }
 
-  private mutating func bigEndian(_ value: UInt64, _ head: UInt8, _ count: Int) {
-    bytes.append(head)
-    for place in (0..<count).reversed() { bytes.append(UInt8(truncatingIfNeeded: value >> UInt64(8 * place))) }
+  private mutating func bigEndian(_ value: UInt64, _ marker: UInt8, _ count: Int) {
+    bytes.append(marker)
+    for index in (0..<count).reversed() { bytes.append(UInt8(truncatingIfNeeded: value >> UInt64(8 * index))) }
   }
 }

@@ -6,12 +6,12 @@ package enum Packet {
   /// The result of decoding a datagram. A corrupt part of a compound message does not invalidate the other parts.
   package struct Contents: Sendable, Equatable {
     package var messages: [Message] = []
-    package var faults: [WireError] = []
+    package var errors: [WireError] = []
   }
 
-  /// The size of a compound message's header. `partBytes` is the size of the length field of each part.
-  package static let compoundBytes = 2
-  package static let partBytes = 2
+  /// The size of a compound message's header. `partLengthBytes` is the size of the length field of each part.
+  package static let compoundHeaderBytes = 2
+  package static let partLengthBytes = 2
 
   /// Encodes a single message as is, or up to `Swim.Limits.compoundParts` messages as a compound message.
   package static func encode(_ messages: [Message]) -> [UInt8] {
@@ -32,13 +32,13 @@ package enum Packet {
   /// Encodes the messages and compresses the result if it exceeds `limit` bytes. The result may still exceed `limit`.
   package static func encode(_ messages: [Message], within limit: Int) -> [UInt8] {
     let bytes = encode(messages)
-    return bytes.count > limit ? Compression.shorten(bytes) : bytes
+    return bytes.count > limit ? Compression.compressIfSmaller(bytes) : bytes
   }
 
   /// Decodes a datagram into its messages, in order, and the errors for the parts that could not be decoded.
   package static func decode(_ bytes: [UInt8]) -> Contents {
     var decoder = PacketDecoder()
-    decoder.decodeWhole(bytes)
+    decoder.decodeDatagram(bytes)
     return decoder.contents
   }
 }
@@ -46,25 +46,27 @@ package enum Packet {
 private struct PacketDecoder {
   var contents = Packet.Contents()
   /// The remaining decompression budget. All parts of the datagram share it, so that nesting cannot multiply it.
-  private var expandable = Swim.Limits.packetBytesExpanded
+  private var decompressionBudget = Swim.Limits.decompressedPacketBytes
 
   init() {}
 
-  mutating func decodeWhole(_ bytes: [UInt8]) {
-    guard bytes.count <= Swim.Limits.packetBytesRead else { return fault(.tooLarge, at: 0) }
+  mutating func decodeDatagram(_ bytes: [UInt8]) {
+    guard bytes.count <= Swim.Limits.incomingPacketBytes else { return recordError(.tooLarge, at: 0) }
     guard bytes.first == MessageType.checksum.rawValue else { return decode(bytes, 0, bytes.count, depth: 0) }
-    guard bytes.count > 5 else { return fault(.truncated, at: bytes.count) }
-    let announced = bytes[1..<5].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-    guard bytes[5...].withUnsafeBytes({ checksum_crc32(0, $0.baseAddress, $0.count) }) == announced else {
-      return fault(.badChecksum, at: 1)
+    guard bytes.count > 5 else { return recordError(.truncated, at: bytes.count) }
+    let expectedChecksum = bytes[1..<5].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
+    guard bytes[5...].withUnsafeBytes({ checksum_crc32(0, $0.baseAddress, $0.count) }) == expectedChecksum else {
+      return recordError(.badChecksum, at: 1)
     }
     decode(bytes, 5, bytes.count, depth: 0)
   }
 
   private mutating func decode(_ bytes: [UInt8], _ start: Int, _ end: Int, depth: Int) {
-    guard start < end else { return fault(.empty, at: start) }
-    guard depth <= Swim.Limits.nesting else { return fault(.tooDeep, at: start) }
-    guard let type = MessageType(rawValue: bytes[start]) else { return fault(.unknownType(bytes[start]), at: start) }
+    guard start < end else { return recordError(.empty, at: start) }
+    guard depth <= Swim.Limits.nestingDepth else { return recordError(.tooDeep, at: start) }
+    guard let type = MessageType(rawValue: bytes[start]) else {
+      return recordError(.unknownType(bytes[start]), at: start)
+    }
     var reader = MessagePackReader(bytes, from: start + 1, to: end)
     do throws(WireError) {
       switch type {
@@ -78,42 +80,42 @@ private struct PacketDecoder {
       case .user: contents.messages.append(.user(Array(bytes[start + 1..<end])))
       case .compound: decodeParts(bytes, start + 1, end, depth: depth + 1)
       case .compress:
-        let limit = expandable
+        let limit = decompressionBudget
         // A failed decompression uses up the whole budget, because its cost is unknown.
-        expandable = 0
+        decompressionBudget = 0
         guard limit > 0 else { throw WireError(.tooLarge, at: start) }
-        let plain = try reader.expansion(limit: limit)
-        expandable = max(0, limit - max(plain.count, Swim.Limits.packetPartBytesExpanded))
-        decode(plain, 0, plain.count, depth: depth + 1)
-      case .pushPull, .encrypt, .checksum, .error, .label: fault(.misplacedType(bytes[start]), at: start)
+        let decompressed = try reader.decompressedBody(limit: limit)
+        decompressionBudget = max(0, limit - max(decompressed.count, Swim.Limits.minDecompressedPartCost))
+        decode(decompressed, 0, decompressed.count, depth: depth + 1)
+      case .pushPull, .encrypt, .checksum, .error, .label: recordError(.misplacedType(bytes[start]), at: start)
       }
     } catch {
-      contents.faults.append(error)
+      contents.errors.append(error)
     }
   }
 
   /// Decodes the parts of a compound message. If the table of lengths is truncated, no part is decoded. If a part runs
   /// past the end, it and all later parts are dropped.
   private mutating func decodeParts(_ bytes: [UInt8], _ start: Int, _ end: Int, depth: Int) {
-    guard start < end else { return fault(.truncated, at: end) }
+    guard start < end else { return recordError(.truncated, at: end) }
     let count = Int(bytes[start])
-    guard count > 0 else { return fault(.empty, at: start) }
-    var place = start + 1 + 2 * count
-    guard place <= end else { return fault(.truncated, at: end) }
+    guard count > 0 else { return recordError(.empty, at: start) }
+    var offset = start + 1 + 2 * count
+    guard offset <= end else { return recordError(.truncated, at: end) }
     for part in 0..<count {
       let entry = start + 1 + 2 * part
       let length = Int(bytes[entry]) << 8 | Int(bytes[entry + 1])
-      guard place + length <= end else { return fault(.truncated, at: end) }
+      guard offset + length <= end else { return recordError(.truncated, at: end) }
       if length == 0 {
-        fault(.emptyPart, at: place)
+        recordError(.emptyPart, at: offset)
       } else {
-        decode(bytes, place, place + length, depth: depth)
+        decode(bytes, offset, offset + length, depth: depth)
       }
-      place += length
+      offset += length
     }
   }
 
-  private mutating func fault(_ code: WireError.Code, at offset: Int) {
-    contents.faults.append(WireError(code, at: offset))
+  private mutating func recordError(_ code: WireError.Code, at offset: Int) {
+    contents.errors.append(WireError(code, at: offset))
   }
 }

@@ -31,14 +31,14 @@ package struct StreamDecoder: Sendable {
   package init(readsLabel: Bool) { state = readsLabel ? .atLabel : .atMessage }
 
   /// An estimate of the memory in use: the buffered bytes plus the member states decoded from them.
-  package var heldBytes: Int {
+  package var bufferedBytes: Int {
     switch state {
     case .inMessage(let progress): return bytes.count + progress.memberBytes
     case .atLabel, .atMessage, .read, .ended: return bytes.count
     }
   }
 
-  package mutating func append(_ more: some Sequence<UInt8>) { bytes.append(contentsOf: more) }
+  package mutating func append(_ chunk: some Sequence<UInt8>) { bytes.append(contentsOf: chunk) }
 
   /// Returns the next event, or nil if more bytes are needed. No event follows a message or an encrypted frame; later
   /// bytes are ignored.
@@ -62,7 +62,7 @@ package struct StreamDecoder: Sendable {
       state = .read(message)
       return .skipped(skipped)
     } catch {
-      guard error.code == .truncated, !progress.isExpanded else { throw error }
+      guard error.code == .truncated, !progress.isDecompressed else { throw error }
       state = .inMessage(progress)
       return nil
     }
@@ -98,7 +98,7 @@ package struct StreamDecoder: Sendable {
     let header = EncryptionFrame.streamHeaderBytes
     guard bytes.count >= header else { return nil }
     let length = bytes[1..<header].reduce(0) { $0 << 8 | Int($1) }
-    guard length <= Swim.Limits.streamBytesEncrypted else { throw WireError(.tooLarge, at: 1) }
+    guard length <= Swim.Limits.encryptedStreamBytes else { throw WireError(.tooLarge, at: 1) }
     guard length >= EncryptionFrame.overheadBytes else { throw WireError(.badLength, at: 1) }
     guard bytes.count >= header + length else { return nil }
     state = .ended
@@ -121,7 +121,7 @@ package struct SkippedMembers: Sendable, Equatable {
 /// The parsing state of a partially received message, kept so that a long member list is not parsed again for each
 /// chunk.
 private struct MessageProgress: Sendable {
-  private struct Members: Sendable {
+  private struct PartialPushPull: Sendable {
     var isJoin = false
     var count = 0
     var userBytes = 0
@@ -132,8 +132,8 @@ private struct MessageProgress: Sendable {
   }
 
   private var position = 0
-  private var members: Members?
-  private(set) var isExpanded = false
+  private var members: PartialPushPull?
+  private(set) var isDecompressed = false
 
   var skipped: SkippedMembers? { members?.skipped }
 
@@ -158,17 +158,17 @@ private struct MessageProgress: Sendable {
       position = reader.position
       return try readMembers(bytes)
     case .compress:
-      guard !isExpanded else { throw WireError(.tooDeep, at: 0) }
-      let plain = try reader.expansion(limit: Swim.Limits.streamBytesExpanded)
-      isExpanded = true
-      return try read(plain)
+      guard !isDecompressed else { throw WireError(.tooDeep, at: 0) }
+      let decompressed = try reader.decompressedBody(limit: Swim.Limits.decompressedStreamBytes)
+      isDecompressed = true
+      return try read(decompressed)
     case .indirectPing, .nack, .suspect, .alive, .dead, .compound, .encrypt, .checksum, .label:
       throw WireError(.misplacedType(first), at: 0)
     }
   }
 
-  private func readHeader(_ reader: inout MessagePackReader) throws(WireError) -> Members {
-    var header = Members()
+  private func readHeader(_ reader: inout MessagePackReader) throws(WireError) -> PartialPushPull {
+    var header = PartialPushPull()
     try reader.fields(["Nodes", "UserStateLen", "Join"]) { (reader, field) throws(WireError) in
       switch field {
       case 0: header.count = try reader.count(upTo: Swim.Limits.pushPullStates)
@@ -191,7 +191,7 @@ private struct MessageProgress: Sendable {
     }
     guard let members else { preconditionFailure("members are read before their header") }
     var reader = MessagePackReader(bytes, from: position)
-    let userState = try reader.trailing(members.userBytes)
+    let userState = try reader.rawBytes(members.userBytes)
     return .pushPull(PushPull(isJoin: members.isJoin, states: members.states, userState: userState))
   }
 }
@@ -202,7 +202,7 @@ extension MessagePackReader {
     try fields(["UserMsgLen"]) { (reader, _) throws(WireError) in
       count = try reader.count(upTo: Swim.Limits.userBytes)
     }
-    return try trailing(count)
+    return try rawBytes(count)
   }
 
   fileprivate mutating func errorText() throws(WireError) -> String {

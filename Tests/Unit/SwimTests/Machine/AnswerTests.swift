@@ -8,7 +8,7 @@ struct AnswerTests {
   func answerAddress() {
     var lab = Lab(others: 1)
     lab.pass(.seconds(5))
-    let named = Ping(sequence: 5, node: "me", source: Source(name: "x", address: Lab.address(44)))
+    let named = Ping(sequence: 5, node: "me", source: PingSource(name: "x", address: Lab.address(44)))
     #expect(lab.hear(.ping(named)).sent.first?.to == Lab.address(44))
     let plain = lab.hear(.ping(Ping(sequence: 6, node: "")), from: 9).sent
     #expect(plain.first?.to == Lab.address(9))
@@ -52,7 +52,7 @@ struct AnswerTests {
 
   private static let request = IndirectPing(
     sequence: 900, target: Lab.address(7), node: "n7", wantsNack: true,
-    source: Source(name: "n1", address: Lab.address(1)))
+    source: PingSource(name: "n1", address: Lab.address(1)))
 
   /// Delivers an indirect ping request and returns the sequence number of the relayed ping.
   private func ask(_ lab: inout Lab, _ request: IndirectPing = request) throws -> UInt32 {
@@ -114,11 +114,11 @@ struct AnswerTests {
   func relayLimit() {
     var lab = Lab(others: 1)
     var stranger = Self.request
-    stranger.source = Source(name: "n1", address: Lab.address(50))
+    stranger.source = PingSource(name: "n1", address: Lab.address(50))
     // Non-members have a lower limit, so they cannot use up the capacity that members need.
-    for _ in 0..<Swim.Limits.relaysForStrangers { #expect(lab.hear(.indirectPing(stranger)).ignored.isEmpty) }
+    for _ in 0..<Swim.Limits.relaysForNonMembers { #expect(lab.hear(.indirectPing(stranger)).ignored.isEmpty) }
     #expect(lab.hear(.indirectPing(stranger)) == [.ignored(.tooManyRelays)])
-    let rest = Swim.Limits.relays - Swim.Limits.relaysForStrangers
+    let rest = Swim.Limits.relays - Swim.Limits.relaysForNonMembers
     for _ in 0..<rest { #expect(lab.hear(.indirectPing(Self.request)).ignored.isEmpty) }
     #expect(lab.hear(.indirectPing(Self.request)) == [.ignored(.tooManyRelays)])
     lab.pass(.milliseconds(600))

@@ -11,7 +11,7 @@ import Testing
     var accused = Lab(started: false)
     accused.swim = Swim(name: "n1", address: Lab.address(1), configuration: .lan, seed: 2)
     accused(.start)
-    accused.hear(.alive(Alive(incarnation: 1, node: "me", address: Lab.home, meta: [], versions: .plain)))
+    accused.hear(.alive(Alive(incarnation: 1, node: "me", address: Lab.home, meta: [], versions: .memberlistDefault)))
     accused.hear(.alive(Lab.alive(2)), .dead(Lab.accusation("n2", by: "n1")))
     return (challenger, accused)
   }
@@ -40,7 +40,7 @@ import Testing
       #expect(state.states.map(\.name) == ["me", "n1"])
       effects = []
       for case .reply(_, .pushPull(let reply)) in accused(.pushPullReceived(state, exchange: .init(number: 1))) {
-        effects = challenger(.pushPullAnswered(exchange, reply))
+        effects = challenger(.pushPullResponseReceived(exchange, reply))
       }
     }
     #expect(exchanges == 2 && challenger.state("n1") == .alive && challenger.state("n2") == .alive)

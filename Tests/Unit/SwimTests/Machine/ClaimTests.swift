@@ -92,7 +92,7 @@ struct ClaimTests {
     var lab = Lab(others: 1)
     var thief = Lab.alive(1, 9)
     thief.address = Lab.address(50)
-    let told = MemberEvent.nameConflict(name: "n1", held: Lab.address(1), claimed: Lab.address(50))
+    let told = MemberEvent.nameConflict(name: "n1", existing: Lab.address(1), conflicting: Lab.address(50))
     #expect(lab.hear(.alive(thief)) == [.ignored(.nameConflict), .event(told)])
     #expect(lab.hear(.alive(thief)) == [.ignored(.nameConflict)])
     #expect(lab.swim.member(named: "n1")?.address == Lab.address(1))
@@ -102,7 +102,7 @@ struct ClaimTests {
   func reclaimed() {
     var configuration = Swim.Configuration.lan
     for (reclaim, isTaken) in [(Duration.zero, false), (.seconds(5), true)] {
-      configuration.deadNodeReclaim = reclaim
+      configuration.deadNodeReclaimTime = reclaim
       var lab = Lab(configuration, others: 2)
       lab.hear(.dead(Lab.accusation("n1", by: "n1")), .dead(Lab.accusation("n2", by: "x")))
       lab.pass(.seconds(6))

@@ -21,7 +21,8 @@ struct DialTests {
       isJoin: false,
       states: members.map {
         PushPull.State(
-          name: "n\($0)", address: Lab.address($0), meta: [], incarnation: 1, state: .alive, versions: .plain)
+          name: "n\($0)", address: Lab.address($0), meta: [], incarnation: 1, state: .alive,
+          versions: .memberlistDefault)
       })
   }
 
@@ -53,7 +54,7 @@ struct DialTests {
     let dialled = dials(lab(.start))
     #expect(Set(dialled.map(\.to)) == [Lab.address(1), Lab.address(2)])
     #expect(dialled.allSatisfy { $0.isJoin })
-    let events = lab(.pushPullAnswered(dialled[0].exchange, answer(1, 2, 3))).events
+    let events = lab(.pushPullResponseReceived(dialled[0].exchange, answer(1, 2, 3))).events
     #expect(events.contains(.joinSucceeded(through: dialled[0].to)))
     #expect(lab.swim.reachableCount == 3)
     #expect(lab(.exchangeFailed(dialled[1].exchange, reason: "refused")).events.isEmpty)
@@ -85,8 +86,8 @@ struct DialTests {
     var lab = Lab()
     let dialled = dials(lab(.join([Lab.address(1)])))
     let own = PushPull.State(
-      name: "me", address: Lab.home, meta: [], incarnation: 1, state: .alive, versions: .plain)
-    lab(.pushPullAnswered(dialled[0].exchange, PushPull(isJoin: false, states: [own])))
+      name: "me", address: Lab.home, meta: [], incarnation: 1, state: .alive, versions: .memberlistDefault)
+    lab(.pushPullResponseReceived(dialled[0].exchange, PushPull(isJoin: false, states: [own])))
     let found = refuse(&lab, for: .seconds(300))
     #expect(found.dials.isEmpty)
     #expect(found.told.isEmpty)
@@ -149,7 +150,7 @@ struct DialTests {
     _ = refuse(&lab, for: .seconds(3600))
     let dialled = refuse(&lab, for: .seconds(60)).dials
     #expect(dialled.contains { (1...4).map(Lab.address).contains($0.1) }, "\(dialled)")
-    #expect(dialled.count <= 4 * Swim.Limits.redialsAtOnce, "at a low rate all the same")
+    #expect(dialled.count <= 4 * Swim.Limits.redialsPerInterval, "at a low rate all the same")
   }
 
   /// Advances time while `members` ack their pings. Streams get no response.
@@ -173,7 +174,7 @@ struct DialTests {
     lab.pass(.seconds(1))
     let again = try #require(dials(lab.hear(.ping(Lab.ping(1, by: 2)), from: 2)).first)
     #expect(lab(.exchangeFailed(again.exchange, reason: "refused")).events.isEmpty)
-    lab(.pushPullAnswered(asked[0].exchange, answer(1, 2, 3)))
+    lab(.pushPullResponseReceived(asked[0].exchange, answer(1, 2, 3)))
     #expect(lab.swim.reachableCount == 3)
     lab.pass(.seconds(2))
     #expect(dials(lab.hear(.ping(Lab.ping(1, by: 40)), from: 40)).isEmpty, "in company nobody is asked")
@@ -186,13 +187,13 @@ struct DialTests {
     var lab = Lab(.local, others: 1)
     lab.hear(.dead(Lab.accusation("n1", by: "x")))
     let first = try lab.pass { self.dials([$0]).first }.found
-    lab(.pushPullAnswered(first.exchange, answer(1)))
+    lab(.pushPullResponseReceived(first.exchange, answer(1)))
     #expect(lab.state("n1") == .dead)
     let second = try lab.pass { self.dials([$0]).first }
     #expect(second.after == .seconds(1))
     var refuted = answer(1)
     refuted.states[0].incarnation = 2
-    lab(.pushPullAnswered(second.found.exchange, refuted))
+    lab(.pushPullResponseReceived(second.found.exchange, refuted))
     #expect(lab.state("n1") == .alive)
   }
 

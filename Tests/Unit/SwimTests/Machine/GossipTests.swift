@@ -53,7 +53,8 @@ struct GossipTests {
     for round in 0..<100 {
       sent += lab.hear(.ping(Ping(sequence: 9, node: "me"))).sent + lab.hear(.ping(Lab.ping(9, by: 40))).sent
       // This ping uses a member's name with a different address.
-      sent += lab.hear(.ping(Ping(sequence: 9, node: "me", source: Source(name: "n1", address: Lab.address(40))))).sent
+      sent +=
+        lab.hear(.ping(Ping(sequence: 9, node: "me", source: PingSource(name: "n1", address: Lab.address(40))))).sent
       if round < 10 { sent += lab.hear(.indirectPing(request)).sent }
     }
     #expect(sent.count == 311 && sent.allSatisfy { $0.messages.count == 1 })
@@ -64,7 +65,7 @@ struct GossipTests {
   @Test("no packet exceeds the size limit, including encryption overhead, or has more than 127 parts")
   func packetSize() {
     var configuration = Swim.Configuration.lan
-    configuration.wrappingBytes = EncryptionFrame.overheadBytes
+    configuration.overheadBytes = EncryptionFrame.overheadBytes
     var lab = Lab(configuration, others: 300)
     lab.hear(.alive(Lab.alive(301, meta: Array(repeating: 1, count: 512))))
     let sent = lab.pass(.seconds(3)).effects.sent + lab.hear(.ping(Lab.ping(9, by: 1))).sent
@@ -77,7 +78,7 @@ struct GossipTests {
     #expect(!dense.isEmpty)
     for packet in dense.prefix(20) {
       let read = Packet.decode(Packet.encode(packet.messages, within: configuration.payloadBytes))
-      #expect(read.messages == packet.messages && read.faults.isEmpty)
+      #expect(read.messages == packet.messages && read.errors.isEmpty)
     }
     #expect(sent.allSatisfy { $0.messages.count <= 127 })
   }

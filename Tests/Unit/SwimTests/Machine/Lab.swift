@@ -25,14 +25,15 @@ struct Lab {
     for number in 1...others { hear(.alive(Self.alive(number))) }
   }
 
-  static func alive(_ number: Int, _ incarnation: UInt32 = 1, meta: [UInt8] = [], versions: Versions? = .plain) -> Alive
-  {
+  static func alive(
+    _ number: Int, _ incarnation: UInt32 = 1, meta: [UInt8] = [], versions: Versions? = .memberlistDefault
+  ) -> Alive {
     Alive(incarnation: incarnation, node: "n\(number)", address: address(number), meta: meta, versions: versions)
   }
 
   /// Returns a ping to the local member from the peer with this number, which need not be a known member.
   static func ping(_ sequence: UInt32, by number: Int) -> Ping {
-    Ping(sequence: sequence, node: "me", source: Source(name: "n\(number)", address: address(number)))
+    Ping(sequence: sequence, node: "me", source: PingSource(name: "n\(number)", address: address(number)))
   }
 
   static func accusation(_ node: String, by from: String, _ incarnation: UInt32 = 1) -> Accusation {
@@ -95,7 +96,7 @@ struct Lab {
 
 extension [Swim.Effect] {
   var events: [MemberEvent] { compactMap { if case .event(let event) = $0 { event } else { nil } } }
-  var ignored: [Ignored] { compactMap { if case .ignored(let reason) = $0 { reason } else { nil } } }
+  var ignored: [IgnoreReason] { compactMap { if case .ignored(let reason) = $0 { reason } else { nil } } }
   var sent: [(messages: [Message], to: Swim.Address)] {
     compactMap { if case .send(let messages, let address) = $0 { (messages, address) } else { nil } }
   }

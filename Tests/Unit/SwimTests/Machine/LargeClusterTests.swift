@@ -14,7 +14,7 @@ struct LargeClusterTests {
     let states = (1...count).map { number in
       PushPull.State(
         name: "n\(number)", address: Lab.address(number), meta: [1, 2, 3], incarnation: 1, state: .alive,
-        versions: .plain)
+        versions: .memberlistDefault)
     }
     lab(.pushPullReceived(PushPull(isJoin: true, states: states), exchange: Swim.IncomingExchange(number: 1)))
     return lab

@@ -20,7 +20,7 @@ struct LeaveTests {
     var unreached: Set<String> = []
     for _ in 0..<150 where unreached.count < 6 {
       for case .openStreamPing(let exchange, _, let ping) in lab.pass(.milliseconds(100)).effects {
-        lab(.streamPingAnswered(exchange, Ack(sequence: ping.sequence)))
+        lab(.streamAckReceived(exchange, Ack(sequence: ping.sequence)))
         unreached.insert(ping.node)
       }
     }
@@ -30,12 +30,14 @@ struct LeaveTests {
     }
     #expect(told.count == 4)
     #expect(told.allSatisfy { $0.1.states.first { $0.name == "me" }?.state == .left })
-    for (exchange, _) in told.dropFirst() { lab(.pushPullAnswered(exchange, PushPull(isJoin: false, states: []))) }
+    for (exchange, _) in told.dropFirst() {
+      lab(.pushPullResponseReceived(exchange, PushPull(isJoin: false, states: [])))
+    }
     // One peer never responds, so the leave ends at its timeout.
     let happened = lab.pass(.seconds(6))
     let end = happened.first { $0.effect == .left }?.after
-    #expect(end! > .seconds(2) && end! <= Swim.Limits.leave + .milliseconds(100))
-    #expect(happened.effects.contains(.abandon(told[0].0)))
+    #expect(end! > .seconds(2) && end! <= Swim.Limits.leaveTimeout + .milliseconds(100))
+    #expect(happened.effects.contains(.cancel(told[0].0)))
     #expect(!Lab(others: 6).isToldOnStreams)
   }
 
@@ -57,7 +59,7 @@ struct LeaveTests {
   func noRefutation() {
     var lab = Lab(others: 3)
     lab(.leave)
-    let claim = Alive(incarnation: 9, node: "me", address: Lab.home, meta: [], versions: .plain)
+    let claim = Alive(incarnation: 9, node: "me", address: Lab.home, meta: [], versions: .memberlistDefault)
     #expect(lab.hear(.alive(claim)).ignored == [.leaving])
     #expect(lab.hear(.dead(Lab.accusation("me", by: "n1"))).ignored == [.leaving])
     #expect(lab.hear(.suspect(Lab.accusation("me", by: "n1"))).ignored == [.leaving])
@@ -117,7 +119,7 @@ struct LeaveTests {
     #expect(lab.swim.members(at: lab.now).count == 4)
     live(150)
     #expect(Set(lab.swim.members(at: lab.now).map(\.name)) == ["me", "n3"])
-    #expect(events.count { if case .forgotten = $0 { true } else { false } } == 2)
+    #expect(events.count { if case .reaped = $0 { true } else { false } } == 2)
     // Once it is forgotten, the member can rejoin with incarnation 1.
     lab.hear(.alive(Lab.alive(1)))
     #expect(lab.state("n1") == .alive)

@@ -13,16 +13,16 @@ struct LifeguardTests {
 
   @Test(
     "without Local Health Aware Probe, a refutation leaves the local health multiplier at zero",
-    arguments: [Swim.Lifeguard.whole, .none])
+    arguments: [Swim.Lifeguard.all, .none])
   func awareness(_ lifeguard: Swim.Lifeguard) {
     var lab = Self.lab(lifeguard)
     lab.hear(.suspect(Lab.accusation("me", by: "n2")))
-    #expect(lab.swim.awareness == (lifeguard == .none ? 0 : 1))
+    #expect(lab.swim.localHealthMultiplier == (lifeguard == .none ? 0 : 1))
   }
 
   @Test(
     "without Local Health Aware Suspicion, an unconfirmed suspicion expires after the minimum timeout",
-    arguments: [(Swim.Lifeguard.whole, false), (.paper, false), (.stalls, true), (.none, true)])
+    arguments: [(Swim.Lifeguard.all, false), (.paper, false), (.stallCompensation, true), (.none, true)])
   func suspicion(_ lifeguard: Swim.Lifeguard, _ isShort: Bool) throws {
     var lab = Self.lab(lifeguard)
     lab.hear(.suspect(Lab.accusation("n1", by: "n2")))
@@ -34,7 +34,7 @@ struct LifeguardTests {
 
   @Test(
     "without stall compensation, a member suspects its probe target immediately after a stall",
-    arguments: [(Swim.Lifeguard.whole, MemberState.alive), (.paper, .suspect)])
+    arguments: [(Swim.Lifeguard.all, MemberState.alive), (.paper, .suspect)])
   func stalls(_ lifeguard: Swim.Lifeguard, _ state: MemberState) throws {
     var lab = Self.lab(lifeguard, others: 1)
     _ = try lab.passUntilPing()
@@ -46,12 +46,12 @@ struct LifeguardTests {
   @Test("preloaded members are known, but cause no events or broadcasts")
   func assumed() {
     var lab = Lab(started: false)
-    lab.swim.assume(
+    lab.swim.preload(
       (1...3).map { number in
         Member(name: "n\(number)", address: Lab.address(number), incarnation: 4, state: .alive, since: .zero)
       })
     #expect(lab(.start).filter { if case .event = $0 { true } else { false } }.isEmpty)
     #expect(lab.swim.reachableCount == 3 && lab.swim.member(named: "n2")?.incarnation == 4)
-    #expect(lab.swim.holdings.members == 3 && lab.swim.holdings.broadcasts == 1)
+    #expect(lab.swim.resourceCounts.members == 3 && lab.swim.resourceCounts.broadcasts == 1)
   }
 }

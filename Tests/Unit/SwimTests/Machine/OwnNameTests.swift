@@ -50,7 +50,7 @@ struct OwnNameTests {
   @Test("an alive message from before a restart is refuted, and an echo of the current one is ignored")
   func earlierLife() {
     var lab = Lab(others: 1)
-    var claim = Alive(incarnation: 1, node: "me", address: Lab.home, meta: [], versions: .plain)
+    var claim = Alive(incarnation: 1, node: "me", address: Lab.home, meta: [], versions: .memberlistDefault)
     #expect(lab.hear(.alive(claim)) == [.ignored(.alreadyKnown)])
     claim.meta = [1]
     lab.hear(.alive(claim))
@@ -64,21 +64,22 @@ struct OwnNameTests {
   @Test("an alive message with the local name and another address is a name conflict and is not refuted")
   func conflict() {
     var lab = Lab(others: 1)
-    let claim = Alive(incarnation: 9, node: "me", address: Lab.address(70), meta: [], versions: .plain)
-    let told = MemberEvent.nameConflict(name: "me", held: Lab.home, claimed: Lab.address(70))
+    let claim = Alive(incarnation: 9, node: "me", address: Lab.address(70), meta: [], versions: .memberlistDefault)
+    let told = MemberEvent.nameConflict(name: "me", existing: Lab.home, conflicting: Lab.address(70))
     #expect(lab.hear(.alive(claim)) == [.ignored(.nameConflict), .event(told)])
     #expect(lab.swim.me.incarnation == 1)
   }
 
   @Test("a member listed as dead at another address announces itself again once its name can be reclaimed")
   func claimedAgain() throws {
-    var lab = Lab(.lan.asRun, others: 2)
+    var lab = Lab(.lan.withNameReclaim, others: 2)
     lab.pass(.seconds(1))
     func answer(_ address: Swim.Address) -> PushPull {
       PushPull(
         isJoin: false,
         states: [
-          PushPull.State(name: "me", address: address, meta: [], incarnation: 1, state: .dead, versions: .plain)
+          PushPull.State(
+            name: "me", address: address, meta: [], incarnation: 1, state: .dead, versions: .memberlistDefault)
         ])
     }
     func claims(_ happened: [(after: Duration, effect: Swim.Effect)]) -> [Duration] {
@@ -87,7 +88,7 @@ struct OwnNameTests {
     }
     let exchange = Swim.IncomingExchange(number: 1)
     for _ in 1...3 { lab(.pushPullReceived(answer(Lab.address(70)), exchange: exchange)) }
-    let reclaim = lab.swim.configuration.deadNodeReclaim
+    let reclaim = lab.swim.configuration.deadNodeReclaimTime
     // Waits until the first refutation is no longer being gossiped.
     lab.pass(reclaim)
     let happened = lab.pass(.seconds(2))

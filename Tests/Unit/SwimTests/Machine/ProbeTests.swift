@@ -36,7 +36,7 @@ struct ProbeTests {
   func pingFields() throws {
     var lab = Lab(others: 1)
     let (ping, address) = try lab.passUntilPing()
-    #expect(ping == Ping(sequence: 1, node: "n1", source: Source(name: "me", address: Lab.home)))
+    #expect(ping == Ping(sequence: 1, node: "n1", source: PingSource(name: "me", address: Lab.home)))
     #expect(address == Lab.address(1))
   }
 
@@ -96,7 +96,7 @@ struct ProbeTests {
     let (ping, _) = try lab.passUntilPing()
     lab.pass(.milliseconds(990))
     let effects = lab.hear(.ack(Ack(sequence: ping.sequence)), from: 8)
-    #expect(effects.contains { if case .abandon = $0 { true } else { false } })
+    #expect(effects.contains { if case .cancel = $0 { true } else { false } })
     lab.pass(.milliseconds(5))
     #expect(lab.state(ping.node) == .alive)
     #expect(lab.swim.member(named: ping.node)?.roundTrip == nil)
@@ -122,13 +122,13 @@ struct ProbeTests {
     for _ in 0..<50 {
       let effects = lab.pass(.milliseconds(100)).effects
       for case .openStreamPing(let exchange, _, let ping) in effects {
-        lab(.streamPingAnswered(exchange, Ack(sequence: ping.sequence)))
+        lab(.streamAckReceived(exchange, Ack(sequence: ping.sequence)))
       }
       told += effects.events.count { if case .unreachableByDatagram = $0 { true } else { false } }
       #expect(lab.state("n1") == .alive)
     }
     #expect(told == 1)
-    #expect(lab.swim.awareness == 0)
+    #expect(lab.swim.localHealthMultiplier == 0)
     #expect(try #require(lab.swim.member(named: "n1")).streamOnlyProbes >= 3)
     lab.hear(.ack(Ack(sequence: try lab.passUntilPing().ping.sequence)), from: 1)
     #expect(lab.swim.member(named: "n1")?.streamOnlyProbes == 0)
@@ -141,7 +141,7 @@ struct ProbeTests {
     let opened = lab.pass(.milliseconds(500)).effects
     let exchange = try #require(
       opened.compactMap { if case .openStreamPing(let exchange, _, _) = $0 { exchange } else { nil } }.first)
-    #expect(lab(.streamPingAnswered(exchange, Ack(sequence: ping.sequence + 1))).ignored == [.unknownSequence])
+    #expect(lab(.streamAckReceived(exchange, Ack(sequence: ping.sequence + 1))).ignored == [.unknownSequence])
     lab.pass(.milliseconds(500))
     #expect(lab.state("n1") == .suspect)
   }
@@ -173,13 +173,13 @@ struct ProbeTests {
   func unsent() throws {
     var lab = Lab(others: 3)
     let (ping, address) = try lab.passUntilPing()
-    let effects = lab(.datagramUnsent(to: address))
+    let effects = lab(.datagramSendFailed(to: address))
     #expect(
       effects.messages.count { if case .indirectPing(let request) = $0 { request.target == address } else { false } }
         == 2)
     #expect(effects.contains { if case .openStreamPing(_, address, ping) = $0 { true } else { false } })
     // Neither a second send failure nor the probe timeout sends the indirect pings again.
-    #expect(lab(.datagramUnsent(to: address)).ignored == [.nothingToDo])
+    #expect(lab(.datagramSendFailed(to: address)).ignored == [.nothingToDo])
     let asked = lab.pass(.milliseconds(999)).effects.messages
     #expect(asked.allSatisfy { if case .indirectPing = $0 { false } else { true } })
     lab.pass(.milliseconds(1))
@@ -190,7 +190,7 @@ struct ProbeTests {
   func unsentButRelayed() throws {
     var lab = Lab(others: 3)
     let (ping, address) = try lab.passUntilPing()
-    lab(.datagramUnsent(to: address))
+    lab(.datagramSendFailed(to: address))
     lab.hear(.ack(Ack(sequence: ping.sequence)), from: 2)
     lab.pass(.milliseconds(999))
     #expect(lab.state(ping.node) == .alive)

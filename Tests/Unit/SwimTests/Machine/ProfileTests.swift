@@ -13,9 +13,9 @@ struct ProfileTests {
     #expect(figures.suspicionMultiplier == 4 && figures.suspicionMaxTimeoutMultiplier == 6)
     #expect(figures.awarenessMaxMultiplier == 8)
     #expect(figures.gossipNodes == 3 && figures.gossipInterval == .milliseconds(200))
-    #expect(figures.gossipToTheDead == .seconds(30) && figures.pushPullInterval == .seconds(30))
+    #expect(figures.gossipToTheDeadTime == .seconds(30) && figures.pushPullInterval == .seconds(30))
     #expect(figures.streamTimeout == .seconds(10) && figures.packetBytes == 1400)
-    #expect(figures.deadNodeReclaim == .zero)
+    #expect(figures.deadNodeReclaimTime == .zero)
   }
 
   @Test("the WAN profile matches memberlist's defaults")
@@ -26,7 +26,7 @@ struct ProfileTests {
     #expect(figures.suspicionMultiplier == 6 && figures.suspicionMaxTimeoutMultiplier == 6)
     #expect(figures.awarenessMaxMultiplier == 8)
     #expect(figures.gossipNodes == 4 && figures.gossipInterval == .milliseconds(500))
-    #expect(figures.gossipToTheDead == .seconds(60) && figures.pushPullInterval == .seconds(60))
+    #expect(figures.gossipToTheDeadTime == .seconds(60) && figures.pushPullInterval == .seconds(60))
     #expect(figures.streamTimeout == .seconds(30) && figures.packetBytes == 1400)
   }
 
@@ -38,7 +38,7 @@ struct ProfileTests {
     #expect(figures.suspicionMultiplier == 3 && figures.suspicionMaxTimeoutMultiplier == 6)
     #expect(figures.awarenessMaxMultiplier == 8)
     #expect(figures.gossipNodes == 3 && figures.gossipInterval == .milliseconds(100))
-    #expect(figures.gossipToTheDead == .seconds(15) && figures.pushPullInterval == .seconds(15))
+    #expect(figures.gossipToTheDeadTime == .seconds(15) && figures.pushPullInterval == .seconds(15))
     #expect(figures.streamTimeout == .seconds(1) && figures.packetBytes == 1400)
   }
 }

@@ -7,7 +7,7 @@ struct PushPullTests {
   private static let exchange = Swim.IncomingExchange(number: 3)
 
   private func state(
-    _ number: Int, _ state: MemberState, _ incarnation: UInt32 = 1, versions: Versions? = .plain
+    _ number: Int, _ state: MemberState, _ incarnation: UInt32 = 1, versions: Versions? = .memberlistDefault
   ) -> PushPull.State {
     PushPull.State(
       name: "n\(number)", address: Lab.address(number), meta: [], incarnation: incarnation, state: state,
@@ -39,7 +39,7 @@ struct PushPullTests {
     lab.hear(.dead(Lab.accusation("n1", by: "x")), .dead(Lab.accusation("n2", by: "n2")))
     let states = try reply(receive(&lab))
     #expect(Set(states.map { "\($0.name) \($0.state)" }) == ["me alive", "n1 dead", "n2 left", "n3 alive"])
-    #expect(states.allSatisfy { $0.versions == .plain })
+    #expect(states.allSatisfy { $0.versions == .memberlistDefault })
   }
 
   @Test("a remote dead state is merged as suspect, and a remote left state as left")
@@ -59,7 +59,7 @@ struct PushPullTests {
   func rejoin(_ old: MemberState) {
     var lab = Lab()
     let own = PushPull.State(
-      name: "me", address: Lab.home, meta: [], incarnation: 7, state: old, versions: .plain)
+      name: "me", address: Lab.home, meta: [], incarnation: 7, state: old, versions: .memberlistDefault)
     lab(.pushPullReceived(PushPull(isJoin: false, states: [own, state(1, .alive)]), exchange: Self.exchange))
     #expect(lab.swim.me.incarnation == 8)
     let claims = lab.pass(.seconds(1)).news(of: "me")
@@ -86,7 +86,7 @@ struct PushPullTests {
   func serf() throws {
     var lab = Lab()
     let effects = receive(&lab, state(1, .alive), state(2, .alive, versions: Versions(1, 5, 2, 2, 5, 5)))
-    guard case .versionsDisagree(_, let reason)? = effects.events.first else {
+    guard case .versionMismatch(_, let reason)? = effects.events.first else {
       Issue.record("\(effects)")
       return
     }
@@ -117,9 +117,10 @@ struct PushPullTests {
       return (exchange, lab.now)
     }
     let first = try next()
-    let dropped = try lab.pass { $0 == .abandon(first.exchange) ? true : nil }
+    let dropped = try lab.pass { $0 == .cancel(first.exchange) ? true : nil }
     #expect(dropped.after == .seconds(10))
-    #expect(lab(.pushPullAnswered(first.exchange, PushPull(isJoin: false, states: []))).ignored == [.unknownExchange])
+    #expect(
+      lab(.pushPullResponseReceived(first.exchange, PushPull(isJoin: false, states: []))).ignored == [.unknownExchange])
     let second = try next()
     #expect(second.at - first.at == .seconds(seconds))
   }

@@ -21,7 +21,7 @@ struct SuspicionFormulaTests {
     ])
   func formula(_ configuration: Swim.Configuration, _ members: Int, _ accusers: String, _ milliseconds: Int) {
     var suspicion = Suspicion(
-      number: 1, accuser: String(accusers.first!), at: .zero, members: members, configuration: configuration)
+      id: 1, accuser: String(accusers.first!), at: .zero, clusterSize: members, configuration: configuration)
     for accuser in accusers.dropFirst() { _ = suspicion.confirm(by: String(accuser)) }
     #expect(suspicion.deadline - .zero == .milliseconds(milliseconds))
   }
@@ -39,7 +39,7 @@ struct SuspicionFormulaTests {
 
   @Test("the integer logarithms to base 10 and base 2 round up")
   func counts() {
-    #expect([1, 2, 10, 11, 100, 101, 10_001].map { Logarithm.decimalDigitsUp($0) } == [0, 1, 1, 2, 2, 3, 5])
-    #expect([1, 2, 32, 33, 64, 65, 1000].map { Logarithm.bitsUp($0) } == [0, 1, 5, 6, 6, 7, 10])
+    #expect([1, 2, 10, 11, 100, 101, 10_001].map { Logarithm.ceilLog10($0) } == [0, 1, 1, 2, 2, 3, 5])
+    #expect([1, 2, 32, 33, 64, 65, 1000].map { Logarithm.ceilLog2($0) } == [0, 1, 5, 6, 6, 7, 10])
   }
 }

@@ -23,12 +23,12 @@ struct TimerQueueTests {
   func order() {
     var queue = TimerQueue()
     for number in 0..<2000 {
-      queue.set(.relay(UInt32(number)), at: .zero + .milliseconds(number * 7919 % 2000))
+      queue.schedule(.relay(UInt32(number)), at: .zero + .milliseconds(number * 7919 % 2000))
     }
-    #expect(queue.isCrowded)
-    queue.keep { if case .relay(let number) = $0 { number.isMultiple(of: 3) } else { true } }
-    #expect(queue.count == 667 && !queue.isCrowded)
-    queue.set(.gossip, at: .zero)
+    #expect(queue.needsCompaction)
+    queue.compact { if case .relay(let number) = $0 { number.isMultiple(of: 3) } else { true } }
+    #expect(queue.count == 667 && !queue.needsCompaction)
+    queue.schedule(.gossip, at: .zero)
     var last = Instant.zero
     var fired = 0
     while let next = queue.next, queue.pop(until: next) != nil {

@@ -44,7 +44,7 @@ struct BadInputTests {
   func datagram(_ hex: String, _ fault: WireError) {
     let contents = Packet.decode([UInt8](hex: hex))
     #expect(contents.messages == [])
-    #expect(contents.faults == [fault])
+    #expect(contents.errors == [fault])
     #expect(fault.description.contains("byte \(fault.offset)"))
   }
 
@@ -55,7 +55,7 @@ struct BadInputTests {
     bytes += good + [0x63] + good
     let contents = Packet.decode(bytes)
     #expect(contents.messages == [.nack(Nack(sequence: 1)), .nack(Nack(sequence: 1))])
-    #expect(contents.faults.map(\.code) == [.unknownType(0x63), .emptyPart])
+    #expect(contents.errors.map(\.code) == [.unknownType(0x63), .emptyPart])
   }
 
   @Test("nested compound messages are decoded up to the depth limit and rejected beyond it")
@@ -65,8 +65,8 @@ struct BadInputTests {
         [7, 1, 0, UInt8(inner.count)] + inner
       }
     }
-    #expect(Packet.decode(nested(Swim.Limits.nesting)).messages.count == 1)
-    #expect(Packet.decode(nested(Swim.Limits.nesting + 1)).faults.map(\.code) == [.tooDeep])
+    #expect(Packet.decode(nested(Swim.Limits.nestingDepth)).messages.count == 1)
+    #expect(Packet.decode(nested(Swim.Limits.nestingDepth + 1)).errors.map(\.code) == [.tooDeep])
   }
 
   @Test("a datagram that decompresses beyond the size limit is rejected")
@@ -76,9 +76,9 @@ struct BadInputTests {
     #expect(bytes.count < 500 && CodeWriter.bomb(words: 364).expandedBytes < 66_000)
     let contents = Packet.decode(bytes)
     #expect(contents.messages == [])
-    #expect(contents.faults.map(\.code) == [.emptyPart])
-    #expect(Packet.decode(Self.compressed(.bomb(words: 365))).faults.map(\.code) == [.tooLarge])
-    #expect(Packet.decode(Self.compressed(.bomb(words: 3837))).faults.map(\.code) == [.tooLarge])
+    #expect(contents.errors.map(\.code) == [.emptyPart])
+    #expect(Packet.decode(Self.compressed(.bomb(words: 365))).errors.map(\.code) == [.tooLarge])
+    #expect(Packet.decode(Self.compressed(.bomb(words: 3837))).errors.map(\.code) == [.tooLarge])
   }
 
   @Test("the compressed parts of a datagram share one decompression budget, with a minimum charge per part")
@@ -90,19 +90,19 @@ struct BadInputTests {
     let part = Self.compressed(writer)
     let whole = Packet.decode(
       [7, 100] + (0..<100).flatMap { _ in [0, UInt8(part.count)] } + (0..<100).flatMap { _ in part })
-    #expect(whole.messages.count == Swim.Limits.packetBytesExpanded / Swim.Limits.packetPartBytesExpanded)
-    #expect(Set(whole.faults.map(\.code)) == [.tooLarge])
+    #expect(whole.messages.count == Swim.Limits.decompressedPacketBytes / Swim.Limits.minDecompressedPartCost)
+    #expect(Set(whole.errors.map(\.code)) == [.tooLarge])
     // A part that exceeds the budget uses it up, so the next part is rejected too.
     let bomb = Self.compressed(.bomb(words: 3837))
     let lengths = [bomb.count, part.count].flatMap { [UInt8($0 >> 8), UInt8($0 & 0xff)] }
     let after = Packet.decode([7, 2] + lengths + bomb + part)
-    #expect(after.messages.isEmpty && after.faults.map(\.code) == [.tooLarge, .tooLarge])
+    #expect(after.messages.isEmpty && after.errors.map(\.code) == [.tooLarge, .tooLarge])
   }
 
   @Test("a stream that exceeds the maximum decompression ratio is rejected")
   func streamBomb() {
     let bytes = Self.compressed(.bomb(words: 3837))
-    #expect(CodeWriter.bomb(words: 3837).expandedBytes < Swim.Limits.streamBytesExpanded)
+    #expect(CodeWriter.bomb(words: 3837).expandedBytes < Swim.Limits.decompressedStreamBytes)
     var decoder = StreamDecoder(readsLabel: true)
     decoder.append(bytes)
     var fault: WireError.Code?
@@ -120,7 +120,7 @@ struct BadInputTests {
     let state = [UInt8](hex: "82a44e616d65a161a441646472a47f000001")
     for _ in 0..<500 { decoder.append(state) }
     #expect(try decoder.next() == nil)
-    #expect(decoder.heldBytes >= 500 * (state.count + MemoryLayout<PushPull.State>.stride))
+    #expect(decoder.bufferedBytes >= 500 * (state.count + MemoryLayout<PushPull.State>.stride))
   }
 
   /// Returns a compress message that contains the writer's LZW codes.

@@ -16,7 +16,7 @@ import Testing
   @Test("recompressing a message that memberlist compressed gives identical bytes", arguments: compressed)
   func vectors(_ name: String, _ bytes: [UInt8]) throws {
     var reader = MessagePackReader(bytes, from: 1)
-    let plain = try reader.expansion(limit: 1 << 20)
+    let plain = try reader.decompressedBody(limit: 1 << 20)
     #expect(Compression.encode(plain) == bytes)
   }
 
@@ -28,21 +28,21 @@ import Testing
     for count in [1, 2, 3, 255, 256, 257, 3837, 3838, 3839, 3840, 5000, 20_000, 70_000] {
       for letters in [UInt8(0), 1, 3, 255] {
         let bytes = (0..<count).map { _ in UInt8.random(in: 0...letters, using: &generator) }
-        #expect(try LZW.expand(LZW.compress(bytes), limit: count) == bytes, "\(count) bytes up to \(letters)")
+        #expect(try LZW.decompress(LZW.compress(bytes), limit: count) == bytes, "\(count) bytes up to \(letters)")
       }
     }
-    #expect(try LZW.expand(LZW.compress([]), limit: 0) == [])
+    #expect(try LZW.decompress(LZW.compress([]), limit: 0) == [])
   }
 
   @Test("a message is compressed only if that makes it smaller, and then decodes to the same message")
   func shorten() {
     let short = Message.nack(Nack(sequence: 1)).encoded
-    #expect(Compression.shorten(short) == short)
+    #expect(Compression.compressIfSmaller(short) == short)
     let alive = Message.alive(
       Alive(
         incarnation: 1, node: "n", address: Swim.Address(ipBytes: [127, 0, 0, 1], port: 7946)!,
-        meta: [UInt8](repeating: 7, count: 400), versions: .plain))
-    let compressed = Compression.shorten(alive.encoded)
+        meta: [UInt8](repeating: 7, count: 400), versions: .memberlistDefault))
+    let compressed = Compression.compressIfSmaller(alive.encoded)
     #expect(compressed.count < alive.encoded.count)
     #expect(Packet.decode(compressed).messages == [alive])
   }

@@ -5,7 +5,7 @@ import Testing
 struct LiberalReadingTests {
   private func ping(_ hex: String) -> Ping? {
     let contents = Packet.decode([UInt8](hex: "00" + hex))
-    guard contents.faults.isEmpty, case .ping(let ping)? = contents.messages.first else { return nil }
+    guard contents.errors.isEmpty, case .ping(let ping)? = contents.messages.first else { return nil }
     return ping
   }
 
@@ -42,10 +42,10 @@ struct LiberalReadingTests {
     for form in ["a6010502000000", "c406010502000000", "96010502000000", "dc0006010502000000"] {
       let contents = Packet.decode([UInt8](hex: "0482a441646472a47f000001a356736e" + form))
       guard case .alive(let claim)? = contents.messages.first else {
-        Issue.record("\(form): \(contents.faults)")
+        Issue.record("\(form): \(contents.errors)")
         continue
       }
-      #expect(claim.versions == .plain)
+      #expect(claim.versions == .memberlistDefault)
     }
   }
 
@@ -54,7 +54,7 @@ struct LiberalReadingTests {
     for (form, flag) in [("c3", true), ("01", true), ("c2", false), ("00", false), ("c0", false)] {
       let contents = Packet.decode([UInt8](hex: "0182a44e61636b" + form + "a6546172676574a47f000001"))
       guard case .indirectPing(let request)? = contents.messages.first else {
-        Issue.record("\(contents.faults)")
+        Issue.record("\(contents.errors)")
         continue
       }
       #expect(request.wantsNack == flag)

@@ -74,7 +74,7 @@ struct StreamTests {
     let states = (0..<10_000).map { number in
       PushPull.State(
         name: "member-\(number)", address: Swim.Address(version4: UInt32(number), port: 7946), meta: [1, 2, 3],
-        incarnation: UInt32(number), state: MemberState(rawValue: UInt8(number % 4))!, versions: .plain)
+        incarnation: UInt32(number), state: MemberState(rawValue: UInt8(number % 4))!, versions: .memberlistDefault)
     }
     let message = StreamMessage.pushPull(PushPull(isJoin: true, states: states, userState: [9, 9]))
     let bytes = message.encoded

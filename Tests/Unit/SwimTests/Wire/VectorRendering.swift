@@ -65,7 +65,7 @@ extension Ping {
   }
 }
 
-extension Optional where Wrapped == Source {
+extension Optional where Wrapped == PingSource {
   fileprivate var fields: [String: Any] {
     guard let self else { return [:] }
     var fields: [String: Any] = ["SourceNode": self.name]

@@ -10,7 +10,7 @@ struct VectorTests {
     let (label, rest) = try LabelHeader.split(vector.bytes[...])
     #expect(String(decoding: label, as: UTF8.self) == vector.label)
     let contents = Packet.decode(Array(rest))
-    #expect(contents.faults == [])
+    #expect(contents.errors == [])
     #expect(contents.messages.map(\.json) == vector.messages)
   }
 
@@ -82,7 +82,7 @@ struct VectorTests {
       #expect([try StreamDecoder.decode(decrypted: plain).message.json] == vector.messages)
     } else {
       let contents = Packet.decode(plain)
-      #expect(contents.faults == [])
+      #expect(contents.errors == [])
       #expect(contents.messages.map(\.json) == vector.messages)
     }
   }

@@ -29,9 +29,9 @@ struct IncarnationChecker {
     let gone = member.since - last.since
     switch last.state {
     case .alive, .suspect: return false
-    case .left: return member.address != last.address || gone >= profile.gossipToTheDead
+    case .left: return member.address != last.address || gone >= profile.gossipToTheDeadTime
     case .dead:
-      return gone >= profile.gossipToTheDead || member.address != last.address && gone > profile.deadNodeReclaim
+      return gone >= profile.gossipToTheDeadTime || member.address != last.address && gone > profile.deadNodeReclaimTime
     }
   }
 }

@@ -59,8 +59,8 @@ struct LoadChecker {
       }
       var next = Window()
       next.life = node.life
-      next.queued = node.machine.holdings.broadcasts
-      next.newsEver = node.machine.newsEver
+      next.queued = node.machine.resourceCounts.broadcasts
+      next.newsEver = node.machine.totalBroadcasts
       next.transmitLimit = node.machine.transmitLimit
       windows[node.number] = next
     }
@@ -78,7 +78,7 @@ struct LoadChecker {
     let share = rounds * profile.gossipNodes
     // What an earlier life had to say is not known any more.
     guard window.life == node.life else { return share }
-    let news = window.queued + node.machine.newsEver - window.newsEver
+    let news = window.queued + node.machine.totalBroadcasts - window.newsEver
     return min(share, news * max(window.transmitLimit, node.machine.transmitLimit))
   }
 }

@@ -9,9 +9,9 @@ struct MemoryChecker {
   init(members: Int) { self.members = members }
 
   mutating func check(_ node: VirtualNode, at now: Instant) {
-    let held = node.machine.holdings
+    let held = node.machine.resourceCounts
     // The table never holds this member itself, and a name is either in it or departed.
-    expect(held.members + held.departed, atMost: members - 1, "members", node, now)
+    expect(held.members + held.tombstones, atMost: members - 1, "members", node, now)
     expect(held.broadcasts, atMost: members, "broadcasts", node, now)
     // Each member may be suspected and dialled, with a few timers for each; each asks for a few relays at a time.
     expect(held.timers, atMost: 64 + 32 * members, "timers", node, now)

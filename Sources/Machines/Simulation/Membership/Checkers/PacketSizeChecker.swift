@@ -12,7 +12,7 @@ struct PacketSizeChecker {
     if bytes.count > Self.mostBytes { fail("\(name) sent \(bytes.count) bytes, \(Self.mostBytes) are allowed") }
     if messages.count > Swim.Limits.compoundParts { fail("\(name) sent \(messages.count) parts in one packet") }
     let contents = Packet.decode(bytes)
-    if contents.messages != messages || !contents.faults.isEmpty {
+    if contents.messages != messages || !contents.errors.isEmpty {
       fail("\(name) sent a packet that does not decode to its messages: \(messages)")
     }
   }

@@ -1,7 +1,7 @@
 import Clockwork
 
 /// A pending ping that the local member sent on behalf of another member's indirect probe.
-struct Relay: Sendable {
+struct RelayedPing: Sendable {
   let requester: Swim.Address
   let name: String?
   let sequence: UInt32
@@ -11,16 +11,16 @@ struct Relay: Sendable {
 
 extension Swim {
   /// Acks a ping addressed to the local member.
-  mutating func answer(_ ping: Ping, from source: Address) {
+  mutating func handlePing(_ ping: Ping, from source: Address) {
     // A process that took over the address of a dead member must not ack on its behalf.
     guard ping.node.isEmpty || ping.node == me.name else { return ignore(.pingForAnother) }
     let ack = Message.ack(Ack(sequence: ping.sequence))
-    if let end = endToTell(ping.source) {
-      emit(.send([ack, end], to: ping.source?.address ?? source))
+    if let deadMessage = deadNotice(ping.source) {
+      emit(.send([ack, deadMessage], to: ping.source?.address ?? source))
     } else {
-      answer(ack, to: ping.source?.address ?? source, of: ping.source?.name)
+      sendPiggybackingIfMember(ack, to: ping.source?.address ?? source, of: ping.source?.name)
     }
-    knock(at: ping.source)
+    rejoinIfAlone(at: ping.source)
   }
 
   /// Returns a dead message to send with the ack if the ping's sender is dead or left in the local view.
@@ -30,12 +30,12 @@ extension Swim {
   ///
   /// - Returns: nil if the sender is not dead or left, or if such a message was sent within the last quarter of a probe
   ///   interval. The rate limit is needed because a member that has left may keep pinging.
-  private mutating func endToTell(_ source: Source?) -> Message? {
+  private mutating func deadNotice(_ source: PingSource?) -> Message? {
     guard phase == .running, let source, source.address != nil, let member = member(named: source.name),
       member.state == .dead || member.state == .left,
-      lastEndTold.map({ now - $0 >= configuration.probeInterval / 4 }) ?? true
+      deadNoticeSentAt.map({ now - $0 >= configuration.probeInterval / 4 }) ?? true
     else { return nil }
-    lastEndTold = now
+    deadNoticeSentAt = now
     return .dead(Accusation(incarnation: member.incarnation, node: member.name, from: me.name))
   }
 
@@ -44,13 +44,13 @@ extension Swim {
   /// Every transmission counts toward a broadcast's retransmit limit, so a non-member that pings continuously could use
   /// up the broadcasts before any member received them. It could also amplify a few bytes with a spoofed source address
   /// into a full packet.
-  private mutating func answer(_ message: Message, to address: Address, of name: String?) {
+  private mutating func sendPiggybackingIfMember(_ message: Message, to address: Address, of name: String?) {
     guard let name, isMember(name, at: address) else { return emit(.send([message], to: address)) }
     send(message, to: address)
   }
 
   func isMember(_ name: String, at address: Address) -> Bool {
-    table.place(of: name).map { table[$0].member.address == address } ?? false
+    table.index(of: name).map { table[$0].member.address == address } ?? false
   }
 
   mutating func streamPingReceived(_ ping: Ping, _ exchange: IncomingExchange) {
@@ -62,27 +62,27 @@ extension Swim {
   }
 
   /// Serves an indirect probe by pinging its target on the requester's behalf.
-  mutating func relay(_ request: IndirectPing, from source: Address) {
+  mutating func handleIndirectPing(_ request: IndirectPing, from source: Address) {
     let requester = request.source?.address ?? source
     let isFromMember = request.source.map { isMember($0.name, at: requester) } ?? false
     // Non-members have a lower limit, so that they cannot use up the relay capacity that members need.
-    guard relays.count < (isFromMember ? Limits.relays : Limits.relaysForStrangers) else {
+    guard relays.count < (isFromMember ? Limits.relays : Limits.relaysForNonMembers) else {
       return ignore(.tooManyRelays)
     }
     let sequence = nextSequence()
-    relays[sequence] = Relay(
+    relays[sequence] = RelayedPing(
       requester: requester, name: request.source?.name, sequence: request.sequence, wantsNack: request.wantsNack)
-    let target = withOwnPortIfNone(request.target)
-    answer(
-      .ping(Ping(sequence: sequence, node: request.node, source: ownSource)), to: target, of: request.node)
-    set(.relay(sequence), after: request.wantsNack ? nackDelay : configuration.probeTimeout)
+    let target = withDefaultPort(request.target)
+    sendPiggybackingIfMember(
+      .ping(Ping(sequence: sequence, node: request.node, source: localSource)), to: target, of: request.node)
+    schedule(.relay(sequence), after: request.wantsNack ? nackDelay : configuration.probeTimeout)
   }
 
   /// Forwards the ack of a relayed ping to the requester, without its payload. Called for every ack that does not match
   /// the local probe.
-  mutating func passOn(_ ack: Ack) {
+  mutating func forwardAck(_ ack: Ack) {
     guard let relay = relays.removeValue(forKey: ack.sequence) else { return ignore(.unknownSequence) }
-    answer(.ack(Ack(sequence: relay.sequence)), to: relay.requester, of: relay.name)
+    sendPiggybackingIfMember(.ack(Ack(sequence: relay.sequence)), to: relay.requester, of: relay.name)
   }
 
   /// Handles the timer of a relayed ping: sends a nack if one was requested and not yet sent, and otherwise drops the
@@ -92,19 +92,19 @@ extension Swim {
   /// the probe timeout (Lifeguard, section IV.A). memberlist waits for the full timeout. A healthy requester, which
   /// sends its request halfway through the probe interval, then gets the nack one round trip after the interval ends,
   /// and penalizes itself for every failure that it detects.
-  mutating func endRelay(_ sequence: UInt32) {
+  mutating func relayTimerFired(_ sequence: UInt32) {
     guard let relay = relays[sequence], relay.wantsNack, !relay.isNackSent else {
       relays[sequence] = nil
       return
     }
     relays[sequence]!.isNackSent = true
-    answer(.nack(Nack(sequence: relay.sequence)), to: relay.requester, of: relay.name)
-    set(.relay(sequence), after: configuration.probeTimeout - nackDelay)
+    sendPiggybackingIfMember(.nack(Nack(sequence: relay.sequence)), to: relay.requester, of: relay.name)
+    schedule(.relay(sequence), after: configuration.probeTimeout - nackDelay)
   }
 
   private var nackDelay: Duration { configuration.probeTimeout * 4 / 5 }
 
-  func withOwnPortIfNone(_ address: Address) -> Address {
+  func withDefaultPort(_ address: Address) -> Address {
     address.port == 0 ? address.with(port: me.address.port) : address
   }
 }

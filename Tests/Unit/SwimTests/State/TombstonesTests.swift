@@ -13,8 +13,8 @@ struct DepartedTests {
 
   @Test("the oldest tombstone is evicted at the limit, and reinserting a member makes it the newest")
   func limit() {
-    let limit = Swim.Limits.departedMembers
-    var departed = Departed()
+    let limit = Swim.Limits.tombstones
+    var departed = Tombstones()
     for number in 0..<limit { #expect(departed.insert(member(number)) == nil) }
     #expect(departed.insert(member(0)) == nil)
     // Removing n2 frees a slot, so the next insertion evicts nothing, and later evictions skip n2.
@@ -31,7 +31,7 @@ struct DepartedTests {
   @Test("sampling favors the most recently dead members, and skips left and removed ones")
   func recent() {
     var generator = SplitMix64(seed: 1)
-    var departed = Departed()
+    var departed = Tombstones()
     #expect(departed.recentDead(using: &generator) == nil)
     for number in 0..<1000 { _ = departed.insert(member(number)) }
     for number in 1000..<1100 { _ = departed.insert(member(number, .left)) }

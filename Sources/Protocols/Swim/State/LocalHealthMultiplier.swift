@@ -1,12 +1,12 @@
 /// The local health multiplier (Lifeguard, section IV.A), which memberlist calls awareness. A score of 0 is healthy. A
 /// higher score lengthens probes, so that a slow member takes longer to suspect others.
-struct Awareness: Sendable, Equatable {
+struct LocalHealthMultiplier: Sendable, Equatable {
   private(set) var score = 0
-  private let limit: Int
+  private let maxScore: Int
 
-  init(maxMultiplier: Int) { limit = maxMultiplier - 1 }
+  init(maxMultiplier: Int) { maxScore = maxMultiplier - 1 }
 
-  mutating func change(by delta: Int) { score = min(max(score + delta, 0), limit) }
+  mutating func adjust(by delta: Int) { score = min(max(score + delta, 0), maxScore) }
 
   func scaled(_ interval: Duration) -> Duration { interval * (score + 1) }
 }

@@ -13,7 +13,7 @@ struct AwarenessTests {
     for _ in 0..<nacks { lab.hear(.nack(Nack(sequence: ping.sequence))) }
     lab.pass(.milliseconds(300))
     #expect(lab.state(ping.node) == .suspect)
-    return lab.swim.awareness
+    return lab.swim.localHealthMultiplier
   }
 
   @Test(
@@ -28,11 +28,11 @@ struct AwarenessTests {
   func upAndDown() throws {
     var lab = Lab(others: 1)
     lab.hear(.suspect(Lab.accusation("me", by: "n1")))
-    #expect(lab.swim.awareness == 1)
+    #expect(lab.swim.localHealthMultiplier == 1)
     for _ in 0..<2 {
       let (ping, _) = try lab.passUntilPing()
       lab.hear(.ack(Ack(sequence: ping.sequence)), from: 1)
-      #expect(lab.swim.awareness == 0)
+      #expect(lab.swim.localHealthMultiplier == 0)
     }
   }
 
@@ -40,7 +40,7 @@ struct AwarenessTests {
   func limit() {
     var lab = Lab(others: 1)
     for round in 1...20 { lab.hear(.suspect(Lab.accusation("me", by: "n1", UInt32(round)))) }
-    #expect(lab.swim.awareness == 7)
+    #expect(lab.swim.localHealthMultiplier == 7)
   }
 
   @Test("a raised local health multiplier gives the probed member more time to ack")
@@ -60,7 +60,7 @@ struct AwarenessTests {
     #expect(lab(.lagged(.milliseconds(20))).ignored == [.nothingToDo])
     lab(.lagged(.milliseconds(400)))
     lab(.lagged(.milliseconds(400)))
-    #expect(lab.swim.awareness == 1)
+    #expect(lab.swim.localHealthMultiplier == 1)
   }
 
   @Test("a delay seen both as a stall and as event loop lag raises the local health multiplier only once")
@@ -70,7 +70,7 @@ struct AwarenessTests {
     lab.stall(.milliseconds(900))
     lab(.lagged(.milliseconds(400)))
     lab(.wake)
-    #expect(lab.swim.awareness == 1)
+    #expect(lab.swim.localHealthMultiplier == 1)
   }
 
   @Test("after a stall, pending acks are processed before the probe can fail")

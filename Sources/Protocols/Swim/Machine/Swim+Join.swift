@@ -1,0 +1,247 @@
+import Clockwork
+
+/// The state of joining a cluster: the seed addresses and the progress of the attempts to reach them.
+struct JoinState: Sendable {
+  var addresses: [Swim.Address] = []
+  /// The seed addresses that turned out to lead to the local member.
+  var localAliases: Set<Swim.Address> = []
+  var inFlight: Set<Swim.Address> = []
+  /// The generation of the current join timer. Timers of earlier generations are ignored.
+  var generation: UInt64 = 0
+  /// The number of join rounds since the local member last had a peer. `emptyResponses` counts the responses in that
+  /// time that added no live member.
+  var roundsAlone = 0
+  var emptyResponses = 0
+  var firstAttempt: Instant?
+  var lastFailureReason = ""
+  var failureReporting = FailureReporting.none
+
+  /// Whether `joinFailing` is being reported periodically. `series` identifies the timer of the current series of
+  /// reports.
+  enum FailureReporting: Sendable, Equatable {
+    case none
+    case active(series: UInt64)
+  }
+
+  var lastReportSeries: UInt64 = 0
+  /// The number of join rounds made with live peers since the seed addresses were set.
+  var roundsWithPeers = 0
+  /// The last time that a ping made the local member, while alone, start a push/pull with the sender.
+  var lastRejoin: Instant?
+}
+
+extension Swim {
+  /// The maximum retry delay while the local member is alone. The delay starts at 1 s and doubles.
+  private static let maxRetryDelayAlone = Duration.seconds(30)
+  /// The maximum retry delay while the local member has peers. Seed addresses that match no live member are still
+  /// retried, because one may lead to another partition. The delay starts short, because members that are started
+  /// together come up one after another.
+  private static let maxRetryDelayWithPeers = Duration.seconds(60)
+  private static let maxDialsPerRound = 16
+  /// The delay before a push/pull is repeated to collect a peer's refutation. `maxFollowUps` is the maximum number of
+  /// repeats.
+  private static let followUpDelay = Duration.seconds(1)
+  private static let maxFollowUps = 5
+
+  /// Replaces the seed addresses and, if the protocol is running, dials the new ones.
+  mutating func join(_ addresses: [Address]) {
+    guard phase == .idle || phase == .running else { return ignore(.leaving) }
+    var seeds: [Address] = []
+    for address in addresses.prefix(Limits.joinAddresses) where address != me.address && !seeds.contains(address) {
+      seeds.append(address)
+    }
+    let new = seeds.filter { !joinState.addresses.contains($0) }
+    if seeds != joinState.addresses { joinState.localAliases = joinState.localAliases.filter { seeds.contains($0) } }
+    joinState.addresses = seeds
+    joinState.roundsWithPeers = 0
+    guard !new.isEmpty else { return ignore(.nothingToDo) }
+    guard phase == .running else { return }
+    for address in addressesWithoutLiveMember(new).prefix(Self.maxDialsPerRound) { dial(address) }
+    scheduleJoin()
+  }
+
+  /// Resets the backoff and schedules a join round. Called at startup and whenever the last peer dies or leaves.
+  mutating func startJoining() {
+    guard phase == .running else { return }
+    joinState.roundsAlone = 0
+    joinState.emptyResponses = 0
+    joinState.firstAttempt = nil
+    joinState.generation += 1
+    schedule(
+      .join(generation: joinState.generation), after: table.count == 0 ? .zero : generator.jitter(upTo: .seconds(1)))
+  }
+
+  mutating func stopJoining() {
+    cancelExchanges()
+    joinState = JoinState()
+  }
+
+  mutating func cancelExchanges() {
+    for exchange in exchanges.keys.sorted(by: { $0.number < $1.number }) { emit(.cancel(exchange)) }
+    exchanges.removeAll()
+  }
+
+  /// Runs one join round: dials several seed addresses if the local member is alone, and otherwise one.
+  mutating func joinTick(_ generation: UInt64) {
+    guard phase == .running, generation == joinState.generation else { return }
+    let candidates = addressesWithoutLiveMember(joinState.addresses).shuffled(using: &generator)
+    if reachableCount == 0 {
+      for address in candidates.prefix(Self.maxDialsPerRound) { dial(address) }
+      joinState.roundsAlone += 1
+    } else {
+      if let address = candidates.first { dial(address) }
+      joinState.roundsWithPeers += 1
+    }
+    scheduleJoin()
+  }
+
+  /// Schedules the next join round, with exponential backoff and jitter.
+  private mutating func scheduleJoin() {
+    joinState.generation += 1
+    guard !joinState.addresses.isEmpty else { return }
+    let isAlone = reachableCount == 0
+    let rounds = isAlone ? joinState.roundsAlone - 1 : joinState.roundsWithPeers
+    let delay = min(
+      .seconds(1) * (1 << min(max(rounds, 0), 6)), isAlone ? Self.maxRetryDelayAlone : Self.maxRetryDelayWithPeers)
+    schedule(.join(generation: joinState.generation), after: delay / 2 + generator.jitter(upTo: delay / 2))
+  }
+
+  private mutating func dial(_ address: Address) {
+    guard joinState.inFlight.insert(address).inserted else { return }
+    if joinState.firstAttempt == nil { joinState.firstAttempt = now }
+    openPushPull(.join(address), to: address, isJoin: true)
+  }
+
+  /// Returns the addresses that belong neither to an alive or suspect member nor to an alias of the local member.
+  private func addressesWithoutLiveMember(_ addresses: [Address]) -> [Address] {
+    let reachable = table.entries.lazy.map(\.member).filter { $0.state == .alive || $0.state == .suspect }
+    let knownAddresses = Set(reachable.map(\.address)).union(joinState.localAliases)
+    return addresses.filter { !knownAddresses.contains($0) }
+  }
+}
+
+// MARK: - Join responses
+
+extension Swim {
+  mutating func handleJoinResponse(_ address: Address, _ state: PushPull) {
+    joinState.inFlight.remove(address)
+    if !state.states.isEmpty, state.states.allSatisfy({ $0.name == me.name && $0.address == me.address }) {
+      joinState.localAliases.insert(address)
+      return ignore(.nothingToDo)
+    }
+    let wasAlone = joinState.roundsAlone > 0
+    guard merge(state, with: address) else { return joinFailed(address, "its protocol versions are incompatible") }
+    guard reachableCount > 0 else { return handleEmptyJoinResponse(address) }
+    joinState.roundsAlone = 0
+    joinState.emptyResponses = 0
+    joinState.firstAttempt = nil
+    joinState.failureReporting = .none
+    if wasAlone { emit(.event(.joinSucceeded(through: address))) }
+    scheduleJoin()
+  }
+
+  /// Handles a join response that added no live member. The peer may be dead in the local view and have responded
+  /// before it learned that. Its refutation then comes with the next response, so the first few retries skip the
+  /// backoff.
+  private mutating func handleEmptyJoinResponse(_ address: Address) {
+    joinState.emptyResponses += 1
+    if joinState.emptyResponses <= Self.maxFollowUps {
+      joinState.roundsAlone = 1
+      scheduleJoin()
+    }
+    joinFailed(address, "it responded, but listed no usable live member")
+  }
+
+  mutating func joinFailed(_ address: Address, _ reason: String) {
+    joinState.inFlight.remove(address)
+    joinState.lastFailureReason = "\(address): \(reason)"
+    guard reachableCount == 0, joinState.inFlight.isEmpty, joinState.failureReporting == .none else {
+      return ignore(.nothingToDo)
+    }
+    joinState.lastReportSeries += 1
+    joinState.failureReporting = .active(series: joinState.lastReportSeries)
+    reportJoinFailure()
+  }
+
+  /// Repeats the `joinFailing` event for as long as the local member is alone.
+  mutating func joinFailureReportTick(_ series: UInt64) {
+    guard joinState.failureReporting == .active(series: series) else { return }
+    guard phase == .running, reachableCount == 0, !joinState.addresses.isEmpty else {
+      joinState.failureReporting = .none
+      return
+    }
+    reportJoinFailure()
+  }
+
+  private mutating func reportJoinFailure() {
+    schedule(.reportJoinFailure(series: joinState.lastReportSeries), after: Limits.reportInterval)
+    let elapsed = joinState.firstAttempt.map { now - $0 } ?? .zero
+    emit(
+      .event(
+        .joinFailing(
+          addresses: joinState.addresses, reason: joinState.lastFailureReason, seconds: Int(elapsed.inSeconds.rounded())
+        )))
+  }
+}
+
+// MARK: - Reconnecting to dead members
+
+extension Swim {
+  /// Dials random dead members, which may only be partitioned away.
+  ///
+  /// On average, one member of the cluster dials each dead member per interval. A large cluster therefore does not
+  /// flood a dead member, while a member that is alone dials in every interval. If most members are dead, each live
+  /// member dials several.
+  mutating func redialTick() {
+    guard phase == .running else { return }
+    let interval = configuration.redialInterval
+    schedule(.redial, after: interval / 2 + generator.jitter(upTo: interval))
+    let dead = table.count(.dead) + tombstones.deadCount
+    guard dead > 0, Int.random(in: 0..<max(reachableCount, 1), using: &generator) < dead else { return }
+    var dialed: Set<Address> = []
+    for _ in 0..<min(max(dead / max(reachableCount, 1), 1), Limits.redialsPerInterval) {
+      guard let member = randomDead(), addressesWithoutLiveMember([member.address]) == [member.address] else {
+        continue
+      }
+      if dialed.insert(member.address).inserted { redial(member.name, member.address, Self.maxFollowUps) }
+    }
+  }
+
+  /// Picks a dead member to redial. Half of the picks among tombstones favor the most recent deaths: those include the
+  /// members behind a partition, whereas a long-running cluster accumulates thousands that never return.
+  private mutating func randomDead() -> Member? {
+    let deadInTable = table.count(.dead)
+    let picksFromTable = Int.random(in: 0..<deadInTable + tombstones.deadCount, using: &generator) < deadInTable
+    if picksFromTable { return table.randomMembers(1, using: &generator, where: { $0.state == .dead }).first }
+    return Bool.random(using: &generator)
+      ? tombstones.recentDead(using: &generator) : tombstones.randomDead(using: &generator)
+  }
+
+  /// Starts a push/pull with the sender of a ping if the local member is alone.
+  ///
+  /// The sender knows the local member from before a restart, and knows the rest of the cluster too. The push/pull
+  /// restores the membership at once, whereas the sender's own next push/pull can take 30 seconds.
+  mutating func rejoinIfAlone(at source: PingSource?) {
+    guard phase == .running, reachableCount == 0, let source, let address = source.address, source.name != me.name,
+      address != me.address, joinState.lastRejoin.map({ now - $0 >= Self.followUpDelay }) ?? true
+    else { return }
+    joinState.lastRejoin = now
+    redial(source.name, address, 0)
+  }
+
+  private mutating func redial(_ name: String, _ address: Address, _ triesLeft: Int) {
+    openPushPull(.redial(name: name, address: address, triesLeft: triesLeft), to: address, isJoin: true)
+  }
+
+  /// Schedules another push/pull if the redialed member is still dead in the local view. It built its response before
+  /// it learned that it was declared dead, so its refutation comes with the next response.
+  mutating func handleRedialResponse(_ name: String, _ address: Address, _ triesLeft: Int) {
+    guard triesLeft > 0, let index = table.index(of: name), table[index].member.state == .dead else { return }
+    schedule(.retryRedial(name: name, address: address, triesLeft: triesLeft - 1), after: Self.followUpDelay)
+  }
+
+  mutating func retryRedial(_ name: String, _ address: Address, _ triesLeft: Int) {
+    guard phase == .running, let index = table.index(of: name), table[index].member.state == .dead else { return }
+    redial(name, address, triesLeft)
+  }
+}

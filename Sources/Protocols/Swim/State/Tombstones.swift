@@ -1,0 +1,114 @@
+import Clockwork
+
+/// The tombstones of dead and left members that were removed from the member table. A member stays listed for an hour
+/// after it died or left. A dead member is then kept unlisted, so that it can be redialed indefinitely.
+struct Tombstones: Sendable {
+  private struct Entry: Sendable {
+    var member: Member
+    var isListed: Bool
+    var sequence: UInt64
+  }
+
+  /// The base-2 logarithm of the largest window that `recentDead` picks from.
+  private static let maxWindowExponent = 8
+
+  private var entries: [Entry] = []
+  private var indexByName: [String: Int] = [:]
+  /// The insertion order, oldest first, which lets eviction find the oldest entry without a scan. Removal is lazy: the
+  /// record of a removed member stays here, with an `sequence` that matches no entry.
+  private var insertionOrder: [(name: String, sequence: UInt64)] = []
+  /// The head of the `insertionOrder` queue. The records before this index have been consumed.
+  private var head = 0
+  private var lastSequence: UInt64 = 0
+  private(set) var deadCount = 0
+
+  var count: Int { entries.count }
+
+  var listed: [Member] { entries.filter(\.isListed).map(\.member) }
+
+  func listed(_ name: String) -> Member? {
+    guard let index = indexByName[name], entries[index].isListed else { return nil }
+    return entries[index].member
+  }
+
+  /// Adds a tombstone, evicting the oldest one at the limit. Returns the evicted member if it was still listed.
+  mutating func insert(_ member: Member) -> Member? {
+    _ = remove(member.name)
+    var evicted: Member?
+    if entries.count >= Swim.Limits.tombstones, let index = popOldest() {
+      if entries[index].isListed { evicted = entries[index].member }
+      remove(at: index)
+    }
+    lastSequence += 1
+    indexByName[member.name] = entries.count
+    entries.append(Entry(member: member, isListed: true, sequence: lastSequence))
+    insertionOrder.append((member.name, lastSequence))
+    if member.state == .dead { deadCount += 1 }
+    compactInsertionOrder()
+    return evicted
+  }
+
+  mutating func remove(_ name: String) -> Bool {
+    guard let index = indexByName[name] else { return false }
+    remove(at: index)
+    return true
+  }
+
+  /// Stops listing the members that died or left before `cutoff`, and returns them. Left members are removed, and dead
+  /// members are kept for redialing.
+  mutating func unlist(endedBefore cutoff: Instant) -> [Member] {
+    var expired: [Member] = []
+    for index in entries.indices.reversed() where entries[index].isListed && entries[index].member.since < cutoff {
+      expired.append(entries[index].member)
+      if entries[index].member.state == .dead { entries[index].isListed = false } else { remove(at: index) }
+    }
+    return expired
+  }
+
+  func randomDead(using generator: inout SplitMix64) -> Member? {
+    guard deadCount > 0 else { return nil }
+    let offset = Int.random(in: 0..<deadCount, using: &generator)
+    return entries.lazy.filter { $0.member.state == .dead }.dropFirst(offset).first?.member
+  }
+
+  /// Returns a random dead member, biased toward the most recently added.
+  ///
+  /// Picks a window of the last 1, 2, 4 … or 256 dead members with equal probability, then a member within it. Members
+  /// that were partitioned away together are added together, but their number is unknown.
+  func recentDead(using generator: inout SplitMix64) -> Member? {
+    let windowSize = 1 << Int.random(in: 0...Self.maxWindowExponent, using: &generator)
+    var recent: [Member] = []
+    for (name, sequence) in insertionOrder[head...].reversed() {
+      guard recent.count < windowSize else { break }
+      guard let index = indexByName[name], entries[index].sequence == sequence else { continue }
+      if entries[index].member.state == .dead { recent.append(entries[index].member) }
+    }
+    return recent.randomElement(using: &generator)
+  }
+
+  private mutating func popOldest() -> Int? {
+    while head < insertionOrder.count {
+      let (name, sequence) = insertionOrder[head]
+      head += 1
+      if let index = indexByName[name], entries[index].sequence == sequence { return index }
+    }
+    return nil
+  }
+
+  /// Drops the stale records from `insertionOrder` once they are the majority, which keeps the amortized cost constant.
+  private mutating func compactInsertionOrder() {
+    guard insertionOrder.count > 2 * entries.count + 64 else { return }
+    insertionOrder = insertionOrder[head...].filter { entry in
+      indexByName[entry.name].map { entries[$0].sequence == entry.sequence } ?? false
+    }
+    head = 0
+  }
+
+  private mutating func remove(at index: Int) {
+    if entries[index].member.state == .dead { deadCount -= 1 }
+    indexByName[entries[index].member.name] = nil
+    entries.swapAt(index, entries.count - 1)
+    entries.removeLast()
+    if index < entries.count { indexByName[entries[index].member.name] = index }
+  }
+}
