@@ -185,7 +185,7 @@ package final class RoleLifecycle: @unchecked Sendable {
         ])
     }
     guard isOpen(at: running.http) else { return }
-    running.membership.updateMeta { $0.isOpen = true }
+    running.membership.updateMeta { $0.isUnauthenticated = true }
     log.warning(
       "open_door",
       [

@@ -34,13 +34,13 @@ import Testing
     func report() async -> KeyReport { await parties[0].loop.spawn { [keys] in await keys.report() }.value }
 
     func make(_ change: KeyChange, isForced: Bool = false) async throws -> KeyReport {
-      try await parties[0].loop.spawn { [keys] in try await keys.make(change, isForced: isForced) }.value
+      try await parties[0].loop.spawn { [keys] in try await keys.apply(change, isForced: isForced) }.value
     }
 
     func end() async { for party in parties { await party.kill() } }
 
     func heldEverywhere(_ expected: [GossipKey], _ report: KeyReport) throws {
-      #expect(report.isWhole)
+      #expect(report.isSuccessful)
       #expect(report.members.map(\.keys) == Array(repeating: expected.map(\.fingerprint), count: 3))
       for file in files { #expect(try Keyring.reading(file: file.path).keys == expected) }
     }
@@ -71,7 +71,7 @@ import Testing
   @Test("a key change that would cut off members is rejected with their names before anything changes")
   func refusals() async throws {
     let three = try await Three()
-    await #expect(throws: UnsafeKeyChange.notEverywhere(["a", "b", "c"])) {
+    await #expect(throws: UnsafeKeyChange.notInstalledOn(["a", "b", "c"])) {
       try await three.make(.use(three.new.fingerprint))
     }
     await #expect(throws: UnsafeKeyChange.inUse(["a", "b", "c"])) {
@@ -87,7 +87,7 @@ import Testing
     // The key file disappears, as if its directory had been unmounted.
     three.files[1].remove()
     let report = try await three.make(.install(three.new))
-    #expect(!report.isWhole)
+    #expect(!report.isSuccessful)
     #expect(report.members.map { $0.keys?.count } == [2, nil, 2])
     guard case .failed(let reason) = report.members[1].outcome else {
       Issue.record("\(report.members[1].outcome)")
@@ -95,7 +95,7 @@ import Testing
     }
     #expect(reason.contains("cannot be written"))
     // Member b still has only the old key, so the new key must not become the primary key.
-    await #expect(throws: UnsafeKeyChange.notEverywhere(["b"])) { try await three.make(.use(three.new.fingerprint)) }
+    await #expect(throws: UnsafeKeyChange.notInstalledOn(["b"])) { try await three.make(.use(three.new.fingerprint)) }
     try await three.parties[0].sees("a", "b", "c")
     await three.end()
   }
@@ -112,15 +112,15 @@ import Testing
     try await three.parties[0].waits("c is dead") { $0.contains { $0.name == "c" && $0.state == .dead } }
     // A dead member may only be partitioned, and would then return with a key that no other member has.
     for change in [KeyChange.use(three.new.fingerprint), .remove(three.old.fingerprint)] {
-      await #expect(throws: UnsafeKeyChange.missed(["c"])) { try await three.make(change) }
+      await #expect(throws: UnsafeKeyChange.missedBy(["c"])) { try await three.make(change) }
     }
     // A forced change succeeds, and the report marks the dead member as skipped.
     let after = try await three.make(.remove(three.old.fingerprint), isForced: true)
-    guard case .notAsked = after.members[2].outcome else {
+    guard case .skipped = after.members[2].outcome else {
       Issue.record("\(after.members[2].outcome)")
       return
     }
-    #expect(after.isWhole)
+    #expect(after.isSuccessful)
     await three.parties[0].kill()
     await three.parties[1].kill()
   }
@@ -134,10 +134,12 @@ import Testing
     let (old, loop) = (three.old.fingerprint, three.parties[1].loop)
     // Each change is safe alone. Together they would make some members encrypt with a key that others have removed.
     async let used = three.make(.use(old))
-    async let removed = loop.spawn { try await second.make(.remove(old), isForced: false) }.value
+    async let removed = loop.spawn { try await second.apply(.remove(old), isForced: false) }.value
     var made: [Bool] = []
-    do { made.append(try await used.isWhole) } catch let error as UnsafeKeyChange { made.append(false); _ = error }
-    do { made.append(try await removed.isWhole) } catch let error as UnsafeKeyChange { made.append(false); _ = error }
+    do { made.append(try await used.isSuccessful) } catch let error as UnsafeKeyChange { made.append(false); _ = error }
+    do { made.append(try await removed.isSuccessful) } catch let error as UnsafeKeyChange {
+      made.append(false); _ = error
+    }
     #expect(made.count { $0 } == 1, "\(made)")
     let after = await three.report().members.map(\.keys)
     #expect(Set(after).count == 1, "\(after)")
@@ -150,25 +152,25 @@ import Testing
     let key = GossipKey.generate()
     let file = try KeyFile([key])
     let party = try await Party.start("a", keyFile: file.path)
-    func give(_ expected: [KeyFingerprint]) async -> KeyAnswer {
+    func give(_ expected: [KeyFingerprint]) async -> KeyResponse {
       await party.loop.spawn { [membership = party.membership] in
-        await withUnsafeContinuation { (continuation: UnsafeContinuation<KeyAnswer, Never>) in
-          membership.keyDesk.take(.tell) { answer in
-            guard case .holds(_, let challenge) = answer else { return continuation.resume(returning: answer) }
-            let order = KeyOrder.change(.install(.generate()), challenge: challenge, expected: expected)
-            membership.keyDesk.take(order) { continuation.resume(returning: $0) }
+        await withUnsafeContinuation { (continuation: UnsafeContinuation<KeyResponse, Never>) in
+          membership.keyringService.handle(.list) { answer in
+            guard case .success(_, let challenge) = answer else { return continuation.resume(returning: answer) }
+            let order = KeyRequest.change(.install(.generate()), challenge: challenge, expected: expected)
+            membership.keyringService.handle(order) { continuation.resume(returning: $0) }
           }
         }
       }.value
     }
-    #expect(await give([GossipKey.generate().fingerprint]) == .overtaken)
-    #expect(await give([]) == .overtaken)
-    guard case .holds(let keys, _) = await give([key.fingerprint]) else {
+    #expect(await give([GossipKey.generate().fingerprint]) == .conflict)
+    #expect(await give([]) == .conflict)
+    guard case .success(let keys, _) = await give([key.fingerprint]) else {
       Issue.record("refused")
       return
     }
     #expect(keys.count == 2)
-    #expect(await give([key.fingerprint]) == .overtaken)
+    #expect(await give([key.fingerprint]) == .conflict)
     await party.kill()
   }
 
@@ -178,7 +180,7 @@ import Testing
     let first = three.parties[0]
     let server = try await first.loop.spawn { [keys = three.keys] in
       let address = SocketAddress(ip: "127.0.0.1", port: 0)!
-      return try HTTPServer(loop: first.loop, address: address, handler: API(KeysView(membership: keys.membership)))
+      return try HTTPServer(loop: first.loop, address: address, handler: API(KeysEndpoint(membership: keys.membership)))
     }.value
     let url = "http://\(await first.loop.spawn { server.localAddress }.value)/keys"
     func ask(_ body: [UInt8]? = nil) async throws -> (status: Int, value: JSONValue) {
@@ -193,7 +195,7 @@ import Testing
     }
     func order(_ key: GossipKey) async throws -> [UInt8] {
       let challenge = try #require(try await ask().value["challenge"]?.string)
-      let order = SealedKeyOrder(.install(three.new), isForced: false, challenge: challenge)
+      let order = SealedKeyRequest(.install(three.new), isForced: false, challenge: challenge)
       return try #require(order).sealed(with: key)
     }
     let stranger = try await ask(try await order(.generate()))
@@ -216,8 +218,8 @@ import Testing
 
   private final class API: HTTPHandler, @unchecked Sendable {
     // Guarded by: the loop's thread, on which the server calls it.
-    let view: KeysView
-    init(_ view: KeysView) { self.view = view }
+    let view: KeysEndpoint
+    init(_ view: KeysEndpoint) { self.view = view }
     func handle(_ exchange: HTTPExchange) { view.respond(to: exchange) }
   }
 }

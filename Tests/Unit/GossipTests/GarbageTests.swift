@@ -27,7 +27,7 @@ import Testing
     }.value
     let second = try await Party.start("b", join: [first.gossip])
     try await first.sees("a", "b")
-    let counts = await first.on { $0.garbageCounts }
+    let counts = await first.on { $0.dropCounts }
     #expect(counts["bad_checksum"] != nil && counts["unknown_type"] != nil && counts["truncated"] != nil, "\(counts)")
     // Drops are logged at most once a second, regardless of their number.
     #expect(first.lines.text.split(separator: "\n").count { $0.contains("gossip_dropped") } < 10)
@@ -39,11 +39,11 @@ import Testing
   @Test("repeated drops are logged with exponential backoff, and a new source or reason is logged immediately")
   func lastingStranger() {
     let lines = LogLines()
-    var counter = GarbageCounter(log: Log(level: .debug, format: .text) { lines.append($0) })
+    var counter = DropCounter(log: Log(level: .debug, format: .text) { lines.append($0) })
     let start = Instant.zero + .seconds(100)
     func come(_ last: UInt8, _ reason: String, at seconds: Int) {
       let source = SocketAddress(ip: "10.0.0.\(last)", port: 40_000 + UInt16(seconds % 1000))!
-      counter.note(reason, from: source, "d", wayOut: "w", at: start + .seconds(seconds))
+      counter.record(reason, from: source, "d", remedy: "w", at: start + .seconds(seconds))
     }
     for second in 0..<3600 { come(1, "wrong_key", at: second) }
     // Lines are logged at 0, 1, 3, 7 … 511 seconds, then every ten minutes.
@@ -94,7 +94,7 @@ import Testing
     try await party.waitsForGarbage("streams_full")
     let second = try await Party.start("b", join: [party.gossip])
     try await second.sees("a", "b")
-    #expect(await party.on { $0.garbageCounts["stream_timeout"] } == nil, "it waited for them to be closed")
+    #expect(await party.on { $0.dropCounts["stream_timeout"] } == nil, "it waited for them to be closed")
     for stranger in strangers { await stranger.close() }
     loop.stop()
     await party.kill()
@@ -133,7 +133,7 @@ import Testing
       await stranger.waitForEnd()
       await stranger.close()
     }
-    let counts = await party.on { $0.garbageCounts }
+    let counts = await party.on { $0.dropCounts }
     // The count is far above the stream limit. On a busy machine, a few streams may time out instead.
     #expect(counts["unknown_type"] ?? 0 > 250 && counts["streams_full"] == nil, "\(counts)")
     loop.stop()
@@ -222,12 +222,12 @@ extension Party {
   func waitsForGarbage(_ reason: String) async throws {
     let isCounted = await loop.spawn { [membership, loop] in
       let deadline = loop.now + .seconds(20)
-      while membership.garbageCounts[reason] == nil, loop.now < deadline {
+      while membership.dropCounts[reason] == nil, loop.now < deadline {
         try? await loop.sleep(for: .milliseconds(10))
       }
-      return membership.garbageCounts[reason] != nil
+      return membership.dropCounts[reason] != nil
     }.value
-    let counts = await on { $0.garbageCounts }
+    let counts = await on { $0.dropCounts }
     #expect(isCounted, "\(reason) is not among \(counts)")
   }
 }

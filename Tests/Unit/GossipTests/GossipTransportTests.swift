@@ -22,7 +22,7 @@ import Testing
     let message = Self.pushPull(userBytes: 9000)
     await small.write(Array(message.prefix(8000)))
     await large.waitForEnd()
-    #expect(await loop.spawn { transport.garbage.counts }.value == ["streams_too_large": 1])
+    #expect(await loop.spawn { transport.drops.counts }.value == ["streams_too_large": 1])
     await small.write(Array(message.dropFirst(8000)))
     await small.waitForEnd()
     #expect(await loop.spawn { arrivals.requests }.value == 1)
@@ -38,7 +38,7 @@ import Testing
     let arrivals = Arrivals(answer)
     let (transport, address) = try await loop.spawn {
       let transport = GossipTransport(
-        loop: loop, timeout: .seconds(60), heldLimit: heldLimit, log: .silent
+        loop: loop, timeout: .seconds(60), maxBufferedBytes: heldLimit, log: .silent
       ) { [unowned arrivals] in arrivals.take($0) }
       let local = SocketAddress(ip: "127.0.0.1", port: 0)!
       let address = try transport.bind(local)
@@ -59,10 +59,10 @@ import Testing
     for number in 1...20 {
       _ = try await Stranger.connect(to: address, on: crowd, sending: question, reads: false)
       try await waits("each is answered", loop) { arrivals.requests == number }
-      #expect(await loop.spawn { transport.heldBytes }.value <= limit)
+      #expect(await loop.spawn { transport.bufferedBytes }.value <= limit)
     }
     // Bytes in the kernel's socket buffers do not count, but the remainder of twenty responses far exceeds the limit.
-    #expect(await loop.spawn { transport.garbage.counts["streams_too_large"] ?? 0 }.value > 10)
+    #expect(await loop.spawn { transport.drops.counts["streams_too_large"] ?? 0 }.value > 10)
     let reader = try await Stranger.connect(to: address, sending: question)
     await reader.waitForEnd()
     #expect(await reader.receivedBytes() == answer.encoded.count)
@@ -93,7 +93,7 @@ import Testing
     try await holds(loop, transport, 8000)
     let crowd = try EventLoop.start(name: "strangers")
     for _ in 0..<2 * Swim.Limits.incomingExchanges { _ = try await Stranger.connect(to: address, on: crowd) }
-    try await waits("places are short", loop) { transport.garbage.counts["streams_full"] ?? 0 > 0 }
+    try await waits("places are short", loop) { transport.drops.counts["streams_full"] ?? 0 > 0 }
     await member.write(Array(message.dropFirst(8000)))
     await member.waitForEnd()
     #expect(await loop.spawn { arrivals.requests }.value == 1)
@@ -112,7 +112,7 @@ import Testing
 
   private func holds(_ loop: EventLoop, _ transport: GossipTransport, _ bytes: Int) async throws {
     let deadline = ContinuousClock.now + .seconds(30)
-    while await loop.spawn({ transport.heldBytes }).value < bytes {
+    while await loop.spawn({ transport.bufferedBytes }).value < bytes {
       try #require(ContinuousClock.now < deadline, "the bytes do not arrive")
       try await Task.sleep(for: .milliseconds(5))
     }

@@ -25,9 +25,9 @@ import Testing
     let flood = try await Flood.run(
       packets: 100_000, burst: 500, pause: .milliseconds(10), to: first.membership.boundAddress)
     // Each packet sent was either read or dropped by the kernel, and both cases are counted.
-    let counted = await first.on { $0.garbageCounts.values.reduce(0, +) + $0.datagramOverflow }
+    let counted = await first.on { $0.dropCounts.values.reduce(0, +) + $0.datagramOverflow }
     #expect(counted > flood.sent / 2, "\(counted) of \(flood.sent) are accounted for")
-    let counts = await first.on { $0.garbageCounts }
+    let counts = await first.on { $0.dropCounts }
     #expect(isEncrypted ? counts["wrong_key"] ?? 0 > 100 : counts.count > 5, "\(counts)")
     for party in parties {
       #expect(!party.lines.text.contains("member_died"), "\(party.membership.name):\n\(party.lines.text)")
@@ -81,7 +81,7 @@ import Testing
       #expect(members.contains { $0.name == "a" && $0.isAlive })
     }
     // On a busy machine, a stream may time out.
-    let counts = await first.on { $0.garbageCounts }.filter { !["stream_timeout", "truncated"].contains($0.key) }
+    let counts = await first.on { $0.dropCounts }.filter { !["stream_timeout", "truncated"].contains($0.key) }
     #expect(counts == [:], "they are sealed well")
     await tap.stop()
     for party in [first, second] { await party.kill() }

@@ -34,7 +34,7 @@ import Testing
   @Test("the number of keys in a keyring is limited")
   func bounded() throws {
     var ring = try #require(Keyring(keys: [first]))
-    while ring.keys.count < GossipLimits.keys { ring = try ring.applying(.install(.generate())) }
+    while ring.keys.count < GossipLimits.maxKeys { ring = try ring.applying(.install(.generate())) }
     #expect(throws: KeyRefusal.tooManyKeys) { try ring.applying(.install(second)) }
     #expect(throws: UsageError.self) { try Keyring.reading(file: try KeyFile(ring.keys + [second]).path) }
   }
@@ -42,24 +42,24 @@ import Testing
   @Test("key requests and responses round-trip through their encoding, and other input is rejected")
   func messages() {
     let challenge: [UInt8] = [1, 2, 3]
-    let orders: [KeyOrder] = [
-      .tell, .change(.install(first), challenge: challenge, expected: [second.fingerprint]),
+    let orders: [KeyRequest] = [
+      .list, .change(.install(first), challenge: challenge, expected: [second.fingerprint]),
       .change(.use(first.fingerprint), challenge: challenge, expected: [second.fingerprint, first.fingerprint]),
       .change(.remove(first.fingerprint), challenge: challenge, expected: []),
     ]
-    for order in orders { #expect(KeyOrder(order.bytes) == order) }
-    let answers: [KeyAnswer] = [
-      .holds(keys: [first.fingerprint, second.fingerprint], challenge: challenge), .refused("why"),
-      .overtaken,
+    for order in orders { #expect(KeyRequest(order.bytes) == order) }
+    let answers: [KeyResponse] = [
+      .success(keys: [first.fingerprint, second.fingerprint], challenge: challenge), .refused("why"),
+      .conflict,
     ]
-    for answer in answers { #expect(KeyAnswer(answer.bytes) == answer) }
+    for answer in answers { #expect(KeyResponse(answer.bytes) == answer) }
     for text in [
       "", "x", "{}", #"{"ignareo":"keys"}"#, #"{"ignareo":"keys","order":"burn"}"#,
       #"{"ignareo":"keys","order":"use","fingerprint":"0","challenge":"AAAA"}"#,
       #"{"ignareo":"keys","order":"install","key":"AAAA","challenge":"AAAA"}"#,
     ] {
-      #expect(KeyOrder(Array(text.utf8)) == nil, "\(text)")
-      #expect(KeyAnswer(Array(text.utf8)) == nil, "\(text)")
+      #expect(KeyRequest(Array(text.utf8)) == nil, "\(text)")
+      #expect(KeyResponse(Array(text.utf8)) == nil, "\(text)")
     }
   }
 
@@ -67,14 +67,14 @@ import Testing
   func challenge() {
     var (desk, other) = (KeyChallenge(), KeyChallenge())
     let now = Instant(nanoseconds: 1_000_000_000_000)
-    let challenge = desk.make(at: now)
-    let foreign = other.use(challenge, at: now)
-    let atLast = desk.use(challenge, at: now + .seconds(60))
-    let again = desk.use(challenge, at: now + .seconds(60))
-    let tooLate = desk.use(desk.make(at: now), at: now + .seconds(61))
+    let challenge = desk.issue(at: now)
+    let foreign = other.redeem(challenge, at: now)
+    let atLast = desk.redeem(challenge, at: now + .seconds(60))
+    let again = desk.redeem(challenge, at: now + .seconds(60))
+    let tooLate = desk.redeem(desk.issue(at: now), at: now + .seconds(61))
     #expect([foreign, atLast, again, tooLate] == [false, true, false, false])
     for bytes in [[], [1], Array(challenge.dropLast())] {
-      let malformed = desk.use(bytes, at: now)
+      let malformed = desk.redeem(bytes, at: now)
       #expect(!malformed)
     }
   }

@@ -38,8 +38,8 @@ import Testing
     let stranger = try #require(Keyring(keys: [.generate()]))
     let message = Array("hello".utf8)
     #expect(try during.open(before.seal(message)) == message)
-    #expect(throws: CipherError.noKeyFits) { try before.open(during.seal(message)) }
-    #expect(throws: CipherError.noKeyFits) { try stranger.open(before.seal(message)) }
+    #expect(throws: CipherError.noMatchingKey) { try before.open(during.seal(message)) }
+    #expect(throws: CipherError.noMatchingKey) { try stranger.open(before.seal(message)) }
     #expect(try before.open(before.seal([])) == [])
   }
 
@@ -50,9 +50,9 @@ import Testing
     for place in sealed.indices.dropFirst() {
       var changed = sealed
       changed[place] ^= 1
-      #expect(throws: CipherError.noKeyFits) { try keyring.open(changed, associated: [9]) }
+      #expect(throws: CipherError.noMatchingKey) { try keyring.open(changed, associated: [9]) }
     }
-    #expect(throws: CipherError.noKeyFits) { try keyring.open(sealed, associated: [8]) }
+    #expect(throws: CipherError.noMatchingKey) { try keyring.open(sealed, associated: [8]) }
     #expect(throws: CipherError.badFrame(.truncated)) { try keyring.open(Array(sealed.prefix(28)), associated: [9]) }
     #expect(throws: CipherError.badFrame(.empty)) { try keyring.open([]) }
     #expect(throws: CipherError.badFrame(.unknownEncryptionVersion(2))) {

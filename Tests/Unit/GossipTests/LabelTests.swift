@@ -37,7 +37,7 @@ import Testing
       options.join = [first.gossip]
       let second = try await Party.start(options)
       try await first.waits("a stream of the other label is dropped") { _ in
-        first.membership.garbageCounts["label"] ?? 0 > 0
+        first.membership.dropCounts["label"] ?? 0 > 0
       }
       #expect(first.lines.text.contains("--gossip-label"))
       for party in [first, second] {
@@ -62,7 +62,7 @@ import Testing
       #expect(throws: EnvelopeError.self) { try inside.open(datagram: bare) }
     }
     let relabelled = LabelHeader.encode(blue) + Envelope(keyring: ring).datagram([Self.ping])
-    #expect(throws: EnvelopeError.sealed(.noKeyFits)) {
+    #expect(throws: EnvelopeError.sealed(.noMatchingKey)) {
       try Envelope(keyring: ring, label: blue).open(datagram: relabelled)
     }
     #expect(throws: EnvelopeError.malformed(WireError(.badLabel, at: 1))) {
@@ -74,7 +74,7 @@ import Testing
   func budget() {
     let label = [UInt8](repeating: 65, count: 255)
     let overhead = Envelope.overheadBytes(isEncrypted: true, label: label)
-    let figures = GossipProfile.lan.figures(wrappingBytes: overhead)
+    let figures = GossipProfile.lan.configuration(overheadBytes: overhead)
     #expect(figures.isValid)
     let message = Message.user([UInt8](repeating: 1, count: figures.payloadBytes - 1))
     let datagram = Envelope(keyring: Keyring(keys: [.generate()]), label: label).datagram([message])

@@ -8,14 +8,14 @@ import Testing
 @testable import Gossip
 
 @Suite(.timeLimit(.minutes(1))) struct LargeFleetPollTests {
-  /// A `LoadBoard` in follow mode whose nodes exist only as alive messages. `n0` is busy, and `n1` has just been sent
+  /// A `LoadPoller` in follow mode whose nodes exist only as alive messages. `n0` is busy, and `n1` has just been sent
   /// tasks.
   private final class Fleet {
-    static let size = LoadBoard.idlePollsPerRound + 44
+    static let size = LoadPoller.idlePollsPerRound + 44
 
     let membership: Membership
-    private(set) var board: LoadBoard!
-    private var polls: [(name: String, then: (LoadBoard.Answer) -> Void)] = []
+    private(set) var board: LoadPoller!
+    private var polls: [(name: String, then: (LoadPoller.PollResult) -> Void)] = []
 
     init(_ membership: Membership) {
       self.membership = membership
@@ -25,7 +25,7 @@ import Testing
         Message.alive(Alive(incarnation: 1, node: "n\($0)", address: address, meta: meta, versions: .memberlistDefault))
       }
       membership.feed(.datagram(claims, from: address))
-      board = LoadBoard(membership: membership, mode: .follow) { [unowned self] name, _, _, then in
+      board = LoadPoller(membership: membership, mode: .continuous) { [unowned self] name, _, _, then in
         polls.append((name, then))
       }
       board.hasTasks = { $0 == "n1" }
@@ -63,7 +63,7 @@ import Testing
       #expect(fleet.respond().count == Fleet.size)
       let (first, second) = (fleet.round(), fleet.round())
       for round in [first, second] {
-        #expect(round.count == LoadBoard.idlePollsPerRound + 2 && round.isSuperset(of: ["n0", "n1"]))
+        #expect(round.count == LoadPoller.idlePollsPerRound + 2 && round.isSuperset(of: ["n0", "n1"]))
       }
       #expect(first.union(second).count == Fleet.size)
     }

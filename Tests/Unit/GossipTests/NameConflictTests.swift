@@ -83,18 +83,18 @@ import Testing
 @Suite("Lives of a member") struct RestartWatchTests {
   @Test("a start that changes while a member lives is a restart; one that comes back from the dead is not")
   func restarts() {
-    var watch = RestartWatch()
+    var watch = RestartDetector()
     let now = Instant.zero + .seconds(5)
-    #expect(!watch.note(.joined, "a", started: 1, at: now) && !watch.note(.updated, "a", started: 1, at: now))
-    #expect(watch.note(.updated, "a", started: 2, at: now) && watch.moment(of: "a") == now && watch.count == 1)
-    #expect(!watch.note(.updated, "a", started: 2, at: now) && !watch.note(.updated, "a", started: nil, at: now))
-    #expect(!watch.note(.died, "a", started: 2, at: now) && watch.moment(of: "a") == nil)
-    #expect(!watch.note(.joined, "a", started: 3, at: now) && watch.count == 1)
+    #expect(!watch.record(.joined, "a", started: 1, at: now) && !watch.record(.updated, "a", started: 1, at: now))
+    #expect(watch.record(.updated, "a", started: 2, at: now) && watch.restartTime(of: "a") == now && watch.count == 1)
+    #expect(!watch.record(.updated, "a", started: 2, at: now) && !watch.record(.updated, "a", started: nil, at: now))
+    #expect(!watch.record(.died, "a", started: 2, at: now) && watch.restartTime(of: "a") == nil)
+    #expect(!watch.record(.joined, "a", started: 3, at: now) && watch.count == 1)
   }
 
   @Test("a moment keeps its time however the clocks are read, and follows a clock that was set")
   func calendar() {
-    var calendar = SteadyCalendar()
+    var calendar = WallClockConverter()
     let moment = Instant(nanoseconds: 5_000_400_000)
     func time(_ nanoseconds: Int64, _ wall: Int64) -> Int64 {
       calendar.time(of: moment, now: Instant(nanoseconds: nanoseconds), wall: Timestamp(milliseconds: wall))

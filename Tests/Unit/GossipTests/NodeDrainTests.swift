@@ -24,14 +24,16 @@ import Testing
 
   private final class API: HTTPHandler, @unchecked Sendable {
     // Guarded by: the loop's thread, on which the server calls it.
-    let view: NodesView
+    let view: NodesEndpoint
     let client: HTTPClient
     var ownDrains = 0
 
-    init(_ view: NodesView, _ client: HTTPClient) { (self.view, self.client) = (view, client) }
+    init(_ view: NodesEndpoint, _ client: HTTPClient) { (self.view, self.client) = (view, client) }
 
     func handle(_ exchange: HTTPExchange) {
-      view.drain(exchange, name: exchange.request.pathSegments[1], client, MemberCalls()) { [self] in ownDrains += 1 }
+      view.drain(exchange, name: exchange.request.pathSegments[1], client, MemberRequestBuilder()) { [self] in
+        ownDrains += 1
+      }
     }
   }
 
@@ -55,10 +57,10 @@ import Testing
     try await first.sees("a", "b", "boss", "nowhere", "odd")
     let (client, api) = await loop.spawn { [membership = first.membership] in
       let client = HTTPClient(loop: loop)
-      let board = LoadBoard(membership: membership, mode: .onDemand) { _, _, _, then in
-        membership.loop.schedule(after: .zero) { then(.none(reason: "")) }
+      let board = LoadPoller(membership: membership, mode: .onDemand) { _, _, _, then in
+        membership.loop.schedule(after: .zero) { then(.failure(reason: "")) }
       }
-      return (client, API(NodesView(membership: membership, board: board), client))
+      return (client, API(NodesEndpoint(membership: membership, poller: board), client))
     }.value
     let server = try await loop.spawn { try HTTPServer(loop: loop, address: anywhere, handler: api) }.value
     let url = "http://\(await loop.spawn { server.localAddress }.value)"

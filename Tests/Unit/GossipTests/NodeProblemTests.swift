@@ -44,7 +44,9 @@ import Testing
     #expect(Self.failed(PollHistory(hasJustJoined: true), times: 2).silence(in: .alive, at: .zero) == nil)
     let history = Self.failed(PollHistory(hasJustJoined: true))
     for state in [MemberState.alive, .suspect, .dead] {
-      #expect(history.silence(in: state, at: .zero + .seconds(89)) == NodeSilence(reason: "no route", isRunning: true))
+      #expect(
+        history.silence(in: state, at: .zero + .seconds(89))
+          == NodeUnresponsiveness(reason: "no route", isRunning: true))
     }
     #expect(history.silence(in: .dead, at: .zero + .seconds(90)) == nil)
     #expect(history.silence(in: .left, at: .zero) == nil)
@@ -81,14 +83,14 @@ import Testing
     let (coordinator, node) = (
       try member(.coordinator, .alive, at: "10.0.0.1"), try member(.node, .alive, at: "10.0.0.7")
     )
-    var fault = NodeFault()
-    (fault.clock, fault.gossip) = (Self.sample(offset: 9_000, roundTrip: 2), "it is accused")
+    var fault = NodeDiagnosis()
+    (fault.clock, fault.gossipFailure) = (Self.sample(offset: 9_000, roundTrip: 2), "it is accused")
     let warning = try #require(fault.problem(of: node, seenBy: coordinator))
     #expect(warning.severity == .warning)
     #expect(["is accused", "10.0.0.1:7947 and 10.0.0.7:7947", "9.0 s ahead"].allSatisfy { warning.text.contains($0) })
     fault.impairment = "its disk is full"
     #expect(fault.problem(of: node, seenBy: coordinator)?.severity == .error)
-    fault.silence = "no route"
+    fault.pollFailure = "no route"
     #expect(fault.problem(of: node, seenBy: coordinator)?.severity == .error)
     #expect(fault.problem(of: node, seenBy: node)?.severity == .warning)
     #expect(fault.problem(of: try member(.node, .dead, at: "10.0.0.7"), seenBy: coordinator)?.severity == .warning)
@@ -96,7 +98,7 @@ import Testing
 }
 
 extension PollHistory {
-  fileprivate func silence(in state: MemberState, at now: Instant) -> NodeSilence? {
-    silence(in: state, pushPullInterval: .seconds(30), at: now)
+  fileprivate func silence(in state: MemberState, at now: Instant) -> NodeUnresponsiveness? {
+    unresponsiveness(in: state, pushPullInterval: .seconds(30), at: now)
   }
 }

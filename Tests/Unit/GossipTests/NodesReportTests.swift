@@ -202,7 +202,7 @@ import Testing
       name: "s", gossip: SocketAddress(ip: "10.0.0.7", port: 7946)!, state: .suspect, incarnation: 1,
       since: Timestamp(milliseconds: 0), meta: MemberMeta(role: .node, http: nil), suspectedBy: ["n1"],
       diesIn: .milliseconds(4_321))
-    let report = NodesReport(members: [suspect], loads: [:], answers: ["s": .milliseconds(390)])
+    let report = NodesReport(members: [suspect], loads: [:], responseAges: ["s": .milliseconds(390)])
     let shown = try JSONValue.parse(#require(report.json(of: "s")))
     #expect(shown["dead_in_s"]?.double == 4.3 && shown["last_answer_s"]?.double == 0.4)
   }

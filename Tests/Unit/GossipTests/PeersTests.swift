@@ -8,8 +8,8 @@ import Testing
 @testable import Gossip
 
 @Suite("Peers persisted on disk", .timeLimit(.minutes(2))) struct PeersTests {
-  private func peer(_ number: Int, lastAlive: Int64 = 1_767_225_600) -> RememberedPeer {
-    RememberedPeer(
+  private func peer(_ number: Int, lastAlive: Int64 = 1_767_225_600) -> SavedPeer {
+    SavedPeer(
       name: "n \(number)", address: SocketAddress(ip: "10.0.0.7", port: UInt16(1000 + number))!, lastAlive: lastAlive)
   }
 
@@ -26,8 +26,8 @@ import Testing
     let node = try await Party.start("n")
     let killed = try await Party.start("c", join: [node.gossip], role: .coordinator)
     try await node.sees("c", "n")
-    let file = try PeersFile.open(folder: folder.path)
-    try file.write([RememberedPeer(name: "n", address: node.membership.boundAddress, lastAlive: 1_767_225_600)])
+    let file = try PeersFile.open(directory: folder.path)
+    try file.write([SavedPeer(name: "n", address: node.membership.boundAddress, lastAlive: 1_767_225_600)])
     file.close()
     await killed.kill()
     let next = try await remembering("c", in: folder.path)
@@ -39,10 +39,10 @@ import Testing
   @Test("peers round-trip through the file, and a write replaces the previous contents entirely")
   func roundTrip() throws {
     let folder = try TemporaryFolder()
-    let file = try PeersFile.open(folder: folder.path)
+    let file = try PeersFile.open(directory: folder.path)
     #expect(try file.read().peers == [])
     try file.write((0..<40).map { peer($0) })
-    let version6 = RememberedPeer(name: "six", address: SocketAddress(ip: "::1", port: 7946)!, lastAlive: 0)
+    let version6 = SavedPeer(name: "six", address: SocketAddress(ip: "::1", port: 7946)!, lastAlive: 0)
     try file.write([peer(1), version6])
     let (peers, badLines) = try file.read()
     #expect(peers == [peer(1), version6] && badLines == 0)
@@ -63,23 +63,23 @@ import Testing
     #expect(peers.map(\.name) == ["good"] && badLines == bad.count - 1)
     #expect(PeersFile.parse([0xff, 0xfe, 0x0a, 0]).badLines == 2)
     let many = PeersFile.parse(PeersFile.text(of: (0..<1000).map { peer($0) })[...])
-    #expect(many.peers.count == GossipLimits.peersRemembered && many.badLines == 0)
+    #expect(many.peers.count == GossipLimits.maxSavedPeers && many.badLines == 0)
   }
 
   @Test("the data directory is created with its parents and locked, and a file in its path is an error")
   func folder() throws {
     let folder = try TemporaryFolder()
     let deep = folder.path + "/a/b"
-    let first = try PeersFile.open(folder: deep)
-    #expect(throws: FileError.self) { try PeersFile.open(folder: deep) }
-    do { _ = try PeersFile.open(folder: deep) } catch {
+    let first = try PeersFile.open(directory: deep)
+    #expect(throws: FileError.self) { try PeersFile.open(directory: deep) }
+    do { _ = try PeersFile.open(directory: deep) } catch {
       #expect(PeersFile.cause(of: error, in: deep).contains("another process uses the directory \(deep)"))
     }
     first.close()
-    try PeersFile.open(folder: deep).close()
+    try PeersFile.open(directory: deep).close()
     try folder.write("file", "")
     do {
-      _ = try PeersFile.open(folder: folder.path + "/file/data")
+      _ = try PeersFile.open(directory: folder.path + "/file/data")
       Issue.record("a folder within a file")
     } catch {
       #expect(error.text.lowercased().contains("not a directory"), "\(error.text)")
@@ -131,18 +131,18 @@ import Testing
     let folder = try TemporaryFolder()
     let loop = try EventLoop.start(name: "memory")
     let memory = await loop.spawn {
-      let memory = PeersMemory(folder: folder.path, on: loop, log: .silent)
+      let memory = PeerTracker(directory: folder.path, on: loop, log: .silent)
       func join(_ name: String, _ port: UInt16) {
         let member = ClusterMember(
           name: name, gossip: SocketAddress(ip: "10.0.0.7", port: port)!, state: .alive, incarnation: 1,
           since: WallClock.now, meta: .foreign)
-        memory.note(.joined, member)
+        memory.record(.joined, member)
       }
       join("first", 1)
       let first = loop.spawn { await memory.save() }
       await loop.yield()
       join("second", 2)
-      await memory.settle()
+      await memory.flush()
       let text = folder.read("peers")
       #expect(text.contains(" first\n") && text.contains(" second\n"), "\(text)")
       await first.value
@@ -158,14 +158,14 @@ import Testing
     let loop = try EventLoop.start(name: "memory")
     let lines = LogLines()
     let memory = await loop.spawn {
-      PeersMemory(folder: folder.path, on: loop, log: Log(level: .debug, format: .text) { lines.append($0) })
+      PeerTracker(directory: folder.path, on: loop, log: Log(level: .debug, format: .text) { lines.append($0) })
     }.value
     func join(_ name: String, _ port: UInt16) async {
       await loop.spawn {
         let member = ClusterMember(
           name: name, gossip: SocketAddress(ip: "10.0.0.7", port: port)!, state: .alive, incarnation: 1,
           since: WallClock.now, meta: .foreign)
-        memory.note(.joined, member)
+        memory.record(.joined, member)
       }.value
     }
     // A directory at the file's path makes the save fail, because a file cannot replace it.
@@ -174,7 +174,7 @@ import Testing
     await loop.spawn { await memory.save() }.value
     #expect(lines.text.contains("peers_not_saved"), "\(lines.text)")
     #expect(rmdir(folder.path + "/peers") == 0)
-    await loop.spawn { await memory.settle() }.value
+    await loop.spawn { await memory.flush() }.value
     #expect(folder.read("peers").contains(" first\n"))
     #expect(folder.names == ["peers", "peers.lock"], "nothing is left of what failed")
     await loop.spawn { memory.close() }.value

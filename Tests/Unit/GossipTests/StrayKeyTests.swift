@@ -27,7 +27,7 @@ import Testing
     #expect(!first.lines.text.contains("gossip_key_adopted"))
     // Applies the suggested remedy through a member that has both keys.
     let keys = ClusterKeys(membership: first.membership)
-    let report = try await first.loop.spawn { try await keys.make(.install(new), isForced: false) }.value
+    let report = try await first.loop.spawn { try await keys.apply(.install(new), isForced: false) }.value
     #expect(report.members.map(\.keys?.count) == [2, 2, 2])
     #expect(try Keyring(reading: files[2]).keys == [old, new])
     for party in [first, second, stray] { await party.kill() }
@@ -49,9 +49,9 @@ import Testing
     // Restores the key and installs it in one step, so that b gets the request while it is still listed as dead.
     let report = try await first.loop.spawn {
       first.membership.transport.envelope.keyring = Keyring(keys: [new, old])
-      return try await keys.make(.install(new), isForced: false)
+      return try await keys.apply(.install(new), isForced: false)
     }.value
-    #expect(report.members.map(\.keys?.count) == [2, 2, nil] && report.isWhole)
+    #expect(report.members.map(\.keys?.count) == [2, 2, nil] && report.isSuccessful)
     #expect(try Keyring(reading: files[1]).keys == [old, new])
     try await second.sees("a", "b")
     for party in [first, second] { await party.kill() }

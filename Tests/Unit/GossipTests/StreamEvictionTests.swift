@@ -7,8 +7,8 @@ import Testing
     let number: UInt64
     var host: [UInt8] = [10, 0, 0, 1]
     var receivedBytes = 1
-    var heldBytes = 1
-    var isAnswered = false
+    var bufferedBytes = 1
+    var hasResponded = false
   }
 
   @Test("with too many streams, the oldest one that has received no data is evicted")
@@ -16,7 +16,7 @@ import Testing
     let streams = [
       Stream(number: 1), Stream(number: 4, receivedBytes: 0), Stream(number: 2, receivedBytes: 0), Stream(number: 3),
     ]
-    #expect(StreamEviction.choose(among: streams)?.number == 2)
+    #expect(StreamEviction.victimForStreamLimit(among: streams)?.number == 2)
   }
 
   @Test("if all streams have received data, the oldest of the host with the most streams is evicted")
@@ -26,18 +26,21 @@ import Testing
       Stream(number: 1), Stream(number: 5, host: other), Stream(number: 3, host: other), Stream(number: 4, host: other),
       Stream(number: 2),
     ]
-    #expect(StreamEviction.choose(among: streams)?.number == 3)
-    #expect(StreamEviction.choose(among: [Stream]()) == nil)
+    #expect(StreamEviction.victimForStreamLimit(among: streams)?.number == 3)
+    #expect(StreamEviction.victimForStreamLimit(among: [Stream]()) == nil)
   }
 
   @Test("over the byte limit, the largest request is evicted, or the oldest response if responses hold most bytes")
   func heavy() {
-    let asking = [Stream(number: 1, heldBytes: 5), Stream(number: 2, heldBytes: 90), Stream(number: 3, heldBytes: 7)]
-    #expect(StreamEviction.chooseHeavy(among: asking)?.number == 2)
-    let answered = [
-      Stream(number: 4, heldBytes: 0, isAnswered: true), Stream(number: 6, heldBytes: 100, isAnswered: true),
-      Stream(number: 5, heldBytes: 60, isAnswered: true),
+    let asking = [
+      Stream(number: 1, bufferedBytes: 5), Stream(number: 2, bufferedBytes: 90), Stream(number: 3, bufferedBytes: 7),
     ]
-    #expect(StreamEviction.chooseHeavy(among: asking + answered)?.number == 5)
+    #expect(StreamEviction.victimForBufferLimit(among: asking)?.number == 2)
+    let answered = [
+      Stream(number: 4, bufferedBytes: 0, hasResponded: true),
+      Stream(number: 6, bufferedBytes: 100, hasResponded: true),
+      Stream(number: 5, bufferedBytes: 60, hasResponded: true),
+    ]
+    #expect(StreamEviction.victimForBufferLimit(among: asking + answered)?.number == 5)
   }
 }

@@ -19,13 +19,13 @@ final class Acknowledgements: @unchecked Sendable {
 
   var sender = ShardSender(name: "", epoch: 0)
   private let client: HTTPClient
-  private let calls: MemberCalls
+  private let calls: MemberRequestBuilder
   private let patience: Duration
   private var nodes: [String: Waiting] = [:]
 
   /// - Parameter patience: how long one waits for the node's next shard.
   init(
-    client: HTTPClient, calls: MemberCalls = MemberCalls(),
+    client: HTTPClient, calls: MemberRequestBuilder = MemberRequestBuilder(),
     patience: Duration = CoordinatorLimits.acknowledgeWithin
   ) {
     (self.client, self.calls, self.patience) = (client, calls, patience)

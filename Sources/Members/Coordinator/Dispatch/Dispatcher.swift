@@ -14,7 +14,7 @@ final class Dispatcher: @unchecked Sendable {
   let book: BatchBook
   let log: Log
   /// How nodes are asked.
-  let calls: MemberCalls
+  let calls: MemberRequestBuilder
   /// For shards: their exchanges may take all of a node's connections.
   let client: HTTPClient
   /// For what is short and must not wait behind them.
@@ -72,7 +72,8 @@ final class Dispatcher: @unchecked Sendable {
   private(set) var isDraining = false
 
   init(
-    loop: EventLoop, book: BatchBook, client: HTTPClient, control: HTTPClient, calls: MemberCalls = MemberCalls(),
+    loop: EventLoop, book: BatchBook, client: HTTPClient, control: HTTPClient,
+    calls: MemberRequestBuilder = MemberRequestBuilder(),
     vault: (any SecretVault)? = nil, log: Log
   ) {
     (self.loop, self.book, self.client, self.control, self.log) = (loop, book, client, control, log)

@@ -7,7 +7,7 @@ import Messages
 ///
 /// Guarded by: the loop's thread.
 struct NodeFindings {
-  weak var board: LoadBoard?
+  weak var board: LoadPoller?
 
   /// The nodes that run but do not respond over HTTP, so that they get no tasks.
   var unreachable: [(name: String, cause: String)] { board?.unreachableNodes ?? [] }

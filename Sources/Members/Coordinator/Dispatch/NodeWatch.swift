@@ -29,12 +29,13 @@ final class NodeWatch: @unchecked Sendable {
   private var timer: LoopTimer?
   private var isClosed = false
 
-  init(membership: Membership, board: LoadBoard, dispatcher: Dispatcher) {
+  init(membership: Membership, board: LoadPoller, dispatcher: Dispatcher) {
     (self.membership, self.dispatcher) = (membership, dispatcher)
     review = AccusationReview(probeInterval: membership.probeInterval)
     board.onLoad = { [weak self] in self?.take($1, of: $0) }
-    board.onSilence = { [weak self] in self?.noteSilence(of: $0, times: $1, $2) }
-    board.doubtsDeath = { [weak self] in self?.review.awaitsRefutation(by: $0, at: dispatcher.loop.now) ?? false }
+    board.onPollFailure = { [weak self] in self?.noteSilence(of: $0, times: $1, $2) }
+    board.shouldPollDeadNode = { [weak self] in self?.review.awaitsRefutation(by: $0, at: dispatcher.loop.now) ?? false
+    }
     board.hasTasks = { [weak dispatcher] name in dispatcher?.query { $0.scheduler.hasShards(on: name) } ?? false }
     membership.observe { [weak self] in self?.note($0, $1) }
     adoptAccusations()
@@ -110,7 +111,7 @@ final class NodeWatch: @unchecked Sendable {
 
   private func noteSilence(of member: ClusterMember, times: Int, _ reason: String) {
     // Once, until it answers: one that never did would get no tasks without a word.
-    if times == LoadBoard.notableSilences {
+    if times == LoadPoller.failureThreshold {
       dispatcher.log.warning("node_silent", ["node": member.name, "cause": reason, "effect": "it gets no new tasks"])
     }
     guard times >= Self.silencesAllowed, known[member.name]?.report.availability == .open else { return }

@@ -10,7 +10,7 @@ struct ShardRequest {
   /// The node's name, and where its API is dialled.
   let node: String
   let authority: Authority
-  let calls: MemberCalls
+  let calls: MemberRequestBuilder
 
   /// Hands a shard over.
   ///

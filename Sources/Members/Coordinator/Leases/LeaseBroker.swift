@@ -27,7 +27,7 @@ final class LeaseBroker {
 
   private let loop: EventLoop
   private let client: HTTPClient
-  private let calls: MemberCalls
+  private let calls: MemberRequestBuilder
   private let log: Log
   private let sender: () -> ShardSender?
   private let expectedNodes: () -> [String]?
@@ -44,7 +44,7 @@ final class LeaseBroker {
   private var isClosed = false
 
   init(
-    on loop: EventLoop, client: HTTPClient, calls: MemberCalls, log: Log, sender: @escaping () -> ShardSender?,
+    on loop: EventLoop, client: HTTPClient, calls: MemberRequestBuilder, log: Log, sender: @escaping () -> ShardSender?,
     expectedNodes: @escaping () -> [String]?, onRefused: @escaping (String, ClaimHolder) -> Void
   ) {
     (self.loop, self.client, self.calls, self.log) = (loop, client, calls, log)

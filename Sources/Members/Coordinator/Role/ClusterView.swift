@@ -15,9 +15,9 @@ final class ClusterView: @unchecked Sendable {
   let membership: Membership
   var groupMetrics = GroupMetrics()
   let resources = ResourceMonitor()
-  private let board: LoadBoard
-  private let nodes: NodesView
-  private let keys: KeysView
+  private let board: LoadPoller
+  private let nodes: NodesEndpoint
+  private let keys: KeysEndpoint
   private let watch: NodeWatch
   private(set) var lags = DurationHistogram()
   private var timer: LoopTimer?
@@ -28,28 +28,32 @@ final class ClusterView: @unchecked Sendable {
   ///   its later idempotency keys.
   init(service: CoordinatorService, membership: Membership, journalID: String = FencedWriter.makeToken()) {
     (self.service, self.membership, self.journalID) = (service, membership, journalID)
-    board = LoadBoard(
-      membership: membership, client: service.client, calls: service.dispatcher.calls, mode: .follow)
+    board = LoadPoller(
+      membership: membership, client: service.client, calls: service.dispatcher.calls, mode: .continuous)
     watch = NodeWatch(membership: membership, board: board, dispatcher: service.dispatcher)
-    nodes = NodesView(
-      membership: membership, board: board, ownResources: resources,
-      faults: { [dispatcher = service.dispatcher, watch] members in
+    nodes = NodesEndpoint(
+      membership: membership, poller: board, ownResources: resources,
+      diagnoses: { [dispatcher = service.dispatcher, watch] members in
         let scheduler = dispatcher.machine.scheduler
-        var faults: [String: NodeFault] = Dictionary(minimumCapacity: members.count)
-        for node in scheduler.ejectedNodes { faults[node.name, default: NodeFault()].ejection = node.cause }
-        for node in scheduler.impairedNodes { faults[node.name, default: NodeFault()].impairment = node.problem }
-        for (name, text) in scheduler.declinedPrograms { faults[name, default: NodeFault()].decline = text }
+        var faults: [String: NodeDiagnosis] = Dictionary(minimumCapacity: members.count)
+        for node in scheduler.ejectedNodes { faults[node.name, default: NodeDiagnosis()].ejection = node.cause }
+        for node in scheduler.impairedNodes { faults[node.name, default: NodeDiagnosis()].impairment = node.problem }
+        for (name, text) in scheduler.declinedPrograms {
+          faults[name, default: NodeDiagnosis()].programLoadFailure = text
+        }
         let unsettled = dispatcher.machine.unsettledNodes
         for member in members {
-          if let text = watch.gossipProblem(of: member) { faults[member.name, default: NodeFault()].gossip = text }
+          if let text = watch.gossipProblem(of: member) {
+            faults[member.name, default: NodeDiagnosis()].gossipFailure = text
+          }
           guard member.meta.role == .node else { continue }
-          faults[member.name, default: NodeFault()].losses = (
+          faults[member.name, default: NodeDiagnosis()].losses = (
             dispatcher.lostTasks[member.name], !unsettled.contains(member.name)
           )
         }
         return faults
       })
-    keys = KeysView(membership: membership)
+    keys = KeysEndpoint(membership: membership)
     startedAt = service.loop.now
     service.dispatcher.expectedNodes = { [weak watch] in
       let nodes = watch?.liveNames ?? []

@@ -65,7 +65,7 @@ package enum CoordinatorRole {
       service.restore(found)
     }
     let membership = try await Membership.start(
-      lifecycle.options.membership, role: .coordinator, http: http, dataFolder: configuration.dataFolder,
+      lifecycle.options.membership, role: .coordinator, http: http, dataDirectory: configuration.dataFolder,
       on: lifecycle.loop, log: lifecycle.log)
     service.isOpen = lifecycle.isOpen(at: http)
     let view = ClusterView(service: service, membership: membership)

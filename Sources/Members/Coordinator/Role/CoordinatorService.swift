@@ -33,7 +33,7 @@ final class CoordinatorService: @unchecked Sendable {
 
   init(
     loop: EventLoop, journal: Journal, log: Log, keep: Retention, callbacks rules: CallbackRules = CallbackRules(),
-    memory: Int = .max, calls: MemberCalls = MemberCalls(), targets: TargetGuard? = nil,
+    memory: Int = .max, calls: MemberRequestBuilder = MemberRequestBuilder(), targets: TargetGuard? = nil,
     secrets: (any SecretVault)? = nil, folder: JournalFolder? = nil, isEmbedded: Bool = false
   ) {
     loop.assertCurrent()

@@ -63,7 +63,7 @@ final class GroupMember: @unchecked Sendable {
     try await database.create(identity: "\(options.name)-\(FencedWriter.makeToken())")
     try await checkSetup()
     let membership = try await Membership.start(
-      lifecycle.options.membership, role: .coordinator, http: http, dataFolder: configuration.dataFolder, on: loop,
+      lifecycle.options.membership, role: .coordinator, http: http, dataDirectory: configuration.dataFolder, on: loop,
       log: log)
     let address = membership.meta.http.map { lifecycle.locks.url(of: membership.name, at: $0) } ?? "http://\(http)"
     let candidate = Candidate(database, follower, address: address, keyID: options.key?.id, on: loop)

@@ -8,13 +8,13 @@ import Net
 /// Guarded by: the loop's thread.
 final class NodeProbe: @unchecked Sendable {
   private let client: HTTPClient
-  private let board: LoadBoard
+  private let board: LoadPoller
   private let loop: EventLoop
   private var nextRefresh = Instant.zero
 
-  init(_ membership: Membership, calls: MemberCalls, on loop: EventLoop) {
+  init(_ membership: Membership, calls: MemberRequestBuilder, on loop: EventLoop) {
     (client, self.loop) = (HTTPClient(loop: loop, configuration: HTTPClientConfiguration()), loop)
-    board = LoadBoard(membership: membership, client: client, calls: calls, mode: .onDemand)
+    board = LoadPoller(membership: membership, client: client, calls: calls, mode: .onDemand)
   }
 
   /// Judges by the responses to earlier calls.

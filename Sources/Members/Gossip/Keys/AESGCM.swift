@@ -6,19 +6,20 @@ import Swim
 package enum AESGCM {
   private static let tagBytes = EncryptionFrame.tagBytes
 
-  /// Encrypts `plain` and returns the ciphertext followed by the authentication tag.
-  package static func seal(_ plain: [UInt8], key: [UInt8], nonce: ArraySlice<UInt8>, associated: [UInt8]) -> [UInt8] {
+  /// Encrypts `plaintext` and returns the ciphertext followed by the authentication tag.
+  package static func seal(_ plaintext: [UInt8], key: [UInt8], nonce: ArraySlice<UInt8>, associated: [UInt8]) -> [UInt8]
+  {
     precondition(nonce.count == EncryptionFrame.nonceBytes)
     return withContext { context in
-      var sealed = [UInt8](repeating: 0, count: plain.count + tagBytes)
+      var sealed = [UInt8](repeating: 0, count: plaintext.count + tagBytes)
       var count: Int32 = 0
       require(EVP_EncryptInit_ex(context, cipher(for: key), nil, key, Array(nonce)))
       if !associated.isEmpty {
         require(EVP_EncryptUpdate(context, nil, &count, associated, Int32(associated.count)))
       }
-      require(EVP_EncryptUpdate(context, &sealed, &count, plain, Int32(plain.count)))
+      require(EVP_EncryptUpdate(context, &sealed, &count, plaintext, Int32(plaintext.count)))
       sealed.withUnsafeMutableBytes { bytes in
-        let tag = bytes.baseAddress! + plain.count
+        let tag = bytes.baseAddress! + plaintext.count
         require(EVP_EncryptFinal_ex(context, tag.assumingMemoryBound(to: UInt8.self), &count))
         require(EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, Int32(tagBytes), tag))
       }
@@ -36,20 +37,20 @@ package enum AESGCM {
     let ciphertext = Array(sealed.dropLast(tagBytes))
     return withContext { context in
       // Allocate at least one byte, so that the output pointer is valid even for an empty message.
-      var plain = [UInt8](repeating: 0, count: max(1, ciphertext.count))
+      var plaintext = [UInt8](repeating: 0, count: max(1, ciphertext.count))
       var (count, rest): (Int32, Int32) = (0, 0)
       require(EVP_DecryptInit_ex(context, cipher(for: key), nil, key, Array(nonce)))
       if !associated.isEmpty {
         require(EVP_DecryptUpdate(context, nil, &count, associated, Int32(associated.count)))
       }
-      require(EVP_DecryptUpdate(context, &plain, &count, ciphertext, Int32(ciphertext.count)))
+      require(EVP_DecryptUpdate(context, &plaintext, &count, ciphertext, Int32(ciphertext.count)))
       require(EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, Int32(tagBytes), &tag))
       guard EVP_DecryptFinal_ex(context, nil, &rest) == 1 else {
         ERR_clear_error()
         return nil
       }
-      plain.removeLast(plain.count - ciphertext.count)
-      return plain
+      plaintext.removeLast(plaintext.count - ciphertext.count)
+      return plaintext
     }
   }
 

@@ -15,10 +15,10 @@ package final class ClusterKeys: @unchecked Sendable {
     let members = targets
     // Dead members are queried too: one may only be partitioned, or may have lacked the key to decrypt gossip.
     let dead = Set(
-      members.filter { $0.state == .dead }.sorted { $0.since > $1.since }.prefix(GossipLimits.keyCallsToTheDead)
+      members.filter { $0.state == .dead }.sorted { $0.since > $1.since }.prefix(GossipLimits.maxDeadMemberKeyRequests)
         .map(\.name))
-    let asked = members.filter { $0.isAsked && ($0.state != .dead || dead.contains($0.name)) }
-    return KeyReport(members: await ask(asked.map { ($0, .tell) }, of: members))
+    let recipients = members.filter { $0.supportsKeyRequests && ($0.state != .dead || dead.contains($0.name)) }
+    return KeyReport(members: await send(recipients.map { ($0, .list) }, of: members))
   }
 
   /// Applies a keyring change on every member.
@@ -28,18 +28,18 @@ package final class ClusterKeys: @unchecked Sendable {
   ///
   /// - Parameter isForced: whether to proceed although some members' keys are unknown, which may cut them off.
   /// - Throws: `UnsafeKeyChange`, before anything is changed, if the change would cut off a member.
-  func make(_ change: KeyChange, isForced: Bool) async throws(UnsafeKeyChange) -> KeyReport {
+  func apply(_ change: KeyChange, isForced: Bool) async throws(UnsafeKeyChange) -> KeyReport {
     let before = await report()
     try check(change, before, isForced)
     let members = targets
-    var orders: [(ClusterMember, KeyOrder)] = []
-    for member in members where member.isAsked {
-      guard case .holds(let keys, let challenge) = before.answer(of: member.name) else { continue }
-      orders.append((member, .change(change, challenge: challenge, expected: keys)))
+    var requests: [(ClusterMember, KeyRequest)] = []
+    for member in members where member.supportsKeyRequests {
+      guard case .success(let keys, let challenge) = before.response(of: member.name) else { continue }
+      requests.append((member, .change(change, challenge: challenge, expected: keys)))
     }
-    let after = KeyReport(members: await give(orders, to: members))
+    let after = KeyReport(members: await sendChange(requests, to: members))
     // Members that failed in the list phase are reported with the reason from that phase.
-    return after.filling(from: before)
+    return after.mergingFailures(from: before)
   }
 
   /// Throws if `change` could cut off a member. A member that lacks the new primary key can no longer decrypt the
@@ -50,101 +50,103 @@ package final class ClusterKeys: @unchecked Sendable {
     case .install: return
     case .use:
       let lacking = report.members.filter { $0.keys.map { !$0.contains(fingerprint) } ?? false }.map(\.name)
-      guard lacking.isEmpty else { throw .notEverywhere(lacking) }
+      guard lacking.isEmpty else { throw .notInstalledOn(lacking) }
     case .remove:
       let using = report.members.filter { $0.keys?.first == fingerprint }.map(\.name)
       guard using.isEmpty else { throw .inUse(using) }
     }
-    let silent = report.members.filter { $0.mayBeLost }.map(\.name)
-    guard silent.isEmpty || isForced else { throw .unknownKeys(silent) }
-    let gone = report.members.filter { $0.misses }.map(\.name)
-    guard gone.isEmpty || isForced else { throw .missed(gone) }
+    let unresponsive = report.members.filter { $0.isLiveWithUnknownKeys }.map(\.name)
+    guard unresponsive.isEmpty || isForced else { throw .unknownKeys(unresponsive) }
+    let deadMembers = report.members.filter { $0.wouldMissChange }.map(\.name)
+    guard deadMembers.isEmpty || isForced else { throw .missedBy(deadMembers) }
   }
 
   /// Sends the first request alone, then the rest, unless the first member reports a conflicting change.
-  private func give(_ orders: [(ClusterMember, KeyOrder)], to members: [ClusterMember]) async -> [KeyReport.Row] {
-    guard let (first, order) = orders.first else { return await ask([], of: members) }
-    let answer = await ask(first, order)
-    guard answer == .overtaken else {
-      return await ask(Array(orders.dropFirst()), of: members, answered: [first.name: answer])
+  private func sendChange(_ requests: [(ClusterMember, KeyRequest)], to members: [ClusterMember]) async -> [KeyReport
+    .Row]
+  {
+    guard let (first, request) = requests.first else { return await send([], of: members) }
+    let response = await send(first, request)
+    guard response == .conflict else {
+      return await send(Array(requests.dropFirst()), of: members, received: [first.name: response])
     }
-    let others = orders.map {
-      ($0.0.name, KeyAnswer.refused("was not asked: another change came first at \(first.name)"))
+    let others = requests.map {
+      ($0.0.name, KeyResponse.refused("was not asked: another change came first at \(first.name)"))
     }
-    let answers = Dictionary(others) { $1 }.merging([first.name: answer]) { $1 }
-    return members.map { KeyReport.Row($0, answers[$0.name]) }
+    let responses = Dictionary(others) { $1 }.merging([first.name: response]) { $1 }
+    return members.map { KeyReport.Row($0, responses[$0.name]) }
   }
 
   private var targets: [ClusterMember] { membership.members.filter { $0.state != .left } }
 
-  /// Sends the requests, at most `GossipLimits.keyCalls` at a time.
+  /// Sends the requests, at most `GossipLimits.concurrentKeyRequests` at a time.
   ///
   /// - Returns: a row for each of `members`, in the same order.
-  private func ask(
-    _ orders: [(ClusterMember, KeyOrder)], of members: [ClusterMember], answered: [String: KeyAnswer] = [:]
+  private func send(
+    _ requests: [(ClusterMember, KeyRequest)], of members: [ClusterMember], received: [String: KeyResponse] = [:]
   ) async -> [KeyReport.Row] {
-    let round = Round(orders, answered)
-    let askers = (0..<min(GossipLimits.keyCalls, orders.count)).map { _ in
+    let round = Round(requests, received)
+    let senders = (0..<min(GossipLimits.concurrentKeyRequests, requests.count)).map { _ in
       membership.loop.spawn { [self] in
-        while let (member, order) = round.next() { round.answers[member.name] = await ask(member, order) }
+        while let (member, request) = round.next() { round.responses[member.name] = await send(member, request) }
       }
     }
-    for asker in askers { await asker.value }
-    return members.map { KeyReport.Row($0, round.answers[$0.name]) }
+    for asker in senders { await asker.value }
+    return members.map { KeyReport.Row($0, round.responses[$0.name]) }
   }
 
-  private func ask(_ member: ClusterMember, _ order: KeyOrder) async -> KeyAnswer {
+  private func send(_ member: ClusterMember, _ request: KeyRequest) async -> KeyResponse {
     guard member.isSelf else {
-      let timeout = member.state == .dead ? GossipLimits.keyCallToTheDead : GossipLimits.keyCall
-      return await membership.askKeys(order, of: member.gossip, within: timeout)
+      let timeout = member.state == .dead ? GossipLimits.deadMemberKeyRequestTimeout : GossipLimits.keyRequestTimeout
+      return await membership.sendKeyRequest(request, of: member.gossip, within: timeout)
     }
-    return await withUnsafeContinuation { (continuation: UnsafeContinuation<KeyAnswer, Never>) in
-      membership.keyDesk.take(order) { continuation.resume(returning: $0) }
+    return await withUnsafeContinuation { (continuation: UnsafeContinuation<KeyResponse, Never>) in
+      membership.keyringService.handle(request) { continuation.resume(returning: $0) }
     }
   }
 
   /// The unsent requests of one round, and the responses received so far. Guarded by: the loop's thread.
   private final class Round: @unchecked Sendable {
-    private var orders: ArraySlice<(ClusterMember, KeyOrder)>
-    var answers: [String: KeyAnswer]
+    private var requests: ArraySlice<(ClusterMember, KeyRequest)>
+    var responses: [String: KeyResponse]
 
-    init(_ orders: [(ClusterMember, KeyOrder)], _ answers: [String: KeyAnswer]) {
-      (self.orders, self.answers) = (orders[...], answers)
+    init(_ requests: [(ClusterMember, KeyRequest)], _ responses: [String: KeyResponse]) {
+      (self.requests, self.responses) = (requests[...], responses)
     }
 
-    func next() -> (ClusterMember, KeyOrder)? { orders.popFirst() }
+    func next() -> (ClusterMember, KeyRequest)? { requests.popFirst() }
   }
 }
 
 extension ClusterMember {
   /// Whether key requests are sent to this member. Other memberlist implementations do not support them.
-  fileprivate var isAsked: Bool { isSelf || state != .left && meta.role != nil }
+  fileprivate var supportsKeyRequests: Bool { isSelf || state != .left && meta.role != nil }
 }
 
 extension Membership {
-  fileprivate func askKeys(
-    _ order: KeyOrder, of address: SocketAddress, within timeout: Duration
-  ) async -> KeyAnswer {
-    await KeyCall.ask(order, of: address, within: timeout, through: transport, on: loop)
+  fileprivate func sendKeyRequest(
+    _ request: KeyRequest, of address: SocketAddress, within timeout: Duration
+  ) async -> KeyResponse {
+    await KeyCall.send(request, of: address, within: timeout, through: transport, on: loop)
   }
 }
 
 /// The error for a key change that was rejected because it could cut off the named members. Nothing was changed.
 enum UnsafeKeyChange: Error, Equatable {
-  case notEverywhere([String])
+  case notInstalledOn([String])
   case inUse([String])
   case unknownKeys([String])
-  case missed([String])
+  case missedBy([String])
 
   var text: String {
     switch self {
-    case .notEverywhere(let names):
+    case .notInstalledOn(let names):
       "\(Self.list(names)) could not decrypt gossip without this key: install it on every member first"
     case .inUse(let names):
       "\(Self.list(names)) would be cut off: they encrypt with this key; use another key first"
     case .unknownKeys(let names):
       "the keys of \(Self.list(names)) are unknown: update them manually, then retry with --force"
-    case .missed(let names):
+    case .missedBy(let names):
       "\(Self.list(names)) is dead or cut off, would miss this change, and cannot rejoin without the cluster's keys: "
         + "wait for it, or update its key file or abandon it and then retry with --force"
     }

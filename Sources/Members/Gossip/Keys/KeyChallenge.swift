@@ -12,7 +12,7 @@ struct KeyChallenge {
   private lazy var secret = GossipKey.generate()
   private var used: [[UInt8]: Instant] = [:]
 
-  mutating func make(at now: Instant) -> [UInt8] {
+  mutating func issue(at now: Instant) -> [UInt8] {
     let time = UInt64(bitPattern: now.nanoseconds)
     let bytes = (0..<8).map { UInt8(truncatingIfNeeded: time >> (8 * UInt64($0))) }
     let nonce = GossipKey.random(EncryptionFrame.nonceBytes)
@@ -21,17 +21,17 @@ struct KeyChallenge {
 
   /// Marks `challenge` as used. Returns false if this process did not issue it, or if it has expired or was already
   /// used.
-  mutating func use(_ challenge: [UInt8], at now: Instant) -> Bool {
-    used = used.filter { now - $0.value <= GossipLimits.challengeLife }
+  mutating func redeem(_ challenge: [UInt8], at now: Instant) -> Bool {
+    used = used.filter { now - $0.value <= GossipLimits.challengeLifetime }
     guard challenge.count > EncryptionFrame.nonceBytes, used[challenge] == nil,
       let bytes = AESGCM.open(
         challenge.dropFirst(EncryptionFrame.nonceBytes), key: secret.bytes,
         nonce: challenge.prefix(EncryptionFrame.nonceBytes), associated: [])
     else { return false }
     let time = bytes.reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-    let made = Instant(nanoseconds: Int64(bitPattern: time))
-    guard now - made <= GossipLimits.challengeLife else { return false }
-    used[challenge] = made
+    let issuedAt = Instant(nanoseconds: Int64(bitPattern: time))
+    guard now - issuedAt <= GossipLimits.challengeLifetime else { return false }
+    used[challenge] = issuedAt
     return true
   }
 }

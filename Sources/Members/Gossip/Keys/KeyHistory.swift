@@ -7,7 +7,7 @@ import Loop
 /// does not contain the history file, so the member can use the history to restore its keyring.
 struct KeyHistory: Sendable {
   private static let removedPrefix = "# removed "
-  private static let mostRemoved = 100
+  private static let maxRemovedKeys = 100
 
   private let keyring: Keyring
   private let removed: [KeyFingerprint]
@@ -33,7 +33,7 @@ struct KeyHistory: Sendable {
     var removed = (earlier?.removed ?? []).filter { !keyring.fingerprints.contains($0) }
     if case .remove(let fingerprint) = change { removed.append(fingerprint) }
     guard earlier != nil || !removed.isEmpty else { return }
-    KeyHistory(keyring: keyring, removed: removed.suffix(mostRemoved)).write(for: keyFile, log: log)
+    KeyHistory(keyring: keyring, removed: removed.suffix(maxRemovedKeys)).write(for: keyFile, log: log)
   }
 
   /// Returns the keyring to start with. That is `found`, the key file's, unless it contains a removed key; then it is

@@ -11,7 +11,7 @@ struct KeyReport {
       case done(keys: [KeyFingerprint], challenge: [UInt8])
       case failed(String)
       /// The member is dead or is not an Ignareo member. The value is a human-readable explanation.
-      case notAsked(String)
+      case skipped(String)
     }
 
     let name: String
@@ -19,59 +19,59 @@ struct KeyReport {
     let isSelf: Bool
     var outcome: Outcome
 
-    /// - Parameter answer: nil if no request was sent to the member.
-    init(_ member: ClusterMember, _ answer: KeyAnswer?) {
+    /// - Parameter response: nil if no request was sent to the member.
+    init(_ member: ClusterMember, _ response: KeyResponse?) {
       (name, state, isSelf) = (member.name, member.state, member.isSelf)
-      switch answer {
-      case .holds(let keys, let challenge): outcome = .done(keys: keys, challenge: challenge)
-      case .refused where member.state == .dead: outcome = .notAsked(Self.absent(member))
+      switch response {
+      case .success(let keys, let challenge): outcome = .done(keys: keys, challenge: challenge)
+      case .refused where member.state == .dead: outcome = .skipped(Self.absenceReason(member))
       case .refused(let reason): outcome = .failed(reason)
-      case .overtaken: outcome = .failed(KeyRefusal.overtaken.text)
+      case .conflict: outcome = .failed(KeyRefusal.conflict.text)
       case nil where member.isListening && member.meta.role == nil:
-        outcome = .notAsked("not an Ignareo member: change its keys with its own program")
+        outcome = .skipped("not an Ignareo member: change its keys with its own program")
       case nil where member.isListening: outcome = .failed("was not asked: it joined after the change started")
-      case nil: outcome = .notAsked(Self.absent(member))
+      case nil: outcome = .skipped(Self.absenceReason(member))
       }
     }
 
-    private static func absent(_ member: ClusterMember) -> String {
+    private static func absenceReason(_ member: ClusterMember) -> String {
       "\(member.state): its key file needs the cluster's keys before it starts again"
     }
 
     var keys: [KeyFingerprint]? { if case .done(let keys, _) = outcome { keys } else { nil } }
 
     /// Whether the member is alive or suspect but its keys are unknown, so that a change might cut it off.
-    var mayBeLost: Bool { keys == nil && (state == .alive || state == .suspect) }
+    var isLiveWithUnknownKeys: Bool { keys == nil && (state == .alive || state == .suspect) }
     /// Whether the member would miss a change: it is dead or partitioned, and will return with its old keyring.
-    var misses: Bool { state == .dead && keys == nil }
+    var wouldMissChange: Bool { state == .dead && keys == nil }
   }
 
   private(set) var members: [Row]
 
-  func answer(of name: String) -> KeyAnswer? {
+  func response(of name: String) -> KeyResponse? {
     guard case .done(let keys, let challenge) = members.first(where: { $0.name == name })?.outcome else { return nil }
-    return .holds(keys: keys, challenge: challenge)
+    return .success(keys: keys, challenge: challenge)
   }
 
   /// Returns a copy in which members without keys show their failure reason from `earlier`, if they failed there.
-  func filling(from earlier: KeyReport) -> KeyReport {
-    var filled = self
+  func mergingFailures(from earlier: KeyReport) -> KeyReport {
+    var merged = self
     let reasons = Dictionary(earlier.members.map { ($0.name, $0.outcome) }) { first, _ in first }
-    for place in filled.members.indices where filled.members[place].keys == nil {
-      if case .failed(let reason)? = reasons[filled.members[place].name] {
-        filled.members[place].outcome = .failed(reason)
+    for index in merged.members.indices where merged.members[index].keys == nil {
+      if case .failed(let reason)? = reasons[merged.members[index].name] {
+        merged.members[index].outcome = .failed(reason)
       }
     }
-    return filled
+    return merged
   }
 
   /// Whether no member failed.
-  var isWhole: Bool { !members.contains { if case .failed = $0.outcome { true } else { false } } }
+  var isSuccessful: Bool { !members.contains { if case .failed = $0.outcome { true } else { false } } }
 
   var json: [UInt8] {
     var writer = JSONWriter()
     writer.object { object in
-      object.member("ok", isWhole)
+      object.member("ok", isSuccessful)
       object.array("keys") { array in
         for (fingerprint, counts) in counts {
           array.object {
@@ -118,7 +118,7 @@ extension KeyReport.Row {
     case .failed(let reason):
       object.member("outcome", "failed")
       object.member("detail", reason)
-    case .notAsked(let reason):
+    case .skipped(let reason):
       object.member("outcome", "not_asked")
       object.member("detail", reason)
     }

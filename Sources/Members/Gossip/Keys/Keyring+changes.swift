@@ -5,11 +5,11 @@ extension Keyring {
     switch change {
     case .install(let key):
       if keys.contains(key) { return self }
-      guard keys.count < GossipLimits.keys else { throw .tooManyKeys }
+      guard keys.count < GossipLimits.maxKeys else { throw .tooManyKeys }
       return Keyring(keys: keys + [key])!
     case .use(let fingerprint):
       guard let key = keys.first(where: { $0.fingerprint == fingerprint }) else { throw .unknownKey }
-      return led(by: key)
+      return reordered(primary: key)
     case .remove(let fingerprint):
       // Other members may still encrypt with this member's primary key, so removing it could cut them off.
       guard keys[0].fingerprint != fingerprint else { throw .primaryKey }
@@ -50,19 +50,19 @@ enum KeyRefusal: Error, Equatable {
   case unknownKey
   case primaryKey
   /// The keyring no longer matches the one that the change was validated against, or another change is in progress.
-  case overtaken
+  case conflict
   case staleChallenge
-  case notWritten(String)
+  case writeFailed(String)
 
   var text: String {
     switch self {
     case .noKeys: "its gossip is unencrypted; start every member with --gossip-key-file"
-    case .tooManyKeys: "it holds \(GossipLimits.keys) keys already; remove old ones first"
+    case .tooManyKeys: "it holds \(GossipLimits.maxKeys) keys already; remove old ones first"
     case .unknownKey: "it does not hold this key; install it first"
     case .primaryKey: "it encrypts with this key; use another one first"
-    case .overtaken: "another change of its keys came first; check `ignareo keys list`, then retry"
+    case .conflict: "another change of its keys came first; check `ignareo keys list`, then retry"
     case .staleChallenge: "the request has expired or was replayed; retry"
-    case .notWritten(let cause):
+    case .writeFailed(let cause):
       "its key file cannot be written, so a restart would undo the change (\(cause)): "
         + "make the file and its directory writable, then retry"
     }

@@ -44,12 +44,12 @@ package struct Keyring: Sendable {
   private static func reading(
     named path: String, origin: String, open: () throws(FileError) -> File
   ) throws(UsageError) -> Keyring {
-    func complaint(_ why: String) -> UsageError { UsageError(origin: origin, why: why) }
+    func usageError(_ why: String) -> UsageError { UsageError(origin: origin, why: why) }
     let bytes: [UInt8]
     do { bytes = try open().readToEnd(limit: fileLimit) } catch {
-      throw complaint("\(path) cannot be read: \(error.systemMessage)")
+      throw usageError("\(path) cannot be read: \(error.systemMessage)")
     }
-    guard bytes.count < fileLimit else { throw complaint("\(path) is too long for a key file") }
+    guard bytes.count < fileLimit else { throw usageError("\(path) is too long for a key file") }
     var keys: [GossipKey] = []
     let text = String(decoding: bytes, as: UTF8.self)
     let lines = text.split(omittingEmptySubsequences: false) { $0.isNewline }
@@ -57,16 +57,16 @@ package struct Keyring: Sendable {
       let text = String(line.filter { !$0.isWhitespace })
       if text.isEmpty || text.hasPrefix("#") { continue }
       guard let key = GossipKey(base64: text) else {
-        throw complaint(
+        throw usageError(
           "\(path), line \(index + 1): not 16, 24 or 32 bytes in base64; `ignareo keygen` generates a key")
       }
       if !keys.contains(key) { keys.append(key) }
     }
-    guard keys.count <= GossipLimits.keys else {
-      throw complaint("\(path) holds \(keys.count) keys; the limit is \(GossipLimits.keys)")
+    guard keys.count <= GossipLimits.maxKeys else {
+      throw usageError("\(path) holds \(keys.count) keys; the limit is \(GossipLimits.maxKeys)")
     }
     guard let keyring = Keyring(keys: keys) else {
-      throw complaint("\(path) holds no key; `ignareo keygen` generates one")
+      throw usageError("\(path) holds no key; `ignareo keygen` generates one")
     }
     return keyring
   }
@@ -96,15 +96,15 @@ package struct Keyring: Sendable {
   }
 
   /// Returns this keyring with `key` as the primary key.
-  func led(by key: GossipKey) -> Keyring { Keyring(keys: [key] + keys.filter { $0 != key })! }
+  func reordered(primary key: GossipKey) -> Keyring { Keyring(keys: [key] + keys.filter { $0 != key })! }
 
   /// Decrypts `frame`, trying each key in order.
   package func open(_ frame: [UInt8], associated: [UInt8] = []) throws(CipherError) -> [UInt8] {
-    try openTellingKey(frame, associated: associated).plain
+    try openReturningKey(frame, associated: associated).plain
   }
 
   /// Decrypts `frame` and also returns the key that decrypted it, which is the one that the sender encrypted with.
-  func openTellingKey(
+  func openReturningKey(
     _ frame: [UInt8], associated: [UInt8]
   ) throws(CipherError) -> (plain: [UInt8], key: GossipKey) {
     do throws(WireError) {
@@ -117,7 +117,7 @@ package struct Keyring: Sendable {
     } catch {
       throw .badFrame(error.code)
     }
-    throw .noKeyFits
+    throw .noMatchingKey
   }
 }
 
@@ -126,5 +126,5 @@ package enum CipherError: Error, Equatable {
   /// The frame is too short, has an unknown encryption version, or has invalid padding.
   case badFrame(WireError.Code)
   /// No key in the keyring decrypts the frame. It may also be unencrypted: the two cases are indistinguishable.
-  case noKeyFits
+  case noMatchingKey
 }

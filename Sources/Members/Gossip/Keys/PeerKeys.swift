@@ -8,21 +8,21 @@ import Swim
 struct PeerKeys {
   private struct Entry {
     let key: GossipKey
-    let noted: Instant
+    let recordedAt: Instant
   }
 
   private var entries: [Swim.Address: Entry] = [:]
 
   /// Returns the keys to try, in order, for a stream to `address`. Empty if gossip is unencrypted.
-  func order(for address: Swim.Address, _ keyring: Keyring?, at now: Instant) -> [GossipKey] {
+  func keysToTry(for address: Swim.Address, _ keyring: Keyring?, at now: Instant) -> [GossipKey] {
     guard let keyring else { return [] }
     guard let key = key(of: address, keyring, at: now) else { return keyring.keys }
-    return keyring.led(by: key).keys
+    return keyring.reordered(primary: key).keys
   }
 
   /// Returns the secondary key that the peer last accepted, or nil if there is no valid entry for it.
   func key(of address: Swim.Address, _ keyring: Keyring?, at now: Instant) -> GossipKey? {
-    guard let entry = entries[address], now - entry.noted < GossipLimits.peerKeyLife, let keyring,
+    guard let entry = entries[address], now - entry.recordedAt < GossipLimits.peerKeyLifetime, let keyring,
       keyring.keys.dropFirst().contains(entry.key)
     else { return nil }
     return entry.key
@@ -30,18 +30,18 @@ struct PeerKeys {
 
   /// Records that the peer at `address` accepted `key`.
   ///
-  /// - Parameter first: this member's primary key.
-  mutating func note(_ key: GossipKey, of address: Swim.Address, first: GossipKey, at now: Instant) {
-    guard key != first else {
+  /// - Parameter primary: this member's primary key.
+  mutating func record(_ key: GossipKey, of address: Swim.Address, primary: GossipKey, at now: Instant) {
+    guard key != primary else {
       entries[address] = nil
       return
     }
     if entries.count >= GossipLimits.peerKeys {
-      entries = entries.filter { now - $0.value.noted < GossipLimits.peerKeyLife }
+      entries = entries.filter { now - $0.value.recordedAt < GossipLimits.peerKeyLifetime }
       if entries.count >= GossipLimits.peerKeys { return }
     }
     // Using an entry does not extend its lifetime, so that the primary key is eventually tried again.
-    if let known = entries[address], known.key == key, now - known.noted < GossipLimits.peerKeyLife { return }
-    entries[address] = Entry(key: key, noted: now)
+    if let known = entries[address], known.key == key, now - known.recordedAt < GossipLimits.peerKeyLifetime { return }
+    entries[address] = Entry(key: key, recordedAt: now)
   }
 }

@@ -44,7 +44,9 @@ final class ClusterJoin: @unchecked Sendable {
   func start(seeds names: [Authority], join: @escaping ([Swim.Address]) -> Void) async -> Outcome {
     guard !names.isEmpty else { return .proceed }
     return await withUnsafeContinuation { (continuation: UnsafeContinuation<Outcome, Never>) in
-      let timeout = loop.schedule(after: GossipLimits.firstWord) { [weak self] in self?.finishStartup(.proceed) }
+      let timeout = loop.schedule(after: GossipLimits.firstJoinResponseTimeout) { [weak self] in
+        self?.finishStartup(.proceed)
+      }
       startup = (continuation, timeout)
       let seeds = JoinAddresses(names, on: loop, log: log) { [weak self] in self?.resolved($0, join: join) }
       self.seeds = seeds

@@ -6,15 +6,15 @@ package enum GossipProfile: String, CaseIterable, Sendable {
 
   /// Returns the state machine's configuration for this profile.
   ///
-  /// - Parameter wrappingBytes: the overhead that the label and encryption add to each datagram.
-  func figures(wrappingBytes: Int = 0) -> Swim.Configuration {
-    var figures: Swim.Configuration =
+  /// - Parameter overheadBytes: the overhead that the label and encryption add to each datagram.
+  func configuration(overheadBytes: Int = 0) -> Swim.Configuration {
+    var configuration: Swim.Configuration =
       switch self {
       case .lan: .lan.withNameReclaim
       case .wan: .wan.withNameReclaim
       case .local: .local.withNameReclaim
       }
-    figures.overheadBytes = wrappingBytes
-    return figures
+    configuration.overheadBytes = overheadBytes
+    return configuration
   }
 }

@@ -15,7 +15,7 @@ final class JoinAddresses: @unchecked Sendable {
     (self.loop, self.log, self.changed) = (loop, log, changed)
     resolved = authorities.map { SocketAddress(ip: $0.host, port: $0.port).map { [$0] } ?? [] }
     for (index, authority) in authorities.enumerated() where resolved[index].isEmpty {
-      tasks.append(loop.spawn { [weak self] in try await self?.follow(authority, index) })
+      tasks.append(loop.spawn { [weak self] in try await self?.keepResolving(authority, index) })
     }
   }
 
@@ -30,8 +30,8 @@ final class JoinAddresses: @unchecked Sendable {
     tasks = []
   }
 
-  private func follow(_ authority: Authority, _ index: Int) async throws {
-    var complained: Instant?
+  private func keepResolving(_ authority: Authority, _ index: Int) async throws {
+    var lastWarning: Instant?
     while true {
       do throws(LoopError) {
         let addresses = try await Resolver.resolve(host: authority.host, port: authority.port, on: loop)
@@ -40,14 +40,15 @@ final class JoinAddresses: @unchecked Sendable {
           changed(all)
         }
       } catch {
-        if complained.map({ loop.now - $0 >= GossipLimits.complaintInterval }) ?? true {
-          complained = loop.now
+        if lastWarning.map({ loop.now - $0 >= GossipLimits.warningInterval }) ?? true {
+          lastWarning = loop.now
           log.warning(
             "join_unreachable",
             ["join": "\(authority)", "cause": "\(error)", "way_out": "check the name; this member keeps retrying"])
         }
       }
-      try await loop.sleep(for: resolved[index].isEmpty ? GossipLimits.resolveAgain : GossipLimits.resolveRefresh)
+      try await loop.sleep(
+        for: resolved[index].isEmpty ? GossipLimits.resolveRetryInterval : GossipLimits.resolveRefreshInterval)
     }
   }
 }

@@ -30,7 +30,7 @@ package struct MemberMeta: Hashable, Sendable {
   /// Whether the member is a coordinator of a PostgreSQL group, and not the active one.
   package var isStandby = false
   /// Whether other hosts can reach the member's API without authentication.
-  package var isOpen = false
+  package var isUnauthenticated = false
   /// A node's direct tasks, which no coordinator knows, that were unfinished when its drain timed out.
   package var lostDirectTasks = 0
   /// Empty without TLS.
@@ -66,7 +66,7 @@ package struct MemberMeta: Hashable, Sendable {
     isDraining = value["draining"]?.bool ?? false
     isSlow = value["slow"]?.bool ?? false
     isStandby = value["standby"]?.bool ?? false
-    isOpen = value["open"]?.bool ?? false
+    isUnauthenticated = value["open"]?.bool ?? false
     lostDirectTasks = max(0, min(value["lost"]?.int ?? 0, 1 << 32))
     expiries = CertificateExpiry.Kind.allCases.compactMap { kind in
       value["expires"]?[kind.rawValue]?.int.map { CertificateExpiry(kind, seconds: $0) }
@@ -97,7 +97,7 @@ package struct MemberMeta: Hashable, Sendable {
       if isDraining { writer.member("draining", true) }
       if isSlow { writer.member("slow", true) }
       if isStandby { writer.member("standby", true) }
-      if isOpen { writer.member("open", true) }
+      if isUnauthenticated { writer.member("open", true) }
       if lostDirectTasks > 0 { writer.member("lost", lostDirectTasks) }
       guard !expiries.isEmpty else { return }
       writer.object("expires") { for expiry in expiries { $0.member(expiry.kind.rawValue, expiry.seconds) } }

@@ -14,10 +14,10 @@ extension Membership {
     writeMembers(into: &metrics)
     metrics.gauge(
       "ignareo_gossip_awareness_score",
-      "This member's local health score (Lifeguard): 0 is healthy, higher is worse.", awareness)
+      "This member's local health score (Lifeguard): 0 is healthy, higher is worse.", localHealthMultiplier)
     writeTraffic(into: &metrics)
     metrics.counter("ignareo_gossip_dropped_total", "Incoming gossip that was dropped, by reason.") {
-      for (reason, count) in garbageCounts.sorted(by: { $0.key < $1.key }) { $0.sample(count, ["reason": reason]) }
+      for (reason, count) in dropCounts.sorted(by: { $0.key < $1.key }) { $0.sample(count, ["reason": reason]) }
     }
     metrics.counter(
       "ignareo_gossip_overflow_total",

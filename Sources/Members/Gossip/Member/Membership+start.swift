@@ -10,16 +10,16 @@ extension Membership {
   /// - Parameters:
   ///   - http: the bound address of this process's API, from which the advertised address is derived.
   ///   - tags: this member's tags, shown at `/nodes`.
-  ///   - dataFolder: the directory in which peers are saved for rejoining after a restart; nil saves none.
+  ///   - dataDirectory: the directory in which peers are saved for rejoining after a restart; nil saves none.
   /// - Throws: if the port is in use, a flag is invalid, the key file cannot be read, or the name is taken.
   package static func start(
     _ options: MembershipOptions, role: MemberRole, http: SocketAddress, tags: [String: String] = [:],
-    dataFolder: String? = nil, on loop: EventLoop, log: Log
+    dataDirectory: String? = nil, on loop: EventLoop, log: Log
   ) async throws(StartError) -> Membership {
-    let deadline = loop.now + GossipLimits.predecessorWait
+    let deadline = loop.now + GossipLimits.predecessorTimeout
     while true {
       let membership = try await bind(options, role: role, http: http, tags: tags, on: loop, log: log)
-      let outcome = await membership.begin(joining: options.join, savingPeersIn: dataFolder)
+      let outcome = await membership.begin(joining: options.join, savingPeersIn: dataDirectory)
       guard case .nameTaken(let other) = outcome else { return membership }
       // A killed process stays listed until it is declared dead. Its successor in the same directory waits for that.
       let name = membership.name
@@ -28,7 +28,7 @@ extension Membership {
       if isSuccessor {
         log.info(
           "name_awaited", ["name": name, "held_by": "\(other)", "effect": "starts once that member is declared dead"])
-        if (try? await loop.sleep(for: GossipLimits.predecessorLook)) != nil { continue }
+        if (try? await loop.sleep(for: GossipLimits.predecessorPollInterval)) != nil { continue }
       }
       throw StartError(
         "the name '\(name)' is taken by a live member at \(other); choose another --name, or stop that one first "
@@ -52,10 +52,10 @@ extension Membership {
     }
     if let path = options.gossipKeyFile { SecretFile.check(path, log: log) }
     let label = Array(options.gossipLabel.utf8)
-    let configuration = options.profile.figures(
-      wrappingBytes: Envelope.overheadBytes(isEncrypted: keyring != nil, label: label))
+    let configuration = options.profile.configuration(
+      overheadBytes: Envelope.overheadBytes(isEncrypted: keyring != nil, label: label))
     let envelope = Envelope(
-      keyring: keyring, label: label, compresses: options.compressesGossip, payloadBytes: configuration.payloadBytes)
+      keyring: keyring, label: label, compresses: options.compressesGossip, maxPayloadBytes: configuration.payloadBytes)
     let address = try await ListeningAddress.resolve(
       options.gossip, flag: "--gossip", isSecured: options.isSecured, on: loop, log: log)
     let host = try await AdvertisedHost(options, listening: address, on: loop, log: log)

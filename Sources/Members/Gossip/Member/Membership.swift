@@ -22,7 +22,7 @@ package final class Membership: @unchecked Sendable {
   package var onNameLost: (() -> Void)?
   let log: Log
   let transport: GossipTransport
-  let keyDesk: KeyDesk
+  let keyringService: KeyringService
 
   private var machine: Swim
   /// Inputs that arrived while `feed` was performing effects.
@@ -38,10 +38,10 @@ package final class Membership: @unchecked Sendable {
   private let join: ClusterJoin
   private var conflict: NameConflict
   private let events: MembershipLog
-  private(set) var peers: PeersMemory?
+  private(set) var peers: PeerTracker?
   private var observers: [(MemberChange, ClusterMember) -> Void] = []
-  private(set) var restarts = RestartWatch()
-  private var calendar = SteadyCalendar()
+  private(set) var restarts = RestartDetector()
+  private var wallClock = WallClockConverter()
   private var metas = MetaCache()
 
   /// Creates a member on a bound transport. It sends nothing before `begin`.
@@ -57,7 +57,7 @@ package final class Membership: @unchecked Sendable {
     self.log = log
     self.transport = transport
     self.arrivals = arrivals
-    keyDesk = KeyDesk(transport, options, on: loop, log: log)
+    keyringService = KeyringService(transport, options, on: loop, log: log)
     join = ClusterJoin(ownAddress: address, hasExplicitSeeds: !options.join.isEmpty, on: loop, log: log)
     conflict = NameConflict(
       name: name, address: Swim.Address(address), startMicroseconds: meta.started ?? 0, now: loop.now)
@@ -72,8 +72,8 @@ package final class Membership: @unchecked Sendable {
 
   /// Starts gossiping, and joins through the seeds and the peers that are saved in `directory`.
   func begin(joining seeds: [Authority], savingPeersIn directory: String?) async -> ClusterJoin.Outcome {
-    peers = directory.map { PeersMemory(folder: $0, on: loop, log: log) }
-    transport.understood = { [weak self] in self?.handleKeyFallback(in: $0, with: $1, to: $2) }
+    peers = directory.map { PeerTracker(directory: $0, on: loop, log: log) }
+    transport.onSecondaryKeyAccepted = { [weak self] in self?.handleKeyFallback(in: $0, with: $1, to: $2) }
     let saved = peers?.addresses.map { Authority(host: $0.ip, port: $0.port) } ?? []
     feed(.start)
     return await join.start(seeds: seeds + saved) { [weak self] in self?.feed(.join($0)) }
@@ -115,13 +115,13 @@ package final class Membership: @unchecked Sendable {
   }
 
   /// Counts of invalid packets and streams that were dropped, by reason.
-  package var garbageCounts: [String: Int] {
+  package var dropCounts: [String: Int] {
     loop.assertCurrent()
-    return transport.garbage.counts
+    return transport.drops.counts
   }
 
   /// Lifeguard's local health multiplier: 0 is healthy, and higher values lengthen probe timeouts.
-  package var awareness: Int {
+  package var localHealthMultiplier: Int {
     loop.assertCurrent()
     return machine.localHealthMultiplier
   }
@@ -129,7 +129,7 @@ package final class Membership: @unchecked Sendable {
   /// The number of datagrams that the kernel dropped because the receive buffer was full.
   var datagramOverflow: Int {
     loop.assertCurrent()
-    return transport.overflow
+    return transport.overflowDrops
   }
 
   var traffic: GossipTraffic {
@@ -166,7 +166,7 @@ package final class Membership: @unchecked Sendable {
         feed(.leave)
       }
     }
-    await peers?.settle()
+    await peers?.flush()
   }
 
   /// Closes the sockets at once. Other members see a crash, unless `leave` was called first.
@@ -210,24 +210,24 @@ package final class Membership: @unchecked Sendable {
       transport.open(exchange, to: address, .pushPull(pushPull))
     case .openStreamPing(let exchange, let address, let ping): transport.open(exchange, to: address, .ping(ping))
     case .cancel(let exchange):
-      join.recordEnd(of: exchange, StreamFailure(.silent, "timed out"))
+      join.recordEnd(of: exchange, StreamFailure(.timedOut, "timed out"))
       transport.abandon(exchange)
     case .reply(let exchange, .pushPull(let pushPull)): transport.reply(.pushPull(pushPull), to: exchange)
     case .reply(let exchange, .ack(let ack)): transport.reply(.ack(ack), to: exchange)
     case .close(let exchange): transport.close(exchange)
-    case .wake(let moment): wake(at: moment)
+    case .wake(let deadline): wake(at: deadline)
     case .event(let event): publish(event)
     case .ignored(let reason): ignoredCounts[reason, default: 0] += 1
     case .left: afterLeaving?.call()
     }
   }
 
-  private func wake(at moment: Instant) {
+  private func wake(at deadline: Instant) {
     timer?.cancel()
-    timer = loop.schedule(at: moment) { [weak self] in
+    timer = loop.schedule(at: deadline) { [weak self] in
       guard let self else { return }
-      let lag = loop.now - moment
-      if lag >= GossipLimits.notableLag { feed(.lagged(lag)) }
+      let lag = loop.now - deadline
+      if lag >= GossipLimits.lagThreshold { feed(.lagged(lag)) }
       feed(.wake)
     }
   }
@@ -239,12 +239,12 @@ package final class Membership: @unchecked Sendable {
       feed(.pushPullReceived(pushPull, exchange: exchange))
       perform(conflict.handleRequest(pushPull.states, at: loop.now))
     case .request(.ping(let ping), let exchange): feed(.streamPingReceived(ping, exchange: exchange))
-    case .request(.user(let message), let exchange): keyDesk.take(message, of: exchange)
+    case .request(.user(let message), let exchange): keyringService.handle(message, of: exchange)
     case .request(_, let exchange): transport.close(exchange)
-    case .answer(.pushPull(let pushPull), let exchange): handleResponse(pushPull, in: exchange)
-    case .answer(.ack(let ack), let exchange): feed(.streamAckReceived(exchange, ack))
-    case .answer(_, let exchange):
-      fail(exchange, StreamFailure(.noGossip, "responded with an unexpected message"))
+    case .response(.pushPull(let pushPull), let exchange): handleResponse(pushPull, in: exchange)
+    case .response(.ack(let ack), let exchange): feed(.streamAckReceived(exchange, ack))
+    case .response(_, let exchange):
+      fail(exchange, StreamFailure(.invalidResponse, "responded with an unexpected message"))
     case .failure(let exchange, let failure): fail(exchange, failure)
     }
   }
@@ -252,7 +252,7 @@ package final class Membership: @unchecked Sendable {
   private func handleResponse(_ pushPull: PushPull, in exchange: Swim.OutgoingExchange) {
     if join.isAttempt(exchange) {
       // The machine may still reject the response, and then reports that joining fails.
-      join.recordEnd(of: exchange, StreamFailure(.answered, ""))
+      join.recordEnd(of: exchange, StreamFailure(.joinFailed, ""))
       if join.isStartupWaiting, let holder = conflict.holderPreventingStart(in: pushPull.states) {
         return join.finishStartup(.nameTaken(by: holder))
       }
@@ -287,7 +287,7 @@ package final class Membership: @unchecked Sendable {
   /// Otherwise the primary key works with other members, so it is the peer that needs the key installed.
   private func handleKeyFallback(in exchange: Swim.OutgoingExchange, with peer: Swim.Address, to key: GossipKey) {
     if machine.reachableCount == 0, join.isAttempt(exchange) {
-      keyDesk.adopt(key)
+      keyringService.adopt(key)
     } else {
       events.warnOfMissingKey(at: peer, accepting: key)
     }
@@ -300,24 +300,24 @@ package final class Membership: @unchecked Sendable {
     if case .joinFailing = event { join.finishStartup(.proceed) }
     guard let (change, member) = event.change else { return }
     let started = metas.meta(member.meta, of: member.name).started
-    if restarts.note(change, member.name, started: started, at: loop.now) { events.recordRestart(of: member) }
+    if restarts.record(change, member.name, started: started, at: loop.now) { events.recordRestart(of: member) }
     let described = describe(member)
     if change == .forgotten { metas.remove(member.name) }
-    peers?.note(change, described)
+    peers?.record(change, described)
     for observer in observers { observer(change, described) }
   }
 
   private func describe(_ member: Member) -> ClusterMember {
     let isListening = member.state == .alive || member.state == .suspect
-    let began = max(member.since, restarts.moment(of: member.name) ?? .zero)
+    let began = max(member.since, restarts.restartTime(of: member.name) ?? .zero)
     return ClusterMember(
       name: member.name,
       gossip: SocketAddress(ipBytes: member.address.ipBytes, port: member.address.port) ?? address,
-      state: member.state, incarnation: member.incarnation, since: calendar.time(of: began, now: loop.now),
+      state: member.state, incarnation: member.incarnation, since: wallClock.time(of: began, now: loop.now),
       meta: metas.meta(member.meta, of: member.name), suspectedBy: member.suspectedBy,
       diesIn: member.state == .suspect ? machine.suspicionDeadline(of: member.name).map { $0 - loop.now } : nil,
       roundTrip: isListening ? member.roundTrip : nil, problem: problem(of: member),
-      lacksUDP: isListening && member.streamOnlyProbes >= GossipLimits.notableStreamOnlyProbes,
+      lacksUDP: isListening && member.streamOnlyProbes >= GossipLimits.streamOnlyProbeThreshold,
       isSelf: member.name == name)
   }
 

@@ -11,7 +11,7 @@ final class MembershipLog: @unchecked Sendable {
   private let log: Log
   /// This member's advertised gossip address.
   private let address: SocketAddress
-  private var memberLines = MemberLineBudget()
+  private var memberLines = MemberLogRateLimit()
   private var lastKeyWarning: Instant?
 
   init(address: SocketAddress, on loop: EventLoop, log: Log) {
@@ -70,7 +70,7 @@ final class MembershipLog: @unchecked Sendable {
         "join_unreachable",
         [
           "join": Self.listing(addresses), "cause": reason, "seconds": "\(seconds)",
-          "way_out": (join.lastFailure ?? StreamFailure(.unreachable, reason)).wayOut,
+          "way_out": (join.lastFailure ?? StreamFailure(.unreachable, reason)).remedy,
         ])
     }
   }
@@ -82,7 +82,7 @@ final class MembershipLog: @unchecked Sendable {
 
   /// Warns that a peer could not decrypt the primary key, and responded to `key` instead.
   func warnOfMissingKey(at peer: Swim.Address, accepting key: GossipKey) {
-    if let lastKeyWarning, loop.now - lastKeyWarning < GossipLimits.complaintInterval { return }
+    if let lastKeyWarning, loop.now - lastKeyWarning < GossipLimits.warningInterval { return }
     lastKeyWarning = loop.now
     log.warning(
       "gossip_key_missing",
@@ -112,17 +112,17 @@ final class MembershipLog: @unchecked Sendable {
 
   /// Applies the rate limit. Writing a line blocks this thread, so a burst of changes must not log one line each.
   private func admitsLine(_ kind: String) -> Bool {
-    switch memberLines.take(kind, at: loop.now) {
-    case .line: return true
-    case .counted(isFirst: false): return false
-    case .counted(isFirst: true):
+    switch memberLines.admit(kind, at: loop.now) {
+    case .log: return true
+    case .suppressed(isFirst: false): return false
+    case .suppressed(isFirst: true):
       loop.schedule(after: GossipLimits.memberLogInterval) { [weak self] in self?.logSuppressedCounts() }
       return false
     }
   }
 
   private func logSuppressedCounts() {
-    let suppressed = memberLines.takeSum()
+    let suppressed = memberLines.takeSuppressedCounts()
     let counts = suppressed.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
     log.warning(
       "member_events", ["unlisted": counts.joined(separator: ","), "way_out": "GET /nodes lists all members"])

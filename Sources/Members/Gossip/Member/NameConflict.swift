@@ -50,7 +50,7 @@ struct NameConflict {
     self.name = name
     self.address = address
     self.startMicroseconds = startMicroseconds
-    exitDeadline = now + GossipLimits.nameSettling
+    exitDeadline = now + GossipLimits.nameConflictExitWindow
   }
 
   /// Checks the response to a push/pull that this member started. A rival in it is one that the cluster lists.
@@ -96,7 +96,7 @@ struct NameConflict {
     problem = "the name '\(name)' is taken by a live member at \(rival.address), so the cluster does not list this one"
     lastLost = now
     var effects: [Effect] = []
-    if lastLogged.map({ now - $0 >= GossipLimits.complaintInterval }) ?? true {
+    if lastLogged.map({ now - $0 >= GossipLimits.warningInterval }) ?? true {
       lastLogged = now
       effects.append(.logTaken(by: rival.address))
     }
@@ -108,7 +108,7 @@ struct NameConflict {
   }
 
   private mutating func notify(_ rival: PushPull.State, at now: Instant) -> [Effect] {
-    if let lastNotified, now - lastNotified < GossipLimits.rivalMeeting { return [] }
+    if let lastNotified, now - lastNotified < GossipLimits.nameConflictNoticeInterval { return [] }
     lastNotified = now
     return [.notifyLoser(rival.address)]
   }
@@ -116,7 +116,7 @@ struct NameConflict {
   /// Ends a conflict whose rival has not appeared for a while. One response without it proves nothing, because that
   /// peer may never have learned of the rival.
   private mutating func expire(at now: Instant) -> [Effect] {
-    guard problem != nil, now - lastLost >= GossipLimits.complaintInterval else { return [] }
+    guard problem != nil, now - lastLost >= GossipLimits.warningInterval else { return [] }
     problem = nil
     lastLogged = nil
     return [.logResolved]

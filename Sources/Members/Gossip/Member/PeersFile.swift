@@ -4,7 +4,7 @@ import HTTP
 import Loop
 
 /// The last known address of another member.
-struct RememberedPeer: Hashable, Sendable {
+struct SavedPeer: Hashable, Sendable {
   var name: String
   var address: SocketAddress
   /// Seconds since 1970.
@@ -17,67 +17,68 @@ struct RememberedPeer: Hashable, Sendable {
 /// alive, and its name, which may contain spaces. The file is replaced atomically, so a crash leaves the old or the new
 /// version. Every call blocks.
 struct PeersFile: Sendable {
-  private let folder: String
+  private let directory: String
   /// Held for the life of the process. Two members with one directory would overwrite each other's peers, and could
   /// join unrelated clusters.
   private let lock: File.LastingLock
 
-  private var path: String { "\(folder)/peers" }
+  private var path: String { "\(directory)/peers" }
 
   /// Locks the directory, and creates it if necessary.
   ///
   /// - Throws: `EWOULDBLOCK` if another process uses it.
-  static func open(folder: String) throws(FileError) -> PeersFile {
-    try Directory.createWithParents(folder)
-    return PeersFile(folder: folder, lock: try File("\(folder)/peers.lock", [.readWrite, .create]).lockUntilReleased())
+  static func open(directory: String) throws(FileError) -> PeersFile {
+    try Directory.createWithParents(directory)
+    return PeersFile(
+      directory: directory, lock: try File("\(directory)/peers.lock", [.readWrite, .create]).lockUntilReleased())
   }
 
-  static func cause(of error: FileError, in folder: String) -> String {
+  static func cause(of error: FileError, in directory: String) -> String {
     error.code == EWOULDBLOCK
-      ? "another process uses the directory \(folder); give each its own with --data" : error.text
+      ? "another process uses the directory \(directory); give each its own with --data" : error.text
   }
 
   func close() { lock.release() }
 
   /// Returns the saved peers and the number of invalid lines. A missing file has no peers.
-  func read() throws(FileError) -> (peers: [RememberedPeer], badLines: Int) {
+  func read() throws(FileError) -> (peers: [SavedPeer], badLines: Int) {
     Self.parse(try File.contentsIfExists(at: path, limit: GossipLimits.peersFileBytes)?[...] ?? [])
   }
 
   /// Replaces the file. If a power failure brings back the old version, only the newest peers are lost.
-  func write(_ peers: [RememberedPeer]) throws(FileError) { try AtomicFile.write(Self.text(of: peers), to: path) }
+  func write(_ peers: [SavedPeer]) throws(FileError) { try AtomicFile.write(Self.text(of: peers), to: path) }
 
   // MARK: File format
 
-  static func text(of peers: [RememberedPeer]) -> [UInt8] {
+  static func text(of peers: [SavedPeer]) -> [UInt8] {
     let head = "# whom this member knew: address, last alive (seconds since 1970), name\n"
     return Array((head + peers.map { "\($0.address) \($0.lastAlive) \($0.name)\n" }.joined()).utf8)
   }
 
-  static func parse(_ bytes: ArraySlice<UInt8>) -> (peers: [RememberedPeer], badLines: Int) {
-    var (peers, badLines) = ([RememberedPeer](), 0)
+  static func parse(_ bytes: ArraySlice<UInt8>) -> (peers: [SavedPeer], badLines: Int) {
+    var (peers, badLines) = ([SavedPeer](), 0)
     for line in bytes.split(separator: UInt8(ascii: "\n")) where line.first != UInt8(ascii: "#") {
       guard let peer = String(validating: line, as: UTF8.self).flatMap(peer) else {
         badLines += 1
         continue
       }
-      if peers.count < GossipLimits.peersRemembered { peers.append(peer) }
+      if peers.count < GossipLimits.maxSavedPeers { peers.append(peer) }
     }
     return (peers, badLines)
   }
 
-  private static func peer(_ line: String) -> RememberedPeer? {
+  private static func peer(_ line: String) -> SavedPeer? {
     let parts = line.split(separator: " ", maxSplits: 2, omittingEmptySubsequences: false)
     guard parts.count == 3, let authority = Authority(String(parts[0])), authority.port > 0,
       let address = SocketAddress(ip: authority.host, port: authority.port), let lastAlive = Int64(parts[1]),
-      lastAlive >= 0, Self.canHold(String(parts[2]))
+      lastAlive >= 0, Self.canStore(String(parts[2]))
     else { return nil }
-    return RememberedPeer(name: String(parts[2]), address: address, lastAlive: lastAlive)
+    return SavedPeer(name: String(parts[2]), address: address, lastAlive: lastAlive)
   }
 
   /// Whether the name fits on a line. Another memberlist program can choose any name; one that does not fit is not
   /// saved.
-  static func canHold(_ name: String) -> Bool {
+  static func canStore(_ name: String) -> Bool {
     !name.isEmpty && name.utf8.count <= 255 && name.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7f }
   }
 }

@@ -10,7 +10,7 @@ package struct NodesFilter: Equatable, Sendable {
   package var roles: Set<String>
   package var tags: [String]
   /// The lowercase substring that a member's name must contain; empty matches every name.
-  private var part = ""
+  private var nameSubstring = ""
 
   package static let everything = NodesFilter(states: [], roles: [], tags: [])
 
@@ -22,20 +22,21 @@ package struct NodesFilter: Equatable, Sendable {
   ///   instead would hide the typo.
   package init(_ query: Query) throws(NodesFilterError) {
     let known = ["state", "role", "tag", "find"] + NodesPaging.parameters
-    if let odd = query.items.first(where: { !known.contains($0.name) }) {
-      throw NodesFilterError(text: "'\(odd.name)' is not a valid filter; known: \(known.joined(separator: ", "))")
+    if let unknown = query.items.first(where: { !known.contains($0.name) }) {
+      throw NodesFilterError(text: "'\(unknown.name)' is not a valid filter; known: \(known.joined(separator: ", "))")
     }
     states = try Self.names(query, "state", of: MemberState.allCases.map { "\($0)" })
     roles = try Self.names(query, "role", of: MemberRole.allCases.map(\.rawValue) + ["other"])
     tags = query.values("tag")
-    part = query["find"]?.lowercased() ?? ""
+    nameSubstring = query["find"]?.lowercased() ?? ""
     for tag in tags where !tag.contains("=") {
       throw NodesFilterError(text: "tag '\(tag)' is not of the form KEY=VALUE")
     }
   }
 
   package func matches(_ member: ClusterMember) -> Bool {
-    (part.isEmpty || member.name.lowercased().contains(part)) && (states.isEmpty || states.contains("\(member.state)"))
+    (nameSubstring.isEmpty || member.name.lowercased().contains(nameSubstring))
+      && (states.isEmpty || states.contains("\(member.state)"))
       && (roles.isEmpty || roles.contains(member.meta.roleName))
       && tags.allSatisfy { tag in
         let parts = tag.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)

@@ -27,14 +27,14 @@ struct NodesPage {
       (report.isSlow(member) ? " slow" : "") + (isDraining ? " draining" : "")
       + (member.isListening && member.meta.isStandby ? " standby" : "")
       + (report.isOutdated(member) ? " outdated" : "")
-    let isAccused = member.state == .suspect || member.state == .dead
-    let accusers =
-      isAccused && !member.suspectedBy.isEmpty ? " by \(member.suspectedBy.joined(separator: ", "))" : ""
+    let isSuspectOrDead = member.state == .suspect || member.state == .dead
+    let suspectedBy =
+      isSuspectOrDead && !member.suspectedBy.isEmpty ? " by \(member.suspectedBy.joined(separator: ", "))" : ""
     let problem = report.problem(of: member).map { ": \($0.text)" } ?? ""
     let tags = member.meta.tags.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
     let cells: [String] =
       [
-        member.name, member.meta.roleName, "\(member.state)\(marks)\(accusers)\(problem)",
+        member.name, member.meta.roleName, "\(member.state)\(marks)\(suspectedBy)\(problem)",
         member.meta.http?.description ?? "",
         member.gossip.description, load.map { "\($0.running)" } ?? "", load.map { "\($0.queued)" } ?? "",
         load.map { "\($0.capacity)" } ?? "", load.map { "\($0.done)" } ?? "", load.map { "\($0.failed)" } ?? "",

@@ -24,7 +24,7 @@ package struct NodesPaging: Equatable, Sendable {
   }
 
   static let parameters = ["order", "limit", "after"]
-  private static let most = 1_000
+  private static let maxLimit = 1_000
 
   private var order = Order.name
   private var limit: Int?
@@ -43,8 +43,8 @@ package struct NodesPaging: Equatable, Sendable {
       self.order = order
     }
     if let text = query["limit"] {
-      guard let limit = Int(text), 1...Self.most ~= limit else {
-        throw NodesFilterError(text: "limit '\(text)' is not an integer from 1 to \(Self.most)")
+      guard let limit = Int(text), 1...Self.maxLimit ~= limit else {
+        throw NodesFilterError(text: "limit '\(text)' is not an integer from 1 to \(Self.maxLimit)")
       }
       self.limit = limit
     }
@@ -60,9 +60,9 @@ package struct NodesPaging: Equatable, Sendable {
   /// Returns the requested page of `members`, which must be sorted by name.
   func page(of members: [ClusterMember], in report: NodesReport) -> Page {
     guard self != .everything else { return Page(members: members[...], count: nil, next: nil) }
-    let places = members.map { (cursor: Cursor(rank: rank(of: $0, in: report), name: $0.name), member: $0) }
+    let sortedMembers = members.map { (cursor: Cursor(rank: rank(of: $0, in: report), name: $0.name), member: $0) }
       .sorted { $0.cursor < $1.cursor }
-    let rest = after.map { after in places.drop { $0.cursor <= after } } ?? places[...]
+    let rest = after.map { after in sortedMembers.drop { $0.cursor <= after } } ?? sortedMembers[...]
     let page = rest.prefix(limit ?? .max)
     let next = page.count < rest.count ? page.last.map { "\($0.cursor.rank)-\($0.cursor.name)" } : nil
     return Page(members: page.map(\.member)[...], count: members.count, next: next)

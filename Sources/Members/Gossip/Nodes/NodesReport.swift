@@ -10,25 +10,25 @@ package struct NodesReport: Sendable {
   /// The last reported load of each node, by name. Nodes that have not responded to a poll yet are missing.
   package let loads: [String: MemberLoad]
   /// The time since each suspect member last responded to this process over HTTP, by name.
-  private let answers: [String: Duration]
+  private let responseAges: [String: Duration]
   /// The problems detected with each node, by name.
-  private let faults: [String: NodeFault]
+  private let diagnoses: [String: NodeDiagnosis]
   /// The local member.
   private let observer: ClusterMember?
   /// The local resource usage, on a coordinator. A node's usage is part of its load, which coordinators do not report.
   private let ownResources: MemberResources?
 
   package init(
-    members: [ClusterMember], loads: [String: MemberLoad], answers: [String: Duration] = [:],
-    faults: [String: NodeFault] = [:], ownResources: MemberResources? = nil
+    members: [ClusterMember], loads: [String: MemberLoad], responseAges: [String: Duration] = [:],
+    diagnoses: [String: NodeDiagnosis] = [:], ownResources: MemberResources? = nil
   ) {
-    (self.members, self.loads, self.answers, self.faults) = (members, loads, answers, faults)
+    (self.members, self.loads, self.responseAges, self.diagnoses) = (members, loads, responseAges, diagnoses)
     observer = members.first(where: \.isSelf)
     self.ownResources = ownResources
   }
 
   package func problem(of member: ClusterMember) -> NodeProblem? {
-    (faults[member.name] ?? NodeFault()).problem(of: member, using: resources(of: member), seenBy: observer)
+    (diagnoses[member.name] ?? NodeDiagnosis()).problem(of: member, using: resources(of: member), seenBy: observer)
   }
 
   package func resources(of member: ClusterMember) -> MemberResources? {
@@ -128,7 +128,7 @@ package struct NodesReport: Sendable {
         object.member("suspected_by", member.suspectedBy)
       }
       object.member("dead_in_s", ifPresent: member.diesIn.map(Self.seconds))
-      object.member("last_answer_s", ifPresent: answers[member.name].map(Self.seconds))
+      object.member("last_answer_s", ifPresent: responseAges[member.name].map(Self.seconds))
       if let problem = problem(of: member) {
         object.member("problem", problem.text)
         object.member("problem_severity", problem.severity.rawValue)
@@ -140,12 +140,12 @@ package struct NodesReport: Sendable {
         }
       }
       object.member("rtt_ms", ifPresent: member.roundTrip.map { Self.rounded($0.inMilliseconds) })
-      if member.isListening, let clock = faults[member.name]?.clock {
+      if member.isListening, let clock = diagnoses[member.name]?.clock {
         object.member("clock_offset_s", clock.offset.inMilliseconds.rounded() / 1_000)
       }
       let load = load(of: member)
       if let load { Self.write(load, into: &object) }
-      if let losses = faults[member.name]?.losses {
+      if let losses = diagnoses[member.name]?.losses {
         object.member("lost_tasks", losses.tasks)
         if !losses.isSettled { object.member("unsettled", true) }
       }
@@ -153,9 +153,9 @@ package struct NodesReport: Sendable {
       resources(of: member)?.write(into: &object)
       if load != nil || (member.meta.role == .node && member.isListening) { object.member("slow", isSlow(member)) }
       for expiry in member.meta.expiries { object.member(expiry.kind.field, expiry.time.rfc3339) }
-      if member.isListening, faults[member.name]?.isEjected == true { object.member("ejected", true) }
+      if member.isListening, diagnoses[member.name]?.isEjected == true { object.member("ejected", true) }
       if member.isListening, member.meta.isStandby { object.member("standby", true) }
-      if member.meta.isOpen { object.member("open", true) }
+      if member.meta.isUnauthenticated { object.member("open", true) }
       if member.meta.role != nil { object.member("draining", member.meta.isDraining || load?.isDraining == true) }
     }
   }

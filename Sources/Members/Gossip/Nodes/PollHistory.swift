@@ -2,7 +2,7 @@ import Clockwork
 import Swim
 
 /// The diagnosis of a node that does not respond over HTTP.
-package struct NodeSilence: Equatable, Sendable {
+package struct NodeUnresponsiveness: Equatable, Sendable {
   /// The error of the last failed poll, with the remedy if one is known.
   package let reason: String
   /// Whether gossip shows that the node is running; false if it may have crashed.
@@ -13,22 +13,22 @@ package struct NodeSilence: Equatable, Sendable {
 /// history survives the node's death, because a node behind NAT is repeatedly declared dead and rejoins.
 struct PollHistory: Sendable {
   /// The number of consecutive failed polls after which a node is reported. A busy node may miss one or two.
-  static let notableFailures = 3
+  static let failureThreshold = 3
   /// A single poll that hangs this long is enough to report a node that is known to be running, because gossip would
   /// declare it dead before the third failure.
-  private static let notableHang = Duration.seconds(4)
+  private static let hangThreshold = Duration.seconds(4)
 
   /// The number of consecutive failed polls.
   private(set) var failures = 0
   private(set) var respondedAt: Instant?
   private var lastFailure: (reason: String, took: Duration, at: Instant)?
   /// Whether gossip has shown that the process is running, and no poll has succeeded since.
-  private var gossipsOnly: Bool
+  private var isSeenOnlyByGossip: Bool
 
   /// - Parameter hasJustJoined: false for a member that was already in the member list, and so may have crashed since.
-  init(hasJustJoined: Bool) { gossipsOnly = hasJustJoined }
+  init(hasJustJoined: Bool) { isSeenOnlyByGossip = hasJustJoined }
 
-  mutating func recordResponse(at now: Instant) { (failures, respondedAt, gossipsOnly) = (0, now, false) }
+  mutating func recordResponse(at now: Instant) { (failures, respondedAt, isSeenOnlyByGossip) = (0, now, false) }
 
   mutating func recordFailure(_ reason: String, took: Duration, at now: Instant) {
     (failures, lastFailure) = (failures + 1, (reason, took, now))
@@ -36,21 +36,21 @@ struct PollHistory: Sendable {
 
   /// Records an alive message from the node. It counts only after a failed poll, since the node may have crashed after
   /// an earlier message.
-  mutating func recordGossip() { if failures > 0 { gossipsOnly = true } }
+  mutating func recordGossip() { if failures > 0 { isSeenOnlyByGossip = true } }
 
   /// Returns the diagnosis if the node counts as unresponsive, or else nil.
   ///
   /// - Parameter pushPullInterval: the gossip push/pull interval. A node that can only make outbound connections
   ///   rejoins with one of its next push/pulls, so it counts as running for three intervals after its last failed poll.
-  func silence(in state: MemberState, pushPullInterval: Duration, at now: Instant) -> NodeSilence? {
+  func unresponsiveness(in state: MemberState, pushPullInterval: Duration, at now: Instant) -> NodeUnresponsiveness? {
     guard failures > 0, let lastFailure,
-      failures >= Self.notableFailures || gossipsOnly && lastFailure.took >= Self.notableHang
+      failures >= Self.failureThreshold || isSeenOnlyByGossip && lastFailure.took >= Self.hangThreshold
     else { return nil }
     switch state {
-    case .alive: return NodeSilence(reason: lastFailure.reason, isRunning: true)
-    case .suspect: return NodeSilence(reason: lastFailure.reason, isRunning: gossipsOnly)
-    case .dead where gossipsOnly && now - lastFailure.at < pushPullInterval * 3:
-      return NodeSilence(reason: lastFailure.reason, isRunning: true)
+    case .alive: return NodeUnresponsiveness(reason: lastFailure.reason, isRunning: true)
+    case .suspect: return NodeUnresponsiveness(reason: lastFailure.reason, isRunning: isSeenOnlyByGossip)
+    case .dead where isSeenOnlyByGossip && now - lastFailure.at < pushPullInterval * 3:
+      return NodeUnresponsiveness(reason: lastFailure.reason, isRunning: true)
     case .dead, .left: return nil
     }
   }

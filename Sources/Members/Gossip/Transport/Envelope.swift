@@ -12,11 +12,11 @@ struct Envelope: Sendable {
   let label: [UInt8]
   let compresses: Bool
   /// The maximum payload size of a packet. A larger payload is compressed to fit, even if `compresses` is false.
-  let payloadBytes: Int
+  let maxPayloadBytes: Int
 
-  init(keyring: Keyring? = nil, label: [UInt8] = [], compresses: Bool = false, payloadBytes: Int = .max) {
+  init(keyring: Keyring? = nil, label: [UInt8] = [], compresses: Bool = false, maxPayloadBytes: Int = .max) {
     (self.keyring, self.label, self.compresses) = (keyring, label, compresses)
-    self.payloadBytes = payloadBytes
+    self.maxPayloadBytes = maxPayloadBytes
   }
 
   /// Returns the maximum number of bytes that the label and encryption add to a packet.
@@ -25,7 +25,7 @@ struct Envelope: Sendable {
   }
 
   /// Returns a human-readable error if `found` differs from this cluster's label, or nil if it matches.
-  func mismatch(_ found: some Collection<UInt8>) -> String? {
+  func labelMismatch(_ found: some Collection<UInt8>) -> String? {
     guard !found.elementsEqual(label) else { return nil }
     func name(_ label: some Collection<UInt8>) -> String {
       label.isEmpty ? "no label" : "the label '\(String(decoding: label, as: UTF8.self))'"
@@ -36,7 +36,7 @@ struct Envelope: Sendable {
   // MARK: Packets
 
   func datagram(_ messages: [Message]) -> [UInt8] {
-    let message = Packet.encode(messages, within: compresses ? 0 : payloadBytes)
+    let message = Packet.encode(messages, within: compresses ? 0 : maxPayloadBytes)
     let sealed = keyring?.seal(message, associated: label) ?? message
     return label.isEmpty ? sealed : LabelHeader.encode(label) + sealed
   }
@@ -45,7 +45,7 @@ struct Envelope: Sendable {
   func open(datagram bytes: [UInt8]) throws(EnvelopeError) -> [UInt8] {
     let (found, rest): (ArraySlice<UInt8>, ArraySlice<UInt8>)
     do throws(WireError) { (found, rest) = try LabelHeader.split(bytes[...]) } catch { throw .malformed(error) }
-    if let detail = mismatch(found) { throw .label(detail) }
+    if let detail = labelMismatch(found) { throw .label(detail) }
     let inner = found.isEmpty ? bytes : Array(rest)
     guard let keyring else { return inner }
     do throws(CipherError) { return try keyring.open(inner, associated: label) } catch { throw .sealed(error) }
@@ -65,7 +65,7 @@ struct Envelope: Sendable {
   /// - Parameter key: the key that encrypted the request, which the peer is known to have; nil for the primary key.
   func reply(_ message: StreamMessage, key: GossipKey? = nil) -> [UInt8] {
     let message = compresses ? Compression.compressIfSmaller(message.encoded) : message.encoded
-    let keyring = key.flatMap { self.keyring?.led(by: $0) } ?? self.keyring
+    let keyring = key.flatMap { self.keyring?.reordered(primary: $0) } ?? self.keyring
     return keyring?.sealStream(message, label: label) ?? message
   }
 
@@ -74,9 +74,9 @@ struct Envelope: Sendable {
   func open(
     frame: [UInt8], header: [UInt8]
   ) throws(EnvelopeError) -> (message: StreamMessage, key: GossipKey, skipped: SkippedMembers?) {
-    guard let keyring else { throw .sealed(.noKeyFits) }
+    guard let keyring else { throw .sealed(.noMatchingKey) }
     let (plain, key): ([UInt8], GossipKey)
-    do throws(CipherError) { (plain, key) = try keyring.openTellingKey(frame, associated: header + label) } catch {
+    do throws(CipherError) { (plain, key) = try keyring.openReturningKey(frame, associated: header + label) } catch {
       throw .sealed(error)
     }
     do throws(WireError) {

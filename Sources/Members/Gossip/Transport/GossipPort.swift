@@ -8,7 +8,7 @@ enum GossipPort {
     _ address: SocketAddress, on loop: EventLoop,
     accepted: @escaping (TCPConnection) -> Void, received: @escaping (Span<UInt8>, SocketAddress) -> Void
   ) throws(LoopError) -> (listener: TCPListener, socket: UDPSocket) {
-    for attempt in 1...GossipLimits.portAttempts {
+    for attempt in 1...GossipLimits.maxPortAttempts {
       do throws(LoopError) {
         let listener = try TCPListener(loop: loop, address: address, accepted: accepted)
         do throws(LoopError) {
@@ -18,7 +18,7 @@ enum GossipPort {
           throw error
         }
       } catch {
-        if error.code == .addressInUse, address.port == 0, attempt < GossipLimits.portAttempts { continue }
+        if error.code == .addressInUse, address.port == 0, attempt < GossipLimits.maxPortAttempts { continue }
         throw error
       }
     }

@@ -7,7 +7,7 @@ struct GossipTraffic: Sendable {
     private(set) var messages = 0
     var streams = 0
 
-    mutating func note(datagram: Int, messages: Int) {
+    mutating func record(datagram: Int, messages: Int) {
       datagrams += 1
       bytes += datagram
       self.messages += messages

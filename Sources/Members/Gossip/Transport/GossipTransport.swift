@@ -14,7 +14,7 @@ final class GossipTransport: @unchecked Sendable {
   enum Arrival {
     case datagram([Message], from: Swim.Address)
     case request(StreamMessage, Swim.IncomingExchange)
-    case answer(StreamMessage, Swim.OutgoingExchange)
+    case response(StreamMessage, Swim.OutgoingExchange)
     case failure(Swim.OutgoingExchange, StreamFailure)
   }
 
@@ -22,9 +22,9 @@ final class GossipTransport: @unchecked Sendable {
   /// The label, encryption and compression settings. The keyring may be replaced while streams are open.
   var envelope: Envelope
   private let timeout: Duration
-  private let heldLimit: Int
-  private let arrived: (Arrival) -> Void
-  private(set) var garbage: GarbageCounter
+  private let maxBufferedBytes: Int
+  private let onArrival: (Arrival) -> Void
+  private(set) var drops: DropCounter
   private(set) var traffic = GossipTraffic()
   private var port: (listener: TCPListener, socket: UDPSocket)?
   private var incoming: [Swim.IncomingExchange: IncomingStream] = [:]
@@ -34,21 +34,23 @@ final class GossipTransport: @unchecked Sendable {
   private(set) var peerKeys = PeerKeys()
   /// Called when an outgoing stream succeeds with a secondary key because the peer did not accept the primary key. It
   /// is called before the response is delivered.
-  var understood: ((Swim.OutgoingExchange, Swim.Address, GossipKey) -> Void)?
+  var onSecondaryKeyAccepted: ((Swim.OutgoingExchange, Swim.Address, GossipKey) -> Void)?
   private var nextIncoming: UInt64 = 0
   /// Limits the streams that linger after their response until the peer closes, since each holds a file descriptor.
-  private let lingerPlaces = LingerPlaces(limit: GossipLimits.lingeringStreams)
+  private let lingerSlots = LingerPlaces(limit: GossipLimits.lingeringStreams)
 
   /// - Parameters:
   ///   - timeout: the maximum total duration of a stream.
-  ///   - heldLimit: the maximum number of bytes buffered across all incoming streams, including unsent responses.
+  ///   - maxBufferedBytes: the maximum number of bytes buffered across all incoming streams, including unsent
+  ///     responses.
   init(
-    loop: EventLoop, envelope: Envelope = Envelope(), timeout: Duration, heldLimit: Int = GossipLimits.incomingBytes,
-    log: Log, arrived: @escaping (Arrival) -> Void
+    loop: EventLoop, envelope: Envelope = Envelope(), timeout: Duration,
+    maxBufferedBytes: Int = GossipLimits.incomingBytes,
+    log: Log, onArrival: @escaping (Arrival) -> Void
   ) {
-    (self.loop, self.envelope, self.timeout, self.arrived) = (loop, envelope, timeout, arrived)
-    self.heldLimit = heldLimit
-    garbage = GarbageCounter(log: log)
+    (self.loop, self.envelope, self.timeout, self.onArrival) = (loop, envelope, timeout, onArrival)
+    self.maxBufferedBytes = maxBufferedBytes
+    drops = DropCounter(log: log)
   }
 
   func bind(_ address: SocketAddress) throws(LoopError) -> SocketAddress {
@@ -71,10 +73,10 @@ final class GossipTransport: @unchecked Sendable {
   }
 
   /// The number of packets that the kernel dropped because the socket's receive buffer was full.
-  var overflow: Int { port?.socket.overflow ?? 0 }
+  var overflowDrops: Int { port?.socket.overflow ?? 0 }
 
-  func note(_ reason: String, from source: SocketAddress, _ detail: @autoclosure () -> String) {
-    garbage.note(reason, from: source, detail(), wayOut: GarbageCounter.notMemberlist, at: loop.now)
+  func recordDrop(_ reason: String, from source: SocketAddress, _ detail: @autoclosure () -> String) {
+    drops.record(reason, from: source, detail(), remedy: DropCounter.notMemberlistRemedy, at: loop.now)
   }
 
   // MARK: Packets
@@ -89,7 +91,7 @@ final class GossipTransport: @unchecked Sendable {
       traffic.unsentDatagrams += 1
       return false
     }
-    traffic.sent.note(datagram: bytes.count, messages: messages.count)
+    traffic.sent.record(datagram: bytes.count, messages: messages.count)
     return true
   }
 
@@ -98,12 +100,12 @@ final class GossipTransport: @unchecked Sendable {
     do throws(EnvelopeError) {
       plain = try envelope.open(datagram: plain)
     } catch {
-      return garbage.note(error, from: source, at: loop.now)
+      return drops.record(error, from: source, at: loop.now)
     }
     let contents = Packet.decode(plain)
-    traffic.received.note(datagram: bytes.count, messages: contents.messages.count)
-    for fault in contents.errors { garbage.note(fault, from: source, at: loop.now) }
-    if !contents.messages.isEmpty { arrived(.datagram(contents.messages, from: Swim.Address(source))) }
+    traffic.received.record(datagram: bytes.count, messages: contents.messages.count)
+    for error in contents.errors { drops.record(error, from: source, at: loop.now) }
+    if !contents.messages.isEmpty { onArrival(.datagram(contents.messages, from: Swim.Address(source))) }
   }
 
   // MARK: Incoming streams
@@ -111,8 +113,10 @@ final class GossipTransport: @unchecked Sendable {
   private func accept(_ connection: TCPConnection) {
     // Evict an existing stream instead of rejecting the new one, which may be a member's last attempt to probe this
     // one.
-    if incoming.count >= Swim.Limits.incomingExchanges, let stalled = StreamEviction.choose(among: incoming.values) {
-      note("streams_full", from: stalled.connection.peer, "\(incoming.count) concurrent streams: one is closed")
+    if incoming.count >= Swim.Limits.incomingExchanges,
+      let stalled = StreamEviction.victimForStreamLimit(among: incoming.values)
+    {
+      recordDrop("streams_full", from: stalled.connection.peer, "\(incoming.count) concurrent streams: one is closed")
       end(stalled)
     }
     nextIncoming += 1
@@ -125,65 +129,68 @@ final class GossipTransport: @unchecked Sendable {
   func isAwaitingReply(_ exchange: Swim.IncomingExchange) -> Bool { awaitingReply.contains(exchange) }
 
   /// The number of bytes buffered across all incoming streams: incomplete requests and unsent responses.
-  var heldBytes: Int { incoming.values.reduce(0) { $0 + $1.heldBytes } }
+  var bufferedBytes: Int { incoming.values.reduce(0) { $0 + $1.bufferedBytes } }
   /// The number of streams that have sent their response and are waiting for the peer to close.
-  var lingeringCount: Int { lingerPlaces.taken }
+  var lingeringCount: Int { lingerSlots.taken }
 
-  /// Evicts incoming streams until the buffered total is within `heldLimit`. Streams that buffer little are spared.
-  func boundHeldBytes() {
-    var held = heldBytes
-    while held > heldLimit, let heavy = StreamEviction.chooseHeavy(among: incoming.values) {
-      note("streams_too_large", from: heavy.connection.peer, "\(held) bytes buffered in streams, too many in this one")
-      held -= heavy.heldBytes
-      end(heavy)
+  /// Evicts incoming streams until the buffered total is within `maxBufferedBytes`. Streams that buffer little are
+  /// spared.
+  func enforceBufferLimit() {
+    var buffered = bufferedBytes
+    while buffered > maxBufferedBytes, let victim = StreamEviction.victimForBufferLimit(among: incoming.values) {
+      recordDrop(
+        "streams_too_large", from: victim.connection.peer, "\(buffered) bytes buffered in streams, too many in this one"
+      )
+      buffered -= victim.bufferedBytes
+      end(victim)
     }
   }
 
-  func take(_ event: StreamDecoder.Event, of stream: IncomingStream) {
+  func handle(_ event: StreamDecoder.Event, of stream: IncomingStream) {
     let source = stream.connection.peer
     if case .label(let label) = event { return stream.label = label }
     // Close a stream with the wrong label without responding, as memberlist does.
-    if let detail = envelope.mismatch(stream.label) {
-      garbage.note(.label(detail), from: source, at: loop.now)
+    if let detail = envelope.labelMismatch(stream.label) {
+      drops.record(.label(detail), from: source, at: loop.now)
       return end(stream)
     }
     switch event {
     case .label: break
     case .encrypted(let header, let frame):
       guard envelope.keyring != nil else {
-        note("encrypted", from: source, "a stream is encrypted, and this member has no key")
+        recordDrop("encrypted", from: source, "a stream is encrypted, and this member has no key")
         return finish(stream, with: .error("encrypted, and this member has no key"))
       }
       guard let (message, key) = open(frame, header, from: source) else {
         return finish(stream, with: .error("no key fits"))
       }
       stream.key = key
-      take(message, of: stream)
-    case .skipped(let skipped): if envelope.keyring == nil { garbage.note(skipped, from: source, at: loop.now) }
+      handle(message, of: stream)
+    case .skipped(let skipped): if envelope.keyring == nil { drops.record(skipped, from: source, at: loop.now) }
     case .message(let message):
       guard envelope.keyring == nil else {
-        garbage.note(.sealed(.noKeyFits), from: source, at: loop.now)
+        drops.record(.sealed(.noMatchingKey), from: source, at: loop.now)
         return finish(stream, with: .error("not encrypted, and this member has a key"))
       }
-      take(message, of: stream)
+      handle(message, of: stream)
     }
   }
 
-  private func take(_ message: StreamMessage, of stream: IncomingStream) {
+  private func handle(_ message: StreamMessage, of stream: IncomingStream) {
     switch message {
     case .ping, .pushPull, .user:
       awaitingReply.insert(stream.exchange)
-      arrived(.request(message, stream.exchange))
+      onArrival(.request(message, stream.exchange))
     case .ack, .error:
-      note("unexpected", from: stream.connection.peer, "a stream starts with a response")
+      recordDrop("unexpected", from: stream.connection.peer, "a stream starts with a response")
       end(stream)
     }
   }
 
   /// Responds to a malformed request with an error message, as memberlist does, and closes the stream.
   func refuse(_ stream: IncomingStream, because error: WireError) {
-    garbage.note(error, from: stream.connection.peer, at: loop.now)
-    guard envelope.mismatch(stream.label) == nil else { return end(stream) }
+    drops.record(error, from: stream.connection.peer, at: loop.now)
+    guard envelope.labelMismatch(stream.label) == nil else { return end(stream) }
     finish(stream, with: .error(error.description))
   }
 
@@ -192,8 +199,8 @@ final class GossipTransport: @unchecked Sendable {
     if let stream = incoming[exchange] { finish(stream, with: message) }
   }
 
-  private func finish(_ stream: IncomingStream, with answer: StreamMessage) {
-    stream.finish(with: envelope.reply(answer, key: stream.key), lingeringIn: lingerPlaces)
+  private func finish(_ stream: IncomingStream, with response: StreamMessage) {
+    stream.finish(with: envelope.reply(response, key: stream.key), lingeringIn: lingerSlots)
   }
 
   func close(_ exchange: Swim.IncomingExchange) {
@@ -205,8 +212,8 @@ final class GossipTransport: @unchecked Sendable {
     forget(stream)
   }
 
-  func letGo(_ stream: IncomingStream) {
-    stream.letGo()
+  func detach(_ stream: IncomingStream) {
+    stream.detach()
     forget(stream)
   }
 
@@ -220,10 +227,10 @@ final class GossipTransport: @unchecked Sendable {
   ) -> (message: StreamMessage, key: GossipKey)? {
     do throws(EnvelopeError) {
       let (message, key, skipped) = try envelope.open(frame: frame, header: header)
-      if let skipped { garbage.note(skipped, from: source, at: loop.now) }
+      if let skipped { drops.record(skipped, from: source, at: loop.now) }
       return (message, key)
     } catch {
-      garbage.note(error, from: source, at: loop.now)
+      drops.record(error, from: source, at: loop.now)
       return nil
     }
   }
@@ -237,7 +244,7 @@ final class GossipTransport: @unchecked Sendable {
 
   /// Returns the keys to try, in order, for a stream to `address`. Empty if gossip is unencrypted.
   func keys(for address: Swim.Address) -> [GossipKey] {
-    peerKeys.order(for: address, envelope.keyring, at: loop.now)
+    peerKeys.keysToTry(for: address, envelope.keyring, at: loop.now)
   }
 
   /// - Parameter keys: the keys to try, in order, until the peer accepts one; empty if gossip is unencrypted.
@@ -256,21 +263,21 @@ final class GossipTransport: @unchecked Sendable {
 
   func abandon(_ exchange: Swim.OutgoingExchange) { outgoing.removeValue(forKey: exchange)?.close() }
 
-  func take(_ event: StreamDecoder.Event, of stream: OutgoingStream, from source: SocketAddress) {
+  func handle(_ event: StreamDecoder.Event, of stream: OutgoingStream, from source: SocketAddress) {
     switch event {
-    case .label: fail(stream, StreamFailure(.noGossip, "responded with a label"))
-    case .skipped(let skipped): if envelope.keyring == nil { garbage.note(skipped, from: source, at: loop.now) }
+    case .label: fail(stream, StreamFailure(.invalidResponse, "responded with a label"))
+    case .skipped(let skipped): if envelope.keyring == nil { drops.record(skipped, from: source, at: loop.now) }
     case .message(.error(let text)) where envelope.keyring != nil:
-      fail(stream, StreamFailure(.noKeyThere, "refused, unencrypted: \(text)"))
+      fail(stream, StreamFailure(.noPeerKey, "refused, unencrypted: \(text)"))
     case .message(let message):
       guard envelope.keyring == nil else {
-        return fail(stream, StreamFailure(.noKeyThere, "responded unencrypted: it has no gossip key"))
+        return fail(stream, StreamFailure(.noPeerKey, "responded unencrypted: it has no gossip key"))
       }
       finish(stream, message, in: nil)
     case .encrypted(let header, let frame):
       guard envelope.keyring != nil else {
         return fail(
-          stream, StreamFailure(.noKeyHere, "responded encrypted: it has a gossip key, this member has none"))
+          stream, StreamFailure(.noLocalKey, "responded encrypted: it has a gossip key, this member has none"))
       }
       guard let (message, key) = open(frame, header, from: source) else {
         return tryNextKey(stream, StreamFailure(.wrongKey, "responded with another gossip key"))
@@ -292,30 +299,30 @@ final class GossipTransport: @unchecked Sendable {
     }
     guard outgoing[stream.exchange] === stream else { return }
     abandon(stream.exchange)
-    noteUnderstood(stream)
-    arrived(.answer(message, stream.exchange))
+    recordAcceptedKey(stream)
+    onArrival(.response(message, stream.exchange))
   }
 
-  private func noteUnderstood(_ stream: OutgoingStream) {
-    guard let key = stream.keys.first, let first = envelope.keyring?.keys.first else { return }
-    peerKeys.note(key, of: stream.address, first: first, at: loop.now)
-    if key != first { understood?(stream.exchange, stream.address, key) }
+  private func recordAcceptedKey(_ stream: OutgoingStream) {
+    guard let key = stream.keys.first, let primary = envelope.keyring?.keys.first else { return }
+    peerKeys.record(key, of: stream.address, primary: primary, at: loop.now)
+    if key != primary { onSecondaryKeyAccepted?(stream.exchange, stream.address, key) }
   }
 
   /// Resends the request on a new stream with `key`, or else with the next untried key. A peer that was down during a
   /// key rotation has a different primary key from the rest of the cluster.
   private func tryNextKey(_ stream: OutgoingStream, _ failure: StreamFailure, preferring key: GossipKey? = nil) {
     guard outgoing[stream.exchange] === stream else { return }
-    let rest = stream.keys.dropFirst().filter { key == nil || $0 == key }
-    guard !rest.isEmpty else { return fail(stream, failure) }
+    let remaining = stream.keys.dropFirst().filter { key == nil || $0 == key }
+    guard !remaining.isEmpty else { return fail(stream, failure) }
     stream.close()
-    dial(stream.exchange, stream.address, stream.request, rest)
+    dial(stream.exchange, stream.address, stream.request, remaining)
   }
 
   func fail(_ stream: OutgoingStream, _ failure: StreamFailure) {
     guard outgoing[stream.exchange] === stream else { return }
     abandon(stream.exchange)
-    arrived(.failure(stream.exchange, failure))
+    onArrival(.failure(stream.exchange, failure))
   }
 }
 

@@ -14,9 +14,9 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
   /// The key that decrypted the request. The response is encrypted with it too, since the peer is known to have it.
   var key: GossipKey?
   private(set) var receivedBytes = 0
-  private(set) var isAnswered = false
+  private(set) var hasResponded = false
   /// The number of bytes buffered for this stream: the incomplete request or the unsent part of the response.
-  var heldBytes: Int { decoder.bufferedBytes + connection.queuedBytes }
+  var bufferedBytes: Int { decoder.bufferedBytes + connection.queuedBytes }
   private var deadline: LoopTimer?
 
   init(_ exchange: Swim.IncomingExchange, _ connection: TCPConnection, _ transport: GossipTransport) {
@@ -26,7 +26,7 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
   func start(timeout: Duration) {
     deadline = connection.loop.schedule(after: timeout) { [self] in
       if receivedBytes > 0 {
-        transport.note("stream_timeout", from: connection.peer, "a stream took longer than \(timeout)")
+        transport.recordDrop("stream_timeout", from: connection.peer, "a stream took longer than \(timeout)")
       }
       transport.end(self)
     }
@@ -37,19 +37,19 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
   /// Sends the response, and closes the stream once it is flushed or the deadline passes. Until then the stream counts
   /// toward the transport's stream and buffer limits; otherwise peers that never read could make this process buffer
   /// any number of responses.
-  func finish(with bytes: [UInt8], lingeringIn places: LingerPlaces) {
+  func finish(with bytes: [UInt8], lingeringIn slots: LingerPlaces) {
     decoder = StreamDecoder(readsLabel: true)
-    isAnswered = true
+    hasResponded = true
     connection.write(bytes)
-    connection.closeAfterFlush(lingeringIn: places) { [weak self] in
+    connection.closeAfterFlush(lingeringIn: slots) { [weak self] in
       guard let self else { return }
-      transport.letGo(self)
+      transport.detach(self)
     }
-    transport.boundHeldBytes()
+    transport.enforceBufferLimit()
   }
 
   /// Cancels the deadline once the response has been written to the socket. The connection finishes closing on its own.
-  func letGo() { deadline?.cancel() }
+  func detach() { deadline?.cancel() }
 
   func close() {
     deadline?.cancel()
@@ -61,20 +61,20 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
     bytes.withUnsafeBufferPointer { decoder.append($0) }  // Guarded by: the bytes live until this call returns.
     do throws(WireError) {
       while let event = try decoder.next() {
-        transport.take(event, of: self)
+        transport.handle(event, of: self)
         guard connection.isOpen else { return }
       }
     } catch {
       return transport.refuse(self, because: error)
     }
-    transport.boundHeldBytes()
+    transport.enforceBufferLimit()
   }
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
     // A peer may half-close the connection after sending its request, and still expects the response.
     if error == nil, transport.isAwaitingReply(exchange) { return }
     if receivedBytes > 0, !transport.isAwaitingReply(exchange) {
-      transport.note("truncated", from: connection.peer, "a stream ended mid-message")
+      transport.recordDrop("truncated", from: connection.peer, "a stream ended mid-message")
     }
     transport.end(self)
   }

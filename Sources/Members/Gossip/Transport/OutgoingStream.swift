@@ -8,8 +8,8 @@ import Swim
 final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
   private enum State {
     case connecting
-    case awaitingAnswer(TCPConnection)
-    case over
+    case awaitingResponse(TCPConnection)
+    case closed
   }
 
   let exchange: Swim.OutgoingExchange
@@ -34,7 +34,7 @@ final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
     TCPConnection.connect(to: address, on: loop, timeout: timeout) { [self] result in
       switch (state, result) {
       case (.connecting, .success(let connection)):
-        state = .awaitingAnswer(connection)
+        state = .awaitingResponse(connection)
         connection.delegate = self
         connection.startReading()
         connection.write(request)
@@ -46,16 +46,16 @@ final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   func close() {
-    if case .awaitingAnswer(let connection) = state { connection.close() }
-    state = .over
+    if case .awaitingResponse(let connection) = state { connection.close() }
+    state = .closed
   }
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
     bytes.withUnsafeBufferPointer { decoder.append($0) }  // Guarded by: the bytes live until this call returns.
     do throws(WireError) {
-      while let event = try decoder.next() { transport.take(event, of: self, from: connection.peer) }
+      while let event = try decoder.next() { transport.handle(event, of: self, from: connection.peer) }
     } catch {
-      transport.fail(self, StreamFailure(.noGossip, "sent malformed data: \(error)"))
+      transport.fail(self, StreamFailure(.invalidResponse, "sent malformed data: \(error)"))
     }
   }
 

@@ -9,24 +9,24 @@ enum StreamEviction {
   /// Returns the stream to evict when there are too many. Streams that have received no data go first, since merely
   /// connecting costs an attacker nothing. Next are those of the host with the most streams, since a legitimate member
   /// has only one or two.
-  static func choose<Stream: EvictableStream>(among streams: some Collection<Stream>) -> Stream? {
+  static func victimForStreamLimit<Stream: EvictableStream>(among streams: some Collection<Stream>) -> Stream? {
     let silent = streams.filter { $0.receivedBytes == 0 }
     guard silent.isEmpty else { return oldest(silent) }
     let byHost = Dictionary(grouping: streams) { $0.host }
-    let most = byHost.values.map(\.count).max() ?? 0
-    return oldest(byHost.values.filter { $0.count == most }.joined())
+    let maxCount = byHost.values.map(\.count).max() ?? 0
+    return oldest(byHost.values.filter { $0.count == maxCount }.joined())
   }
 
   /// Returns the stream to evict when too many bytes are buffered.
   ///
   /// If unsent responses make up most of the bytes, this is the oldest response. The largest would tend to be the
   /// newest, whose peer may be reading normally. Otherwise it is the largest incomplete request.
-  static func chooseHeavy<Stream: EvictableStream>(among streams: some Collection<Stream>) -> Stream? {
-    let answered = streams.filter { $0.isAnswered && $0.heldBytes > 0 }
-    let asking = streams.filter { !$0.isAnswered }
-    func held(_ part: [Stream]) -> Int { part.reduce(0) { $0 + $1.heldBytes } }
-    if held(answered) > held(asking) { return oldest(answered) }
-    return asking.max { ($0.heldBytes, $1.number) < ($1.heldBytes, $0.number) }
+  static func victimForBufferLimit<Stream: EvictableStream>(among streams: some Collection<Stream>) -> Stream? {
+    let responding = streams.filter { $0.hasResponded && $0.bufferedBytes > 0 }
+    let receiving = streams.filter { !$0.hasResponded }
+    func totalBuffered(_ part: [Stream]) -> Int { part.reduce(0) { $0 + $1.bufferedBytes } }
+    if totalBuffered(responding) > totalBuffered(receiving) { return oldest(responding) }
+    return receiving.max { ($0.bufferedBytes, $1.number) < ($1.bufferedBytes, $0.number) }
   }
 
   private static func oldest<Stream: EvictableStream>(_ streams: some Sequence<Stream>) -> Stream? {
@@ -40,8 +40,8 @@ protocol EvictableStream {
   var number: UInt64 { get }
   var host: [UInt8] { get }
   var receivedBytes: Int { get }
-  var heldBytes: Int { get }
-  var isAnswered: Bool { get }
+  var bufferedBytes: Int { get }
+  var hasResponded: Bool { get }
 }
 
 extension IncomingStream: EvictableStream {

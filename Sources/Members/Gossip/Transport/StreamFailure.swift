@@ -3,19 +3,19 @@ struct StreamFailure: Error, Equatable {
   enum Cause: Equatable {
     case unreachable
     /// The peer did not respond before the deadline.
-    case silent
+    case timedOut
     case wrongKey
-    /// Only one side has a gossip key: the peer (`noKeyHere`) or this member (`noKeyThere`).
-    case noKeyHere, noKeyThere
+    /// Only one side has a gossip key: the peer (`noLocalKey`) or this member (`noPeerKey`).
+    case noLocalKey, noPeerKey
     /// The peer closed the connection without responding, as members do when the label does not match.
     case closed
     /// The peer responded with an error message.
     case refused
     /// The response is not a valid memberlist message.
-    case noGossip
+    case invalidResponse
     /// The peer responded, but the join still failed: its protocol versions are incompatible, or this member considers
     /// it dead.
-    case answered
+    case joinFailed
   }
 
   let cause: Cause
@@ -24,19 +24,19 @@ struct StreamFailure: Error, Equatable {
   init(_ cause: Cause, _ text: String) { (self.cause, self.text) = (cause, text) }
 
   /// The remedy to suggest if the stream was an attempt to join the cluster.
-  var wayOut: String {
+  var remedy: String {
     switch cause {
     case .unreachable: "check that a member runs there and that TCP and UDP reach its port; this member keeps retrying"
-    case .silent:
+    case .timedOut:
       "check whether the peer hangs or a firewall drops traffic to its port; this member keeps retrying"
     case .wrongKey: "give this member a --gossip-key-file that holds the cluster's key; `ignareo keys list` names it"
-    case .noKeyHere: "give this member the cluster's --gossip-key-file"
-    case .noKeyThere: "the member there runs without a key: every member needs the same --gossip-key-file, or none"
+    case .noLocalKey: "give this member the cluster's --gossip-key-file"
+    case .noPeerKey: "the member there runs without a key: every member needs the same --gossip-key-file, or none"
     case .closed:
       "give this member the cluster's --gossip-label, or none if it has none; check that this is a gossip port"
     case .refused: "the peer refused for this cause; see its log for details"
-    case .noGossip: "that is not a gossip port: --join takes the peer's --gossip address, not its --http"
-    case .answered: "the log says why (versions_disagree, name_conflict); this member keeps retrying"
+    case .invalidResponse: "that is not a gossip port: --join takes the peer's --gossip address, not its --http"
+    case .joinFailed: "the log says why (versions_disagree, name_conflict); this member keeps retrying"
     }
   }
 }

@@ -81,10 +81,10 @@ package enum NodeRole {
   ) {
     let status = { service.status(name: membership.name, version: Release.version, resources: resources.latest) }
     service.onSlowness = { isSlow in membership.updateMeta { $0.isSlow = isSlow } }
-    let board = LoadBoard(
+    let board = LoadPoller(
       membership: membership, client: service.client, calls: lifecycle.locks.calls, mode: .onDemand)
-    let nodes = NodesView(membership: membership, board: board, ownStatus: status)
-    let keys = KeysView(membership: membership)
+    let nodes = NodesEndpoint(membership: membership, poller: board, ownStatus: status)
+    let keys = KeysEndpoint(membership: membership)
     service.serve(
       NodeAPI.Surroundings(
         status: status,

@@ -15,7 +15,7 @@ struct LockContents: Sendable {
   let names: CertifiedNames?
   let hosts: [String]
   let expiries: [CertificateExpiry]
-  let proof: MemberCalls.Proof?
+  let proof: MemberRequestBuilder.TLSCredentials?
   let tokens: TokenList?
 
   /// Creates the empty credentials of an unauthenticated member.
@@ -60,7 +60,7 @@ struct LockContents: Sendable {
     } catch {
       throw UsageError("\(error.text)")
     }
-    proof = believed.map { MemberCalls.Proof(authorities: $0, certificate: own) }
+    proof = believed.map { MemberRequestBuilder.TLSCredentials(caBundle: $0, certificate: own) }
   }
 
   private static func tokens(_ path: String) throws(UsageError) -> TokenList {

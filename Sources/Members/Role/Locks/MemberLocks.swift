@@ -16,7 +16,7 @@ package final class MemberLocks: @unchecked Sendable {
   private let files: LockFiles
   private let loop: EventLoop
   private let log: Log
-  package let calls: MemberCalls
+  package let calls: MemberRequestBuilder
   private let door: Doorkeeper?
   private var contents: LockContents
   private weak var server: HTTPServer?
@@ -30,7 +30,7 @@ package final class MemberLocks: @unchecked Sendable {
 
   init(_ files: LockFiles, _ contents: LockContents, role: MemberRole, on loop: EventLoop, log: Log) {
     (self.files, self.contents, self.loop, self.log) = (files, contents, loop, log)
-    calls = MemberCalls(proof: contents.proof)
+    calls = MemberRequestBuilder(tlsCredentials: contents.proof)
     let coordinators = Coordinators()
     self.coordinators = coordinators
     // Map client certificates to access roles. A node grants operate to coordinators and read to other members. A
@@ -105,7 +105,7 @@ package final class MemberLocks: @unchecked Sendable {
       }
       contents = new
       membership?.updateMeta { $0.expiries = new.expiries }
-      calls.proof = new.proof
+      calls.tlsCredentials = new.proof
       door?.tokens = new.tokens ?? TokenList()
       server?.lock = ServerLock(tls: new.tls, hosts: new.hosts, door: door)
       log.info("locks_read", ["tokens": "\(new.tokens?.count ?? 0)", "certificate_for": new.names?.text ?? "none"])

@@ -65,7 +65,8 @@ enum KeysCommand {
       throw Failure(
         "no key in \(file) is one that the cluster has (`ignareo keys list` shows those): is it the right file?")
     }
-    guard let order = answer["challenge"]?.string.flatMap({ SealedKeyOrder(change, isForced: isForced, challenge: $0) })
+    guard
+      let order = answer["challenge"]?.string.flatMap({ SealedKeyRequest(change, isForced: isForced, challenge: $0) })
     else { throw Failure("the member does not accept key changes; was it started with a gossip key?") }
     return order.sealed(with: key)
   }

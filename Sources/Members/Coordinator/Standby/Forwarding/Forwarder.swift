@@ -12,7 +12,7 @@ final class Forwarder: @unchecked Sendable {
   private static let connectTimeout = Duration.seconds(2)
 
   private let membership: Membership
-  private let calls: MemberCalls
+  private let calls: MemberRequestBuilder
   private let scheme: Substring
   private let client: HTTPClient
   private let loop: EventLoop
@@ -23,7 +23,7 @@ final class Forwarder: @unchecked Sendable {
   private var inFlight: [ObjectIdentifier: ForwardedRequest] = [:]
 
   /// - Parameter address: this coordinator's URL.
-  init(_ membership: Membership, calls: MemberCalls, address: String, on loop: EventLoop, log: Log) {
+  init(_ membership: Membership, calls: MemberRequestBuilder, address: String, on loop: EventLoop, log: Log) {
     self.membership = membership
     self.calls = calls
     self.loop = loop
@@ -65,7 +65,7 @@ final class Forwarder: @unchecked Sendable {
   private func request(_ target: String, at active: String, method: String) -> HTTPClientRequest? {
     guard active.hasPrefix(scheme) else { return nil }
     var request = HTTPClientRequest(active + target, method: method)
-    if calls.proof != nil {
+    if calls.tlsCredentials != nil {
       guard let (name, http) = member(at: active) else { return nil }
       request = calls.request(target, of: name, at: http, method: method)
       request.clientCertificate = nil

@@ -14,18 +14,18 @@ import Testing
   private final class Answers: Sendable {
     let count = Atomic<Int>(0)
 
-    func ask(on loop: EventLoop) -> LoadBoard.Ask {
+    func ask(on loop: EventLoop) -> LoadPoller.FetchStatus {
       { [self] _, authority, _, then in
         let load = MemberLoad(capacity: 100, running: count.wrappingAdd(1, ordering: .relaxed).newValue)
-        loop.schedule(after: .zero) { then(authority.port == 55568 ? .load(load) : .none(reason: "refused")) }
+        loop.schedule(after: .zero) { then(authority.port == 55568 ? .load(load) : .failure(reason: "refused")) }
       }
     }
   }
 
   private final class API: HTTPHandler, @unchecked Sendable {
     // Guarded by: the loop's thread, on which the server calls it.
-    let view: NodesView
-    init(_ view: NodesView) { self.view = view }
+    let view: NodesEndpoint
+    init(_ view: NodesEndpoint) { self.view = view }
 
     func handle(_ exchange: HTTPExchange) {
       let segments = exchange.request.pathSegments
@@ -37,7 +37,9 @@ import Testing
   func follow() async throws {
     let coordinator = try await Party.start("c", role: .coordinator)
     let answers = Answers()
-    let board = await coordinator.on { LoadBoard(membership: $0, mode: .follow, ask: answers.ask(on: $0.loop)) }
+    let board = await coordinator.on {
+      LoadPoller(membership: $0, mode: .continuous, fetchStatus: answers.ask(on: $0.loop))
+    }
     let node = try await Party.start("n", join: [coordinator.gossip])
     try await coordinator.waits("n was asked twice") { _ in
       answers.count.load(ordering: .relaxed) >= 2 && board.loads["n"]?.capacity == 100
@@ -54,7 +56,7 @@ import Testing
     let second = try await Party.start("b", join: [first.gossip])
     try await first.sees("a", "b")
     let answers = Answers()
-    let board = await first.on { LoadBoard(membership: $0, mode: .onDemand, ask: answers.ask(on: $0.loop)) }
+    let board = await first.on { LoadPoller(membership: $0, mode: .onDemand, fetchStatus: answers.ask(on: $0.loop)) }
     let seen = Lock(0)
     await first.loop.spawn {
       for _ in 0..<10 {
@@ -78,8 +80,8 @@ import Testing
     let second = try await Party.start("b", join: [first.gossip])
     try await first.sees("a", "b")
     let board = await first.on { membership in
-      LoadBoard(membership: membership, mode: .onDemand) { _, _, _, then in
-        membership.loop.schedule(after: .seconds(20)) { then(.none(reason: "too late")) }
+      LoadPoller(membership: membership, mode: .onDemand) { _, _, _, then in
+        membership.loop.schedule(after: .seconds(20)) { then(.failure(reason: "too late")) }
       }
     }
     let isAnswered = Lock(false)
@@ -107,8 +109,8 @@ import Testing
     let reasons = Lock<[String]>([])
     let (board, client) = await first.on { membership in
       let client = HTTPClient(loop: membership.loop)
-      let board = LoadBoard(membership: membership, client: client, calls: MemberCalls(), mode: .follow)
-      board.onSilence = { member, _, reason in reasons.withLock { $0.append("\(member.name): \(reason)") } }
+      let board = LoadPoller(membership: membership, client: client, calls: MemberRequestBuilder(), mode: .continuous)
+      board.onPollFailure = { member, _, reason in reasons.withLock { $0.append("\(member.name): \(reason)") } }
       return (board, client)
     }
     let second = try await Party.start("b", join: [first.gossip], http: http)
@@ -133,8 +135,8 @@ import Testing
     let answers = Answers()
     let own = Array(#"{"capacity":7,"running":1}"#.utf8)
     let server = try await first.loop.spawn { [membership = first.membership, loop = first.loop] in
-      let board = LoadBoard(membership: membership, mode: .onDemand, ask: answers.ask(on: loop))
-      let api = API(NodesView(membership: membership, board: board) { own })
+      let board = LoadPoller(membership: membership, mode: .onDemand, fetchStatus: answers.ask(on: loop))
+      let api = API(NodesEndpoint(membership: membership, poller: board) { own })
       return try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: api)
     }.value
     let address = await first.on { _ in server.localAddress }

@@ -2,29 +2,29 @@ import Clockwork
 import Swim
 
 /// A rate limit on log lines about membership changes. It counts the suppressed ones for a summary.
-struct MemberLineBudget {
+struct MemberLogRateLimit {
   enum Verdict: Equatable {
-    case line
+    case log
     /// The line is suppressed. For the first one since the last summary, the caller schedules the next summary.
-    case counted(isFirst: Bool)
+    case suppressed(isFirst: Bool)
   }
 
   private var windowStart = Instant.zero
   private var lines = 0
   private var counts: [String: Int] = [:]
 
-  mutating func take(_ kind: String, at now: Instant) -> Verdict {
+  mutating func admit(_ kind: String, at now: Instant) -> Verdict {
     if now - windowStart >= GossipLimits.memberLogInterval { (windowStart, lines) = (now, 0) }
-    if lines < GossipLimits.memberLinesASecond {
+    if lines < GossipLimits.memberLinesPerSecond {
       lines += 1
-      return .line
+      return .log
     }
     defer { counts[kind, default: 0] += 1 }
-    return .counted(isFirst: counts.isEmpty)
+    return .suppressed(isFirst: counts.isEmpty)
   }
 
   /// Returns the number of suppressed lines by kind, and resets the counts.
-  mutating func takeSum() -> [String: Int] {
+  mutating func takeSuppressedCounts() -> [String: Int] {
     defer { counts = [:] }
     return counts
   }

@@ -3,11 +3,11 @@ import Loop
 import Messages
 package import Net
 
-extension LoadBoard {
+extension LoadPoller {
   private static let bodyLimit = 1 << 20
 
   /// Creates a poller that sends `GET /status` with `client`, over keep-alive connections.
-  package convenience init(membership: Membership, client: HTTPClient, calls: MemberCalls, mode: Mode) {
+  package convenience init(membership: Membership, client: HTTPClient, calls: MemberRequestBuilder, mode: Mode) {
     self.init(membership: membership, mode: mode) { name, authority, timeout, then in
       var request = calls.request("/status", of: name, at: authority)
       request.timeout = timeout
@@ -17,18 +17,18 @@ extension LoadBoard {
         request, onHead: { status = $0.status }, onBody: { body += $0 },
         onEnd: { result in
           if case .failure(let error) = result {
-            let fix = mode == .follow ? Self.fix(for: error, at: authority) : nil
-            then(.none(reason: fix.map { "\(error.message). \($0)" } ?? error.message))
+            let remedy = mode == .continuous ? Self.remedy(for: error, at: authority) : nil
+            then(.failure(reason: remedy.map { "\(error.message). \($0)" } ?? error.message))
           } else if status == 200, let load = MemberLoad(status: body) {
             then(.load(load))
           } else {
-            then(.none(reason: "\(authority) did not respond to /status like a node (status \(status))"))
+            then(.failure(reason: "\(authority) did not respond to /status like a node (status \(status))"))
           }
         })
     }
   }
 
-  private static func fix(for error: HTTPClientError, at authority: Authority) -> String? {
+  private static func remedy(for error: HTTPClientError, at authority: Authority) -> String? {
     switch error.code {
     case .connect, .timeout, .dns:
       "If it is running, allow TCP from the coordinators to \(authority). Behind NAT or in a container, forward its "

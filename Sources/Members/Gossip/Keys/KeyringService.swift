@@ -6,7 +6,7 @@ import Swim
 /// A change is written to the key file before it takes effect, so a restart loads the same keyring that was in memory.
 ///
 /// Guarded by: the loop's thread; each entry point asserts this.
-final class KeyDesk: @unchecked Sendable {
+final class KeyringService: @unchecked Sendable {
   private let loop: EventLoop
   private let transport: GossipTransport
   private let file: String?
@@ -30,7 +30,7 @@ final class KeyDesk: @unchecked Sendable {
   func adopt(_ key: GossipKey) {
     loop.assertCurrent()
     guard let keyring = transport.envelope.keyring, keyring.keys.contains(key) else { return }
-    transport.envelope.keyring = keyring.led(by: key)
+    transport.envelope.keyring = keyring.reordered(primary: key)
     log.warning(
       "gossip_key_adopted",
       [
@@ -39,28 +39,28 @@ final class KeyDesk: @unchecked Sendable {
       ])
   }
 
-  func take(_ order: KeyOrder, then answer: @escaping @Sendable (KeyAnswer) -> Void) {
+  func handle(_ request: KeyRequest, then respond: @escaping @Sendable (KeyResponse) -> Void) {
     loop.assertCurrent()
-    guard case .change(let change, let challenge, let expected) = order else { return answer(tell()) }
+    guard case .change(let change, let challenge, let expected) = request else { return respond(listResponse()) }
     do throws(KeyRefusal) {
       guard let keyring = transport.envelope.keyring, let file else { throw .noKeys }
-      guard challenges.use(challenge, at: loop.now) else { throw .staleChallenge }
+      guard challenges.redeem(challenge, at: loop.now) else { throw .staleChallenge }
       // The sender validated the change against the keyring that this member reported earlier. Reject it if the keyring
       // has changed or is changing: two concurrent changes may each be safe alone but not together.
-      guard !isWriting, keyring.fingerprints == expected else { throw .overtaken }
+      guard !isWriting, keyring.fingerprints == expected else { throw .conflict }
       let changed = try keyring.applying(change)
-      guard changed.keys != keyring.keys else { return answer(tell()) }
+      guard changed.keys != keyring.keys else { return respond(listResponse()) }
       isWriting = true
-      loop.spawn { [self] in await write(changed, to: file, change, answer) }
+      loop.spawn { [self] in await write(changed, to: file, change, respond) }
     } catch {
-      refuse(change, error, answer)
+      reject(change, error, respond)
     }
   }
 
   /// Writes `keyring` to the key file, then activates it. Once the new file has replaced the old one, the keyring is
   /// activated even if syncing to disk fails, because memory must match what a restart would load.
   private func write(
-    _ keyring: Keyring, to file: String, _ change: KeyChange, _ answer: (KeyAnswer) -> Void
+    _ keyring: Keyring, to file: String, _ change: KeyChange, _ respond: (KeyResponse) -> Void
   ) async {
     defer { isWriting = false }
     do {
@@ -71,7 +71,7 @@ final class KeyDesk: @unchecked Sendable {
           ["cause": "\(cause)", "way_out": "check the disk of \(file): a power failure may restore the old keys"])
       }
     } catch {
-      return refuse(change, .notWritten("\(error)"), answer)
+      return reject(change, .writeFailed("\(error)"), respond)
     }
     transport.envelope.keyring = keyring
     if keepsHistory {
@@ -79,36 +79,36 @@ final class KeyDesk: @unchecked Sendable {
         KeyHistory.record(change, keyring, for: file, log: log)
       }
     }
-    log.info("gossip_keys_changed", fields(change, keyring))
-    answer(tell())
+    log.info("gossip_keys_changed", logFields(change, keyring))
+    respond(listResponse())
   }
 
   /// Handles a user message from an incoming stream. Closes the stream if the message is not a key request.
-  func take(_ message: [UInt8], of exchange: Swim.IncomingExchange) {
-    guard let order = KeyOrder(message) else { return transport.close(exchange) }
-    take(order) { [transport] in transport.reply(.user($0.bytes), to: exchange) }
+  func handle(_ message: [UInt8], of exchange: Swim.IncomingExchange) {
+    guard let request = KeyRequest(message) else { return transport.close(exchange) }
+    handle(request) { [transport] in transport.reply(.user($0.bytes), to: exchange) }
   }
 
   /// Verifies and consumes the challenge of a cluster-wide request (`POST /keys`). Returns whether it was valid.
-  func use(_ challenge: [UInt8]) -> Bool {
+  func redeemChallenge(_ challenge: [UInt8]) -> Bool {
     loop.assertCurrent()
-    return challenges.use(challenge, at: loop.now)
+    return challenges.redeem(challenge, at: loop.now)
   }
 
   /// Returns the response to a list request: the keyring's fingerprints and a new challenge.
-  private func tell() -> KeyAnswer {
+  private func listResponse() -> KeyResponse {
     guard let keyring = transport.envelope.keyring else { return .refused(KeyRefusal.noKeys.text) }
-    return .holds(keys: keyring.fingerprints, challenge: challenges.make(at: loop.now))
+    return .success(keys: keyring.fingerprints, challenge: challenges.issue(at: loop.now))
   }
 
-  private func refuse(_ change: KeyChange, _ refusal: KeyRefusal, _ answer: (KeyAnswer) -> Void) {
+  private func reject(_ change: KeyChange, _ refusal: KeyRefusal, _ respond: (KeyResponse) -> Void) {
     log.warning(
       "gossip_keys_unchanged",
       ["change": change.verb, "key": change.fingerprint.text, "cause": refusal.text])
-    answer(refusal == .overtaken ? .overtaken : .refused(refusal.text))
+    respond(refusal == .conflict ? .conflict : .refused(refusal.text))
   }
 
-  private func fields(_ change: KeyChange, _ keyring: Keyring) -> Log.Fields {
+  private func logFields(_ change: KeyChange, _ keyring: Keyring) -> Log.Fields {
     [
       "change": change.verb, "key": change.fingerprint.text, "primary": keyring.keys[0].fingerprint.text,
       "keys": "\(keyring.keys.count)",

@@ -15,20 +15,20 @@ package struct NodeProblem: Equatable, Sendable {
 }
 
 /// The problems that this process has detected with one node, from its polls and from the node's task failures.
-package struct NodeFault: Sendable {
+package struct NodeDiagnosis: Sendable {
   /// The reason why the node was ejected from scheduling; nil if it was not.
   package var ejection: String?
   /// Any other cause of task failures on the node, with the remedy.
   package var impairment: String?
   /// The reason why the node cannot load a program that other nodes may run, with the remedy.
-  package var decline: String?
+  package var programLoadFailure: String?
   /// The reason why gossip with the node fails although it responds over HTTP, with the remedy.
-  package var gossip: String?
+  package var gossipFailure: String?
   /// The number of batch tasks that were lost with the node, and whether that number is final. Only coordinators set
   /// it.
   package var losses: (tasks: Int, isSettled: Bool)?
   /// The reason why the node does not respond over HTTP, with the remedy.
-  var silence: String?
+  var pollFailure: String?
   var clock: ClockOffset?
 
   package init() {}
@@ -42,16 +42,17 @@ package struct NodeFault: Sendable {
     -> NodeProblem?
   {
     if let text = member.problem { return NodeProblem(text: text, severity: .error) }
-    if let silence {
+    if let pollFailure {
       guard observer?.meta.role == .coordinator else {
-        return NodeProblem(text: "does not respond to this node over HTTP: \(silence)", severity: .warning)
+        return NodeProblem(text: "does not respond to this node over HTTP: \(pollFailure)", severity: .warning)
       }
-      let text = "gets no tasks because it does not respond over HTTP: \(silence)"
+      let text = "gets no tasks because it does not respond over HTTP: \(pollFailure)"
       return NodeProblem(text: text, severity: member.isListening ? .error : .warning)
     }
     let errors = member.isListening ? [ejectionText, impairment].compactMap(\.self) : []
     let warnings =
-      [decline, gossip, Self.udpText(member, observer), member.isListening ? clockText : nil].compactMap(\.self)
+      [programLoadFailure, gossipFailure, Self.udpText(member, observer), member.isListening ? clockText : nil]
+      .compactMap(\.self)
       + (resources.map(Self.shortages) ?? [])
     let text = (errors + warnings).joined(separator: ". Also, ")
     return text.isEmpty ? nil : NodeProblem(text: text, severity: errors.isEmpty ? .warning : .error)

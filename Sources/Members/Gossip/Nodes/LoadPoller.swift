@@ -7,26 +7,26 @@ import Swim
 /// Polls the cluster's nodes for their load over HTTP (`GET /status`) and caches the results.
 ///
 /// Guarded by: the loop's thread; each entry point asserts this.
-package final class LoadBoard: @unchecked Sendable {
+package final class LoadPoller: @unchecked Sendable {
   package enum Mode: Sendable {
     /// Polls every live node once a second, and immediately when it joins. In a large fleet, idle nodes are polled in
     /// rotation. Coordinators use this mode.
-    case follow
+    case continuous
     /// Polls only when `refresh` is called for a client's request. Nodes use this mode.
     case onDemand
   }
 
   /// The result of polling one node.
-  package enum Answer: Sendable {
+  package enum PollResult: Sendable {
     case load(MemberLoad)
     /// The poll failed, timed out or got an invalid response. `reason` is human-readable.
-    case none(reason: String)
+    case failure(reason: String)
   }
 
   /// A function that fetches a node's status, given its name, its address and a timeout. It must return before it calls
   /// the callback, on the loop. It is not async because a task per poll would cost a quarter of an idle coordinator's
   /// CPU time.
-  package typealias Ask = (String, Authority, Duration, _ then: @escaping (Answer) -> Void) -> Void
+  package typealias FetchStatus = (String, Authority, Duration, _ then: @escaping (PollResult) -> Void) -> Void
 
   /// The polling state of one node. It is a class so that a poll can update it without further lookups or copies.
   private final class Entry {
@@ -39,7 +39,7 @@ package final class LoadBoard: @unchecked Sendable {
     /// The sequence number of the poll that is queued or in flight; nil if there is none.
     var poll: Int?
     var lastPoll = 0
-    var accusedAt: Instant?
+    var suspectedAt: Instant?
 
     init(http: Authority, history: PollHistory) { (self.http, self.history) = (http, history) }
 
@@ -49,60 +49,60 @@ package final class LoadBoard: @unchecked Sendable {
     func isIdle(at now: Instant) -> Bool {
       guard let load, poll == nil, history.failures == 0 else { return false }
       return load.running + load.queued == 0 && !load.isSlow && !load.isDraining
-        && accusedAt.map { now - $0 > accusationMemory } ?? true
+        && suspectedAt.map { now - $0 > suspicionRetention } ?? true
     }
   }
 
   private static let period: Duration = .seconds(1)
-  /// The poll timeout in `follow` mode. It allows for a node under load; an on-demand poll has a client waiting and
+  /// The poll timeout in `continuous` mode. It allows for a node under load; an on-demand poll has a client waiting and
   /// times out sooner.
-  private static let followTimeout: Duration = .seconds(5)
-  private static let demandTimeout: Duration = .milliseconds(500)
+  private static let continuousTimeout: Duration = .seconds(5)
+  private static let onDemandTimeout: Duration = .milliseconds(500)
   private static let concurrency = 256
   /// The maximum number of idle nodes polled per round. A poll costs about 100 µs of CPU time, so an idle fleet of any
   /// size costs a few percent of a core.
   static let idlePollsPerRound = 256
-  private static let accusationMemory: Duration = .seconds(120)
-  package static let notableSilences = PollHistory.notableFailures
+  private static let suspicionRetention: Duration = .seconds(120)
+  package static let failureThreshold = PollHistory.failureThreshold
 
   private let membership: Membership
-  private let ask: Ask
+  private let fetchStatus: FetchStatus
   private let mode: Mode
   private let loop: EventLoop
   private var entries: [String: Entry] = [:]
   private var timer: LoopTimer?
   /// The time when the last round of polls completed or the wait for it timed out.
   private var freshSince: Instant?
-  private var waiting: [() -> Void] = []
+  private var waiters: [() -> Void] = []
   private var queue = FIFO<(name: String, poll: Int)>()
   private var lastPoll = 0
   /// The number of nodes in the last round, including idle ones that it skipped.
   private var roundSize = 0
-  private var asking = 0
+  private var pollsInFlight = 0
   private var isClosed = false
   /// The time of the most recent response from any node.
   package private(set) var lastResponse: Instant?
   /// Called with the load that a node has just reported.
   package var onLoad: ((ClusterMember, MemberLoad) -> Void)?
   /// Called when a poll fails, with the number of consecutive failures.
-  package var onSilence: ((ClusterMember, _ times: Int, _ reason: String) -> Void)?
+  package var onPollFailure: ((ClusterMember, _ times: Int, _ reason: String) -> Void)?
   /// Returns whether to keep polling a node that gossip has declared dead.
-  package var doubtsDeath: (_ name: String) -> Bool = { _ in false }
+  package var shouldPollDeadNode: (_ name: String) -> Bool = { _ in false }
   /// Returns whether this process has sent the node tasks that its last reported load may not include.
   package var hasTasks: (_ name: String) -> Bool = { _ in false }
 
-  package init(membership: Membership, mode: Mode, ask: @escaping Ask) {
+  package init(membership: Membership, mode: Mode, fetchStatus: @escaping FetchStatus) {
     membership.loop.assertCurrent()
-    (self.membership, self.ask, self.mode, loop) = (membership, ask, mode, membership.loop)
-    membership.observe { [weak self] change, member in self?.note(change, member) }
-    if mode == .follow { tick() }
+    (self.membership, self.fetchStatus, self.mode, loop) = (membership, fetchStatus, mode, membership.loop)
+    membership.observe { [weak self] change, member in self?.handle(change, member) }
+    if mode == .continuous { tick() }
   }
 
   package func close() {
     loop.assertCurrent()
     isClosed = true
     timer?.cancel()
-    finishWaiting()
+    notifyWaiters()
   }
 
   /// The last reported load of each node, by name.
@@ -113,9 +113,9 @@ package final class LoadBoard: @unchecked Sendable {
     return loads
   }
 
-  package func silence(of member: ClusterMember) -> NodeSilence? {
+  package func unresponsiveness(of member: ClusterMember) -> NodeUnresponsiveness? {
     loop.assertCurrent()
-    return entries[member.name]?.history.silence(
+    return entries[member.name]?.history.unresponsiveness(
       in: member.state, pushPullInterval: membership.pushPullInterval, at: loop.now)
   }
 
@@ -123,19 +123,20 @@ package final class LoadBoard: @unchecked Sendable {
   package var unreachableNodes: [(name: String, cause: String)] {
     loop.assertCurrent()
     return entries.filter { $0.value.history.failures > 0 }.keys.sorted().compactMap { name in
-      guard let silence = membership.member(named: name).flatMap(silence), silence.isRunning else { return nil }
-      return (name, silence.reason)
+      guard let unresponsiveness = membership.member(named: name).flatMap(unresponsiveness), unresponsiveness.isRunning
+      else { return nil }
+      return (name, unresponsiveness.reason)
     }
   }
 
-  /// Returns the offset of the node's clock from this process's. It is measured only in `follow` mode.
+  /// Returns the offset of the node's clock from this process's. It is measured only in `continuous` mode.
   package func clockOffset(of name: String) -> ClockOffset? {
     loop.assertCurrent()
     return entries[name]?.clock.best
   }
 
   /// Returns the time since each named node last responded. Nodes that have never responded are omitted.
-  func answers(of names: [String]) -> [String: Duration] {
+  func responseAges(of names: [String]) -> [String: Duration] {
     loop.assertCurrent()
     let times = names.compactMap { name in entries[name]?.history.respondedAt.map { (name, loop.now - $0) } }
     return Dictionary(uniqueKeysWithValues: times)
@@ -148,18 +149,18 @@ package final class LoadBoard: @unchecked Sendable {
   /// cluster for every request would be a significant load in itself. Loads therefore stay fresh for 100 ms or 1 ms per
   /// node, whichever is longer.
   ///
-  /// In `follow` mode with more than `concurrency` nodes, `done` is called immediately: busy nodes are polled every
+  /// In `continuous` mode with more than `concurrency` nodes, `done` is called immediately: busy nodes are polled every
   /// second anyway.
   package func refresh(then done: @escaping () -> Void) {
     loop.assertCurrent()
     guard !isClosed, mode == .onDemand || roundSize <= Self.concurrency else { return done() }
-    if waiting.isEmpty {
+    if waiters.isEmpty {
       if let freshSince, loop.now - freshSince < freshness { return done() }
       beginRound()
-      guard asking > 0 else { return done() }
-      loop.schedule(after: Self.demandTimeout) { [weak self] in self?.finishWaiting() }
+      guard pollsInFlight > 0 else { return done() }
+      loop.schedule(after: Self.onDemandTimeout) { [weak self] in self?.notifyWaiters() }
     }
-    waiting.append(done)
+    waiters.append(done)
   }
 
   // MARK: Polling
@@ -170,23 +171,23 @@ package final class LoadBoard: @unchecked Sendable {
     timer = loop.schedule(after: Self.period) { [weak self] in self?.tick() }
   }
 
-  private func note(_ change: MemberChange, _ member: ClusterMember) {
+  private func handle(_ change: MemberChange, _ member: ClusterMember) {
     switch change {
     case .joined, .updated, .refuted:
       entries[member.name]?.history.recordGossip()
       // Ignore a poll that started before the node died, since it may hang until its timeout.
       if change == .joined { entries[member.name]?.poll = nil }
-      guard mode == .follow, !isClosed else { return }
+      guard mode == .continuous, !isClosed else { return }
       enqueue(member, hasJustJoined: true)
-      askNext()
+      startQueuedPolls()
     case .died where mode == .onDemand, .left, .forgotten: entries[member.name] = nil
     case .suspected, .died:
-      guard mode == .follow, !isClosed, let entry = entries[member.name] else { return }
+      guard mode == .continuous, !isClosed, let entry = entries[member.name] else { return }
       let mayBeStale = roundSize > Self.idlePollsPerRound && entry.isIdle(at: loop.now)
-      entry.accusedAt = loop.now
+      entry.suspectedAt = loop.now
       guard mayBeStale else { return }
       enqueue(member, hasJustJoined: false)
-      askNext()
+      startQueuedPolls()
     }
   }
 
@@ -196,12 +197,12 @@ package final class LoadBoard: @unchecked Sendable {
     roundSize = 0
     var idle: [(member: ClusterMember, lastPoll: Int)] = []
     for member in membership.members where !member.isSelf && member.meta.role == .node {
-      guard member.isListening || doubtsDeath(member.name) else {
+      guard member.isListening || shouldPollDeadNode(member.name) else {
         entries[member.name]?.load = nil
         continue
       }
       roundSize += 1
-      if mode == .follow, member.isAlive, let entry = entries[member.name], entry.isIdle(at: loop.now),
+      if mode == .continuous, member.isAlive, let entry = entries[member.name], entry.isIdle(at: loop.now),
         !hasTasks(member.name)
       {
         idle.append((member, entry.lastPoll))
@@ -212,7 +213,7 @@ package final class LoadBoard: @unchecked Sendable {
     for offset in idle.indices.sorted(by: { idle[$0].lastPoll < idle[$1].lastPoll }).prefix(Self.idlePollsPerRound) {
       enqueue(idle[offset].member, hasJustJoined: false)
     }
-    askNext()
+    startQueuedPolls()
   }
 
   private func enqueue(_ member: ClusterMember, hasJustJoined: Bool) {
@@ -232,36 +233,37 @@ package final class LoadBoard: @unchecked Sendable {
     return entry
   }
 
-  private func askNext() {
-    while asking < Self.concurrency, let (name, poll) = queue.popFirst() {
+  private func startQueuedPolls() {
+    while pollsInFlight < Self.concurrency, let (name, poll) = queue.popFirst() {
       guard let entry = entries[name], entry.poll == poll else { continue }
-      asking += 1
+      pollsInFlight += 1
       let start = MonotonicClock.now
-      ask(name, entry.http, mode == .follow ? Self.followTimeout : Self.demandTimeout) { [self] answer in
-        asking -= 1
+      fetchStatus(name, entry.http, mode == .continuous ? Self.continuousTimeout : Self.onDemandTimeout) {
+        [self] result in
+        pollsInFlight -= 1
         // Discard the result if the node has left or rejoined since the poll started.
         if entries[name] === entry, entry.poll == poll {
-          record(answer, from: name, in: entry, roundTrip: MonotonicClock.now - start)
+          record(result, from: name, in: entry, roundTrip: MonotonicClock.now - start)
         }
-        askNext()
-        if asking == 0 { finishWaiting() }
+        startQueuedPolls()
+        if pollsInFlight == 0 { notifyWaiters() }
       }
     }
   }
 
-  private func record(_ answer: Answer, from name: String, in entry: Entry, roundTrip: Duration) {
+  private func record(_ result: PollResult, from name: String, in entry: Entry, roundTrip: Duration) {
     entry.poll = nil
     guard !isClosed, let member = membership.member(named: name) else { return }
-    switch answer {
+    switch result {
     case .load(let load):
       entry.load = load
       entry.history.recordResponse(at: loop.now)
-      if mode == .follow { measureClock(entry, load, roundTrip: roundTrip) }
+      if mode == .continuous { measureClock(entry, load, roundTrip: roundTrip) }
       lastResponse = loop.now
       onLoad?(member, load)
-    case .none(let reason):
+    case .failure(let reason):
       entry.history.recordFailure(reason, took: roundTrip, at: loop.now)
-      onSilence?(member, entry.history.failures, reason)
+      onPollFailure?(member, entry.history.failures, reason)
     }
   }
 
@@ -274,10 +276,10 @@ package final class LoadBoard: @unchecked Sendable {
     entry.clock.add(sample)
   }
 
-  private func finishWaiting() {
+  private func notifyWaiters() {
     freshSince = loop.now
-    let done = waiting
-    waiting = []
+    let done = waiters
+    waiters = []
     for call in done { call() }
   }
 }

@@ -3,7 +3,7 @@ import JSON
 import Loop
 package import Net
 
-extension NodesView {
+extension NodesEndpoint {
   private static let drainTimeout: Duration = .seconds(10)
   private static let drainBodyBytes = 64 << 10
 
@@ -11,7 +11,8 @@ extension NodesView {
   ///
   /// - Parameter drainSelf: drains this process if it is the named member; nil if its role has no drain endpoint.
   package func drain(
-    _ exchange: HTTPExchange, name: String, _ client: HTTPClient, _ calls: MemberCalls, drainSelf: (() -> Void)? = nil
+    _ exchange: HTTPExchange, name: String, _ client: HTTPClient, _ requestBuilder: MemberRequestBuilder,
+    drainSelf: (() -> Void)? = nil
   ) {
     guard let member = membership.member(named: name) else {
       return exchange.respond(.noMember(name, exchange.request.path))
@@ -23,30 +24,30 @@ extension NodesView {
     }
     guard member.isListening else {
       return exchange.respond(
-        .undrainable("'\(name)' is \(member.state): there is nothing to drain.", exchange.request.path))
+        .notDrainable("'\(name)' is \(member.state): there is nothing to drain.", exchange.request.path))
     }
     guard member.meta.role == .node, let http = member.meta.http else {
       return exchange.respond(
-        .undrainable(
+        .notDrainable(
           "'\(name)' is not a node (\(member.meta.roleName)): stop it with SIGTERM on its host.",
           exchange.request.path))
     }
     // Write the audit entry before sending the request: the node may drain even if its response is lost.
     membership.log.audit(.drain, name, by: exchange)
     exchange.loop.spawn {
-      var request = calls.request("/drain", of: name, at: http, method: "POST")
+      var request = requestBuilder.request("/drain", of: name, at: http, method: "POST")
       request.timeout = Self.drainTimeout
       request.maxBodyBytes = Self.drainBodyBytes
       do throws(HTTPClientError) {
         let response = try await client.fetch(request)
         guard response.status == 202 else {
           return exchange.respond(
-            .undrained("'\(name)' at \(http) returned \(response.status) for POST /drain.", exchange.request.path))
+            .drainFailed("'\(name)' at \(http) returned \(response.status) for POST /drain.", exchange.request.path))
         }
         exchange.respond(status: 202, json: Self.draining(name))
       } catch {
         exchange.respond(
-          .undrained(
+          .drainFailed(
             "'\(name)' cannot be reached: \(error.message). Check its --http address.", exchange.request.path))
       }
     }
@@ -76,11 +77,11 @@ extension Problem {
       detail: "No member is named '\(name)'; GET /nodes lists them.", instance: path)
   }
 
-  fileprivate static func undrainable(_ detail: String, _ path: String) -> Problem {
+  fileprivate static func notDrainable(_ detail: String, _ path: String) -> Problem {
     Problem(status: 409, code: "not_drainable", title: "The member cannot be drained", detail: detail, instance: path)
   }
 
-  fileprivate static func undrained(_ detail: String, _ path: String) -> Problem {
+  fileprivate static func drainFailed(_ detail: String, _ path: String) -> Problem {
     Problem(status: 502, code: "not_drained", title: "The drain request failed", detail: detail, instance: path)
   }
 }

@@ -6,21 +6,21 @@ package import Net
 /// intended member, because its address comes only from gossip.
 ///
 /// Guarded by: the loop's thread.
-package final class MemberCalls: @unchecked Sendable {
+package final class MemberRequestBuilder: @unchecked Sendable {
   /// The mTLS credentials, as PEM text: the trusted CAs, and this member's certificate with its private key.
-  package struct Proof: Sendable {
-    let authorities: String
+  package struct TLSCredentials: Sendable {
+    let caBundle: String
     let certificate: String
 
-    package init(authorities: String, certificate: String) {
-      (self.authorities, self.certificate) = (authorities, certificate)
+    package init(caBundle: String, certificate: String) {
+      (self.caBundle, self.certificate) = (caBundle, certificate)
     }
   }
 
   /// The current credentials, replaced when their files are reloaded; nil if members use plaintext HTTP.
-  package var proof: Proof?
+  package var tlsCredentials: TLSCredentials?
 
-  package init(proof: Proof? = nil) { self.proof = proof }
+  package init(tlsCredentials: TLSCredentials? = nil) { self.tlsCredentials = tlsCredentials }
 
   /// Returns a request to another member's API.
   ///
@@ -31,11 +31,11 @@ package final class MemberCalls: @unchecked Sendable {
   package func request(
     _ path: String, of member: String, at http: Authority, method: String = "GET"
   ) -> HTTPClientRequest {
-    var request = HTTPClientRequest("\(proof == nil ? "http" : "https")://\(http)\(path)", method: method)
+    var request = HTTPClientRequest("\(tlsCredentials == nil ? "http" : "https")://\(http)\(path)", method: method)
     // Cluster requests bypass the target rules, so following a redirect could reach any address (SSRF).
     (request.isOfCluster, request.followsRedirects) = (true, false)
-    guard let proof else { return request }
-    (request.authorities, request.clientCertificate) = (proof.authorities, proof.certificate)
+    guard let tlsCredentials else { return request }
+    (request.authorities, request.clientCertificate) = (tlsCredentials.caBundle, tlsCredentials.certificate)
     request.member = member
     return request
   }

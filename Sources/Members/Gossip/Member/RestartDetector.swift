@@ -2,14 +2,14 @@ import Clockwork
 
 /// Detects members that restarted before any failure was detected. They never appear dead, so only the start time in
 /// their metadata reveals the restart.
-struct RestartWatch {
+struct RestartDetector {
   private var starts: [String: Int64] = [:]
   /// When each live member's restart was detected.
   private var restarts: [String: Instant] = [:]
   private(set) var count = 0
 
   /// Records a change, and returns whether it reveals a restart.
-  mutating func note(_ change: MemberChange, _ name: String, started: Int64?, at now: Instant) -> Bool {
+  mutating func record(_ change: MemberChange, _ name: String, started: Int64?, at now: Instant) -> Bool {
     switch change {
     case .joined:
       starts[name] = started
@@ -29,5 +29,5 @@ struct RestartWatch {
   }
 
   /// Returns when the member's latest restart was detected; nil if it has not restarted since it joined.
-  func moment(of name: String) -> Instant? { restarts[name] }
+  func restartTime(of name: String) -> Instant? { restarts[name] }
 }

@@ -5,20 +5,20 @@ import JSON
 /// A key request from one member to another: list the keyring, or change it. It is sent as a memberlist user message on
 /// an encrypted stream, which proves that the sender has a gossip key. Other memberlist implementations do not support
 /// key requests and are not sent any.
-enum KeyOrder: Equatable {
-  case tell
+enum KeyRequest: Equatable {
+  case list
   /// Changes the keyring. `expected` lists the keys that the change was validated against; the receiver rejects the
   /// request if its keyring no longer matches.
   case change(KeyChange, challenge: [UInt8], expected: [KeyFingerprint])
 
   /// Decodes a user message. Returns nil if it is not a valid key request.
   init?(_ bytes: [UInt8]) {
-    guard bytes.first == UInt8(ascii: "{"), bytes.count <= GossipLimits.keyOrderBytes,
-      let value = try? JSONValue.parse(bytes), value["ignareo"]?.string == KeyAnswer.subject,
+    guard bytes.first == UInt8(ascii: "{"), bytes.count <= GossipLimits.keyRequestBytes,
+      let value = try? JSONValue.parse(bytes), value["ignareo"]?.string == KeyResponse.subject,
       let verb = value["order"]?.string
     else { return nil }
     if verb == "tell" {
-      self = .tell
+      self = .list
     } else {
       guard let change = KeyChange(verb, value), let challenge = value["challenge"]?.string.flatMap(Base64.decode),
         let expected = value["expected"]?.elements?.compactMap({ $0.string.flatMap { KeyFingerprint($0) } })
@@ -30,9 +30,9 @@ enum KeyOrder: Equatable {
   var bytes: [UInt8] {
     var writer = JSONWriter()
     writer.object {
-      $0.member("ignareo", KeyAnswer.subject)
+      $0.member("ignareo", KeyResponse.subject)
       switch self {
-      case .tell: $0.member("order", "tell")
+      case .list: $0.member("order", "tell")
       case .change(let change, let challenge, let expected):
         $0.member("order", change.verb)
         change.writeKey(into: &$0)
@@ -71,26 +71,26 @@ extension KeyChange {
 }
 
 /// The response to a key request: the member's keys, or the reason why the request failed.
-enum KeyAnswer: Equatable {
+enum KeyResponse: Equatable {
   /// The request succeeded. `keys` starts with the primary key; `challenge` must be sent with the next change request.
-  case holds(keys: [KeyFingerprint], challenge: [UInt8])
+  case success(keys: [KeyFingerprint], challenge: [UInt8])
   case refused(String)
   /// The request conflicts with another change that reached the member first.
-  case overtaken
+  case conflict
 
   static let subject = "keys"
 
   init?(_ bytes: [UInt8]) {
-    guard bytes.count <= GossipLimits.keyOrderBytes, let value = try? JSONValue.parse(bytes),
+    guard bytes.count <= GossipLimits.keyRequestBytes, let value = try? JSONValue.parse(bytes),
       value["ignareo"]?.string == Self.subject
     else { return nil }
     if let reason = value["refused"]?.string {
-      self = value["overtaken"]?.bool == true ? .overtaken : .refused(reason)
+      self = value["overtaken"]?.bool == true ? .conflict : .refused(reason)
       return
     }
     let keys = value["keys"]?.elements?.compactMap { $0.string.flatMap { KeyFingerprint($0) } } ?? []
     guard !keys.isEmpty, let challenge = value["challenge"]?.string.flatMap(Base64.decode) else { return nil }
-    self = .holds(keys: keys, challenge: challenge)
+    self = .success(keys: keys, challenge: challenge)
   }
 
   var bytes: [UInt8] {
@@ -98,12 +98,12 @@ enum KeyAnswer: Equatable {
     writer.object {
       $0.member("ignareo", Self.subject)
       switch self {
-      case .holds(let keys, let challenge):
+      case .success(let keys, let challenge):
         $0.member("keys", keys.map(\.text))
         $0.member("challenge", Base64.encode(challenge))
       case .refused(let reason): $0.member("refused", reason)
-      case .overtaken:
-        $0.member("refused", KeyRefusal.overtaken.text)
+      case .conflict:
+        $0.member("refused", KeyRefusal.conflict.text)
         $0.member("overtaken", true)
       }
     }

@@ -4,7 +4,7 @@ import JSON
 
 /// A cluster-wide key request, as sent to `POST /keys`. It is encrypted with a current gossip key, which authorizes the
 /// sender and protects a new key in transit. Its challenge prevents replay.
-package struct SealedKeyOrder {
+package struct SealedKeyRequest {
   /// Associated data for domain separation: a gossip message cannot pass as a key request, or vice versa.
   private static let domain = Array("ignareo POST /keys".utf8)
 
@@ -22,27 +22,27 @@ package struct SealedKeyOrder {
   ///
   /// - Parameter key: a key in the receiving member's keyring.
   package func sealed(with key: GossipKey) -> [UInt8] {
-    var order = JSONWriter()
-    order.object {
+    var request = JSONWriter()
+    request.object {
       $0.member("order", change.verb)
       change.writeKey(into: &$0)
       $0.member("force", isForced)
       $0.member("challenge", Base64.encode(challenge))
     }
-    let sealed = Keyring(keys: [key])!.seal(order.bytes, associated: Self.domain)
+    let sealed = Keyring(keys: [key])!.seal(request.bytes, associated: Self.domain)
     var body = JSONWriter()
     body.object { $0.member("sealed", Base64.encode(sealed)) }
     return body.bytes
   }
 
-  enum Fault: Error { case notSealed, noKeyFits, noOrder }
+  enum UnsealError: Error { case notSealed, noMatchingKey, invalidRequest }
 
-  init(body: [UInt8], _ keyring: Keyring) throws(Fault) {
+  init(body: [UInt8], _ keyring: Keyring) throws(UnsealError) {
     guard let sealed = (try? JSONValue.parse(body))?["sealed"]?.string.flatMap(Base64.decode) else { throw .notSealed }
-    guard let plain = try? keyring.open(sealed, associated: Self.domain) else { throw .noKeyFits }
-    guard let order = try? JSONValue.parse(plain), let verb = order["order"]?.string,
-      let change = KeyChange(verb, order), let challenge = order["challenge"]?.string.flatMap(Base64.decode)
-    else { throw .noOrder }
-    (self.change, self.challenge, isForced) = (change, challenge, order["force"]?.bool ?? false)
+    guard let plain = try? keyring.open(sealed, associated: Self.domain) else { throw .noMatchingKey }
+    guard let request = try? JSONValue.parse(plain), let verb = request["order"]?.string,
+      let change = KeyChange(verb, request), let challenge = request["challenge"]?.string.flatMap(Base64.decode)
+    else { throw .invalidRequest }
+    (self.change, self.challenge, isForced) = (change, challenge, request["force"]?.bool ?? false)
   }
 }

@@ -6,28 +6,28 @@ import Loop
 ///
 /// If the file is unusable, the member still starts, and warns that it cannot find its cluster after a restart. Guarded
 /// by: the loop's thread; each entry asserts it.
-final class PeersMemory: @unchecked Sendable {
+final class PeerTracker: @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
   private var file: PeersFile?
-  private var peers: [String: RememberedPeer] = [:]
+  private var peers: [String: SavedPeer] = [:]
   private var alive: Set<String> = []
   private var wasUsed = false
   private var isDirty = false
   private var isSaving = false
   private var timer: LoopTimer?
-  /// The number of failed saves. While `retries` is set, `timer` is the retry of the last one.
+  /// The number of failed saves. While `isRetryPending` is set, `timer` is the retry of the last one.
   private var failures = 0
-  private var retries = false
-  private var complained: Instant?
+  private var isRetryPending = false
+  private var lastWarning: Instant?
 
   /// Reads the file synchronously, since startup has to wait for it anyway.
-  init(folder: String, on loop: EventLoop, log: Log) {
+  init(directory: String, on loop: EventLoop, log: Log) {
     loop.assertCurrent()
     (self.loop, self.log) = (loop, log)
     var file: PeersFile?
     do throws(FileError) {
-      let opened = try PeersFile.open(folder: folder)
+      let opened = try PeersFile.open(directory: directory)
       file = opened
       let (remembered, badLines) = try opened.read()
       for peer in remembered { peers[peer.name] = peer }
@@ -36,7 +36,7 @@ final class PeersMemory: @unchecked Sendable {
         log.warning(
           "peers_damaged",
           [
-            "lines": "\(badLines)", "folder": folder,
+            "lines": "\(badLines)", "folder": directory,
             "way_out": "the other lines are used; the file will be rewritten soon",
           ])
       }
@@ -47,7 +47,7 @@ final class PeersMemory: @unchecked Sendable {
       log.warning(
         "peers_not_remembered",
         [
-          "cause": PeersFile.cause(of: error, in: folder),
+          "cause": PeersFile.cause(of: error, in: directory),
           "way_out": "until that is fixed, a restart finds the cluster through --join or through the others",
         ])
     }
@@ -66,16 +66,16 @@ final class PeersMemory: @unchecked Sendable {
     return wasUsed && peers[name] == nil
   }
 
-  func note(_ change: MemberChange, _ member: ClusterMember) {
+  func record(_ change: MemberChange, _ member: ClusterMember) {
     loop.assertCurrent()
-    guard file != nil, PeersFile.canHold(member.name) else { return }
+    guard file != nil, PeersFile.canStore(member.name) else { return }
     switch change {
     case .joined, .updated, .refuted:
-      let isNews = peers[member.name]?.address != member.gossip
+      let isNewAddress = peers[member.name]?.address != member.gossip
       alive.insert(member.name)
-      peers[member.name] = RememberedPeer(name: member.name, address: member.gossip, lastAlive: now)
-      boundPeers()
-      guard isNews else { return }
+      peers[member.name] = SavedPeer(name: member.name, address: member.gossip, lastAlive: now)
+      evictExcessPeers()
+      guard isNewAddress else { return }
     case .died:
       alive.remove(member.name)
       peers[member.name]?.lastAlive = now
@@ -86,7 +86,7 @@ final class PeersMemory: @unchecked Sendable {
     case .suspected, .forgotten: return
     }
     isDirty = true
-    planSaving(after: GossipLimits.peersSaveDelay)
+    scheduleSave(after: GossipLimits.peersSaveDelay)
   }
 
   /// Returns once the peers are on disk, or the write has failed.
@@ -107,18 +107,18 @@ final class PeersMemory: @unchecked Sendable {
     }
     isSaving = false
     if let failure {
-      (isDirty, retries) = (true, true)
+      (isDirty, isRetryPending) = (true, true)
       failures += 1
-      complain(failure)
+      warn(failure)
     }
-    if isDirty { planSaving(after: failure == nil ? GossipLimits.peersSaveDelay : GossipLimits.complaintInterval) }
+    if isDirty { scheduleSave(after: failure == nil ? GossipLimits.peersSaveDelay : GossipLimits.warningInterval) }
   }
 
   /// Waits until all changes are saved. A failed write or the deadline ends the wait, so that a bad disk cannot delay
   /// leaving.
-  func settle() async {
+  func flush() async {
     loop.assertCurrent()
-    let deadline = loop.now + GossipLimits.peersSettle
+    let deadline = loop.now + GossipLimits.peersFlushTimeout
     let before = failures
     while isDirty || isSaving, file != nil, failures == before, loop.now < deadline {
       if !isSaving { loop.spawn { [self] in await save() } }
@@ -136,27 +136,27 @@ final class PeersMemory: @unchecked Sendable {
 
   private var now: Int64 { WallClock.now.milliseconds / 1000 }
 
-  private var newest: [RememberedPeer] {
+  private var newest: [SavedPeer] {
     let sorted = peers.values.sorted {
       let (left, right) = (alive.contains($0.name), alive.contains($1.name))
       return left != right ? left : ($0.lastAlive, $1.name) > ($1.lastAlive, $0.name)
     }
-    return Array(sorted.prefix(GossipLimits.peersRemembered))
+    return Array(sorted.prefix(GossipLimits.maxSavedPeers))
   }
 
   /// Bounds the tracked peers. Far more are tracked than saved, so that there are live ones to choose from.
-  private func boundPeers() {
-    guard peers.count > GossipLimits.peersHeld else { return }
+  private func evictExcessPeers() {
+    guard peers.count > GossipLimits.maxTrackedPeers else { return }
     for peer in peers.values.filter({ !alive.contains($0.name) }) { peers[peer.name] = nil }
-    while peers.count > GossipLimits.peersHeld, let name = peers.keys.first {
+    while peers.count > GossipLimits.maxTrackedPeers, let name = peers.keys.first {
       peers[name] = nil
       alive.remove(name)
     }
   }
 
   /// Schedules a save. A new change replaces a pending retry, whose delay is much longer.
-  private func planSaving(after delay: Duration) {
-    if retries, delay < GossipLimits.complaintInterval { cancelTimer() }
+  private func scheduleSave(after delay: Duration) {
+    if isRetryPending, delay < GossipLimits.warningInterval { cancelTimer() }
     guard timer == nil, !isSaving, file != nil else { return }
     timer = loop.schedule(after: delay) { [weak self] in
       guard let self else { return }
@@ -167,12 +167,12 @@ final class PeersMemory: @unchecked Sendable {
 
   private func cancelTimer() {
     timer?.cancel()
-    (timer, retries) = (nil, false)
+    (timer, isRetryPending) = (nil, false)
   }
 
-  private func complain(_ cause: String) {
-    if let complained, loop.now - complained < GossipLimits.complaintInterval { return }
-    complained = loop.now
+  private func warn(_ cause: String) {
+    if let lastWarning, loop.now - lastWarning < GossipLimits.warningInterval { return }
+    lastWarning = loop.now
     log.warning("peers_not_saved", ["cause": cause, "way_out": "free disk space; the write is retried every minute"])
   }
 }
