@@ -67,11 +67,11 @@ package enum ClusterFlags {
     options.membership.gossipLabel = try label(flags)
     options.membership.compressesGossip = flags.has("gossip-compression")
     options.allowedHosts = try allowedHosts(flags)
-    try lock(&options, flags, role)
+    try parseCredentials(&options, flags, role)
     options.targets = try targets(flags)
-    options.targets.guardsInner = options.locks.tokens != nil || options.locks.authorities != nil
+    options.targets.guardsInner = options.credentials.tokens != nil || options.credentials.caBundle != nil
     options.membership.isSecured =
-      options.targets.guardsInner && options.locks.certificate != nil && options.membership.gossipKeyFile != nil
+      options.targets.guardsInner && options.credentials.certificate != nil && options.membership.gossipKeyFile != nil
     options.logLevel = try flags.choice("log-level", of: ClusterOptions.LogLevel.self) ?? options.logLevel
     options.logFormat = try flags.choice("log-format", of: ClusterOptions.LogFormat.self) ?? options.logFormat
     options.memory = try flags.bytes("memory") ?? options.memory
@@ -99,29 +99,31 @@ package enum ClusterFlags {
     return label
   }
 
-  private static func lock(
+  private static func parseCredentials(
     _ options: inout ClusterOptions, _ flags: ScannedFlags, _ role: MemberRole
   ) throws(UsageError) {
-    if let folder = flags.text("secure") {
-      options.locks = try LockFiles(secure: folder)
+    if let directory = flags.text("secure") {
+      options.credentials = try CredentialFiles(secure: directory)
       options.membership.keepsKeyHistory = true
-      options.membership.gossipKeyFile = options.membership.gossipKeyFile ?? "\(folder)/\(LockFiles.Name.gossipKey)"
+      options.membership.gossipKeyFile =
+        options.membership.gossipKeyFile ?? "\(directory)/\(CredentialFiles.Name.gossipKey)"
     }
-    options.locks.certificate = flags.text("tls-cert") ?? options.locks.certificate
-    options.locks.key = flags.text("tls-key") ?? options.locks.key
-    options.locks.authorities = flags.text("tls-client-ca") ?? options.locks.authorities
-    options.locks.tokens = flags.text("token-file") ?? options.locks.tokens
-    let locks = options.locks
-    guard (locks.certificate == nil) == (locks.key == nil) else {
-      throw flags.error(locks.key == nil ? "tls-cert" : "tls-key", "--tls-cert and --tls-key must be used together")
+    options.credentials.certificate = flags.text("tls-cert") ?? options.credentials.certificate
+    options.credentials.key = flags.text("tls-key") ?? options.credentials.key
+    options.credentials.caBundle = flags.text("tls-client-ca") ?? options.credentials.caBundle
+    options.credentials.tokens = flags.text("token-file") ?? options.credentials.tokens
+    let credentials = options.credentials
+    guard (credentials.certificate == nil) == (credentials.key == nil) else {
+      throw flags.error(
+        credentials.key == nil ? "tls-cert" : "tls-key", "--tls-cert and --tls-key must be used together")
     }
-    if locks.authorities != nil, locks.certificate == nil {
+    if credentials.caBundle != nil, credentials.certificate == nil {
       throw flags.error("tls-client-ca", "needs --tls-cert and --tls-key, too")
     }
     // A coordinator authenticates to nodes with its client certificate, so a secured node without a CA would reject it.
-    guard role == .node, !locks.isEmpty, locks.authorities == nil else { return }
+    guard role == .node, !credentials.isEmpty, credentials.caBundle == nil else { return }
     throw flags.error(
-      locks.tokens == nil ? "tls-cert" : "token-file",
+      credentials.tokens == nil ? "tls-cert" : "token-file",
       "a secured node needs --tls-cert, --tls-key and --tls-client-ca to authenticate its coordinator; --secure DIR "
         + "sets all three")
   }

@@ -31,7 +31,7 @@ package struct ClusterOptions: Sendable {
   /// Additional host names that browsers may use in the `Host` header.
   package var allowedHosts: [String] = []
   /// The credential files for TLS and tokens. If there are none, the API is unauthenticated.
-  package var locks = LockFiles()
+  package var credentials = CredentialFiles()
   /// The allow and deny rules for the destinations of tasks' requests.
   package var targets = TargetRules()
   package var logLevel = LogLevel.info

@@ -36,7 +36,7 @@ package struct ReadyLine: Sendable {
   /// Notifies systemd if `NOTIFY_SOCKET` is set, and writes the whole line to standard output, immediately or as soon
   /// as that is writable.
   package func write(log: Log) {
-    ReadyNotice.send(socket: FlagScanner.environment("NOTIFY_SOCKET"), log: log)
+    ReadyNotification.send(socket: FlagScanner.environment("NOTIFY_SOCKET"), log: log)
     StandardOutput.write(bytes) {
       log.warning(
         "standard_output_unread", ["effect": "the ready line is pending; the member is serving", "try": ">/dev/null"])

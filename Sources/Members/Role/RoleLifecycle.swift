@@ -38,7 +38,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     case starting(mustStop: Bool)
     case running(Running)
     case stopping
-    case over(exitStatus: Int32)
+    case stopped(exitStatus: Int32)
   }
 
   package let options: ClusterOptions
@@ -46,7 +46,7 @@ package final class RoleLifecycle: @unchecked Sendable {
   /// The main event loop, on the thread that called `run`. It runs gossip and the HTTP API.
   package let loop: EventLoop
   package let log: Log
-  package let locks: MemberLocks
+  package let credentials: MemberCredentials
   /// Enforces the target rules on tasks' requests; nil if there are no rules.
   package let targets: TargetGuard?
   private var state = State.starting(mustStop: false)
@@ -62,12 +62,13 @@ package final class RoleLifecycle: @unchecked Sendable {
   private let ready: (ReadyLine) -> Void
 
   init(
-    _ options: ClusterOptions, _ role: MemberRole, _ loop: EventLoop, _ log: Log, locks: LockContents = LockContents(),
+    _ options: ClusterOptions, _ role: MemberRole, _ loop: EventLoop, _ log: Log,
+    credentials: LoadedCredentials = LoadedCredentials(),
     ready: ((ReadyLine) -> Void)? = nil, abort: @escaping (Int32) -> Void = { _exit($0) }
   ) {
     (self.options, self.role, self.loop, self.log) = (options, role, loop, log)
     (self.ready, self.abort) = (ready ?? { $0.write(log: log) }, abort)
-    self.locks = MemberLocks(options.locks, locks, role: role, on: loop, log: log)
+    self.credentials = MemberCredentials(options.credentials, credentials, role: role, on: loop, log: log)
     targets = options.targets.isEmpty ? nil : TargetGuard(options.targets)
   }
 
@@ -80,17 +81,17 @@ package final class RoleLifecycle: @unchecked Sendable {
     start: @escaping @Sendable (RoleLifecycle) async throws -> Running
   ) -> Int32 {
     var options = options
-    let locks: LockContents
+    let credentials: LoadedCredentials
     do throws(UsageError) {
-      locks = try LockContents(reading: options.locks)
-      try locks.name(&options.membership)
+      credentials = try LoadedCredentials(reading: options.credentials)
+      try credentials.name(&options.membership)
     } catch {
-      complain(error.text, as: role)
+      printError(error.text, as: role)
       return UsageError.exitStatus
     }
     // SIGHUP reloads the credentials. Without credential files it keeps its default action, so a terminal hangup ends
     // the process.
-    let signals = [SIGTERM, SIGINT] + (options.locks.isEmpty ? [] : [SIGHUP])
+    let signals = [SIGTERM, SIGINT] + (options.credentials.isEmpty ? [] : [SIGHUP])
     let closed = ProcessSetup.closedStandardStreams
     ProcessSetup.raiseOpenFileLimit()
     ProcessSetup.ignoreBrokenPipes()
@@ -104,10 +105,10 @@ package final class RoleLifecycle: @unchecked Sendable {
         ["descriptors": closed.map(String.init).joined(separator: ","), "effect": "output to them is discarded"])
     }
     do throws(LoopError) {
-      let lifecycle = RoleLifecycle(options, role, try EventLoop(name: "main"), log, locks: locks)
+      let lifecycle = RoleLifecycle(options, role, try EventLoop(name: "main"), log, credentials: credentials)
       return lifecycle.run(signals: signals, start)
     } catch {
-      complain("cannot start: \(error)", as: role)
+      printError("cannot start: \(error)", as: role)
       return 1
     }
   }
@@ -125,7 +126,7 @@ package final class RoleLifecycle: @unchecked Sendable {
       }
     }
     loop.run()
-    if case .over(let exitStatus) = state { return exitStatus }
+    if case .stopped(let exitStatus) = state { return exitStatus }
     preconditionFailure("the loop of a \(role) stopped in state \(state)")
   }
 
@@ -151,15 +152,15 @@ package final class RoleLifecycle: @unchecked Sendable {
     guard case .starting(let mustStop) = state else { return }
     guard !running.membership.hasLostName else {
       state = .running(running)
-      return loseName(running)
+      return exitAfterNameConflict(running)
     }
     state = .running(running)
     let (membership, http) = (running.membership, running.http)
     ready(
       ReadyLine(
         role: role, name: membership.name, http: http.description, gossip: membership.boundAddress.description))
-    tellLimits()
-    tellOpenDoor(running)
+    logLimits()
+    warnIfInsecure(running)
     recordOwnListeners([http, membership.boundAddress])
     watchMembers(membership)
     log.info(
@@ -168,15 +169,17 @@ package final class RoleLifecycle: @unchecked Sendable {
         "name": membership.name, "http": "\(http)", "gossip": "\(membership.boundAddress)",
         "advertised_http": membership.meta.http.map { "\($0)" } ?? "", "advertised_gossip": "\(membership.address)",
       ])
-    membership.onNameLost = { [weak self] in self?.loseName(running) }
+    membership.onNameLost = { [weak self] in self?.exitAfterNameConflict(running) }
     if mustStop { stop(because: "signal") }
   }
 
   /// Returns whether the API is unauthenticated and bound to a non-loopback address.
-  package func isOpen(at http: SocketAddress) -> Bool { !locks.isLocked && !http.isLoopback }
+  package func isExposedUnauthenticated(at http: SocketAddress) -> Bool {
+    !credentials.requiresAuthentication && !http.isLoopback
+  }
 
-  private func tellOpenDoor(_ running: Running) {
-    if locks.isLocked, !locks.speaksTLS, !running.http.isLoopback {
+  private func warnIfInsecure(_ running: Running) {
+    if credentials.requiresAuthentication, !credentials.usesTLS, !running.http.isLoopback {
       log.warning(
         "tokens_in_the_clear",
         [
@@ -184,7 +187,7 @@ package final class RoleLifecycle: @unchecked Sendable {
           "way_out": "--tls-cert and --tls-key",
         ])
     }
-    guard isOpen(at: running.http) else { return }
+    guard isExposedUnauthenticated(at: running.http) else { return }
     running.membership.updateMeta { $0.isUnauthenticated = true }
     log.warning(
       "open_door",
@@ -197,15 +200,15 @@ package final class RoleLifecycle: @unchecked Sendable {
 
   /// Tracks the member list, so that tasks cannot reach members' ports and coordinators' certificates are authorized.
   private func watchMembers(_ membership: Membership) {
-    locks.attach(to: membership)
-    for member in membership.members { locks.note(member) }
-    noteTargets(membership)
+    credentials.attach(to: membership)
+    for member in membership.members { credentials.recordIfCoordinator(member) }
+    updateMemberTargets(membership)
     membership.observe { [self, weak membership] _, member in
-      locks.note(member)
+      credentials.recordIfCoordinator(member)
       // Coalesce the updates, since thousands of members may change at once.
       guard let membership, targets != nil, targetsTimer?.isPending != true else { return }
       targetsTimer = loop.schedule(after: .milliseconds(100)) { [weak self, weak membership] in
-        if let self, let membership { noteTargets(membership) }
+        if let self, let membership { updateMemberTargets(membership) }
       }
     }
   }
@@ -218,15 +221,15 @@ package final class RoleLifecycle: @unchecked Sendable {
     }
   }
 
-  private func noteTargets(_ membership: Membership) {
+  private func updateMemberTargets(_ membership: Membership) {
     targets?.note(members: Set(membership.members.flatMap(\.listeners) + ownListeners))
   }
 
   /// The open file limit below which a warning is logged, because file descriptors would run out before any other
   /// resource.
-  private static let fewOpenFiles = 4_096
+  private static let minRecommendedOpenFiles = 4_096
 
-  private func tellLimits() {
+  private func logLimits() {
     let files = ProcessSetup.openFileLimit
     log.info("limits", ["open_files": "\(files)", "memory_bytes": "\(options.memory)"])
     if options.memory > MachineMemory.bytes {
@@ -237,7 +240,7 @@ package final class RoleLifecycle: @unchecked Sendable {
           "way_out": "lower or omit --memory",
         ])
     }
-    guard files < Self.fewOpenFiles else { return }
+    guard files < Self.minRecommendedOpenFiles else { return }
     log.warning(
       "few_open_files",
       ["open_files": "\(files)", "effect": "tasks wait for a free connection", "way_out": "ulimit -n 65536"])
@@ -245,10 +248,10 @@ package final class RoleLifecycle: @unchecked Sendable {
 
   /// Shuts down after losing a name conflict. No leave message is sent, because it would apply to the member that keeps
   /// the name.
-  private func loseName(_ running: Running) {
+  private func exitAfterNameConflict(_ running: Running) {
     guard case .running = state else { return }
     state = .stopping
-    Self.complain(running.membership.nameLostText, as: role)
+    Self.printError(running.membership.nameLostText, as: role)
     loop.spawn { [self] in
       running.membership.close()
       await running.close()
@@ -267,17 +270,17 @@ package final class RoleLifecycle: @unchecked Sendable {
       case let error as UsageError: (error.text, UsageError.exitStatus)
       default: ("cannot start: \(error)", 1)
       }
-    Self.complain(text, as: role)
+    Self.printError(text, as: role)
     end(exitStatus: exitStatus)
   }
 
   func received(signal: Int32) {
     loop.assertCurrent()
-    guard signal != SIGHUP else { return locks.readAgain() }
-    switch stopSignals.note(at: loop.now) {
+    guard signal != SIGHUP else { return credentials.reload() }
+    switch stopSignals.record(at: loop.now) {
     case .stop: stop(because: signal == SIGINT ? "SIGINT" : "SIGTERM")
-    case .same: break
-    case .stopAtOnce:
+    case .ignore: break
+    case .exitImmediately:
       log.warning("stopped_at_once", ["cause": "a second signal"])
       // Exit with 128 plus the signal number, the shell's convention, to show that running work was interrupted.
       abort(128 + signal)
@@ -301,7 +304,7 @@ package final class RoleLifecycle: @unchecked Sendable {
         log.info("stopped", ["name": running.membership.name])
         end(exitStatus: 0)
       }
-    case .stopping, .over: break
+    case .stopping, .stopped: break
     }
   }
 
@@ -335,12 +338,12 @@ package final class RoleLifecycle: @unchecked Sendable {
   private func end(exitStatus: Int32) {
     signals?.close()
     orphans?.close()
-    state = .over(exitStatus: exitStatus)
+    state = .stopped(exitStatus: exitStatus)
     loop.stop()
   }
 
   /// Prints an error to standard error in the CLI's format: `ignareo node: reason`.
-  package static func complain(_ text: String, as role: MemberRole) {
+  package static func printError(_ text: String, as role: MemberRole) {
     let line = Array("ignareo \(role.rawValue): \(text)\n".utf8)
     _ = line.withUnsafeBytes { write(STDERR_FILENO, $0.baseAddress, $0.count) }
   }

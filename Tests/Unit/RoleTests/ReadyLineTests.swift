@@ -35,7 +35,7 @@ import Testing
     }
     try #require(bound == 0)
 
-    ReadyNotice.send(socket: path, log: Log(level: .error, format: .text))
+    ReadyNotification.send(socket: path, log: Log(level: .error, format: .text))
     var heard = [UInt8](repeating: 0, count: 64)
     let count = recv(manager, &heard, heard.count, 0)
     try #require(count > 0)

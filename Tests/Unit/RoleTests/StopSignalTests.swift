@@ -9,9 +9,9 @@ struct StopSignalTests {
   func meaning() {
     var signals = StopSignals()
     let start = Instant(nanoseconds: 5_000_000_000)
-    #expect(signals.note(at: start) == .stop)
-    #expect(signals.note(at: start) == .same)
-    #expect(signals.note(at: start + .milliseconds(149)) == .same)
-    #expect(signals.note(at: start + .milliseconds(150)) == .stopAtOnce)
+    #expect(signals.record(at: start) == .stop)
+    #expect(signals.record(at: start) == .ignore)
+    #expect(signals.record(at: start + .milliseconds(149)) == .ignore)
+    #expect(signals.record(at: start + .milliseconds(150)) == .exitImmediately)
   }
 }

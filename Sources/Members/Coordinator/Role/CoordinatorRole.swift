@@ -58,7 +58,7 @@ package enum CoordinatorRole {
     _ lifecycle: RoleLifecycle
   ) async throws -> RoleLifecycle.Running {
     let http = try await lifecycle.listen { address throws(LoopError) in
-      try service.listen(address, names: configuration.cluster.ownNames, lockedBy: lifecycle.locks)
+      try service.listen(address, names: configuration.cluster.ownNames, lockedBy: lifecycle.credentials)
     }
     if let opening {
       let found = try await BlockingCall.run("journal-open", on: lifecycle.loop) { opening.readBatches() }
@@ -67,7 +67,7 @@ package enum CoordinatorRole {
     let membership = try await Membership.start(
       lifecycle.options.membership, role: .coordinator, http: http, dataDirectory: configuration.dataFolder,
       on: lifecycle.loop, log: lifecycle.log)
-    service.isOpen = lifecycle.isOpen(at: http)
+    service.isOpen = lifecycle.isExposedUnauthenticated(at: http)
     let view = ClusterView(service: service, membership: membership)
     service.serve(
       view.surroundings, term: try await beginTerm(opening, membership.name, lifecycle),
@@ -107,7 +107,7 @@ extension CoordinatorService {
     self.init(
       loop: lifecycle.loop, journal: Journal(engine), log: lifecycle.log, keep: keep,
       callbacks: CallbackRules(secret: configuration.callbackSecret), memory: configuration.cluster.memory,
-      calls: lifecycle.locks.calls, targets: lifecycle.targets, secrets: secrets, folder: folder)
+      calls: lifecycle.credentials.requestBuilder, targets: lifecycle.targets, secrets: secrets, folder: folder)
     dispatcher.setGrace(configuration.cluster.grace)
   }
 }

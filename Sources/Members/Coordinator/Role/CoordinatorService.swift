@@ -80,14 +80,14 @@ final class CoordinatorService: @unchecked Sendable {
   ///   - locks: who gets in; nil: everybody.
   /// - Throws: when the address cannot be bound.
   func listen(
-    _ address: SocketAddress, names: [String] = [], lockedBy locks: MemberLocks? = nil
+    _ address: SocketAddress, names: [String] = [], lockedBy locks: MemberCredentials? = nil
   ) throws(LoopError) -> SocketAddress {
     let server = try HTTPServer(loop: loop, address: address, names: names, limits: serverLimits, handler: api)
     self.server = server
     // An embedded coordinator has one node, and shares its loop with the job.
     if !isEmbedded { server.makeUrgent() }
-    locks?.close(server)
-    dispatcher.authenticatesClients = locks?.isLocked ?? false
+    locks?.secure(server)
+    dispatcher.authenticatesClients = locks?.requiresAuthentication ?? false
     return server.localAddress
   }
 

@@ -65,12 +65,14 @@ final class GroupMember: @unchecked Sendable {
     let membership = try await Membership.start(
       lifecycle.options.membership, role: .coordinator, http: http, dataDirectory: configuration.dataFolder, on: loop,
       log: log)
-    let address = membership.meta.http.map { lifecycle.locks.url(of: membership.name, at: $0) } ?? "http://\(http)"
+    let address =
+      membership.meta.http.map { lifecycle.credentials.url(of: membership.name, at: $0) } ?? "http://\(http)"
     let candidate = Candidate(database, follower, address: address, keyID: options.key?.id, on: loop)
-    let nodes = NodeProbe(membership, calls: lifecycle.locks.calls, on: loop)
+    let nodes = NodeProbe(membership, calls: lifecycle.credentials.requestBuilder, on: loop)
     candidate.reachesNode = nodes.reachesNode
     (api.name, api.active) = (membership.name, { candidate.active })
-    api.forwarder = Forwarder(membership, calls: lifecycle.locks.calls, address: address, on: loop, log: log)
+    api.forwarder = Forwarder(
+      membership, calls: lifecycle.credentials.requestBuilder, address: address, on: loop, log: log)
     api.expiries = { membership.meta.expiries }
     api.groupMetrics = GroupMetrics(journal: options.name, hosts: database.hosts)
     membership.updateMeta { $0.isStandby = true }
@@ -130,7 +132,7 @@ final class GroupMember: @unchecked Sendable {
       limits: HTTPServerLimits(memory: configuration.cluster.memory), handler: api)
     self.server = server
     server.makeUrgent()
-    lifecycle.locks.close(server)
+    lifecycle.credentials.secure(server)
     return server.localAddress
   }
 
@@ -204,8 +206,8 @@ final class GroupMember: @unchecked Sendable {
         return stepDown.check(health, hasPeer: hasPeer, at: loop.now)
       }
       server.take()?.close()
-      _ = try service.listen(http, names: configuration.cluster.ownNames, lockedBy: lifecycle.locks)
-      service.isOpen = lifecycle.isOpen(at: http)
+      _ = try service.listen(http, names: configuration.cluster.ownNames, lockedBy: lifecycle.credentials)
+      service.isOpen = lifecycle.isExposedUnauthenticated(at: http)
       service.restore(succession.contents)
       let view = ClusterView(service: service, membership: membership, journalID: head.groupID)
       view.groupMetrics = api.groupMetrics

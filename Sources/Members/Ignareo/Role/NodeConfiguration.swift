@@ -55,7 +55,8 @@ package struct NodeConfiguration: Sendable {
   }
 
   private func pythonSettings(_ flags: ScannedFlags, _ types: TaskTypes) throws(UsageError) -> PythonSettings {
-    guard cluster.locks.authorities != nil, cluster.locks.certificate != nil, cluster.locks.key != nil else {
+    guard cluster.credentials.caBundle != nil, cluster.credentials.certificate != nil, cluster.credentials.key != nil
+    else {
       throw flags.error(
         "python", "anyone who reaches this node could run code here; add --secure DIR (manual: guides/hosts.md)")
     }

@@ -23,12 +23,12 @@ package enum NodeRole {
       )
       let resources = ResourceMonitor(stores: configuration.stores.directories)
       let http = try await lifecycle.listen { address throws(LoopError) in
-        try service.listen(address, names: configuration.cluster.ownNames, lockedBy: lifecycle.locks)
+        try service.listen(address, names: configuration.cluster.ownNames, lockedBy: lifecycle.credentials)
       }
       let membership = try await Membership.start(
         lifecycle.options.membership, role: .node, http: http, tags: configuration.tags, on: lifecycle.loop,
         log: lifecycle.log)
-      service.isOpen = lifecycle.isOpen(at: http)
+      service.isOpen = lifecycle.isExposedUnauthenticated(at: http)
       serve(service, membership, resources, lifecycle)
       started(Node(name: membership.name, httpAddress: http.description, lifecycle: lifecycle))
       return RoleLifecycle.Running(
@@ -44,7 +44,7 @@ package enum NodeRole {
     do throws(UsageError) {
       return run(try NodeConfiguration.parse(arguments, types: types), types, started: started)
     } catch {
-      RoleLifecycle.complain(error.text, as: .node)
+      RoleLifecycle.printError(error.text, as: .node)
       return UsageError.exitStatus
     }
   }
@@ -82,7 +82,7 @@ package enum NodeRole {
     let status = { service.status(name: membership.name, version: Release.version, resources: resources.latest) }
     service.onSlowness = { isSlow in membership.updateMeta { $0.isSlow = isSlow } }
     let board = LoadPoller(
-      membership: membership, client: service.client, calls: lifecycle.locks.calls, mode: .onDemand)
+      membership: membership, client: service.client, calls: lifecycle.credentials.requestBuilder, mode: .onDemand)
     let nodes = NodesEndpoint(membership: membership, poller: board, ownStatus: status)
     let keys = KeysEndpoint(membership: membership)
     service.serve(
@@ -94,7 +94,9 @@ package enum NodeRole {
           membership.write(into: &metrics)
         },
         nodes: { nodes.respond(to: $0) }, node: { nodes.respond(to: $0, name: $1) },
-        nodeDrain: { nodes.drain($0, name: $1, service.client, lifecycle.locks.calls) { lifecycle.requestDrain() } },
+        nodeDrain: {
+          nodes.drain($0, name: $1, service.client, lifecycle.credentials.requestBuilder) { lifecycle.requestDrain() }
+        },
         keys: { keys.respond(to: $0) }, unready: { membership.nameConflict },
         drain: { lifecycle.requestDrain() }))
   }

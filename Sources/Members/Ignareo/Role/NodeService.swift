@@ -99,11 +99,11 @@ package final class NodeService: @unchecked Sendable {
   ///   - locks: who gets in; nil: everybody.
   /// - Throws: when the address cannot be bound.
   package func listen(
-    _ address: SocketAddress, names: [String] = [], lockedBy locks: MemberLocks? = nil
+    _ address: SocketAddress, names: [String] = [], lockedBy locks: MemberCredentials? = nil
   ) throws(LoopError) -> SocketAddress {
     let server = try HTTPServer(loop: loop, address: address, names: names, limits: serverLimits, handler: api)
     self.server = server
-    locks?.close(server)
+    locks?.secure(server)
     workers.start(on: loop)
     tick()
     return server.localAddress

@@ -31,7 +31,7 @@ struct ClusterAccess: Sendable {
     let folder = flags.text("secure")
     if let file = flags.text("ca") { self.flags += " --ca \(Table.printable(file))" }
     if let folder { self.flags += " --secure \(Table.printable(folder))" }
-    if let file = flags.text("ca") ?? folder.map({ "\($0)/\(LockFiles.Name.authorities)" }) {
+    if let file = flags.text("ca") ?? folder.map({ "\($0)/\(CredentialFiles.Name.caBundle)" }) {
       do { authorities = try Self.text(file) } catch {
         throw flags.error(flags.has("ca") ? "ca" : "secure", "\(file) cannot be read: \(error.reason)")
       }

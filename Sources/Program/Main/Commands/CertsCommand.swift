@@ -29,7 +29,7 @@ private func runCerts(_ flags: ScannedFlags) throws -> ExitCode {
   case "init":
     try flags.expectOperands(atMost: 2)
     guard flags.operands.count == 2 else { throw UsageError(origin: "DIR", why: "is missing: the directory to create") }
-    let folder = try AuthorityFolder(making: flags.operands[1])
+    let folder = try CADirectory(creatingAt: flags.operands[1])
     Terminal.write("\(folder.path)\n")
     Terminal.say(
       "Next: `ignareo certs issue NAME...` creates a directory for each member; commands take --secure \(folder.path)."
@@ -37,12 +37,12 @@ private func runCerts(_ flags: ScannedFlags) throws -> ExitCode {
   case "issue":
     let names = flags.operands.dropFirst()
     guard !names.isEmpty else { throw UsageError(origin: "NAME", why: "is missing: a member's name, or 'node-*'") }
-    let folder = try AuthorityFolder(finding: flags.text("secure"))
+    let folder = try CADirectory(finding: flags.text("secure"))
     for name in names { Terminal.write(try folder.issue(to: name, hosts: flags.texts("host")) + "\n") }
     Terminal.say("Copy each directory to its member's host, and start the member with --secure DIR.")
   case "rotate":
     try flags.expectOperands(atMost: 1)
-    for folder in try AuthorityFolder(finding: flags.text("secure")).rotate() { Terminal.write(folder + "\n") }
+    for folder in try CADirectory(finding: flags.text("secure")).rotate() { Terminal.write(folder + "\n") }
     Terminal.say("Copy each directory to its member's host, in any order, and send the member SIGHUP.")
     Terminal.say("Give clients and Prometheus the new authorities.pem: their old copy fails after the next rotation.")
   case nil: throw UsageError("missing subcommand: init DIR, issue NAME or rotate")

@@ -31,19 +31,19 @@ private func runToken(_ flags: ScannedFlags) throws -> ExitCode {
     guard let role = try flags.choice("role", of: AccessRole.self) else {
       throw flags.error("role", "is required: read, submit or operate")
     }
-    let (token, name) = try AuthorityFolder(finding: flags.text("secure")).addToken(role, named: flags.text("name"))
+    let (token, name) = try CADirectory(finding: flags.text("secure")).addToken(role, named: flags.text("name"))
     Terminal.write(token.text + "\n")
     Terminal.say(
       "Token '\(name)' is shown only once. Copy the tokens file to the members and send them SIGHUP.")
   case "list":
     var table = Table([.left("NAME"), .left("ROLE")])
-    for holder in try AuthorityFolder(finding: flags.text("secure")).tokens() {
+    for holder in try CADirectory(finding: flags.text("secure")).tokens() {
       table.add([holder.name, holder.role.rawValue])
     }
     Terminal.write(table.text())
   case "remove":
     guard flags.operands.count == 2 else { throw UsageError(origin: "NAME", why: "is missing: the token to remove") }
-    try AuthorityFolder(finding: flags.text("secure")).removeToken(named: flags.operands[1])
+    try CADirectory(finding: flags.text("secure")).removeToken(named: flags.operands[1])
     Terminal.say("Copy the tokens file to the members and send them SIGHUP.")
   case nil: throw UsageError("missing subcommand: new, list or remove NAME")
   case let other?: throw UsageError(origin: "'\(Table.printable(other))'", why: "must be new, list or remove")

@@ -11,9 +11,9 @@ enum IssuedKeys {
   ///   - report: the response to a change that all members have applied.
   /// - Returns: a message for the user.
   static func update(in directory: String?, known: [GossipKey], _ report: JSONValue) -> String {
-    guard let directory, let ca = try? AuthorityFolder(finding: directory) else {
+    guard let directory, let ca = try? CADirectory(finding: directory) else {
       return "if `ignareo certs` manages this cluster, repeat the command with --secure CA-DIR: "
-        + "new members get the keys in CA-DIR/\(LockFiles.Name.gossipKey)"
+        + "new members get the keys in CA-DIR/\(CredentialFiles.Name.gossipKey)"
     }
     let file = ca.gossipKeyFile
     guard let keyring = keyring(of: report, from: known + ((try? Keyring.reading(file: file))?.keys ?? [])) else {

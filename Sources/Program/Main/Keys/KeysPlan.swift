@@ -28,7 +28,7 @@ struct KeysPlan {
         throw UsageError(origin: "KEY", why: "is missing: a file with the key, or - for standard input")
       }
       let change = try KeyOperand.change(verb, flags.operands[1])
-      let inFolder = flags.text("secure").map { "\($0)/\(LockFiles.Name.gossipKey)" }
+      let inFolder = flags.text("secure").map { "\($0)/\(CredentialFiles.Name.gossipKey)" }
       guard let file = flags.text("gossip-key-file") ?? inFolder else {
         throw flags.error("gossip-key-file", "is required: one of the cluster's current keys authorizes the change")
       }

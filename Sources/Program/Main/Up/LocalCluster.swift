@@ -173,12 +173,12 @@ final class LocalCluster: @unchecked Sendable {
   // MARK: Events
 
   private func received(_ signal: Int32) {
-    switch signals.note(at: loop.now) {
+    switch signals.record(at: loop.now) {
     case .stop:
       mustStop = true
       Terminal.say("ignareo up: draining; a second signal stops immediately")
-    case .same: break
-    case .stopAtOnce: mustStopAtOnce = true
+    case .ignore: break
+    case .exitImmediately: mustStopAtOnce = true
     }
     changed()
   }

@@ -7,26 +7,26 @@ import TLS
 
 /// A member's credentials as loaded from their files: TLS certificate, private key, CA bundle and tokens. They are
 /// loaded together, so an inconsistent update has no effect.
-struct LockContents: Sendable {
-  private static let fileBytes = 1 << 20
+struct LoadedCredentials: Sendable {
+  private static let maxFileBytes = 1 << 20
 
   let tls: TLSContext?
   /// The member names that the certificate is valid for.
   let names: CertifiedNames?
   let hosts: [String]
   let expiries: [CertificateExpiry]
-  let proof: MemberRequestBuilder.TLSCredentials?
+  let tlsCredentials: MemberRequestBuilder.TLSCredentials?
   let tokens: TokenList?
 
   /// Creates the empty credentials of an unauthenticated member.
-  init() { (tls, names, hosts, expiries, proof, tokens) = (nil, nil, [], [], nil, nil) }
+  init() { (tls, names, hosts, expiries, tlsCredentials, tokens) = (nil, nil, [], [], nil, nil) }
 
   func hasExpired(at now: Timestamp) -> Bool { expiries.contains { $0.kind == .member && $0.time <= now } }
 
   /// With mTLS, takes the member's name from its certificate, or checks that `--name` matches it. Other members
   /// authenticate a member by the name in its certificate.
   func name(_ membership: inout MembershipOptions) throws(UsageError) {
-    guard let names, proof != nil, let first = names.patterns.first else { return }
+    guard let names, tlsCredentials != nil, let first = names.patterns.first else { return }
     guard let name = membership.name else {
       if first.contains("*") { membership.namePattern = first } else { membership.name = first }
       return
@@ -41,26 +41,26 @@ struct LockContents: Sendable {
   /// Loads the credentials. Blocks on file I/O.
   ///
   /// - Throws: a usage error that names the file and the cause.
-  init(reading files: LockFiles) throws(UsageError) {
+  init(reading files: CredentialFiles) throws(UsageError) {
     tokens = try files.tokens.map { path throws(UsageError) in try Self.tokens(path) }
     guard let certificate = files.certificate, let key = files.key else {
-      (tls, names, hosts, expiries, proof) = (nil, nil, [], [], nil)
+      (tls, names, hosts, expiries, tlsCredentials) = (nil, nil, [], [], nil)
       return
     }
-    let own = try Self.text(certificate) + "\n" + Self.text(key)
-    let believed = try files.authorities.map { path throws(UsageError) in try Self.text(path) }
+    let identityPEM = try Self.text(certificate) + "\n" + Self.text(key)
+    let caBundle = try files.caBundle.map { path throws(UsageError) in try Self.text(path) }
     do throws(TLSFailure) {
-      let identity = try TLSIdentity(pem: own, called: "certificate in \(certificate)")
-      let authorities = try believed.map { text throws(TLSFailure) in try TLSAuthorities(pem: text) }
+      let identity = try TLSIdentity(pem: identityPEM, called: "certificate in \(certificate)")
+      let authorities = try caBundle.map { text throws(TLSFailure) in try TLSAuthorities(pem: text) }
       tls = try TLSContext.server(
-        as: identity, believing: authorities, clientsMustShow: tokens == nil, answerToOthers: Self.answerToPlain)
+        as: identity, believing: authorities, clientsMustShow: tokens == nil, answerToOthers: Self.plaintextResponse)
       (names, hosts) = (identity.names, identity.hosts)
       let ca = authorities.flatMap(identity.notAfter(ofIssuerIn:)).map { CertificateExpiry(.ca, seconds: $0) }
       expiries = [CertificateExpiry(.member, seconds: identity.notAfter), ca].compactMap(\.self)
     } catch {
       throw UsageError("\(error.text)")
     }
-    proof = believed.map { MemberRequestBuilder.TLSCredentials(caBundle: $0, certificate: own) }
+    tlsCredentials = caBundle.map { MemberRequestBuilder.TLSCredentials(caBundle: $0, certificate: identityPEM) }
   }
 
   private static func tokens(_ path: String) throws(UsageError) -> TokenList {
@@ -71,12 +71,12 @@ struct LockContents: Sendable {
   }
 
   private static func text(_ path: String) throws(UsageError) -> String {
-    do { return String(decoding: try File.contents(at: path, limit: fileBytes), as: UTF8.self) } catch {
+    do { return String(decoding: try File.contents(at: path, limit: maxFileBytes), as: UTF8.self) } catch {
       throw UsageError("\(path) cannot be read: \(error.reason)")
     }
   }
 
-  private static let answerToPlain: [UInt8] = {
+  private static let plaintextResponse: [UInt8] = {
     let problem = Problem(
       status: 400, code: "tls_needed", title: "This port requires TLS",
       detail: "Use https:// instead of http://. With the CLI, pass --secure DIR, or --ca FILE and "

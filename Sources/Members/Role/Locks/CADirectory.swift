@@ -6,12 +6,13 @@ import TLS
 
 /// The directory of a cluster's private CA. It contains the CA bundle and key, the gossip key, the API tokens, and a
 /// subdirectory of credentials for each member. `ignareo certs` and `ignareo token` write it.
-package struct AuthorityFolder: Sendable {
-  private typealias Name = LockFiles.Name
+package struct CADirectory: Sendable {
+  private typealias Name = CredentialFiles.Name
   /// The file with the current CA's certificate cross-signed by the previous CA, for members that trust only the
   /// previous one.
-  private static let vouched = "vouched.pem"
-  private static let note = "# ROLE NAME DIGEST. Written by `ignareo token`; members read it again on SIGHUP.\n"
+  private static let crossSigned = "vouched.pem"
+  private static let tokenFileHeader =
+    "# ROLE NAME DIGEST. Written by `ignareo token`; members read it again on SIGHUP.\n"
 
   package let path: String
 
@@ -19,16 +20,16 @@ package struct AuthorityFolder: Sendable {
 
   /// Creates the directory with a new CA, a gossip key and one token per access role. Each token is also saved in its
   /// own `ROLE.token` file.
-  package init(making path: String) throws(UsageError) {
+  package init(creatingAt path: String) throws(UsageError) {
     self.path = path
-    guard !Directory.exists("\(path)/\(Name.authorityKey)") else {
+    guard !Directory.exists("\(path)/\(Name.caKey)") else {
       throw UsageError(origin: "DIR", why: "\(path) already contains a CA; `ignareo certs rotate` replaces it")
     }
-    try Self.makeFolder(path)
-    let authority = try Self.authority()
-    try write(authority.certificate, Name.authorities)
+    try Self.createDirectory(path)
+    let authority = try Self.generateCA()
+    try write(authority.certificate, Name.caBundle)
     try write(GossipKey.generate().base64 + "\n", Name.gossipKey)
-    var tokens = Self.note
+    var tokens = Self.tokenFileHeader
     for role in AccessRole.allCases {
       let token = AccessToken.generate()
       tokens += TokenList.line(token, name: role.rawValue, role: role)
@@ -36,7 +37,7 @@ package struct AuthorityFolder: Sendable {
     }
     try write(tokens, Name.tokens)
     // The CA key marks the directory as initialized. Write it last, so that an interrupted run can be repeated.
-    try write(authority.key, Name.authorityKey)
+    try write(authority.key, Name.caKey)
   }
 
   /// Locates an existing CA directory.
@@ -44,16 +45,16 @@ package struct AuthorityFolder: Sendable {
   /// - Parameter given: the path from `--secure`. If nil, the working directory is used if it contains a CA, or else
   ///   its only subdirectory that does.
   package init(finding given: String?) throws(UsageError) {
-    func isAuthority(_ path: String) -> Bool { Directory.exists("\(path)/\(Name.authorityKey)") }
+    func containsCA(_ path: String) -> Bool { Directory.exists("\(path)/\(Name.caKey)") }
     if let given {
-      guard isAuthority(given) else {
+      guard containsCA(given) else {
         throw UsageError(
           origin: "flag --secure", why: "\(given) contains no CA: `ignareo certs init \(given)` creates one")
       }
       path = given
       return
     }
-    let found = isAuthority(".") ? ["."] : Self.folders(in: ".").filter(isAuthority)
+    let found = containsCA(".") ? ["."] : Self.directories(in: ".").filter(containsCA)
     guard let first = found.first, found.count == 1 else {
       throw UsageError(
         found.isEmpty
@@ -84,28 +85,28 @@ package struct AuthorityFolder: Sendable {
     for host in hosts where !Self.isHost(host) && SocketAddress(ip: host, port: 0) == nil {
       throw UsageError(origin: "flag --host", why: "'\(host)' is not a host name or an address (without a port)")
     }
-    return try issue(member, all, try authorityOfFiles())
+    return try issue(member, all, try loadCA())
   }
 
   private func issue(_ member: String, _ hosts: [String], _ authority: CertificateAuthority) throws(UsageError)
     -> String
   {
     let name = String(member.map { $0 == "*" ? "any" : String($0) }.joined())
-    let folder = "\(path)/\(name)"
-    let earlier = text("\(name)/\(Name.certificate)").flatMap { try? TLSIdentity.names(in: $0) }
+    let directory = "\(path)/\(name)"
+    let earlier = readIfPresent("\(name)/\(Name.certificate)").flatMap { try? TLSIdentity.names(in: $0) }
     if let known = earlier?.members.patterns.first, known != member {
-      throw UsageError(origin: "NAME", why: "the directory \(folder) belongs to '\(known)'; move it first")
+      throw UsageError(origin: "NAME", why: "the directory \(directory) belongs to '\(known)'; move it first")
     }
     // Keep the previous certificate's hosts, so that a renewal does not have to repeat them.
     let all = hosts + (earlier?.hosts ?? []).filter { !hosts.contains($0) }
-    try Self.makeFolder(folder)
-    let issued = try Self.usage { () throws(TLSFailure) in try authority.issue(to: member, hosts: all) }
+    try Self.createDirectory(directory)
+    let issued = try Self.withUsageError { () throws(TLSFailure) in try authority.issue(to: member, hosts: all) }
     try write(issued.key, "\(name)/\(Name.key)")
-    try write(issued.certificate + (text(Self.vouched) ?? ""), "\(name)/\(Name.certificate)")
-    for file in [Name.authorities, Name.gossipKey, Name.tokens] {
-      try write(try needed(file), "\(name)/\(file)")
+    try write(issued.certificate + (readIfPresent(Self.crossSigned) ?? ""), "\(name)/\(Name.certificate)")
+    for file in [Name.caBundle, Name.gossipKey, Name.tokens] {
+      try write(try readRequired(file), "\(name)/\(file)")
     }
-    return folder
+    return directory
   }
 
   /// Replaces the CA and reissues every member's certificate. Members with old and new certificates still trust each
@@ -113,24 +114,26 @@ package struct AuthorityFolder: Sendable {
   ///
   /// - Returns: the paths of the members' credentials directories.
   package func rotate() throws(UsageError) -> [String] {
-    let old = try authorityOfFiles()
-    let next = try Self.authority()
-    let vouched = try Self.usage { () throws(TLSFailure) in try old.vouch(for: next) }
-    try write(next.certificate + old.certificate, Name.authorities)
-    try write(vouched, Self.vouched)
-    try write(next.key, Name.authorityKey)
-    var folders: [String] = []
-    for folder in members {
-      guard let certificate = text("\(folder)/\(Name.certificate)"), let key = text("\(folder)/\(Name.key)") else {
+    let old = try loadCA()
+    let next = try Self.generateCA()
+    let crossSigned = try Self.withUsageError { () throws(TLSFailure) in try old.vouch(for: next) }
+    try write(next.certificate + old.certificate, Name.caBundle)
+    try write(crossSigned, Self.crossSigned)
+    try write(next.key, Name.caKey)
+    var directories: [String] = []
+    for directory in members {
+      guard let certificate = readIfPresent("\(directory)/\(Name.certificate)"),
+        let key = readIfPresent("\(directory)/\(Name.key)")
+      else {
         continue
       }
-      let identity = try Self.usage { () throws(TLSFailure) in
-        try TLSIdentity(pem: certificate + key, called: "certificate in \(path)/\(folder)")
+      let identity = try Self.withUsageError { () throws(TLSFailure) in
+        try TLSIdentity(pem: certificate + key, called: "certificate in \(path)/\(directory)")
       }
       guard let member = identity.names.patterns.first else { continue }
-      folders.append(try issue(member, identity.hosts, next))
+      directories.append(try issue(member, identity.hosts, next))
     }
-    return folders
+    return directories
   }
 
   // MARK: Gossip keys
@@ -140,7 +143,7 @@ package struct AuthorityFolder: Sendable {
   /// Replaces the gossip key file in the CA directory and in every member's subdirectory.
   package func write(_ keyring: Keyring) throws(UsageError) {
     try write(keyring.fileText, Name.gossipKey)
-    for folder in members { try write(keyring.fileText, "\(folder)/\(Name.gossipKey)") }
+    for directory in members { try write(keyring.fileText, "\(directory)/\(Name.gossipKey)") }
   }
 
   // MARK: Tokens
@@ -151,8 +154,8 @@ package struct AuthorityFolder: Sendable {
   package func addToken(_ role: AccessRole, named given: String?) throws(UsageError) -> (
     token: AccessToken, name: String
   ) {
-    let file = try needed(Name.tokens)
-    let list = try Self.list(file)
+    let file = try readRequired(Name.tokens)
+    let list = try Self.parseTokens(file)
     if let given {
       guard TokenList.isName(given) else {
         throw UsageError(
@@ -171,42 +174,44 @@ package struct AuthorityFolder: Sendable {
   }
 
   package func removeToken(named name: String) throws(UsageError) {
-    let file = try needed(Name.tokens)
-    guard try Self.list(file).has(name) else { throw UsageError(origin: "NAME", why: "no token is named '\(name)'") }
+    let file = try readRequired(Name.tokens)
+    guard try Self.parseTokens(file).has(name) else {
+      throw UsageError(origin: "NAME", why: "no token is named '\(name)'")
+    }
     let lines = file.split(separator: "\n", omittingEmptySubsequences: false)
-    let left = lines.filter { $0.split(whereSeparator: \.isWhitespace).dropFirst().first.map(String.init) != name }
-    guard (try? Self.list(left.joined(separator: "\n"))) != nil else {
+    let remaining = lines.filter { $0.split(whereSeparator: \.isWhitespace).dropFirst().first.map(String.init) != name }
+    guard (try? Self.parseTokens(remaining.joined(separator: "\n"))) != nil else {
       throw UsageError(origin: "NAME", why: "'\(name)' is the last token: create another one first")
     }
-    try writeTokens(left.joined(separator: "\n"))
+    try writeTokens(remaining.joined(separator: "\n"))
   }
 
   /// Returns the role and name of each token.
-  package func tokens() throws(UsageError) -> [Caller] { try Self.list(try needed(Name.tokens)).callers }
+  package func tokens() throws(UsageError) -> [Caller] { try Self.parseTokens(try readRequired(Name.tokens)).callers }
 
-  private static func list(_ text: String) throws(UsageError) -> TokenList {
+  private static func parseTokens(_ text: String) throws(UsageError) -> TokenList {
     do throws(TokenList.Flaw) { return try TokenList(text) } catch { throw UsageError("\(Name.tokens): \(error.text)") }
   }
 
   private func writeTokens(_ text: String) throws(UsageError) {
     // Validate the list first, so that a file that members would reject is never written.
-    _ = try Self.list(text)
+    _ = try Self.parseTokens(text)
     try write(text, Name.tokens)
-    for folder in members { try write(text, "\(folder)/\(Name.tokens)") }
+    for directory in members { try write(text, "\(directory)/\(Name.tokens)") }
   }
 
   // MARK: Files
 
   /// The names of the members' subdirectories, sorted.
   private var members: [String] {
-    Self.folders(in: path).filter { Directory.exists("\(path)/\($0)/\(Name.certificate)") }
+    Self.directories(in: path).filter { Directory.exists("\(path)/\($0)/\(Name.certificate)") }
   }
 
-  private static func folders(in path: String) -> [String] {
+  private static func directories(in path: String) -> [String] {
     ((try? Directory.names(in: path)) ?? []).filter { !$0.hasPrefix(".") }.sorted()
   }
 
-  private static func makeFolder(_ path: String) throws(UsageError) {
+  private static func createDirectory(_ path: String) throws(UsageError) {
     do { try Directory.create(path) } catch {
       throw UsageError("the directory \(path) cannot be created: \(error.reason)")
     }
@@ -218,26 +223,28 @@ package struct AuthorityFolder: Sendable {
     }
   }
 
-  private func text(_ name: String) -> String? { try? needed(name) }
+  private func readIfPresent(_ name: String) -> String? { try? readRequired(name) }
 
-  private func needed(_ name: String) throws(UsageError) -> String {
+  private func readRequired(_ name: String) throws(UsageError) -> String {
     do { return String(decoding: try File.contents(at: "\(path)/\(name)"), as: UTF8.self) } catch {
       throw UsageError("\(path)/\(name) cannot be read: \(error.reason)")
     }
   }
 
-  private func authorityOfFiles() throws(UsageError) -> CertificateAuthority {
-    let (certificate, key) = (try needed(Name.authorities), try needed(Name.authorityKey))
-    return try Self.usage { () throws(TLSFailure) in try CertificateAuthority(certificate: certificate, key: key) }
+  private func loadCA() throws(UsageError) -> CertificateAuthority {
+    let (certificate, key) = (try readRequired(Name.caBundle), try readRequired(Name.caKey))
+    return try Self.withUsageError { () throws(TLSFailure) in
+      try CertificateAuthority(certificate: certificate, key: key)
+    }
   }
 
   /// Generates a CA. Its subject name has a random suffix, because verifiers distinguish CAs by name.
-  private static func authority() throws(UsageError) -> CertificateAuthority {
+  private static func generateCA() throws(UsageError) -> CertificateAuthority {
     let number = String(UInt32.random(in: .min ... .max), radix: 36)
-    return try usage { () throws(TLSFailure) in try CertificateAuthority(named: "Ignareo cluster \(number)") }
+    return try withUsageError { () throws(TLSFailure) in try CertificateAuthority(named: "Ignareo cluster \(number)") }
   }
 
-  private static func usage<Value>(_ body: () throws(TLSFailure) -> Value) throws(UsageError) -> Value {
+  private static func withUsageError<Value>(_ body: () throws(TLSFailure) -> Value) throws(UsageError) -> Value {
     do throws(TLSFailure) { return try body() } catch { throw UsageError(error.text) }
   }
 

@@ -3,40 +3,40 @@ import Loop
 
 /// The paths of a member's credential files. They come from individual flags, or from the `--secure` directory that
 /// `ignareo certs issue` created.
-package struct LockFiles: Sendable, Equatable {
+package struct CredentialFiles: Sendable, Equatable {
   /// The file names in a credentials directory.
   package enum Name {
     package static let certificate = "certificate.pem"
     package static let key = "key.pem"
-    package static let authorities = "authorities.pem"
+    package static let caBundle = "authorities.pem"
     package static let gossipKey = "gossip.key"
     package static let tokens = "tokens"
     /// The CA's private key, which exists only in the CA directory.
-    package static let authorityKey = "authority.key"
+    package static let caKey = "authority.key"
   }
 
   package var certificate: String?
   package var key: String?
   /// The CA bundle for verifying other members' certificates (mTLS).
-  package var authorities: String?
+  package var caBundle: String?
   package var tokens: String?
 
   package init() {}
 
-  /// - Throws: a usage error if `folder` is not a member's credentials directory.
-  init(secure folder: String) throws(UsageError) {
-    func complaint(_ why: String) -> UsageError { UsageError(origin: "flag --secure", why: "\(folder) \(why)") }
-    func has(_ name: String) -> Bool { Directory.exists("\(folder)/\(name)") }
+  /// - Throws: a usage error if `directory` is not a member's credentials directory.
+  init(secure directory: String) throws(UsageError) {
+    func usageError(_ why: String) -> UsageError { UsageError(origin: "flag --secure", why: "\(directory) \(why)") }
+    func has(_ name: String) -> Bool { Directory.exists("\(directory)/\(name)") }
     guard has(Name.certificate) else {
-      guard has(Name.authorityKey) else {
-        throw complaint("is not a member's credentials directory: `ignareo certs issue NAME` creates one")
+      guard has(Name.caKey) else {
+        throw usageError("is not a member's credentials directory: `ignareo certs issue NAME` creates one")
       }
-      throw complaint(
+      throw usageError(
         "is the CA's own directory, which members must not have: use the subdirectory that "
           + "`ignareo certs issue NAME` creates")
     }
-    (certificate, key) = ("\(folder)/\(Name.certificate)", "\(folder)/\(Name.key)")
-    (authorities, tokens) = ("\(folder)/\(Name.authorities)", "\(folder)/\(Name.tokens)")
+    (certificate, key) = ("\(directory)/\(Name.certificate)", "\(directory)/\(Name.key)")
+    (caBundle, tokens) = ("\(directory)/\(Name.caBundle)", "\(directory)/\(Name.tokens)")
   }
 
   package var isEmpty: Bool { certificate == nil && tokens == nil }

@@ -3,7 +3,7 @@ import Loop
 
 /// The systemd readiness notification (sd_notify(3)). A `Type=notify` unit counts as started only after it, so units
 /// ordered after this one find the member listening.
-enum ReadyNotice {
+enum ReadyNotification {
   /// Sends `READY=1` to the socket at `path`, the value of `NOTIFY_SOCKET`. Does nothing if that is unset or empty.
   static func send(socket path: String?, log: Log) {
     guard let path, !path.isEmpty else { return }
