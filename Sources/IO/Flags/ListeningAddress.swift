@@ -66,7 +66,7 @@ package enum ListeningAddress {
           [
             "flag": flag, "address": "\(authority)", "cause": "an outgoing connection of this machine has the port",
             "effect": "startup waits until it is closed",
-            "way_out": PortUse.reservation(of: [Int(authority.port)], beside: PortUse.reserved)
+            "way_out": PortUsage.reservationCommand(of: [Int(authority.port)], keeping: PortUsage.reserved)
               + " keeps such connections away",
           ])
         isTold = true
@@ -80,7 +80,7 @@ package enum ListeningAddress {
 
   private static func isTakenInPassing(_ port: UInt16, _ datagrams: Bool, on loop: EventLoop) async -> Bool {
     let hasListener = try? await BlockingCall.run("port-use", on: loop) {
-      PortUse.hasListener(port, datagrams: datagrams)
+      PortUsage.hasListener(port, datagrams: datagrams)
     }
     return hasListener == false
   }

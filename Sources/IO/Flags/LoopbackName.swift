@@ -17,7 +17,7 @@ package enum LoopbackName {
   /// - Parameter addresses: the addresses of `host`, in the resolver's order.
   package static func isOwn(_ host: String, _ addresses: [SocketAddress]) -> Bool {
     guard let first = addresses.first, isUnexpected(host, first) else { return false }
-    return addresses.contains { $0.ipBytes == [127, 0, 1, 1] } || HostName.own.map(firstLabel) == firstLabel(host)
+    return addresses.contains { $0.ipBytes == [127, 0, 1, 1] } || HostName.current.map(firstLabel) == firstLabel(host)
   }
 
   private static func firstLabel(_ name: String) -> String { name.prefix { $0 != "." }.lowercased() }

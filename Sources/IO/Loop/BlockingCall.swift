@@ -1,5 +1,5 @@
 /// Runs one blocking call on a new thread. Use it for infrequent work, such as writing a small file once a minute;
-/// frequent work belongs on a long-lived `SideThread`.
+/// frequent work belongs on a long-lived `BackgroundThread`.
 package enum BlockingCall {
   /// Runs `body` on a new thread and returns its result.
   ///
@@ -16,9 +16,9 @@ package enum BlockingCall {
         let value = body()
         loop.execute { continuation.resume(returning: .success(value)) }
       }
-      let failure = thread.start()
-      guard failure != 0 else { return }
-      continuation.resume(returning: .failure(LoopError(errno: failure, "start a thread for \(name)")))
+      let errorNumber = thread.start()
+      guard errorNumber != 0 else { return }
+      continuation.resume(returning: .failure(LoopError(errno: errorNumber, "start a thread for \(name)")))
     }
     return try result.get()
   }

@@ -19,7 +19,7 @@ final class BlockingThread: Sendable {
     defer { pthread_sigmask(SIG_SETMASK, &mask, nil) }
     var handle = pthread_t()
     let argument = Unmanaged.passRetained(self).toOpaque()  // Guarded by: only the new thread receives it.
-    let failure = pthread_create(
+    let errorNumber = pthread_create(
       &handle, nil,
       { argument in
         let thread = Unmanaged<BlockingThread>.fromOpaque(argument!).takeRetainedValue()
@@ -27,9 +27,9 @@ final class BlockingThread: Sendable {
         thread.body()
         return nil
       }, argument)
-    guard failure == 0 else {
+    guard errorNumber == 0 else {
       Unmanaged<BlockingThread>.fromOpaque(argument).release()
-      return failure
+      return errorNumber
     }
     pthread_detach(handle)
     return 0

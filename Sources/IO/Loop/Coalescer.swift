@@ -2,7 +2,7 @@ package import Clockwork
 
 /// A write coalescing policy: decides how long output may be buffered, so that a steady trickle of small writes costs
 /// one flush per interval.
-package struct CoalescingRule {
+package struct CoalescingPolicy {
   /// Output is delayed by at most 1/`ageDivisor` of the time it took to produce. A client that sends new work only
   /// after it receives a result loses no more than that fraction of its throughput.
   private static let ageDivisor = 16
@@ -20,45 +20,46 @@ package struct CoalescingRule {
   /// - Returns: nil if the output should be flushed now, as is the case after an idle interval.
   package func deadline(forWorkSince start: Instant, at now: Instant) -> Instant? {
     guard let lastFlush else { return nil }
-    let share = Instant(nanoseconds: now.nanoseconds + (now.nanoseconds - start.nanoseconds) / Int64(Self.ageDivisor))
-    let deadline = min(lastFlush + interval, share)
+    let proportionalDeadline = Instant(
+      nanoseconds: now.nanoseconds + (now.nanoseconds - start.nanoseconds) / Int64(Self.ageDivisor))
+    let deadline = min(lastFlush + interval, proportionalDeadline)
     return deadline - now < Self.shortestWait ? nil : deadline
   }
 
-  package mutating func flushed(at now: Instant) { lastFlush = now }
+  package mutating func recordFlush(at now: Instant) { lastFlush = now }
 }
 
-/// Coalesces the flushes of several writers onto one timer, according to a `CoalescingRule`.
+/// Coalesces the flushes of several writers onto one timer, according to a `CoalescingPolicy`.
 ///
 /// Guarded by: the event loop's thread.
 package final class Coalescer {
   private let loop: EventLoop
-  private var rule: CoalescingRule
-  private var flushes: [ObjectIdentifier: () -> Void] = [:]
-  private var due: (at: Instant, timer: LoopTimer)?
+  private var policy: CoalescingPolicy
+  private var pendingFlushes: [ObjectIdentifier: () -> Void] = [:]
+  private var scheduledFlush: (at: Instant, timer: LoopTimer)?
 
   package init(interval: Duration, on loop: EventLoop) {
-    (rule, self.loop) = (CoalescingRule(interval: interval), loop)
+    (policy, self.loop) = (CoalescingPolicy(interval: interval), loop)
   }
 
   /// Schedules `flush`, replacing any flush that is pending for the same writer.
   ///
   /// - Returns: false if the output is due now. Nothing is scheduled, and the caller must flush it.
   package func postpone(for writer: AnyObject, workSince start: Instant, flush: @escaping () -> Void) -> Bool {
-    guard let deadline = rule.deadline(forWorkSince: start, at: loop.now) else {
-      rule.flushed(at: loop.now)
+    guard let deadline = policy.deadline(forWorkSince: start, at: loop.now) else {
+      policy.recordFlush(at: loop.now)
       return false
     }
-    flushes[ObjectIdentifier(writer)] = flush
-    if let due, due.at <= deadline { return true }
-    due?.timer.cancel()
-    due = (deadline, loop.schedule(at: deadline) { [weak self] in self?.flushAll() })
+    pendingFlushes[ObjectIdentifier(writer)] = flush
+    if let scheduledFlush, scheduledFlush.at <= deadline { return true }
+    scheduledFlush?.timer.cancel()
+    scheduledFlush = (deadline, loop.schedule(at: deadline) { [weak self] in self?.flushAll() })
     return true
   }
 
   private func flushAll() {
-    due = nil
-    rule.flushed(at: loop.now)
-    for flush in exchange(&flushes, with: [:]).values { flush() }
+    scheduledFlush = nil
+    policy.recordFlush(at: loop.now)
+    for flush in exchange(&pendingFlushes, with: [:]).values { flush() }
   }
 }

@@ -50,11 +50,12 @@ extension EventLoop {
     Task(executorPreference: self) { [isolation] in await isolation.start(body) }
   }
 
-  /// Starts a pooled task for `Carriers`. There may be very many of them, so the closure captures only one reference.
-  func makeCarrier() -> Task<Void, Never> {
+  /// Starts a pooled task for `SwiftTaskPool`. There may be very many of them, so the closure captures only one
+  /// reference.
+  func spawnPooledTask() -> Task<Void, Never> {
     // The isolation is captured directly: a closure that had to load it would start on the generic executor, which
     // costs two extra enqueues.
-    Task(executorPreference: self) { [isolation] in await isolation.carry() }
+    Task(executorPreference: self) { [isolation] in await isolation.runPooledTask() }
   }
 
   /// Suspends for `duration` on the event loop's own timers. `Task.sleep` would wake the task from another thread.
@@ -66,15 +67,15 @@ extension EventLoop {
     try await withTaskCancellationHandler {
       _ = isolation  // Capturing it gives the closure the caller's isolation, which saves two enqueues.
       try await withUnsafeThrowingContinuation { (continuation: UnsafeContinuation<Void, any Error>) in
-        onLoop { timer.start(continuation, until: deadline, on: $0) }
+        runOnLoop { timer.start(continuation, until: deadline, on: $0) }
       }
     } onCancel: {
-      onLoop { timer.cancel(on: $0) }
+      runOnLoop { timer.cancel(on: $0) }
     }
   }
 
   /// Runs `work` on the event loop: inline if already on its thread, which saves an iteration.
-  private func onLoop(_ work: @escaping @Sendable (EventLoop) -> Void) {
+  private func runOnLoop(_ work: @escaping @Sendable (EventLoop) -> Void) {
     if isCurrent { work(self) } else { execute { [self] in work(self) } }
   }
 

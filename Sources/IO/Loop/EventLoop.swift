@@ -29,7 +29,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   /// The actor that isolates this loop's tasks. Lazy only because it refers back to the loop; `init` creates it.
   private(set) lazy var isolation = LoopIsolation(self)
   /// The pool of reusable Swift tasks, for jobs that run in large numbers.
-  package private(set) lazy var carriers = Carriers(loop: self)
+  package private(set) lazy var swiftTaskPool = SwiftTaskPool(loop: self)
   /// The DNS resolver, created at the first lookup. Guarded by: the loop's thread.
   package lazy var resolver = Resolver(loop: self, files: .system)
   private let inbox = Inbox()
@@ -37,47 +37,47 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   /// The `pthread_t` of the thread in `run()`: 0 before it runs, `.max` after. Only that thread writes it.
   private let thread = Atomic<UInt>(0)
   private let enqueues = Atomic<Int>(0)
-  private let foreignEnqueues = Atomic<Int>(0)
+  private let crossThreadEnqueues = Atomic<Int>(0)
 
   // Guarded by: the loop's thread. Exclusivity checks are disabled for variables that cannot be accessed reentrantly,
   // because the check costs more than the access.
-  @exclusivity(unchecked) private var local: [Work] = []
-  private var localStart = 0
-  private var spent: [Work] = []
-  private var jobsLeft = 0
+  @exclusivity(unchecked) private var localQueue: [Work] = []
+  private var localQueueHead = 0
+  private var completedWork: [Work] = []
+  private var jobBudget = 0
   @exclusivity(unchecked) private var timers = TimerHeap()
   /// The expired timers that were removed from the heap and fire in this iteration.
-  @exclusivity(unchecked) private var dueTimers: [HeapTimer] = []
-  @exclusivity(unchecked) private var flushes: [TCPConnection] = []
-  private var flushing: [TCPConnection] = []
-  private var turnClock = Instant.zero
-  private var turnEnd = Instant.zero
+  @exclusivity(unchecked) private var expiredTimers: [HeapTimer] = []
+  @exclusivity(unchecked) private var pendingFlushes: [TCPConnection] = []
+  private var activeFlushes: [TCPConnection] = []
+  private var iterationStart = Instant.zero
+  private var iterationEnd = Instant.zero
   private var lagMeter = LagMeter()
   let poller: Poller
   /// The receive buffer shared by all sockets of this loop, which owns it. Its contents are valid until the read
   /// handler returns.
-  let scratch = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: LoopLimits.receiveBytes)
+  let receiveBuffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: LoopLimits.receiveBufferBytes)
 
   /// - Throws: `exhausted` if the process has no file descriptor left for the epoll instance or its eventfd.
   package init(name: String) throws(LoopError) {
     self.name = name
     poller = try Poller()
-    turnClock = MonotonicClock.now
+    iterationStart = MonotonicClock.now
     _ = isolation
-    _ = carriers
+    _ = swiftTaskPool
   }
 
-  /// The shared buffer for decrypted TLS data, allocated on first use. Like `scratch`, the loop owns it, and its
+  /// The shared buffer for decrypted TLS data, allocated on first use. Like `receiveBuffer`, the loop owns it, and its
   /// contents are valid until the read handler returns.
-  private(set) lazy var clearText: UnsafeMutableRawBufferPointer = {
-    hasClearText = true
-    return .allocate(byteCount: LoopLimits.receiveBytes + TLSStream.recordBytes, alignment: 16)
+  private(set) lazy var plaintextBuffer: UnsafeMutableRawBufferPointer = {
+    hasPlaintextBuffer = true
+    return .allocate(byteCount: LoopLimits.receiveBufferBytes + TLSStream.recordBytes, alignment: 16)
   }()
-  private var hasClearText = false
+  private var hasPlaintextBuffer = false
 
   deinit {
-    scratch.deallocate()
-    if hasClearText { clearText.deallocate() }
+    receiveBuffer.deallocate()
+    if hasPlaintextBuffer { plaintextBuffer.deallocate() }
   }
 
   /// Creates an event loop and runs it on a new thread.
@@ -99,15 +99,15 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   /// Enqueues `work` on the loop. Calls from the same thread run in submission order.
   package func execute(_ work: @escaping @Sendable () -> Void) { submit(.call(work)) }
 
-  /// Makes `run()` return soon. Queued jobs still run, for at most `LoopLimits.turnsToStop` iterations.
+  /// Makes `run()` return soon. Queued jobs still run, for at most `LoopLimits.maxShutdownIterations` iterations.
   package func stop() {
     isStopping.store(true, ordering: .releasing)
     poller.wakeUp()
   }
 
   /// The total number of executor jobs enqueued on this loop, and the number enqueued from other threads.
-  package var enqueueCounts: (all: Int, foreign: Int) {
-    (enqueues.load(ordering: .relaxed), foreignEnqueues.load(ordering: .relaxed))
+  package var enqueueCounts: (all: Int, crossThread: Int) {
+    (enqueues.load(ordering: .relaxed), crossThreadEnqueues.load(ordering: .relaxed))
   }
 
   // MARK: Executor
@@ -124,17 +124,17 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
 
   private func submit(_ work: Work) {
     if isCurrent {
-      local.append(work)
+      localQueue.append(work)
       return
     }
-    if case .job = work { foreignEnqueues.wrappingAdd(1, ordering: .relaxed) }
+    if case .job = work { crossThreadEnqueues.wrappingAdd(1, ordering: .relaxed) }
     if inbox.push(work) { poller.wakeUp() }
   }
 
   // MARK: Event loop thread only
 
   /// The cached monotonic time at which this iteration's `epoll_wait` returned.
-  package var now: Instant { turnClock }
+  package var now: Instant { iterationStart }
 
   /// The event loop lag: the longest time between two `epoll_wait` calls within the last one to two seconds.
   package var lag: Duration {
@@ -147,90 +147,90 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     let (_, previous) = thread.compareExchange(
       expected: 0, desired: UInt(pthread_self()), ordering: .sequentiallyConsistent)
     precondition(previous == 0, "loop '\(name)' runs already")
-    while !isStopping.load(ordering: .acquiring) { turn(mayWait: true) }
-    carriers.close()
-    for _ in 0..<LoopLimits.turnsToStop where hasWork { turn(mayWait: false) }
+    while !isStopping.load(ordering: .acquiring) { runIteration(canBlock: true) }
+    swiftTaskPool.close()
+    for _ in 0..<LoopLimits.maxShutdownIterations where hasWork { runIteration(canBlock: false) }
     // Drop the pending timers. They will never fire, and would keep what they capture, such as connections, alive.
-    while timers.popDue(at: .distantFuture) != nil {}
+    while timers.popExpired(at: .distantFuture) != nil {}
     // A later thread may reuse this `pthread_t`, and must not be mistaken for the loop's thread.
     thread.store(.max, ordering: .sequentiallyConsistent)
     poller.close()
   }
 
-  private var hasWork: Bool { localStart < local.count || !inbox.isEmpty }
+  private var hasWork: Bool { localQueueHead < localQueue.count || !inbox.isEmpty }
 
-  private func turn(mayWait: Bool) {
-    takeInbox()
+  private func runIteration(canBlock: Bool) {
+    drainInbox()
     // Do not block if a delegate wrote from `connectionDrained` during the last flush: no epoll event reports that
     // data.
-    let isBusy = localStart < local.count || !flushes.isEmpty
-    poller.wait(until: !mayWait || isBusy ? .zero : timers.earliest ?? .distantFuture, now: turnEnd)
-    turnClock = MonotonicClock.now
-    jobsLeft = LoopLimits.jobsPerTurn
+    let isBusy = localQueueHead < localQueue.count || !pendingFlushes.isEmpty
+    poller.wait(until: !canBlock || isBusy ? .zero : timers.earliest ?? .distantFuture, now: iterationEnd)
+    iterationStart = MonotonicClock.now
+    jobBudget = LoopLimits.jobsPerIteration
     // Run the jobs and flush the writes of each batch of events before dispatching the next batch. The data is then
     // still in the CPU caches, and the peer can process it in the meantime.
-    poller.dispatch(afterEach: serveUrgent) {
-      if localStart < local.count { runJobs() }
-      if !flushes.isEmpty { flush() }
+    poller.dispatch(afterEach: pollUrgentWatches) {
+      if localQueueHead < localQueue.count { runJobs() }
+      if !pendingFlushes.isEmpty { flush() }
     }
-    takeInbox()
+    drainInbox()
     fireTimers()
     runJobs()
     flush()
-    turnEnd = MonotonicClock.now
-    lagMeter.note(turnClock, turnEnd)
+    iterationEnd = MonotonicClock.now
+    lagMeter.recordIteration(iterationStart, iterationEnd)
   }
 
   @inline(__always)
-  private func serveUrgent() { poller.urgent.serveIfDue(turnStart: turnClock) { flush() } }
+  private func pollUrgentWatches() { poller.urgent.pollIfDue(iterationStart: iterationStart) { flush() } }
 
   /// Fires the timers that have expired. A timer that one of them schedules waits for the next iteration, even if it is
   /// already due; otherwise a timer that reschedules itself could starve the loop.
   private func fireTimers() {
-    while let timer = timers.popDue(at: turnClock) { dueTimers.append(timer) }
-    guard !dueTimers.isEmpty else { return }
-    for timer in dueTimers {
+    while let timer = timers.popExpired(at: iterationStart) { expiredTimers.append(timer) }
+    guard !expiredTimers.isEmpty else { return }
+    for timer in expiredTimers {
       timer.fire()
-      serveUrgent()
+      pollUrgentWatches()
     }
-    dueTimers.removeAll(keepingCapacity: dueTimers.count < LoopLimits.jobsPerTurn)
+    expiredTimers.removeAll(keepingCapacity: expiredTimers.count < LoopLimits.jobsPerIteration)
   }
 
   /// Moves work submitted by other threads to the local queue. No wakeup is lost: a thread that pushes onto an empty
   /// inbox signals the eventfd, and that event stays pending until the next `epoll_wait`.
-  private func takeInbox() {
+  private func drainInbox() {
     guard !inbox.isEmpty else { return }
-    local.append(contentsOf: inbox.take())
+    localQueue.append(contentsOf: inbox.takeAll())
   }
 
   private func runJobs() {
     let (serial, task) = (asUnownedSerialExecutor(), asUnownedTaskExecutor())
-    let end = min(local.count, localStart + jobsLeft)
-    jobsLeft -= end - localStart
-    while localStart < end {
-      let work = local[localStart]
-      localStart += 1
+    let end = min(localQueue.count, localQueueHead + jobBudget)
+    jobBudget -= end - localQueueHead
+    while localQueueHead < end {
+      let work = localQueue[localQueueHead]
+      localQueueHead += 1
       switch work {
       case .job(let job): job.runSynchronously(isolatedTo: serial, taskExecutor: task)
       case .call(let call): call()
       }
-      serveUrgent()
+      pollUrgentWatches()
     }
-    if localStart == local.count {
-      dropSpent(keeping: [])
-    } else if localStart > local.count / 2 {
-      dropSpent(keeping: local[localStart...])
+    if localQueueHead == localQueue.count {
+      removeCompletedWork(keeping: [])
+    } else if localQueueHead > localQueue.count / 2 {
+      removeCompletedWork(keeping: localQueue[localQueueHead...])
     }
   }
 
-  /// Removes the completed work from the queue. It is released only after it has been swapped out of `local`, because a
-  /// closure may hold the last reference to an object whose `deinit` enqueues more work. Swapping two arrays avoids
-  /// allocation.
-  private func dropSpent(keeping rest: ArraySlice<Work>) {
-    spent.append(contentsOf: rest)
-    swap(&local, &spent)
-    localStart = 0
-    spent.removeAll(keepingCapacity: spent.capacity <= 4 * LoopLimits.jobsPerTurn)
+  /// Removes the completed work from the queue. It is released only after it has been swapped out of `localQueue`,
+  /// because a closure may hold the last reference to an object whose `deinit` enqueues more work. Swapping two arrays
+  /// avoids allocation.
+  private func removeCompletedWork(keeping remaining: ArraySlice<Work>) {
+    completedWork.append(contentsOf: remaining)
+    swap(&localQueue, &completedWork)
+    localQueueHead = 0
+    completedWork.removeAll(keepingCapacity: completedWork.capacity <= 4 * LoopLimits.jobsPerIteration)
   }
 
   /// Runs `work` on the loop after `delay`: never early, and at most one iteration late. Event loop thread only.
@@ -257,14 +257,14 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   }
 
   /// Registers a connection with pending output for the next flush, which coalesces its writes into one `send`.
-  func flushAtTurnEnd(_ connection: TCPConnection) { flushes.append(connection) }
+  func scheduleFlush(_ connection: TCPConnection) { pendingFlushes.append(connection) }
 
   private func flush() {
-    guard !flushes.isEmpty else { return }
+    guard !pendingFlushes.isEmpty else { return }
     // Writes made during this flush go to the next one. Swapping two arrays avoids allocation.
-    swap(&flushes, &flushing)
-    for connection in flushing { connection.flush() }
-    flushing.removeAll(keepingCapacity: flushing.count < LoopLimits.jobsPerTurn)
+    swap(&pendingFlushes, &activeFlushes)
+    for connection in activeFlushes { connection.flush() }
+    activeFlushes.removeAll(keepingCapacity: activeFlushes.count < LoopLimits.jobsPerIteration)
   }
 }
 
@@ -274,7 +274,7 @@ extension EventLoop {
   private func startThread() throws(LoopError) {
     var handle = pthread_t()
     let argument = Unmanaged.passRetained(self).toOpaque()  // Guarded by: only the new thread receives it.
-    let failure = pthread_create(
+    let errorNumber = pthread_create(
       &handle, nil,
       { argument in
         let loop = Unmanaged<EventLoop>.fromOpaque(argument!).takeUnretainedValue()
@@ -282,7 +282,7 @@ extension EventLoop {
         loop.run()
         return nil
       }, argument)
-    guard failure == 0 else { throw LoopError(errno: failure, "start the thread of loop '\(name)'") }
+    guard errorNumber == 0 else { throw LoopError(errno: errorNumber, "start the thread of loop '\(name)'") }
     pthread_detach(handle)
   }
 }

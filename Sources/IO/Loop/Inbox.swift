@@ -15,13 +15,13 @@ final class Inbox: @unchecked Sendable {
 
   private let top = Atomic<UnsafeMutablePointer<Node>?>(nil)
 
-  deinit { _ = take() }
+  deinit { _ = takeAll() }
 
   var isEmpty: Bool { top.load(ordering: .relaxed) == nil }
 
   /// Adds `work`. Returns true if the queue was empty, in which case the caller must wake the event loop.
   func push(_ work: EventLoop.Work) -> Bool {
-    let node = UnsafeMutablePointer<Node>.allocate(capacity: 1)  // Owned by: the stack, then by `take()`.
+    let node = UnsafeMutablePointer<Node>.allocate(capacity: 1)  // Owned by: the stack, then by `takeAll()`.
     node.initialize(to: Node(work: work, next: top.load(ordering: .relaxed)))
     while true {
       let expected = node.pointee.next
@@ -33,7 +33,7 @@ final class Inbox: @unchecked Sendable {
   }
 
   /// Removes and returns all queued work, oldest first.
-  func take() -> [EventLoop.Work] {
+  func takeAll() -> [EventLoop.Work] {
     guard !isEmpty else { return [] }
     var work: [EventLoop.Work] = []
     var next = top.exchange(nil, ordering: .acquiring)  // Owned by: this call, which frees every node.

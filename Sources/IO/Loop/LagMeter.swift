@@ -7,18 +7,18 @@ struct LagMeter {
   private var current: Duration = .zero
   private var previous: Duration = .zero
 
-  mutating func note(_ start: Instant, _ end: Instant) {
-    roll(to: end)
-    let turn = end - start
-    if turn > current { current = turn }
+  mutating func recordIteration(_ start: Instant, _ end: Instant) {
+    advanceWindow(to: end)
+    let duration = end - start
+    if duration > current { current = duration }
   }
 
   mutating func peak(at now: Instant) -> Duration {
-    roll(to: now)
+    advanceWindow(to: now)
     return max(current, previous)
   }
 
-  private mutating func roll(to now: Instant) {
+  private mutating func advanceWindow(to now: Instant) {
     let age = now - windowStart
     guard age >= Self.window else { return }
     previous = age < Self.window * 2 ? current : .zero

@@ -2,24 +2,24 @@
 package enum LoopLimits {
   /// The size in bytes of the largest document that is parsed or serialized on the event loop. Larger ones are
   /// offloaded to a thread.
-  static let parsedAtOnce = 64 << 10
-  /// The maximum number of `Carriers` jobs started per iteration, so that a burst does not starve other work.
-  package static let startsPerTurn = 256
+  static let maxInlineParseBytes = 64 << 10
+  /// The maximum number of `SwiftTaskPool` jobs started per iteration, so that a burst does not starve other work.
+  package static let jobStartsPerIteration = 256
   /// The maximum number of idle pooled Swift tasks per event loop; each holds 1.4 KB.
-  static let idleCarriers = 256
+  static let maxIdlePooledTasks = 256
   /// The maximum number of events returned by one `epoll_wait`.
-  static let eventsPerTurn = 512
+  static let eventsPerIteration = 512
   /// The number of events dispatched before the jobs they enqueued are run and their writes are flushed.
   static let eventsPerBatch = 32
   /// The interval at which a long iteration polls its `UrgentWatches`, and the maximum number of events per poll.
   static let urgentInterval: Duration = .milliseconds(5)
-  static let urgentEvents = 8
+  static let urgentEventsPerPoll = 8
   /// The maximum number of jobs run per iteration, so that a flood of jobs cannot starve I/O.
-  static let jobsPerTurn = 4096
+  static let jobsPerIteration = 4096
   /// The maximum number of extra iterations that a stopping event loop runs to drain its queued jobs.
-  static let turnsToStop = 1000
+  static let maxShutdownIterations = 1000
   /// The size of the receive buffer, and so of one read. All sockets of an event loop share one buffer.
-  static let receiveBytes = 65_536
+  static let receiveBufferBytes = 65_536
   /// The maximum number of reads from a connection per readiness event, for fairness between connections.
   static let readsPerEvent = 1
   /// The maximum number of connections accepted per readiness event.
@@ -30,51 +30,51 @@ package enum LoopLimits {
   static let datagramBufferBytes: Int32 = 4 << 20
   /// The maximum number of bytes that a TLS connection encrypts at a time, so that a large response is not held in
   /// memory twice.
-  static let sealedBytes = 65_536
+  static let tlsChunkBytes = 65_536
   /// The largest ciphertext buffer capacity that an idle TLS connection retains.
-  static let keptSealBytes = 2048
+  static let retainedCiphertextBytes = 2048
   /// The write size from which copying into the send queue costs more than a separate system call.
-  static let unqueuedBytes = 32_768
+  static let directWriteThreshold = 32_768
   /// The high and low watermarks of a connection's send queue. Above the first it is congested; at or below the second
   /// it calls `connectionDrained`.
-  package static let congestedBytes = 262_144
-  package static let drainedBytes = 65_536
+  package static let highWatermark = 262_144
+  package static let lowWatermark = 65_536
   /// The high and low watermarks for a pipe. The high one equals the kernel's pipe capacity, so that a reader that
   /// keeps up never waits.
-  package static let congestedPipeBytes = 65_536
-  static let drainedPipeBytes = 16_384
+  package static let pipeHighWatermark = 65_536
+  static let pipeLowWatermark = 16_384
   /// The maximum number of reads from a pipe per readiness event. One read may hold many short lines to process.
   static let pipeReadsPerEvent = 1
   /// The maximum number of reads that drain a pipe after its writer has exited. That is enough to empty a full pipe,
   /// but bounded in case another process keeps writing to it.
-  static let readsAtEnd = 64
+  static let maxPipeDrainReads = 64
   /// The interval at which this process, when it runs as PID 1, checks for orphaned zombies to reap.
-  static let orphanLook: Duration = .seconds(2)
+  static let orphanReapInterval: Duration = .seconds(2)
   /// The interval at which a child process is polled for exit if its exit cannot be watched with epoll.
-  static let exitLook: Duration = .milliseconds(20)
+  static let exitPollInterval: Duration = .milliseconds(20)
   /// The maximum number of threads that call `getaddrinfo`, and of lookups queued for them. A call can block for 30
   /// seconds if a name server does not respond.
   package static let resolverThreads = 32
-  static let resolverQueue = 200_000
+  static let resolverQueueCapacity = 200_000
   /// The maximum time that a lookup waits in the queue for a resolver thread.
-  static let resolverWait: Duration = .seconds(60)
+  static let resolverQueueTimeout: Duration = .seconds(60)
   package static let systemLookupTimeout: Duration = .seconds(10)
   /// How long a result of `getaddrinfo`, which reports no TTL, is cached.
   static let systemLookupTTL: Duration = .seconds(30)
   /// How long lookups wait for resolv.conf and hosts to be reloaded before they use the previous configuration.
-  static let resolverFilesWait: Duration = .seconds(2)
-  static let resolverFilesRetry: Duration = .milliseconds(100)
+  static let resolverReloadTimeout: Duration = .seconds(2)
+  static let resolverReloadRetryDelay: Duration = .milliseconds(100)
   /// The maximum number of DNS responses read per readiness event: a full window of in-flight queries, so that a busy
   /// event loop drops none.
-  static let responsesPerEvent = 512
+  static let dnsResponsesPerEvent = 512
   /// The Happy Eyeballs Connection Attempt Delay: the wait before also trying the next address (RFC 8305, section 8).
-  static let attemptDelay: Duration = .milliseconds(250)
+  static let connectionAttemptDelay: Duration = .milliseconds(250)
   /// The backlog passed to listen(2).
   package static let listenBacklog: Int32 = 4096
   /// How long a closing connection may make no progress sending its queued data before it is closed anyway.
-  static let closingStall: Duration = .seconds(30)
+  static let closeStallTimeout: Duration = .seconds(30)
   /// How long a lingering close waits for the peer to close its side after `shutdown(SHUT_WR)`.
-  static let linger: Duration = .seconds(2)
+  static let lingerTimeout: Duration = .seconds(2)
   /// How long a listener stops accepting when file descriptors are exhausted. Retrying at once would busy-loop.
-  static let acceptPause: Duration = .milliseconds(100)
+  static let acceptBackoff: Duration = .milliseconds(100)
 }

@@ -1,3 +1,4 @@
+import CLinux
 import Glibc
 
 /// This machine's own IP addresses.
@@ -12,7 +13,7 @@ package enum LocalAddresses {
       let family = Int32(raw.pointee.sa_family)
       guard family == AF_INET || family == AF_INET6 else { return nil }
       let size = family == AF_INET ? MemoryLayout<sockaddr_in>.size : MemoryLayout<sockaddr_in6>.size
-      return SocketAddress(kernelForm: UnsafeRawBufferPointer(start: raw, count: size)).map {
+      return SocketAddress(sockaddrBytes: UnsafeRawBufferPointer(start: raw, count: size)).map {
         (String(cString: entry.pointee.ifa_name), $0)
       }
     }

@@ -15,8 +15,8 @@ import Glibc
   package init(_ value: Value) {
     self.value = value
     mutex.initialize(to: pthread_mutex_t())
-    let failure = pthread_mutex_init(mutex, nil)
-    precondition(failure == 0, "a mutex cannot be made: errno \(failure)")
+    let errorNumber = pthread_mutex_init(mutex, nil)
+    precondition(errorNumber == 0, "a mutex cannot be made: errno \(errorNumber)")
   }
 
   deinit {

@@ -51,12 +51,14 @@ package struct Log: Sendable {
   private func log(_ level: Level, _ event: StaticString, _ fields: () -> Fields, isRelayed: Bool = false) {
     guard isRelayed || level >= self.level else { return }
     let time = WallClock.now.rfc3339
-    let own = process.map { [(key: "process", value: $0)] } ?? []
-    let fields = own + fields().map { (key: $0.key, value: $0.value) }
+    let processField = process.map { [(key: "process", value: $0)] } ?? []
+    let fields = processField + fields().map { (key: $0.key, value: $0.value) }
     switch format {
     case .text:
-      let words = fields.map { " \($0.key)=\(Self.isPlain($0.value) ? $0.value : Self.quoted($0.value))" }.joined()
-      sink(Array("\(time) \(level.name) \(event)\(words)\n".utf8))
+      let formattedFields = fields.map {
+        " \($0.key)=\(Self.needsNoQuoting($0.value) ? $0.value : Self.quoted($0.value))"
+      }.joined()
+      sink(Array("\(time) \(level.name) \(event)\(formattedFields)\n".utf8))
     case .json:
       let members = fields.map { ",\(Self.quoted($0.key)):\(Self.value($0.value, of: $0.key))" }.joined()
       sink(Array("{\"time\":\"\(time)\",\"level\":\"\(level.name)\",\"event\":\"\(event)\"\(members)}\n".utf8))
@@ -75,7 +77,7 @@ package struct Log: Sendable {
     return parts[0] == "0" || !parts[0].hasPrefix("0")
   }
 
-  private static func isPlain(_ text: String) -> Bool {
+  private static func needsNoQuoting(_ text: String) -> Bool {
     !text.isEmpty && text.unicodeScalars.allSatisfy { $0 != " " && $0 != "\"" && !$0.isObeyedByTerminals }
   }
 

@@ -60,9 +60,9 @@ package struct LoopError: Error, Sendable, CustomStringConvertible {
   /// Returns the `strerror` message for use mid-sentence: the first word is lowercased (`connection refused`) unless it
   /// is an acronym (`RPC struct is bad`). glibc's `strerror` is thread-safe since 2.32.
   package static func text(of errno: Int32) -> String {
-    guard let words = strerror(errno) else { return "error \(errno)" }
-    let text = String(cString: words)
-    let isWord = text.dropFirst().first?.isLowercase == true
-    return isWord ? text.prefix(1).lowercased() + text.dropFirst() : text
+    guard let message = strerror(errno) else { return "error \(errno)" }
+    let text = String(cString: message)
+    let isCapitalizedWord = text.dropFirst().first?.isLowercase == true
+    return isCapitalizedWord ? text.prefix(1).lowercased() + text.dropFirst() : text
   }
 }

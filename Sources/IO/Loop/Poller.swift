@@ -82,7 +82,8 @@ final class Poller: @unchecked Sendable {
   private var watches: [Watch?] = []
   private var generations: [UInt32] = []
   private var freeSlots: [Int] = []
-  @exclusivity(unchecked) private var events = [epoll_event](repeating: epoll_event(), count: LoopLimits.eventsPerTurn)
+  @exclusivity(unchecked) private var events = [epoll_event](
+    repeating: epoll_event(), count: LoopLimits.eventsPerIteration)
   private var readyCount = 0
   let urgent = UrgentWatches()
 
@@ -152,10 +153,10 @@ final class Poller: @unchecked Sendable {
     readyCount = max(0, Int(epoll_wait(epoll, &events, Int32(events.count), milliseconds)))  // EINTR: no events.
   }
 
-  /// Calls the handler of each ready event. Calls `afterEach` after every handler, and `afterSome` after every
+  /// Calls the handler of each ready event. Calls `afterEach` after every handler, and `afterBatch` after every
   /// `LoopLimits.eventsPerBatch` events.
   @inline(__always)
-  func dispatch(afterEach: () -> Void, afterSome: () -> Void) {
+  func dispatch(afterEach: () -> Void, afterBatch: () -> Void) {
     for index in 0..<readyCount {
       let key = events[index].data.u64
       if key == Self.wakeUpKey { continue }
@@ -163,7 +164,7 @@ final class Poller: @unchecked Sendable {
       guard slot < watches.count, let watch = watches[slot], watch.key == key else { continue }
       watch.handler?(Readiness(rawValue: events[index].events))
       afterEach()
-      if (index + 1) % LoopLimits.eventsPerBatch == 0 { afterSome() }
+      if (index + 1) % LoopLimits.eventsPerBatch == 0 { afterBatch() }
     }
     readyCount = 0
   }

@@ -40,12 +40,12 @@ package struct ProcessUsage: Sendable {
   private static func readStart() -> Double? {
     let status = (try? File.contents(at: "/proc/self/stat", limit: 1_024)) ?? []
     // Field 2, the parenthesized command name, may contain any character. `starttime` is field 22.
-    guard let bracket = status.lastIndex(of: UInt8(ascii: ")")) else { return nil }
-    let fields = status[(bracket + 1)...].split(separator: UInt8(ascii: " "))
+    guard let closingParenthesis = status.lastIndex(of: UInt8(ascii: ")")) else { return nil }
+    let fields = status[(closingParenthesis + 1)...].split(separator: UInt8(ascii: " "))
     guard fields.count > 19, let ticks = Double(String(decoding: fields[19], as: UTF8.self)) else { return nil }
-    var (sinceBoot, calendar) = (timespec(), timespec())
+    var (sinceBoot, wallClock) = (timespec(), timespec())
     clock_gettime(CLOCK_BOOTTIME, &sinceBoot)
-    clock_gettime(CLOCK_REALTIME, &calendar)
-    return seconds(calendar) - (seconds(sinceBoot) - ticks / Double(sysconf(Int32(_SC_CLK_TCK))))
+    clock_gettime(CLOCK_REALTIME, &wallClock)
+    return seconds(wallClock) - (seconds(sinceBoot) - ticks / Double(sysconf(Int32(_SC_CLK_TCK))))
   }
 }

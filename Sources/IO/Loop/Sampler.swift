@@ -7,7 +7,7 @@ import Glibc
 /// The thread exits within one period after the sampler is deallocated.
 package final class Sampler<Value: Sendable>: Sendable {
   private let sample = Lock<(value: Value, at: Instant)?>(nil)
-  private let lifetime: Duration
+  private let maxAge: Duration
 
   /// - Parameters:
   ///   - name: the thread name, at most 15 bytes. If the thread cannot be started, `latest` is always nil.
@@ -15,7 +15,7 @@ package final class Sampler<Value: Sendable>: Sendable {
   package init<State: Sendable>(
     _ name: String, every period: Duration, state: State, _ measure: @escaping @Sendable (inout State) -> Value?
   ) {
-    lifetime = period * 3
+    maxAge = period * 3
     _ = BlockingThread(name) { [weak self] in
       var state = state
       while self != nil {
@@ -29,6 +29,6 @@ package final class Sampler<Value: Sendable>: Sendable {
   /// The most recent value. Nil once a measurement has hung for two periods, so that a stale value is not mistaken for
   /// a current one.
   package var latest: Value? {
-    sample.withLock { $0 }.flatMap { MonotonicClock.now - $0.at < lifetime ? $0.value : nil }
+    sample.withLock { $0 }.flatMap { MonotonicClock.now - $0.at < maxAge ? $0.value : nil }
   }
 }

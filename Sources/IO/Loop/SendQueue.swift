@@ -30,7 +30,7 @@ struct SendQueue {
   mutating func compact() {
     bypassedBytes = 0
     if count == 0 {
-      bytes.removeAll(keepingCapacity: bytes.capacity <= LoopLimits.drainedBytes)
+      bytes.removeAll(keepingCapacity: bytes.capacity <= LoopLimits.lowWatermark)
       start = 0
     } else if start > bytes.count / 2 {
       bytes.removeFirst(exchange(&start, with: 0))

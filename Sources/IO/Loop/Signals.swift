@@ -15,8 +15,8 @@ package final class Signals: @unchecked Sendable {
     pthread_sigmask(SIG_BLOCK, &set, nil)
   }
 
-  /// Calls `received` on the event loop for each signal that arrives. The signals must already be blocked.
-  package init(_ signals: [Int32], on loop: EventLoop, received: @escaping (Int32) -> Void) throws(LoopError) {
+  /// Calls `onSignal` on the event loop for each signal that arrives. The signals must already be blocked.
+  package init(_ signals: [Int32], on loop: EventLoop, onSignal: @escaping (Int32) -> Void) throws(LoopError) {
     loop.assertCurrent()
     var set = Self.set(of: signals)
     let descriptor = signalfd(-1, &set, Int32(SFD_NONBLOCK | SFD_CLOEXEC))
@@ -26,7 +26,7 @@ package final class Signals: @unchecked Sendable {
       watch = try loop.watch(descriptor, .read) { _ in
         var info = signalfd_siginfo()
         while read(descriptor, &info, MemoryLayout<signalfd_siginfo>.size) == MemoryLayout<signalfd_siginfo>.size {
-          received(Int32(info.ssi_signo))
+          onSignal(Int32(info.ssi_signo))
         }
       }
     } catch {

@@ -8,7 +8,7 @@ package final class SleepTimer: HeapTimer, @unchecked Sendable {
   private enum State {
     case idle
     case sleeping(UnsafeContinuation<Void, any Error>)
-    case over
+    case finished
   }
 
   private var state = State.idle
@@ -16,23 +16,23 @@ package final class SleepTimer: HeapTimer, @unchecked Sendable {
   package override init() {}
 
   package func start(_ continuation: UnsafeContinuation<Void, any Error>, until deadline: Instant, on loop: EventLoop) {
-    if case .over = state { return continuation.resume(throwing: CancellationError()) }
+    if case .finished = state { return continuation.resume(throwing: CancellationError()) }
     state = .sleeping(continuation)
     loop.insert(self, at: deadline)
   }
 
   /// Makes the sleep throw `CancellationError`, even if it has not started yet.
   package func cancel(on loop: EventLoop) {
-    let before = state
-    state = .over
-    guard case .sleeping(let continuation) = before else { return }
+    let previous = state
+    state = .finished
+    guard case .sleeping(let continuation) = previous else { return }
     if isPending { loop.remove(self) }
     continuation.resume(throwing: CancellationError())
   }
 
   override func fire() {
     guard case .sleeping(let continuation) = state else { return }
-    state = .over
+    state = .finished
     continuation.resume()
   }
 }

@@ -13,15 +13,15 @@ enum Socket {
 
   /// Binds the socket. Closes the file descriptor on failure.
   static func bind(_ descriptor: Int32, to address: SocketAddress) throws(LoopError) {
-    if address.isIPv6 { set(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, 1) }
+    if address.isIPv6 { setOption(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, 1) }
     guard address.withSockAddr({ Glibc.bind(descriptor, $0, $1) }) == 0 else {
-      let reason = errno
+      let errorNumber = errno
       close(descriptor)
-      throw LoopError(errno: reason, "bind \(address)")
+      throw LoopError(errno: errorNumber, "bind \(address)")
     }
   }
 
-  static func set(_ descriptor: Int32, _ level: Int32, _ option: Int32, _ value: Int32) {
+  static func setOption(_ descriptor: Int32, _ level: Int32, _ option: Int32, _ value: Int32) {
     var value = value
     setsockopt(descriptor, level, option, &value, socklen_t(MemoryLayout<Int32>.size))
   }
@@ -29,11 +29,11 @@ enum Socket {
   /// Returns the number of datagrams dropped because the socket's receive buffer was full (`SO_MEMINFO`, Linux 4.12),
   /// or 0 if the kernel does not report it.
   static func droppedDatagrams(_ descriptor: Int32) -> Int {
-    let (option, place): (Int32, Int) = (55, 8)
-    var figures = [UInt32](repeating: 0, count: place + 1)
-    var length = socklen_t(MemoryLayout<UInt32>.stride * figures.count)
-    let isKnown = getsockopt(descriptor, SOL_SOCKET, option, &figures, &length) == 0
-    return isKnown ? Int(figures[place]) : 0
+    let (option, index): (Int32, Int) = (55, 8)
+    var counters = [UInt32](repeating: 0, count: index + 1)
+    var length = socklen_t(MemoryLayout<UInt32>.stride * counters.count)
+    let isKnown = getsockopt(descriptor, SOL_SOCKET, option, &counters, &length) == 0
+    return isKnown ? Int(counters[index]) : 0
   }
 
   /// Sends the bytes from offset `start` until the socket would block.
@@ -41,17 +41,17 @@ enum Socket {
   /// - Returns: the number of bytes sent, or -1 with `errno` set if an error occurred before any were sent.
   static func send(_ bytes: [UInt8], from start: Int, to descriptor: Int32) -> Int {
     bytes.withUnsafeBytes { bytes in
-      var place = start
-      while place < bytes.count {
-        let count = Glibc.send(descriptor, bytes.baseAddress! + place, bytes.count - place, Int32(MSG_NOSIGNAL))
+      var offset = start
+      while offset < bytes.count {
+        let count = Glibc.send(descriptor, bytes.baseAddress! + offset, bytes.count - offset, Int32(MSG_NOSIGNAL))
         if count >= 0 {
-          place += count
+          offset += count
         } else if errno != EINTR {
           // After a partial write, return the count: the next call encounters the error again.
-          return errno == EAGAIN || place > start ? place - start : -1
+          return errno == EAGAIN || offset > start ? offset - start : -1
         }
       }
-      return place - start
+      return offset - start
     }
   }
 
@@ -79,11 +79,11 @@ enum Socket {
   }
 
   /// Enables TCP keepalive: probes start after 60 idle seconds, and the connection fails after 60 more without a reply.
-  static func keepAlive(_ descriptor: Int32) {
-    set(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1)
-    set(descriptor, Int32(IPPROTO_TCP), TCP_KEEPIDLE, 60)
-    set(descriptor, Int32(IPPROTO_TCP), TCP_KEEPINTVL, 15)
-    set(descriptor, Int32(IPPROTO_TCP), TCP_KEEPCNT, 4)
+  static func enableKeepAlive(_ descriptor: Int32) {
+    setOption(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1)
+    setOption(descriptor, Int32(IPPROTO_TCP), TCP_KEEPIDLE, 60)
+    setOption(descriptor, Int32(IPPROTO_TCP), TCP_KEEPINTVL, 15)
+    setOption(descriptor, Int32(IPPROTO_TCP), TCP_KEEPCNT, 4)
   }
 
   /// Returns whether this machine has a source address for the destination. Connecting a UDP socket sends nothing.
@@ -101,7 +101,7 @@ enum Socket {
   }
 
   /// Returns whether the peer of a Unix domain socket is this process.
-  static func isOwnPeer(_ descriptor: Int32) -> Bool {
+  static func isPeerInProcess(_ descriptor: Int32) -> Bool {
     // This is `struct ucred` (pid, uid, gid), which glibc declares only with `_GNU_SOURCE`.
     var credentials: (pid_t, uid_t, gid_t) = (0, 0, 0)
     var length = socklen_t(MemoryLayout.size(ofValue: credentials))

@@ -73,23 +73,23 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
       var address = sockaddr_un()
       address.sun_family = sa_family_t(AF_UNIX)
       withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: "\(Self.inProcessName)-\(port)".utf8) }
-      return Self.lend(&address, body)
+      return Self.withSockAddrPointer(&address, body)
     }
     if isIPv6 {
       var address = sockaddr_in6()
       address.sin6_family = sa_family_t(AF_INET6)
       address.sin6_port = port.bigEndian
       withUnsafeMutableBytes(of: &address.sin6_addr) { $0.copyBytes(from: ipBytes) }
-      return Self.lend(&address, body)
+      return Self.withSockAddrPointer(&address, body)
     }
     var address = sockaddr_in()
     address.sin_family = sa_family_t(AF_INET)
     address.sin_port = port.bigEndian
     withUnsafeMutableBytes(of: &address.sin_addr) { $0.copyBytes(from: ipBytes) }
-    return Self.lend(&address, body)
+    return Self.withSockAddrPointer(&address, body)
   }
 
-  private static func lend<Address, Result>(
+  private static func withSockAddrPointer<Address, Result>(
     _ address: inout Address, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
   ) -> Result {
     withUnsafePointer(to: &address) {
@@ -98,10 +98,10 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// - Parameter bytes: a `sockaddr_in` or `sockaddr_in6`.
-  package init?(kernelForm bytes: UnsafeRawBufferPointer) {
+  package init?(sockaddrBytes bytes: UnsafeRawBufferPointer) {
     var storage = sockaddr_storage()
-    withUnsafeMutableBytes(of: &storage) { space in
-      space.copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes.prefix(space.count)))
+    withUnsafeMutableBytes(of: &storage) { buffer in
+      buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes.prefix(buffer.count)))
     }
     self.init(storage)
   }

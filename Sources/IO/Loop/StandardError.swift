@@ -3,15 +3,15 @@ import Glibc
 /// Writes log lines to standard error, dropping them instead of blocking indefinitely if the reader stalls.
 ///
 /// An event loop that blocked on a paused terminal or a hung log collector would stop responding, and the cluster would
-/// declare this member dead. A line is dropped if the file descriptor is not writable within `patience`, and the number
-/// of dropped lines is reported before the next line that is written. `O_NONBLOCK` is not set, because the open file
-/// description may be shared with other processes.
+/// declare this member dead. A line is dropped if the file descriptor is not writable within `writeTimeout`, and the
+/// number of dropped lines is reported before the next line that is written. `O_NONBLOCK` is not set, because the open
+/// file description may be shared with other processes.
 package final class StandardError: Sendable {
   package static let shared = StandardError(STDERR_FILENO)
 
   /// `PIPE_BUF`: a write of at most this size to a writable pipe does not block.
-  private static let pieceBytes = 4096
-  private static let patience: Duration = .milliseconds(50)
+  private static let chunkBytes = 4096
+  private static let writeTimeout: Duration = .milliseconds(50)
 
   private let descriptor: Int32
   /// The number of lines dropped since the last successful write. The lock is held while a line is written, so that
@@ -24,30 +24,32 @@ package final class StandardError: Sendable {
   package func write(_ line: [UInt8]) {
     dropped.withLock { dropped in
       // After one timeout, do not wait again until the file descriptor has become writable.
-      guard hasRoom(within: dropped == 0 ? Self.patience : .zero) else {
+      guard isWritable(within: dropped == 0 ? Self.writeTimeout : .zero) else {
         dropped += 1
         return
       }
       if dropped > 0 {
-        put(Array("\(dropped) log lines were dropped: stderr was not being read\n".utf8)[...])
+        writeChunks(Array("\(dropped) log lines were dropped: stderr was not being read\n".utf8)[...])
         dropped = 0
       }
-      put(line[...])
+      writeChunks(line[...])
     }
   }
 
   /// Writes the bytes in chunks. If the reader stalls partway through, the rest of the line is dropped.
-  private func put(_ bytes: ArraySlice<UInt8>) {
-    var rest = bytes
-    while !rest.isEmpty, hasRoom(within: Self.patience) {
-      let count = rest.prefix(Self.pieceBytes).withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
-      if count > 0 { rest = rest.dropFirst(count) } else if errno != EINTR { return }
+  private func writeChunks(_ bytes: ArraySlice<UInt8>) {
+    var remaining = bytes
+    while !remaining.isEmpty, isWritable(within: Self.writeTimeout) {
+      let count = remaining.prefix(Self.chunkBytes).withUnsafeBytes {
+        Glibc.write(descriptor, $0.baseAddress, $0.count)
+      }
+      if count > 0 { remaining = remaining.dropFirst(count) } else if errno != EINTR { return }
     }
   }
 
-  private func hasRoom(within limit: Duration) -> Bool {
-    var wanted = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+  private func isWritable(within limit: Duration) -> Bool {
+    var request = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
     let milliseconds = Int32(limit.components.attoseconds / 1_000_000_000_000_000)
-    return poll(&wanted, 1, milliseconds) != 0
+    return poll(&request, 1, milliseconds) != 0
   }
 }

@@ -7,8 +7,8 @@ extension TCPConnection {
 
   /// Sets `TCP_USER_TIMEOUT`: the connection fails if sent data stays unacknowledged for `timeout`. By default, Linux
   /// retransmits for about 15 minutes.
-  package func limitUnacknowledgedData(to timeout: Duration) {
+  package func setUserTimeout(to timeout: Duration) {
     guard isOpen else { return }
-    Socket.set(descriptor, Int32(IPPROTO_TCP), TCP_USER_TIMEOUT, Int32(clamping: Int(timeout / .milliseconds(1))))
+    Socket.setOption(descriptor, Int32(IPPROTO_TCP), TCP_USER_TIMEOUT, Int32(clamping: Int(timeout / .milliseconds(1))))
   }
 }

@@ -41,21 +41,21 @@ package final class TCPConnection: @unchecked Sendable {
   private(set) var watch: Watch?
   private var interest: Readiness = []
   /// Whether EOF and hangups are ignored. Set by `stopReading()` and cleared by `startReading()`.
-  private var ignoresEnd = false
-  private var hasEnded = false
+  private var ignoresEOF = false
+  private var hasReportedEnd = false
   // Exclusivity is unchecked: the closure passed to `write` receives only the buffer, so access is not reentrant.
   @exclusivity(unchecked) private var output = SendQueue()
-  private var flushIsDue = false
+  private var isFlushScheduled = false
   private var wasCongested = false
   /// The timeout of a graceful close. It also retains the connection, which its owner may have released.
   private var closingTimer: LoopTimer?
-  private var flushed: (() -> Void)?
+  private var onFlushed: (() -> Void)?
   /// Limits the number of lingering connections; this one holds a slot while it lingers. Nil means no limit.
-  private var lingerPlaces: LingerPlaces?
+  private var lingerSlots: LingerSlots?
   /// The total number of bytes written to the socket, including TLS overhead.
   package private(set) var sentBytes = 0
   /// The TLS layer between the send queue and the socket; nil for a plaintext connection.
-  private var seal: TLSSeal?
+  private var tlsState: TLSConnectionState?
   /// Whether any close other than a completed `closeAfterFlush` sends a TCP RST, so that the peer can detect
   /// truncation.
   package var resetsUnlessFlushed = false { didSet { if state != .closed { setResetOnClose(resetsUnlessFlushed) } } }
@@ -64,10 +64,10 @@ package final class TCPConnection: @unchecked Sendable {
   init(loop: EventLoop, descriptor: Int32, peer: SocketAddress) throws(LoopError) {
     (self.loop, self.descriptor, self.peer) = (loop, descriptor, peer)
     // Writes are already coalesced until the next flush, so Nagle's algorithm would only add latency.
-    Socket.set(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, 1)
+    Socket.setOption(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, 1)
     // A host that vanishes sends no FIN or RST. Without keepalive, a pending response would hold its connection
     // forever.
-    Socket.keepAlive(descriptor)
+    Socket.enableKeepAlive(descriptor)
     do throws(LoopError) {
       watch = try loop.watch(descriptor, []) { [self] in handle($0) }
     } catch {
@@ -100,10 +100,10 @@ package final class TCPConnection: @unchecked Sendable {
   // MARK: Reading
 
   package func startReading() {
-    ignoresEnd = false
+    ignoresEOF = false
     setInterest([.read, .peerClosed], true)
     // Report a `close_notify` that arrived while reading was paused. Defer it, to avoid reentering the delegate.
-    if endIsUntold { loop.execute { [self] in tellPeersEnd() } }
+    if hasUnreportedCloseNotify { loop.execute { [self] in reportCloseNotify() } }
   }
 
   /// Applies backpressure: the socket's receive buffer fills, and TCP flow control slows the peer. A close by the peer
@@ -113,19 +113,19 @@ package final class TCPConnection: @unchecked Sendable {
   /// Like `pauseReading()`, but a close by the peer is not reported either, unless output is pending. Use it to read
   /// everything that the peer sent before closing at a later time.
   package func stopReading() {
-    ignoresEnd = true
+    ignoresEOF = true
     setInterest([.read, .peerClosed], false)
   }
 
   private func handle(_ readiness: Readiness) {
-    if ignoresEnd, interest.isEmpty, state == .open {
+    if ignoresEOF, interest.isEmpty, state == .open {
       // `EPOLLHUP` and `EPOLLERR` cannot be masked, so deregister; they would wake the event loop forever.
       watch?.cancel()
       watch = nil
       return
     }
     if readiness.contains(.write) { flush() }
-    if state == .lingering { return dropInput() }
+    if state == .lingering { return discardInput() }
     guard state == .open else {
       if !readiness.isDisjoint(with: .failed) { close() }
       return
@@ -143,14 +143,14 @@ package final class TCPConnection: @unchecked Sendable {
 
   private func read() {
     for _ in 0..<LoopLimits.readsPerEvent {
-      let count = recv(descriptor, loop.scratch.baseAddress, loop.scratch.count, 0)
+      let count = recv(descriptor, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count, 0)
       if count > 0 {
-        if let seal {
-          open(seal, count)
+        if let tlsState {
+          receiveTLS(tlsState, count)
         } else {
-          delegate?.connection(self, received: Span(_unsafeElements: UnsafeBufferPointer(loop.scratch)[..<count]))
+          delegate?.connection(self, received: Span(_unsafeElements: UnsafeBufferPointer(loop.receiveBuffer)[..<count]))
         }
-        guard state == .open, interest.contains(.read), count == loop.scratch.count else { return }
+        guard state == .open, interest.contains(.read), count == loop.receiveBuffer.count else { return }
       } else if count == 0 {
         setInterest([.read, .peerClosed], false)
         end(with: nil)
@@ -171,75 +171,77 @@ package final class TCPConnection: @unchecked Sendable {
 
   /// Starts TLS, as the client or the server. Data written before the handshake completes is buffered until it does.
   ///
-  /// - Parameter agreed: called once when the handshake completes, before any application data is delivered. If the
-  ///   handshake fails, the delegate receives an error with the code `tls` instead.
-  package func secure(by stream: TLSStream, agreed: @escaping () -> Void = {}) {
-    seal = TLSSeal(stream, agreed: agreed)
-    flushSoon()
+  /// - Parameter onHandshake: called once when the handshake completes, before any application data is delivered. If
+  ///   the handshake fails, the delegate receives an error with the code `tls` instead.
+  package func startTLS(with stream: TLSStream, onHandshake: @escaping () -> Void = {}) {
+    tlsState = TLSConnectionState(stream, onHandshake: onHandshake)
+    scheduleFlush()
   }
 
-  package var tls: TLSStream? { seal?.stream }
+  package var tls: TLSStream? { tlsState?.stream }
 
   /// Whether an EOF can be trusted to come from the peer. With TLS that requires `close_notify`, because a bare FIN may
   /// be a truncation attack. Always true without TLS.
-  package var endIsPeers: Bool { seal?.stream.peerHasEnded ?? true }
+  package var isCleanEOF: Bool { tlsState?.stream.peerHasEnded ?? true }
 
   /// Decrypts the first `count` bytes of the receive buffer and delivers the plaintext to the delegate.
-  private func open(_ seal: TLSSeal, _ count: Int) {
-    let clear = loop.clearText
-    let readable: Int
+  private func receiveTLS(_ tlsState: TLSConnectionState, _ count: Int) {
+    let plaintext = loop.plaintextBuffer
+    let plaintextCount: Int
     do throws(TLSFailure) {
-      readable = try seal.stream.receive(
-        UnsafeRawBufferPointer(start: loop.scratch.baseAddress, count: count), into: clear)
+      plaintextCount = try tlsState.stream.receive(
+        UnsafeRawBufferPointer(start: loop.receiveBuffer.baseAddress, count: count), into: plaintext)
     } catch {
       // Send the TLS alert or error response, on a best-effort basis.
-      _ = try? send(seal)
-      return end(with: LoopError(error), isTold: error.cause == .notTLS && seal.stream.answersOthers)
+      _ = try? send(tlsState)
+      return end(with: LoopError(error), sentErrorResponse: error.cause == .notTLS && tlsState.stream.answersOthers)
     }
-    guard seal.pendingBytes <= LoopLimits.congestedBytes else {
+    guard tlsState.pendingBytes <= LoopLimits.highWatermark else {
       return end(with: LoopError(TLSFailure(.other, "it sends TLS messages but does not read the responses")))
     }
-    if seal.hasOutput || queuedBytes > 0 { flushSoon() }
-    seal.tellAgreed()
+    if tlsState.hasOutput || queuedBytes > 0 { scheduleFlush() }
+    tlsState.notifyHandshakeIfComplete()
     guard state == .open else { return }
-    if readable > 0 {
+    if plaintextCount > 0 {
       // Guarded by: the event loop owns the buffer, which is valid until the delegate returns.
-      let bytes = UnsafeRawBufferPointer(clear)[..<readable]
+      let bytes = UnsafeRawBufferPointer(plaintext)[..<plaintextCount]
       delegate?.connection(self, received: Span(_unsafeBytes: bytes))
     }
-    tellPeersEnd()
+    reportCloseNotify()
   }
 
   /// Whether the peer has sent `close_notify` and the delegate has not been notified yet.
-  private var endIsUntold: Bool { seal?.stream.peerHasEnded == true && !hasEnded && state == .open }
+  private var hasUnreportedCloseNotify: Bool {
+    tlsState?.stream.peerHasEnded == true && !hasReportedEnd && state == .open
+  }
 
-  private func tellPeersEnd() {
-    guard endIsUntold, interest.contains(.read) else { return }
+  private func reportCloseNotify() {
+    guard hasUnreportedCloseNotify, interest.contains(.read) else { return }
     setInterest([.read, .peerClosed], false)
     end(with: nil)
   }
 
   /// Sends pending ciphertext. Encrypts the next chunk of the send queue only once the previous one is fully sent.
-  private func send(_ seal: TLSSeal) throws(LoopError) {
+  private func send(_ tlsState: TLSConnectionState) throws(LoopError) {
     repeat {
-      seal.sent(try send(seal.stream.sealed, from: seal.start))
-      guard !seal.hasOutput, seal.stream.isOpen else { return }
-      output.removeFirst(try seal.close(over: output.bytes, from: output.start))
-      if case .closing = state, output.count == 0 { seal.stream.end() }
-    } while seal.hasOutput
+      tlsState.markSent(try send(tlsState.stream.sealed, from: tlsState.start))
+      guard !tlsState.hasOutput, tlsState.stream.isOpen else { return }
+      output.removeFirst(try tlsState.encrypt(bytes: output.bytes, from: output.start))
+      if case .closing = state, output.count == 0 { tlsState.stream.end() }
+    } while tlsState.hasOutput
   }
 
   // MARK: Writing
 
   /// The number of buffered bytes that have not yet been written to the socket.
-  package var queuedBytes: Int { output.count + (seal?.pendingBytes ?? 0) }
+  package var queuedBytes: Int { output.count + (tlsState?.pendingBytes ?? 0) }
   /// Whether the send queue is above the high watermark, so that the owner should wait for `connectionDrained` before
   /// it writes more. Bytes that bypassed the queue count until the next flush; otherwise writing to a fast peer could
   /// keep the iteration from ever ending.
-  package var isCongested: Bool { queuedBytes + output.bypassedBytes > LoopLimits.congestedBytes }
+  package var isCongested: Bool { queuedBytes + output.bypassedBytes > LoopLimits.highWatermark }
 
   /// Requests a `connectionDrained` callback from a later flush, as if the connection had been congested.
-  package func requestDrainNotice() { wasCongested = true }
+  package func requestDrainCallback() { wasCongested = true }
 
   package func write(_ bytes: [UInt8]) { write { $0.append(contentsOf: bytes) } }
 
@@ -247,12 +249,12 @@ package final class TCPConnection: @unchecked Sendable {
   /// copies only what does not fit in the socket buffer.
   package func write(slices: [ArraySlice<UInt8>]) {
     loop.assertCurrent()
-    let hasLong = slices.contains { $0.count >= LoopLimits.unqueuedBytes }
-    guard hasLong, state == .open, seal == nil, !interest.contains(.write) else {
+    let hasLargeSlice = slices.contains { $0.count >= LoopLimits.directWriteThreshold }
+    guard hasLargeSlice, state == .open, tlsState == nil, !interest.contains(.write) else {
       return write { for slice in slices { $0 += slice } }
     }
     sentBytes += output.send(followedBy: slices, to: descriptor)
-    flushSoon()
+    scheduleFlush()
   }
 
   /// Lets `body` append directly to the send queue, which is flushed by the end of this iteration. Does nothing if the
@@ -261,21 +263,21 @@ package final class TCPConnection: @unchecked Sendable {
     loop.assertCurrent()
     guard state == .open else { return }
     body(&output.bytes)
-    flushSoon()
+    scheduleFlush()
   }
 
-  private func flushSoon() {
+  private func scheduleFlush() {
     if isCongested { wasCongested = true }
-    guard !flushIsDue else { return }
-    flushIsDue = true
-    loop.flushAtTurnEnd(self)
+    guard !isFlushScheduled else { return }
+    isFlushScheduled = true
+    loop.scheduleFlush(self)
   }
 
   func flush() {
-    flushIsDue = false
+    isFlushScheduled = false
     guard state != .closed else { return }
     do throws(LoopError) {
-      if let seal { try send(seal) } else { output.removeFirst(try send(output.bytes, from: output.start)) }
+      if let tlsState { try send(tlsState) } else { output.removeFirst(try send(output.bytes, from: output.start)) }
     } catch { return writeFailed(error) }
     afterFlush()
   }
@@ -298,9 +300,9 @@ package final class TCPConnection: @unchecked Sendable {
   private func afterFlush() {
     output.compact()
     // Data that is waiting for the TLS handshake does not need `EPOLLOUT`.
-    setInterest(.write, queuedBytes > 0 && (seal?.hasOutput ?? true))
-    if queuedBytes == 0, case .closing = state { return waitForPeer() }
-    if wasCongested, queuedBytes <= LoopLimits.drainedBytes, state == .open {
+    setInterest(.write, queuedBytes > 0 && (tlsState?.hasOutput ?? true))
+    if queuedBytes == 0, case .closing = state { return startLingering() }
+    if wasCongested, queuedBytes <= LoopLimits.lowWatermark, state == .open {
       wasCongested = false
       delegate?.connectionDrained(self)
     }
@@ -309,53 +311,53 @@ package final class TCPConnection: @unchecked Sendable {
   // MARK: Closing
 
   /// Closes gracefully: flushes the send queue, sends FIN, and lingers. A peer that accepts no data for
-  /// `LoopLimits.closingStall` is disconnected. The delegate receives no further callbacks.
+  /// `LoopLimits.closeStallTimeout` is disconnected. The delegate receives no further callbacks.
   ///
   /// While lingering, the connection briefly reads and discards input, because closing a socket with unread data sends
   /// RST, which can destroy the response before the peer has read it.
   ///
   /// - Parameters:
-  ///   - places: limits the number of lingering connections. If no slot is free, the connection closes right after the
+  ///   - slots: limits the number of lingering connections. If no slot is free, the connection closes right after the
   ///     flush.
-  ///   - flushed: called once, when all data has been written to the socket or the connection has failed.
-  package func closeAfterFlush(lingeringIn places: LingerPlaces? = nil, flushed: (() -> Void)? = nil) {
+  ///   - onFlushed: called once, when all data has been written to the socket or the connection has failed.
+  package func closeAfterFlush(lingeringIn slots: LingerSlots? = nil, onFlushed: (() -> Void)? = nil) {
     loop.assertCurrent()
     guard state == .open else {
-      flushed?()
+      onFlushed?()
       return
     }
     state = .closing
     delegate = nil
-    self.flushed = flushed
-    lingerPlaces = places
+    self.onFlushed = onFlushed
+    lingerSlots = slots
     setInterest([.read, .peerClosed], false)
-    watchProgress()
-    flushSoon()
+    startStallTimer()
+    scheduleFlush()
   }
 
-  private func watchProgress() {
+  private func startStallTimer() {
     let sent = sentBytes
-    closingTimer = loop.schedule(after: LoopLimits.closingStall) { [self] in
-      if sentBytes == sent { close() } else { watchProgress() }
+    closingTimer = loop.schedule(after: LoopLimits.closeStallTimeout) { [self] in
+      if sentBytes == sent { close() } else { startStallTimer() }
     }
   }
 
-  private func waitForPeer() {
+  private func startLingering() {
     if resetsUnlessFlushed { resetsUnlessFlushed = false }
-    guard lingerPlaces?.take() ?? true else { return close() }
+    guard lingerSlots?.tryAcquire() ?? true else { return close() }
     state = .lingering
     notifyFlushed()
     shutdown(descriptor, Int32(SHUT_WR))
     setInterest(.read, true)
     closingTimer?.cancel()
-    closingTimer = loop.schedule(after: LoopLimits.linger) { [self] in close() }
+    closingTimer = loop.schedule(after: LoopLimits.lingerTimeout) { [self] in close() }
   }
 
-  private func notifyFlushed() { if let flushed = flushed.take() { flushed() } }
+  private func notifyFlushed() { if let onFlushed = onFlushed.take() { onFlushed() } }
 
-  private func dropInput() {
+  private func discardInput() {
     for _ in 0..<LoopLimits.readsPerEvent {
-      let count = recv(descriptor, loop.scratch.baseAddress, loop.scratch.count, 0)
+      let count = recv(descriptor, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count, 0)
       if count > 0 { continue }
       if count == 0 || (errno != EAGAIN && errno != EINTR) { close() }
       return
@@ -366,11 +368,11 @@ package final class TCPConnection: @unchecked Sendable {
   package func close() {
     guard state != .closed else { return }
     loop.assertCurrent()
-    if state == .lingering { lingerPlaces?.giveBack() }
-    if state == .open, let seal, seal.stream.isOpen, queuedBytes == 0, !resetsUnlessFlushed {
+    if state == .lingering { lingerSlots?.release() }
+    if state == .open, let tlsState, tlsState.stream.isOpen, queuedBytes == 0, !resetsUnlessFlushed {
       // Send `close_notify`, so that the peer can distinguish this close from truncation.
-      seal.stream.end()
-      _ = try? send(seal.stream.sealed, from: 0)
+      tlsState.stream.end()
+      _ = try? send(tlsState.stream.sealed, from: 0)
     }
     state = .closed
     watch?.cancel()
@@ -378,7 +380,7 @@ package final class TCPConnection: @unchecked Sendable {
     Glibc.close(descriptor)
     output = SendQueue()
     closingTimer.take()?.cancel()
-    seal?.forgetCallback()
+    tlsState?.releaseCallback()
     delegate = nil
     notifyFlushed()
   }
@@ -387,27 +389,27 @@ package final class TCPConnection: @unchecked Sendable {
 
   /// Reports EOF or an error to the delegate, at most once. An error also closes the connection.
   ///
-  /// - Parameter isTold: whether the peer was sent an error response. The close is then graceful, because RST could
-  ///   destroy that response.
-  private func end(with error: LoopError?, isTold: Bool = false) {
+  /// - Parameter sentErrorResponse: whether the peer was sent an error response. The close is then graceful, because
+  ///   RST could destroy that response.
+  private func end(with error: LoopError?, sentErrorResponse: Bool = false) {
     let delegate = self.delegate
-    if isTold { closeAfterFlush() } else if error != nil { close() }
-    guard !hasEnded else { return }
-    hasEnded = true
+    if sentErrorResponse { closeAfterFlush() } else if error != nil { close() }
+    guard !hasReportedEnd else { return }
+    hasReportedEnd = true
     delegate?.connection(self, endedWith: error)
   }
 
-  private func setInterest(_ readiness: Readiness, _ isWanted: Bool) {
+  private func setInterest(_ readiness: Readiness, _ isEnabled: Bool) {
     loop.assertCurrent()
-    let wanted = isWanted ? interest.union(readiness) : interest.subtracting(readiness)
-    guard wanted != interest || watch == nil else { return }
-    interest = wanted
+    let newInterest = isEnabled ? interest.union(readiness) : interest.subtracting(readiness)
+    guard newInterest != interest || watch == nil else { return }
+    interest = newInterest
     if let watch { return watch.update(interest) }
     guard state != .closed, !interest.isEmpty else { return }
-    watchAgain()
+    reregister()
   }
 
-  private func watchAgain() {
+  private func reregister() {
     do throws(LoopError) {
       watch = try loop.watch(descriptor, interest) { [self] in handle($0) }
     } catch {

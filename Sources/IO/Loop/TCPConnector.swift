@@ -25,17 +25,17 @@ final class TCPConnector: @unchecked Sendable {
     do throws(LoopError) {
       let descriptor = try Socket.open(address, stream: true)
       let result = address.withSockAddr { Glibc.connect(descriptor, $0, $1) }
-      let reason = errno
-      guard result == 0 || reason == EINPROGRESS else {
+      let errorNumber = errno
+      guard result == 0 || errorNumber == EINPROGRESS else {
         Glibc.close(descriptor)
         // `EADDRNOTAVAIL` means either ephemeral port exhaustion or no source address, as on a host without IPv6.
-        if reason == EADDRNOTAVAIL, Socket.hasSourceAddress(for: address) {
-          throw LoopError(.exhausted, "connect to \(address)", errno: reason)
+        if errorNumber == EADDRNOTAVAIL, Socket.hasSourceAddress(for: address) {
+          throw LoopError(.exhausted, "connect to \(address)", errno: errorNumber)
         }
-        throw LoopError(errno: reason, "connect to \(address)")
+        throw LoopError(errno: errorNumber, "connect to \(address)")
       }
       do throws(LoopError) {
-        connector.watch = try loop.watch(descriptor, .write) { _ in connector.ready() }
+        connector.watch = try loop.watch(descriptor, .write) { _ in connector.handleWritable() }
       } catch {
         Glibc.close(descriptor)
         throw error
@@ -62,13 +62,13 @@ final class TCPConnector: @unchecked Sendable {
     Glibc.close(descriptor)
   }
 
-  private func ready() {
+  private func handleWritable() {
     let descriptor = watch!.descriptor
     watch?.cancel()
-    let reason = Socket.pendingError(descriptor)
-    guard reason == 0 else {
+    let errorNumber = Socket.pendingError(descriptor)
+    guard errorNumber == 0 else {
       Glibc.close(descriptor)
-      return finish(.failure(LoopError(errno: reason, "connect to \(address)")))
+      return finish(.failure(LoopError(errno: errorNumber, "connect to \(address)")))
     }
     do throws(LoopError) {
       finish(.success(try TCPConnection(loop: loop, descriptor: descriptor, peer: address)))

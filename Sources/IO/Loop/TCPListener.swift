@@ -9,29 +9,29 @@ package final class TCPListener: @unchecked Sendable {
   package let localAddress: SocketAddress
   private let descriptor: Int32
   private var watch: Watch?
-  private var pause: LoopTimer?
-  /// Whether accepting is paused by `rest`. New connections wait in the listen backlog meanwhile.
-  package private(set) var isResting = false
+  private var pauseTimer: LoopTimer?
+  /// Whether accepting is paused by `pauseAccepts`. New connections wait in the listen backlog meanwhile.
+  package private(set) var isPaused = false
   private var isUrgent = false
-  private let accepted: (TCPConnection) -> Void
+  private let onAccept: (TCPConnection) -> Void
   /// Called each time `accept` fails because file descriptors or memory are exhausted.
   package var onExhausted: () -> Void = {}
 
   /// - Throws: `addressInUse`, `badAddress`, `exhausted`.
   package init(
-    loop: EventLoop, address: SocketAddress, accepted: @escaping (TCPConnection) -> Void
+    loop: EventLoop, address: SocketAddress, onAccept: @escaping (TCPConnection) -> Void
   ) throws(LoopError) {
     loop.assertCurrent()
     let descriptor = try Socket.open(address, stream: true)
     // Let a restarted process rebind its port while old connections are in TIME_WAIT.
-    Socket.set(descriptor, SOL_SOCKET, SO_REUSEADDR, 1)
+    Socket.setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, 1)
     try Socket.bind(descriptor, to: address)
     guard listen(descriptor, LoopLimits.listenBacklog) == 0 else {
-      let reason = errno
+      let errorNumber = errno
       Glibc.close(descriptor)
-      throw LoopError(errno: reason, "listen on \(address)")
+      throw LoopError(errno: errorNumber, "listen on \(address)")
     }
-    (self.loop, self.descriptor, self.accepted) = (loop, descriptor, accepted)
+    (self.loop, self.descriptor, self.onAccept) = (loop, descriptor, onAccept)
     do throws(LoopError) {
       localAddress = try address.isInProcess ? address : Socket.localAddress(descriptor)
       watch = try loop.watch(descriptor, .read) { [weak self] _ in self?.accept() }
@@ -53,61 +53,61 @@ package final class TCPListener: @unchecked Sendable {
     guard let watch else { return }
     watch.cancel()
     self.watch = nil
-    pause?.cancel()
+    pauseTimer?.cancel()
     Glibc.close(descriptor)
   }
 
   /// Stops accepting until `resume()` is called or `duration` elapses. New connections wait in the listen backlog.
   ///
-  /// - Parameter isOver: called if `duration` elapses, just before accepting resumes.
-  package func rest(for duration: Duration, _ isOver: @escaping () -> Void) {
+  /// - Parameter onTimeout: called if `duration` elapses, just before accepting resumes.
+  package func pauseAccepts(for duration: Duration, _ onTimeout: @escaping () -> Void) {
     guard let watch else { return }
-    isResting = true
+    isPaused = true
     watch.update([])
-    pause?.cancel()
-    pause = loop.schedule(after: duration) { [weak self] in
-      isOver()
+    pauseTimer?.cancel()
+    pauseTimer = loop.schedule(after: duration) { [weak self] in
+      onTimeout()
       self?.resume()
     }
   }
 
   package func resume() {
-    guard isResting else { return }
-    isResting = false
-    pause?.cancel()
+    guard isPaused else { return }
+    isPaused = false
+    pauseTimer?.cancel()
     watch?.update(.read)
   }
 
   private func accept() {
     // epoll may have returned this event before the listener was paused.
-    guard !isResting else { return }
+    guard !isPaused else { return }
     for _ in 0..<LoopLimits.acceptsPerEvent {
       let (connected, remote) = SocketAddress.read { shim_accept(descriptor, $0, $1) }
       if connected < 0 {
         switch errno {
-        case EMFILE, ENFILE, ENOBUFS, ENOMEM: pauseAccepting()
+        case EMFILE, ENFILE, ENOBUFS, ENOMEM: backOffAfterExhaustion()
         case EINTR, ECONNABORTED, EPROTO: continue
         default: break
         }
         return
       }
-      let peer = !localAddress.isInProcess ? remote : Socket.isOwnPeer(connected) ? localAddress : nil
+      let peer = !localAddress.isInProcess ? remote : Socket.isPeerInProcess(connected) ? localAddress : nil
       guard let peer, let connection = try? TCPConnection(loop: loop, descriptor: connected, peer: peer) else {
         Glibc.close(connected)
         continue
       }
       if isUrgent { connection.watch?.makeUrgent() }
-      accepted(connection)
-      if watch == nil || isResting { return }
+      onAccept(connection)
+      if watch == nil || isPaused { return }
     }
   }
 
   /// Backs off when file descriptors are exhausted. The pending connection stays in the backlog, so the level-triggered
   /// event would otherwise make the event loop spin.
-  private func pauseAccepting() {
+  private func backOffAfterExhaustion() {
     onExhausted()
-    guard !isResting else { return }
+    guard !isPaused else { return }
     watch?.update([])
-    pause = loop.schedule(after: LoopLimits.acceptPause) { [weak self] in self?.watch?.update(.read) }
+    pauseTimer = loop.schedule(after: LoopLimits.acceptBackoff) { [weak self] in self?.watch?.update(.read) }
   }
 }

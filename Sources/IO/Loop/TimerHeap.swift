@@ -5,14 +5,14 @@ import Clockwork
 ///
 /// Guarded by: the event loop's thread.
 package class HeapTimer: @unchecked Sendable {
-  /// The timer's index in the heap, or `outside` if it is not scheduled.
-  fileprivate var index: Int32 = HeapTimer.outside
+  /// The timer's index in the heap, or `notScheduled` if it is not scheduled.
+  fileprivate var index: Int32 = HeapTimer.notScheduled
   /// The insertion sequence number, which breaks ties between equal deadlines. It wraps around.
-  fileprivate var order: UInt32 = 0
+  fileprivate var sequenceNumber: UInt32 = 0
 
-  fileprivate static let outside: Int32 = -1
+  fileprivate static let notScheduled: Int32 = -1
 
-  package final var isPending: Bool { index != Self.outside }
+  package final var isPending: Bool { index != Self.notScheduled }
 
   func fire() { preconditionFailure("a timer that does nothing") }
 }
@@ -47,24 +47,24 @@ struct TimerHeap {
 
     func isBefore(_ other: Entry) -> Bool {
       guard deadline == other.deadline else { return deadline < other.deadline }
-      return Int32(bitPattern: timer.order &- other.timer.order) < 0
+      return Int32(bitPattern: timer.sequenceNumber &- other.timer.sequenceNumber) < 0
     }
   }
 
   private var entries: [Entry] = []
-  private var nextOrder: UInt32 = 0
+  private var nextSequenceNumber: UInt32 = 0
 
   var earliest: Instant? { entries.first?.deadline }
   var count: Int { entries.count }
 
   mutating func insert(_ timer: HeapTimer, at deadline: Instant) {
-    timer.order = nextOrder
-    nextOrder &+= 1
+    timer.sequenceNumber = nextSequenceNumber
+    nextSequenceNumber &+= 1
     entries.append(Entry(deadline: deadline, timer: timer))
-    settle(entries.count - 1)
+    sift(entries.count - 1)
   }
 
-  mutating func popDue(at now: Instant) -> HeapTimer? {
+  mutating func popExpired(at now: Instant) -> HeapTimer? {
     guard let first = entries.first, first.deadline <= now else { return nil }
     removeEntry(at: 0)
     return first.timer
@@ -74,15 +74,15 @@ struct TimerHeap {
 
   private mutating func removeEntry(at index: Int) {
     entries.swapAt(index, entries.count - 1)
-    entries.removeLast().timer.index = HeapTimer.outside
-    if index < entries.count { settle(index) }
+    entries.removeLast().timer.index = HeapTimer.notScheduled
+    if index < entries.count { sift(index) }
   }
 
   /// Sifts an entry up or down to restore the heap order. It swaps entries, because copying one would retain its timer.
-  private mutating func settle(_ start: Int) {
+  private mutating func sift(_ start: Int) {
     entries.withUnsafeMutableBufferPointer { entries in
       var index = start
-      while let next = Self.nextPlace(of: index, in: entries) {
+      while let next = Self.swapTarget(of: index, in: entries) {
         entries.swapAt(index, next)
         entries[index].timer.index = Int32(truncatingIfNeeded: index)
         index = next
@@ -93,7 +93,7 @@ struct TimerHeap {
 
   /// Returns the index of the parent or child to swap the entry with, or nil if the entry is in heap order.
   @inline(__always)
-  private static func nextPlace(of index: Int, in entries: UnsafeMutableBufferPointer<Entry>) -> Int? {
+  private static func swapTarget(of index: Int, in entries: UnsafeMutableBufferPointer<Entry>) -> Int? {
     var (parent, child) = ((index - 1) / 2, 2 * index + 1)
     if index > 0, entries[index].isBefore(entries[parent]) { return parent }
     if child + 1 < entries.count, entries[child + 1].isBefore(entries[child]) { child += 1 }

@@ -10,21 +10,21 @@ package final class UDPSocket: @unchecked Sendable {
   private var watch: Watch?
   /// The number of datagrams that `sendto` rejected, for example because the send buffer was full or there was no
   /// route. They are not retried, since gossip tolerates packet loss.
-  package private(set) var unsent = 0
+  package private(set) var sendErrorCount = 0
 
-  /// - Parameter received: called on the event loop for each datagram. The bytes are valid only during the call.
+  /// - Parameter onDatagram: called on the event loop for each datagram. The bytes are valid only during the call.
   package init(
-    loop: EventLoop, address: SocketAddress, received: @escaping (Span<UInt8>, SocketAddress) -> Void
+    loop: EventLoop, address: SocketAddress, onDatagram: @escaping (Span<UInt8>, SocketAddress) -> Void
   ) throws(LoopError) {
     loop.assertCurrent()
     let descriptor = try Socket.open(address, stream: false)
     // Request a large receive buffer, so that a burst is queued instead of causing other datagrams to be dropped.
-    Socket.set(descriptor, SOL_SOCKET, SO_RCVBUF, LoopLimits.datagramBufferBytes)
+    Socket.setOption(descriptor, SOL_SOCKET, SO_RCVBUF, LoopLimits.datagramBufferBytes)
     try Socket.bind(descriptor, to: address)
     (self.loop, self.descriptor) = (loop, descriptor)
     do throws(LoopError) {
       localAddress = try Socket.localAddress(descriptor)
-      watch = try loop.watch(descriptor, .read) { [weak self] _ in self?.receive(received) }
+      watch = try loop.watch(descriptor, .read) { [weak self] _ in self?.receive(onDatagram) }
     } catch {
       Glibc.close(descriptor)
       throw error
@@ -37,11 +37,11 @@ package final class UDPSocket: @unchecked Sendable {
     let count = bytes.withUnsafeBytes { bytes in
       address.withSockAddr { sendto(descriptor, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL), $0, $1) }
     }
-    if count < 0 { unsent += 1 }
+    if count < 0 { sendErrorCount += 1 }
   }
 
   /// The number of incoming datagrams dropped because the receive buffer was full; 0 if the kernel does not report it.
-  package var overflow: Int {
+  package var receiveDropCount: Int {
     loop.assertCurrent()
     return watch == nil ? 0 : Socket.droppedDatagrams(descriptor)
   }
@@ -53,16 +53,16 @@ package final class UDPSocket: @unchecked Sendable {
     Glibc.close(descriptor)
   }
 
-  private func receive(_ received: (Span<UInt8>, SocketAddress) -> Void) {
+  private func receive(_ onDatagram: (Span<UInt8>, SocketAddress) -> Void) {
     for _ in 0..<LoopLimits.datagramsPerEvent {
-      let buffer = loop.scratch
+      let buffer = loop.receiveBuffer
       let (count, source) = SocketAddress.read {
         Int32(recvfrom(descriptor, buffer.baseAddress, buffer.count, 0, $0, $1))
       }
       // Errors such as `ECONNREFUSED` refer to an earlier send; the socket is still usable.
       if count < 0 { if errno == EAGAIN { return } else { continue } }
       guard let source else { continue }
-      received(Span(_unsafeElements: UnsafeBufferPointer(buffer)[..<Int(count)]), source)
+      onDatagram(Span(_unsafeElements: UnsafeBufferPointer(buffer)[..<Int(count)]), source)
       if watch == nil { return }
     }
   }

@@ -12,7 +12,7 @@ final class UrgentWatches {
   @exclusivity(unchecked) private var watches: [ObjectIdentifier: Watch] = [:]
   private var nextPass = Instant.zero
   /// The round-robin position among the ready file descriptors, so that none is starved.
-  private var rotation = 0
+  private var roundRobinIndex = 0
 
   func add(_ watch: Watch) { watches[ObjectIdentifier(watch)] = watch }
 
@@ -25,26 +25,26 @@ final class UrgentWatches {
   ///
   /// - Parameter flush: sends what the handlers have written.
   @inline(__always)
-  func serveIfDue(turnStart: Instant, flush: () -> Void) {
+  func pollIfDue(iterationStart: Instant, flush: () -> Void) {
     guard !watches.isEmpty, case let start = MonotonicClock.now, start >= nextPass,
-      start >= turnStart + LoopLimits.urgentInterval
+      start >= iterationStart + LoopLimits.urgentInterval
     else { return }
     // The second poll reads the request of a connection that the first one accepted.
-    if serveReady() { _ = serveReady() }
+    if dispatchReady() { _ = dispatchReady() }
     flush()
     let end = MonotonicClock.now
     nextPass = end + max(LoopLimits.urgentInterval, end - start)
   }
 
-  private func serveReady() -> Bool {
+  private func dispatchReady() -> Bool {
     let all = Array(watches.values)
     // poll and epoll use the same bits.
     var requests = all.map { pollfd(fd: $0.descriptor, events: Int16($0.interest.rawValue), revents: 0) }
     guard poll(&requests, nfds_t(requests.count), 0) > 0 else { return false }
     let ready = all.indices.filter { requests[$0].revents != 0 }
-    for _ in 0..<min(ready.count, LoopLimits.urgentEvents) {
-      rotation = (rotation + 1) % ready.count
-      let index = ready[rotation]
+    for _ in 0..<min(ready.count, LoopLimits.urgentEventsPerPoll) {
+      roundRobinIndex = (roundRobinIndex + 1) % ready.count
+      let index = ready[roundRobinIndex]
       all[index].deliver(Readiness(rawValue: UInt32(UInt16(bitPattern: requests[index].revents))))
     }
     return true

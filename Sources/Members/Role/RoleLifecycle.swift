@@ -54,7 +54,7 @@ package final class RoleLifecycle: @unchecked Sendable {
   private var start: Task<Void, Never>?
   private var signals: Signals?
   private var stopSignals = StopSignals()
-  private var orphans: OrphanWatch?
+  private var orphans: OrphanReaper?
   private var targetsTimer: LoopTimer?
   private var ownListeners: [SocketAddress] = []
   /// Terminates the process immediately with the given exit status, without cleanup.
@@ -120,7 +120,7 @@ package final class RoleLifecycle: @unchecked Sendable {
       } catch {
         return failed(error)
       }
-      orphans = OrphanWatch(on: loop)
+      orphans = OrphanReaper(on: loop)
       self.start = loop.spawn { [self] in
         do { started(try await start(self)) } catch { failed(error) }
       }
@@ -313,7 +313,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     running.membership.updateMeta { $0.isDraining = true }
     let work = loop.spawn { await running.drain() }
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
-      let first = FirstCall { continuation.resume() }
+      let first = OnceCallback { continuation.resume() }
       let timer = loop.schedule(after: options.drainTimeout) { [log] in
         log.warning("drain_timeout", ["way_out": "--drain-timeout gives running tasks more time"])
         work.cancel()

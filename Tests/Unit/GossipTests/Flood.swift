@@ -28,7 +28,7 @@ struct Flood: Sendable {
         try await loop.sleep(for: pause)
       }
       defer { socket.close() }
-      return Flood(sent: packets - socket.unsent)
+      return Flood(sent: packets - socket.sendErrorCount)
     }.value
   }
 

@@ -9,7 +9,7 @@ final class Stranger: TCPConnectionDelegate, @unchecked Sendable {
   private var connection: TCPConnection?
   private var hasEnded = false
   private var received: [UInt8] = []
-  private var waiting: [FirstCall] = []
+  private var waiting: [OnceCallback] = []
 
   private init(_ loop: EventLoop) { self.loop = loop }
 
@@ -54,7 +54,7 @@ final class Stranger: TCPConnectionDelegate, @unchecked Sendable {
     // Waits on the event loop, because Thread Sanitizer does not track a continuation across threads.
     await loop.spawn { [self] in
       await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
-        let call = FirstCall { continuation.resume() }
+        let call = OnceCallback { continuation.resume() }
         if hasEnded { call.call() } else { waiting.append(call) }
       }
     }.value

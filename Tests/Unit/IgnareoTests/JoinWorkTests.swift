@@ -39,7 +39,7 @@ struct JoinWorkTests {
     let before = context.runner.loop.enqueueCounts
     try await body()
     let after = context.runner.loop.enqueueCounts
-    #expect(after.foreign == before.foreign)
+    #expect(after.crossThread == before.crossThread)
     return after.all - before.all
   }
 

@@ -10,7 +10,7 @@ private final class Listener: ChildProcessDelegate, @unchecked Sendable {
   private(set) var output: [UInt8] = []
   private(set) var errors: [UInt8] = []
   private(set) var closed: [ChildProcess.Stream] = []
-  private(set) var end: ProcessEnd?
+  private(set) var end: ProcessTermination?
   private(set) var drained = 0
   private var waiter: (condition: (Listener) -> Bool, continuation: UnsafeContinuation<Void, Never>)?
 
@@ -33,7 +33,7 @@ private final class Listener: ChildProcessDelegate, @unchecked Sendable {
     wakeIfMet()
   }
 
-  func child(_ child: ChildProcess, ended end: ProcessEnd) {
+  func child(_ child: ChildProcess, ended end: ProcessTermination) {
     self.end = end
     wakeIfMet()
   }
@@ -64,7 +64,7 @@ private func shell(
   var command = ProcessCommand.shell(line, environment: ProcessCommand.environment(setting: variables))
   (command.input, command.output, command.errors) = (.pipe, .pipe, .pipe)
   change(&command)
-  let child = try ChildProcess(command, on: loop, watchesExit: watchesExit)
+  let child = try ChildProcess(command, on: loop, usesPidfd: watchesExit)
   let listener = Listener()
   child.delegate = listener
   return (child, listener)
@@ -81,7 +81,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
       await listener.wait { $0.end != nil }
       #expect(listener.outputText == "out\n" && listener.errorText == "err\n")
       #expect(listener.end == .exited(status: 7))
-      #expect("\(ProcessEnd.exited(status: 7))" == "ended with status 7")
+      #expect("\(ProcessTermination.exited(status: 7))" == "ended with status 7")
       #expect(child.hasEnded && !exists(child.pid))
     }
   }
@@ -137,7 +137,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
       child.send(SIGKILL)
       await listener.wait { $0.end != nil }
       #expect(listener.end == .killed(signal: SIGKILL) && child.unreadBytes == 3)
-      #expect("\(ProcessEnd.killed(signal: SIGKILL))" == "was killed by signal 9 (Killed)")
+      #expect("\(ProcessTermination.killed(signal: SIGKILL))" == "was killed by signal 9 (Killed)")
     }
   }
 
@@ -159,7 +159,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
       let line = "sh -c 'trap \"echo cleaned up; exit\" TERM; echo ready; while :; do sleep 0.01; done' & read never"
       let (child, listener) = try shell(line, loop)
       await listener.wait { $0.outputText == "ready\n" }
-      child.terminate(patience: .seconds(600))
+      child.terminate(gracePeriod: .seconds(600))
       await listener.wait { $0.end != nil }
       #expect(listener.outputText == "ready\ncleaned up\n")
       #expect(listener.end == .killed(signal: SIGTERM))
@@ -174,7 +174,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
       let line = "sh -c 'trap \"\" TERM; echo ready; while :; do sleep 0.01; done'" + ending
       let (child, listener) = try shell(line, loop)
       await listener.wait { $0.outputText == "ready\n" }
-      child.terminate(patience: .milliseconds(20))
+      child.terminate(gracePeriod: .milliseconds(20))
       await listener.wait { $0.end != nil }
       #expect(listener.outputText == "ready\n" && !exists(child.pid))
       child.send(SIGKILL)  // The child was reaped, so this does nothing.
@@ -188,7 +188,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
       let (child, listener) = try shell(line, loop)
       await listener.wait { $0.outputText.hasSuffix("\n") }
       let stranger = try #require(Int32(listener.outputText.dropLast()))
-      child.terminate(patience: .milliseconds(20))
+      child.terminate(gracePeriod: .milliseconds(20))
       await listener.wait { $0.end != nil }
       #expect(listener.end == .killed(signal: SIGKILL) && isRunning(stranger))
       kill(stranger, SIGKILL)
@@ -226,9 +226,9 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
   func missing() async throws {
     try await onLoop { loop in
       let before = openDescriptors()
-      var command = ProcessCommand(file: "/nowhere/program", words: ["program"], environment: [])
+      var command = ProcessCommand(executable: "/nowhere/program", arguments: ["program"], environment: [])
       (command.input, command.output, command.errors) = (.pipe, .pipe, .null)
-      command.signalAtOurEnd = SIGTERM
+      command.parentDeathSignal = SIGTERM
       let error = #expect(throws: LoopError.self) { try ChildProcess(command, on: loop) }
       #expect("\(error!)".contains("/nowhere/program") && "\(error!)".contains("no such file"))
       #expect(openDescriptors() == before)
@@ -242,7 +242,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
       var listeners: [Listener] = []
       var pids: [Int32] = []
       for _ in 0..<50 {
-        let (child, listener) = try shell("cat; exit 1", loop) { $0.signalAtOurEnd = SIGTERM }
+        let (child, listener) = try shell("cat; exit 1", loop) { $0.parentDeathSignal = SIGTERM }
         child.write { $0 += Array("hello".utf8) }
         child.closeInput()
         listeners.append(listener)
@@ -261,7 +261,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
       let (child, listener) = try shell("exec yes", loop)
       await listener.wait { $0.output.count > 1 << 20 }
       await loop.yield()
-      child.terminate(patience: .seconds(600))
+      child.terminate(gracePeriod: .seconds(600))
       await listener.wait { $0.end != nil }
       #expect(listener.end == .killed(signal: SIGTERM))
     }
@@ -273,7 +273,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
       let before = writingPipes()
       let (child, listener) = try shell("sleep 600 | sleep 600", loop) {
         $0.input = .null
-        $0.signalAtOurEnd = SIGTERM
+        $0.parentDeathSignal = SIGTERM
       }
       // Simulate the death of this process by closing the only new pipe that it can write to, as the kernel would.
       let lifeline = try #require(writingPipes().subtracting(before).first)

@@ -19,16 +19,16 @@ import Testing
     _ addresses: [SocketAddress], on loop: EventLoop, timeout: Duration = .seconds(20)
   ) async -> Result<TCPConnection, LoopError> {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Result<TCPConnection, LoopError>, Never>) in
-      _ = TCPDial(addresses, on: loop, timeout: timeout) { continuation.resume(returning: $0) }
+      _ = HappyEyeballsConnector(addresses, on: loop, timeout: timeout) { continuation.resume(returning: $0) }
     }
   }
 
   @Test("address families are interleaved, starting with the family of the first address")
   func turns() {
     let (v4, v6) = (["1.0.0.1", "1.0.0.2", "1.0.0.3"], ["::1", "::2"])
-    let order = TCPDial.inTurns((v6 + v4).map { Self.local(1, $0) }).map(\.ip)
+    let order = HappyEyeballsConnector.interleaveFamilies((v6 + v4).map { Self.local(1, $0) }).map(\.ip)
     #expect(order == ["::1", "1.0.0.1", "::2", "1.0.0.2", "1.0.0.3"])
-    #expect(TCPDial.inTurns((v4 + v6).map { Self.local(1, $0) }).first?.ip == "1.0.0.1")
+    #expect(HappyEyeballsConnector.interleaveFamilies((v4 + v6).map { Self.local(1, $0) }).first?.ip == "1.0.0.1")
   }
 
   @Test("a refused connection falls back to the next address, and the error is reported if all are refused")
@@ -75,7 +75,7 @@ import Testing
         return #expect(Bool(false), "nobody answers")
       }
       #expect(error.code == .timeout && Self.descriptors == before)
-      let cancelled = TCPDial(addresses, on: loop, timeout: .seconds(20)) { _ in
+      let cancelled = HappyEyeballsConnector(addresses, on: loop, timeout: .seconds(20)) { _ in
         #expect(Bool(false), "a cancelled dial tells nobody")
       }
       cancelled.cancel()
@@ -97,8 +97,10 @@ import Testing
     try await on { loop in
       let before = Self.descriptors
       var accepted: [TCPConnection] = []
-      let listener = try OwnListener(on: loop) { if case .success(let connection) = $0 { accepted.append(connection) } }
-      let dialler = OwnListener.openDialler()
+      let listener = try InProcessListener(on: loop) {
+        if case .success(let connection) = $0 { accepted.append(connection) }
+      }
+      let dialler = InProcessListener.openClientSocket()
       let result = listener.address.withUnsafeBytes { bytes in
         connect(dialler, bytes.baseAddress!.assumingMemoryBound(to: sockaddr.self), socklen_t(bytes.count))
       }
@@ -153,7 +155,7 @@ import Testing
     #expect(inbox.isEmpty)
     #expect(inbox.push(.call {}))
     #expect(!inbox.push(.call {}))
-    #expect(inbox.take().count == 2 && inbox.take().isEmpty)
+    #expect(inbox.takeAll().count == 2 && inbox.takeAll().isEmpty)
     #expect(inbox.push(.call {}))
   }
 }

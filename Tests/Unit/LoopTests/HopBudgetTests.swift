@@ -15,7 +15,7 @@ import Testing
 
   /// Returns the number of jobs that `body` enqueues on the loop, excluding those that start and end its task.
   private func enqueues(_ body: @escaping @Sendable (EventLoop) async throws -> Void) async throws -> (
-    all: Int, foreign: Int
+    all: Int, crossThread: Int
   ) {
     let loop = try EventLoop.start(name: "hops")
     defer { loop.stop() }
@@ -23,7 +23,7 @@ import Testing
       let before = loop.enqueueCounts
       try await body(loop)
       let after = loop.enqueueCounts
-      return (after.all - before.all, after.foreign - before.foreign)
+      return (after.all - before.all, after.crossThread - before.crossThread)
     }.value
   }
 
@@ -35,7 +35,7 @@ import Testing
       }
     }
     #expect(counts.all == Self.rounds)
-    #expect(counts.foreign == 0)
+    #expect(counts.crossThread == 0)
   }
 
   @Test("a sleep on the loop's timers costs one enqueue, on the loop")
@@ -44,7 +44,7 @@ import Testing
       for _ in 0..<50 { try await loop.sleep(for: .microseconds(1)) }
     }
     #expect(counts.all == 50)
-    #expect(counts.foreign == 0)
+    #expect(counts.crossThread == 0)
   }
 
   @Test("calling another actor on the same loop costs no enqueue")
@@ -62,7 +62,7 @@ import Testing
       for _ in 0..<Self.rounds { await loop.spawn {}.value }
     }
     #expect(counts.all <= 2 * Self.rounds)
-    #expect(counts.foreign == 0)
+    #expect(counts.crossThread == 0)
   }
 
   @Test("a task that a callback starts with the loop's isolation runs to its end with one enqueue")
@@ -81,7 +81,7 @@ import Testing
     }
     // One additional enqueue resumes the waiting task.
     #expect(counts.all == Self.rounds + 1)
-    #expect(counts.foreign == 0)
+    #expect(counts.crossThread == 0)
   }
 
   private static func step() async {}

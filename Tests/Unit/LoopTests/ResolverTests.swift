@@ -88,7 +88,7 @@ private final class LocalNameServer: TCPConnectionDelegate {
       resolver.lookUp("h1.test") { _ in Issue.record("it was cancelled") }.cancel()
       let texts = await resolve((0..<2000).map { "h\($0).test" }, by: resolver)
       let expected: [String] = (0..<2000).map { (number: Int) in "10.0.\(number / 256).\(number % 256)" }
-      #expect(texts == expected && server.sourcePorts.count > QuerySockets.descriptors)
+      #expect(texts == expected && server.sourcePorts.count > QuerySockets.maxDescriptors)
       silent.cancel()
     }
   }

@@ -113,7 +113,7 @@ import Testing
           rest = rest.dropFirst(length)
         }
         #expect(connection.sentBytes > 0)
-        #expect(connection.isCongested == (payload.count - rest.count > LoopLimits.congestedBytes))
+        #expect(connection.isCongested == (payload.count - rest.count > LoopLimits.highWatermark))
       }
       await probe.wait { $0.drained == 1 }
       await echo.probe.wait { $0.received.count == payload.count }
@@ -127,7 +127,7 @@ import Testing
   func writeOnDrain() async throws {
     let writing = try EventLoop.start(name: "writer")
     defer { writing.stop() }
-    let piece = [UInt8](repeating: 0x61, count: LoopLimits.congestedBytes + 1)
+    let piece = [UInt8](repeating: 0x61, count: LoopLimits.highWatermark + 1)
     let echo = try await writing.spawn {
       let echo = try Echo(writing) { $0.write(piece) }
       echo.probe.onDrain = { [unowned probe = echo.probe] in if probe.drained < 40 { $0.write(piece) } }

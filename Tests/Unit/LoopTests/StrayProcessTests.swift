@@ -13,15 +13,15 @@ import Testing
     let hasEnded = try await loop.spawn { () async throws -> Bool in
       let mark = ProcessMark("IGNAREO_TEST_KEEPER")
       var command = ProcessCommand(
-        file: "/bin/sh", words: ["sh", "-c", "read -r word; exec setsid --wait \(line)"],
+        executable: "/bin/sh", arguments: ["sh", "-c", "read -r word; exec setsid --wait \(line)"],
         environment: [mark.entry, "PATH=/bin:/usr/bin"])
       (command.input, command.mark) = (.pipe, mark)
       let stray = try ChildProcess(command, on: loop)
       // The child waits for this line, so it continues only after it is marked, like a worker that waits for its first
       // task.
       stray.write { $0 += "go\n".utf8 }
-      let keeper = try StrayKeeper(of: mark, on: loop)
-      keeper.beginEnd()
+      let keeper = try StrayWatchdog(of: mark, on: loop)
+      keeper.simulateParentDeath()
       for _ in 0..<1_000 where !stray.hasEnded { try await loop.sleep(for: .milliseconds(10)) }
       await keeper.close()
       return stray.hasEnded
@@ -36,12 +36,12 @@ import Testing
     let (mark, other) = (ProcessMark("IGNAREO_TEST_MARK"), ProcessMark("IGNAREO_TEST_MARK"))
     let (stray, bystander) = try await loop.spawn { () async throws -> (ChildProcess, ChildProcess) in
       func sleeper(_ mark: ProcessMark) throws -> ChildProcess {
-        let command = ProcessCommand(file: "/bin/sleep", words: ["sleep", "60"], environment: [mark.entry])
+        let command = ProcessCommand(executable: "/bin/sleep", arguments: ["sleep", "60"], environment: [mark.entry])
         return try ChildProcess(command, on: loop)
       }
       return (try sleeper(mark), try sleeper(other))
     }.value
-    try await BlockingCall.run("strays", on: loop) { StrayProcesses.end(with: mark, patience: .seconds(10)) }
+    try await BlockingCall.run("strays", on: loop) { StrayProcesses.terminate(with: mark, gracePeriod: .seconds(10)) }
     let hasEnded = await loop.spawn { () async -> Bool in
       for _ in 0..<1_000 where !stray.hasEnded { try? await loop.sleep(for: .milliseconds(10)) }
       return stray.hasEnded && !bystander.hasEnded

@@ -196,7 +196,7 @@ private final class TLSServer: TCPConnectionDelegate, @unchecked Sendable {
       streams.append(stream)
       connections.append($0)
       $0.delegate = self
-      $0.secure(by: stream)
+      $0.startTLS(with: stream)
       $0.startReading()
     }
   }

@@ -19,7 +19,7 @@ struct ClientProxyTests {
       guard request.method == "CONNECT" else { return respond(connection, request) }
       connection.send("HTTP/1.1 200 OK\r\n\r\n")
       connection.tcp.flush()
-      connection.tcp.secure(by: TLSStream(accepting: context))
+      connection.tcp.startTLS(with: TLSStream(accepting: context))
     }
   }
 

@@ -108,7 +108,7 @@ private final class TLSAnswers: TCPConnectionDelegate, @unchecked Sendable {
     listener = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { [unowned self] in
       connections.append($0)
       $0.delegate = self
-      $0.secure(by: TLSStream(accepting: context))
+      $0.startTLS(with: TLSStream(accepting: context))
       $0.startReading()
     }
   }

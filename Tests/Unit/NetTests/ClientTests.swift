@@ -301,7 +301,7 @@ struct ClientTests {
       for _ in 0..<50 { _ = try await client.fetch(request) }
       let after = loop.enqueueCounts
       #expect(after.all - before.all == 50)
-      #expect(after.foreign == before.foreign)
+      #expect(after.crossThread == before.crossThread)
     }
   }
 }

@@ -34,7 +34,7 @@ struct ConnectionPoolTests {
     let context = try TLSContext.server(as: TLSIdentity(pem: TestAuthority().issue().text))
     let server = try ScriptedServer(loop) { connection, _ in respond(connection) }
     server.onAccept = { [unowned server] connection in
-      if server.connections.count <= limit { connection.tcp.secure(by: TLSStream(accepting: context)) }
+      if server.connections.count <= limit { connection.tcp.startTLS(with: TLSStream(accepting: context)) }
     }
     return server
   }

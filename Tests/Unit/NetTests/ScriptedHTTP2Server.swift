@@ -25,7 +25,7 @@ final class ScriptedHTTP2Server: @unchecked Sendable {
     (self.loop, connectionsAreSecure) = (loop, isOverTLS)
     let context = try isOverTLS ? TLSContext.server(as: identity, protocols: ["h2", "http/1.1"]) : nil
     listener = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { [unowned self] in
-      if let context { $0.secure(by: TLSStream(accepting: context)) }
+      if let context { $0.startTLS(with: TLSStream(accepting: context)) }
       connections.append(ScriptedHTTP2Connection(self, $0))
     }
   }

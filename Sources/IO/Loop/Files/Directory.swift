@@ -38,17 +38,17 @@ package struct Directory: Sendable {
   /// Returns the names of the entries in unspecified order, without `.` and `..`. The result is empty if the directory
   /// does not exist.
   package static func names(in path: String) throws(FileError) -> [String] {
-    guard let listing = opendir(path) else {
+    guard let stream = opendir(path) else {
       let code = errno
       guard code == ENOENT else { throw FileError("list \(path)", code: code) }
       return []
     }
-    defer { closedir(listing) }
+    defer { closedir(stream) }
     var names: [String] = []
     while true {
       // `readdir` returns nil both on error and at the end of the directory; only `errno` distinguishes the two.
       errno = 0
-      guard let entry = readdir(listing) else { break }
+      guard let entry = readdir(stream) else { break }
       // A `dirent` record is only as long as its name, so copying the whole `d_name` array would read past its end. The
       // directory stream owns the memory, which is valid until the next `readdir`.
       let start = UnsafeRawPointer(entry) + MemoryLayout<dirent>.offset(of: \.d_name)!

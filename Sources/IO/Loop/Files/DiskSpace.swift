@@ -8,14 +8,14 @@ package struct DiskSpace: Sendable {
 
   /// Calls statvfs(3), which blocks for as long as the mount is unresponsive. On failure, returns nil with `errno` set.
   package init?(at path: String) {
-    var facts = statvfs()
-    guard statvfs(path, &facts) == 0 else { return nil }
+    var statistics = statvfs()
+    guard statvfs(path, &statistics) == 0 else { return nil }
     // Some FUSE file systems report the maximum possible block count, so the product saturates.
     func bytes(_ blocks: fsblkcnt_t) -> Int {
-      let (product, overflows) = blocks.multipliedReportingOverflow(by: facts.f_frsize)
+      let (product, overflows) = blocks.multipliedReportingOverflow(by: statistics.f_frsize)
       return overflows ? .max : Int(clamping: product)
     }
-    totalBytes = bytes(facts.f_blocks)
-    freeBytes = totalBytes > 0 ? bytes(facts.f_bavail) : nil
+    totalBytes = bytes(statistics.f_blocks)
+    freeBytes = totalBytes > 0 ? bytes(statistics.f_bavail) : nil
   }
 }

@@ -251,7 +251,7 @@ package final class File: Sendable {
   // MARK: Locking
 
   /// A file lock that outlives its `File`. It is held until `release` is called or the process exits.
-  package struct LastingLock: Sendable {
+  package struct DetachedLock: Sendable {
     fileprivate let descriptor: Int32
 
     /// Releases the lock. Must be called at most once.
@@ -264,9 +264,9 @@ package final class File: Sendable {
   package func lock() throws(FileError) { try FileError.check(flock(descriptor, LOCK_EX | LOCK_NB), "lock \(name)") }
 
   /// Like `lock`, but the lock is held through a duplicate descriptor, so it survives closing this file.
-  package func lockUntilReleased() throws(FileError) -> LastingLock {
+  package func lockUntilReleased() throws(FileError) -> DetachedLock {
     try lock()
-    return LastingLock(descriptor: try duplicateDescriptor())
+    return DetachedLock(descriptor: try duplicateDescriptor())
   }
 
   /// Acquires an open file description (OFD) write lock, which is held until the file is closed. It does not conflict

@@ -12,7 +12,7 @@ package protocol ChildProcessDelegate: AnyObject {
   func childDrained(_ child: ChildProcess)
   /// The last callback. All of the child's output has been delivered, and the rest of its process group has been
   /// killed.
-  func child(_ child: ChildProcess, ended end: ProcessEnd)
+  func child(_ child: ChildProcess, ended end: ProcessTermination)
 }
 
 /// A child process that runs in its own process group and is driven by an event loop. Writes to its stdin are queued;
@@ -28,19 +28,19 @@ package final class ChildProcess: @unchecked Sendable {
   private enum State {
     case running
     /// SIGTERM was sent to the process group. The timer sends SIGKILL when the grace period ends.
-    case ending(LoopTimer)
+    case terminating(LoopTimer)
     /// The grace period ended, and SIGKILL was sent to the process group.
     case killed
     /// The child exited after SIGTERM and is not reaped yet. Other processes in its group still have its stdout or
     /// stderr open, and may exit on their own until the timer fires.
-    case leaving(LoopTimer)
+    case awaitingGroupExit(LoopTimer)
     case reaping
-    case over
+    case reaped
   }
 
-  private static let starts = Lock(0)
+  private static let spawnCounter = Lock(0)
   /// The number of children that this process has spawned. Safe to read from any thread.
-  static var startCount: Int { starts.withLock { $0 } }
+  static var startCount: Int { spawnCounter.withLock { $0 } }
 
   package let loop: EventLoop
   package let pid: Int32
@@ -50,7 +50,7 @@ package final class ChildProcess: @unchecked Sendable {
   private var output: PipeReader?
   private var errors: PipeReader?
   /// The write end of the lifeline pipe, whose closing signals the child's process group (see
-  /// `ProcessCommand.signalAtOurEnd`). It is closed when the child is reaped.
+  /// `ProcessCommand.parentDeathSignal`). It is closed when the child is reaped.
   private let lifeline: Int32?
   private var exit: ExitWatch?
   /// The number of bytes written to stdin that the child never read. Set when the child is reaped.
@@ -58,9 +58,9 @@ package final class ChildProcess: @unchecked Sendable {
 
   /// Spawns the child.
   ///
-  /// - Parameter watchesExit: false polls for the exit instead of using a pidfd, as on kernels without pidfds.
+  /// - Parameter usesPidfd: false polls for the exit instead of using a pidfd, as on kernels without pidfds.
   /// - Throws: if a resource limit is reached or the program cannot be executed. No process or descriptor is leaked.
-  package init(_ command: ProcessCommand, on loop: EventLoop, watchesExit: Bool = true) throws(LoopError) {
+  package init(_ command: ProcessCommand, on loop: EventLoop, usesPidfd: Bool = true) throws(LoopError) {
     loop.assertCurrent()
     self.loop = loop
     let streams = try ChildStreams(for: command)
@@ -70,46 +70,46 @@ package final class ChildProcess: @unchecked Sendable {
       streams.close()
       throw error
     }
-    Self.starts.withLock { $0 += 1 }
-    lifeline = streams.lifeline?.ours
-    if let lifeline = streams.lifeline, let signal = command.signalAtOurEnd {
+    Self.spawnCounter.withLock { $0 += 1 }
+    lifeline = streams.lifeline?.parentEnd
+    if let lifeline = streams.lifeline, let signal = command.parentDeathSignal {
       // The `O_ASYNC` setting belongs to the open file description, so it persists in the child after the parent closes
       // its copy. If the kernel refuses it, the child can still detect the parent's death by EOF on stdin.
-      _ = shim_signal_group_at_close(lifeline.theirs, pid, signal)
+      _ = shim_signal_group_at_close(lifeline.childEnd, pid, signal)
     }
-    streams.closeTheirs()
-    exit = ExitWatch(pid, on: loop, usesDescriptor: watchesExit) { [self] isOurs in exited(isOurs) }
-    take(streams)
+    streams.closeChildEnds()
+    exit = ExitWatch(pid, on: loop, usesPidfd: usesPidfd) { [self] isReapable in exited(isReapable) }
+    attach(streams)
   }
 
   /// Registers the parent's pipe ends with the loop. This must not fail, because the child is already running, so a
   /// pipe that cannot be registered is treated as closed by the child.
-  private func take(_ streams: ChildStreams) {
+  private func attach(_ streams: ChildStreams) {
     if let pipe = streams.input {
       input = try? PipeWriter(
-        pipe.ours, on: loop, drained: { [unowned self] in delegate?.childDrained(self) },
+        pipe.parentEnd, on: loop, drained: { [unowned self] in delegate?.childDrained(self) },
         broken: { [unowned self] in delegate?.child(self, closed: .input) })
-      if input == nil { notWatched(pipe, .input) }
+      if input == nil { closeUnregistered(pipe, .input) }
     }
     if let pipe = streams.output {
       output = reader(of: pipe, .output)
-      if output == nil { notWatched(pipe, .output) }
+      if output == nil { closeUnregistered(pipe, .output) }
     }
     if let pipe = streams.errors {
       errors = reader(of: pipe, .errors)
-      if errors == nil { notWatched(pipe, .errors) }
+      if errors == nil { closeUnregistered(pipe, .errors) }
     }
   }
 
   private func reader(of pipe: ChildPipe, _ stream: Stream) -> PipeReader? {
     try? PipeReader(
-      pipe.ours, on: loop, received: { [unowned self] in delegate?.child(self, wrote: $0, to: stream) },
+      pipe.parentEnd, on: loop, received: { [unowned self] in delegate?.child(self, wrote: $0, to: stream) },
       ended: { [unowned self] in closed(stream) })
   }
 
   /// Closes a pipe that could not be registered. The delegate is notified asynchronously, not from inside `init`.
-  private func notWatched(_ pipe: ChildPipe, _ stream: Stream) {
-    close(pipe.ours)
+  private func closeUnregistered(_ pipe: ChildPipe, _ stream: Stream) {
+    close(pipe.parentEnd)
     loop.execute { [self] in closed(stream) }
   }
 
@@ -136,45 +136,45 @@ package final class ChildProcess: @unchecked Sendable {
 
   // MARK: Termination
 
-  package var hasEnded: Bool { if case .over = state { true } else { false } }
+  package var hasEnded: Bool { if case .reaped = state { true } else { false } }
 
   /// Sends a signal to the child's process group.
   package func send(_ signal: Int32) {
     loop.assertCurrent()
     switch state {
-    case .running, .ending, .killed, .leaving, .reaping:
+    case .running, .terminating, .killed, .awaitingGroupExit, .reaping:
       // If the child has moved to another process group, its original group may be empty, so signal it directly.
       if kill(-pid, signal) != 0 { kill(pid, signal) }
-    case .over: break
+    case .reaped: break
     }
   }
 
-  /// Sends SIGTERM to the process group, and SIGKILL after the grace period `patience`.
-  package func terminate(patience: Duration) {
+  /// Sends SIGTERM to the process group, and SIGKILL after the grace period `gracePeriod`.
+  package func terminate(gracePeriod: Duration) {
     loop.assertCurrent()
     guard case .running = state else { return }
     send(SIGTERM)
-    state = .ending(loop.schedule(after: patience) { [self] in killRest() })
+    state = .terminating(loop.schedule(after: gracePeriod) { [self] in killGroup() })
   }
 
-  private func killRest() {
+  private func killGroup() {
     send(SIGKILL)
-    if case .leaving = state { reap() } else { state = .killed }
+    if case .awaitingGroupExit = state { reap() } else { state = .killed }
   }
 
   /// Handles the child's exit.
   ///
-  /// - Parameter isOurs: false if other code in this program has already reaped the child.
-  private func exited(_ isOurs: Bool) {
+  /// - Parameter isReapable: false if other code in this program has already reaped the child.
+  private func exited(_ isReapable: Bool) {
     switch state {
     // Do not wait for EOF here. Reaping kills the whole group, and a process outside the group that still has an output
     // pipe open cannot be signaled.
-    case .running, .killed: reap(isOurs)
-    case .ending(let timer) where hasOpenOutput && isOurs: state = .leaving(timer)
-    case .ending(let timer):
+    case .running, .killed: reap(isReapable)
+    case .terminating(let timer) where hasOpenOutput && isReapable: state = .awaitingGroupExit(timer)
+    case .terminating(let timer):
       timer.cancel()
-      reap(isOurs)
-    case .leaving, .reaping, .over: break
+      reap(isReapable)
+    case .awaitingGroupExit, .reaping, .reaped: break
     }
   }
 
@@ -182,7 +182,7 @@ package final class ChildProcess: @unchecked Sendable {
 
   private func closed(_ stream: Stream) {
     delegate?.child(self, closed: stream)
-    if case .leaving(let timer) = state, !hasOpenOutput {
+    if case .awaitingGroupExit(let timer) = state, !hasOpenOutput {
       timer.cancel()
       reap()
     }
@@ -192,16 +192,16 @@ package final class ChildProcess: @unchecked Sendable {
   ///
   /// The group is killed before `waitpid`, while the PID, which is also the group ID, cannot be reused. Nothing else
   /// would terminate its remaining processes.
-  private func reap(_ isOurs: Bool = true) {
+  private func reap(_ isReapable: Bool = true) {
     state = .reaping
-    if isOurs { send(SIGKILL) }
-    output?.finish()
-    errors?.finish()
-    unreadBytes = input?.takeBack() ?? 0
+    if isReapable { send(SIGKILL) }
+    output?.drainAndClose()
+    errors?.drainAndClose()
+    unreadBytes = input?.closeDiscardingUnread() ?? 0
     var status: Int32 = 0
-    let end = waitpid(pid, &status, WNOHANG) == pid ? ProcessEnd(waitStatus: status) : .unknown
+    let end = waitpid(pid, &status, WNOHANG) == pid ? ProcessTermination(waitStatus: status) : .unknown
     if let lifeline { close(lifeline) }
-    state = .over
+    state = .reaped
     exit = nil
     let delegate = delegate
     self.delegate = nil

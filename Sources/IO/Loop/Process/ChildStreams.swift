@@ -19,7 +19,7 @@ struct ChildStreams {
       input = try Self.pipe(.toChild, command.input)
       output = try Self.pipe(.fromChild, command.output)
       errors = try Self.pipe(.fromChild, command.errors)
-      if command.signalAtOurEnd != nil { lifeline = try ChildPipe(.toChild) }
+      if command.parentDeathSignal != nil { lifeline = try ChildPipe(.toChild) }
       if [command.input, command.output, command.errors].contains(.null) { null = try Self.openNull() }
     } catch {
       close()
@@ -34,22 +34,22 @@ struct ChildStreams {
       switch stream {
       case .inherited: nil
       case .null: null
-      case .pipe: pipe?.theirs
+      case .pipe: pipe?.childEnd
       }
     }
-    return standard + (lifeline.map { [$0.theirs] } ?? [])
+    return standard + (lifeline.map { [$0.childEnd] } ?? [])
   }
 
   /// Closes the parent's copies of the child's ends after the spawn. Otherwise the parent would never see EOF or
   /// `EPIPE` when the child closes them.
-  func closeTheirs() {
-    for pipe in pipes { Glibc.close(pipe.theirs) }
+  func closeChildEnds() {
+    for pipe in pipes { Glibc.close(pipe.childEnd) }
     if let null { Glibc.close(null) }
   }
 
   func close() {
-    closeTheirs()
-    for pipe in pipes { Glibc.close(pipe.ours) }
+    closeChildEnds()
+    for pipe in pipes { Glibc.close(pipe.parentEnd) }
   }
 
   private var pipes: [ChildPipe] { [input, output, errors, lifeline].compactMap { $0 } }
@@ -61,7 +61,7 @@ struct ChildStreams {
   }
 
   private static func openNull() throws(LoopError) -> Int32 {
-    guard let descriptor = ChildPipe.raised(open("/dev/null", O_RDWR | O_CLOEXEC)) else {
+    guard let descriptor = ChildPipe.moveAboveReserved(open("/dev/null", O_RDWR | O_CLOEXEC)) else {
       throw LoopError(errno: errno, "open /dev/null")
     }
     return descriptor

@@ -12,46 +12,46 @@ final class ExitWatch: @unchecked Sendable {
   private let pid: pid_t
   private let loop: EventLoop
   private var watch: Watch?
-  private let ended: (_ isOurs: Bool) -> Void
+  private let onExit: (_ isOurs: Bool) -> Void
 
   /// Starts watching `pid`.
   ///
   /// - Parameters:
-  ///   - usesDescriptor: false polls even if pidfds are available.
-  ///   - ended: called once. `isOurs` is false if other code in this program has already reaped the child.
+  ///   - usesPidfd: false polls even if pidfds are available.
+  ///   - onExit: called once. `isOurs` is false if other code in this program has already reaped the child.
   init(
-    _ pid: pid_t, on loop: EventLoop, usesDescriptor: Bool = true, ended: @escaping (_ isOurs: Bool) -> Void
+    _ pid: pid_t, on loop: EventLoop, usesPidfd: Bool = true, onExit: @escaping (_ isOurs: Bool) -> Void
   ) {
     loop.assertCurrent()
-    (self.pid, self.loop, self.ended) = (pid, loop, ended)
-    if !usesDescriptor || !watchDescriptor() { lookLater() }
+    (self.pid, self.loop, self.onExit) = (pid, loop, onExit)
+    if !usesPidfd || !watchPidfd() { schedulePoll() }
   }
 
-  private func watchDescriptor() -> Bool {
+  private func watchPidfd() -> Bool {
     let descriptor = shim_pidfd_open(pid)
     guard descriptor >= 0 else { return false }
     watch = try? loop.watch(descriptor, .read) { [self] _ in
       watch?.cancel()
       watch = nil
       close(descriptor)
-      look()
+      checkForExit()
     }
     if watch == nil { close(descriptor) }
     return watch != nil
   }
 
-  private func lookLater() {
-    loop.schedule(after: LoopLimits.exitLook) { [self] in look() }
+  private func schedulePoll() {
+    loop.schedule(after: LoopLimits.exitPollInterval) { [self] in checkForExit() }
   }
 
-  private func look() {
+  private func checkForExit() {
     var information = siginfo_t()
     if waitid(P_PID, id_t(pid), &information, WEXITED | WNOHANG | WNOWAIT) != 0 {
-      if errno == ECHILD { ended(false) } else { lookLater() }
+      if errno == ECHILD { onExit(false) } else { schedulePoll() }
     } else if information.si_signo != 0 {
-      ended(true)
+      onExit(true)
     } else {
-      lookLater()
+      schedulePoll()
     }
   }
 }

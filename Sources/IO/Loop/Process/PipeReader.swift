@@ -31,7 +31,7 @@ package final class PipeReader: @unchecked Sendable {
 
   private func watch() throws(LoopError) {
     state = .reading(
-      try loop.watch(descriptor, .read) { [weak self] _ in self?.read(times: LoopLimits.pipeReadsPerEvent) })
+      try loop.watch(descriptor, .read) { [weak self] _ in self?.read(maxReads: LoopLimits.pipeReadsPerEvent) })
   }
 
   var isOpen: Bool { if case .closed = state { false } else { true } }
@@ -55,8 +55,8 @@ package final class PipeReader: @unchecked Sendable {
 
   /// Reads the buffered data and closes the pipe without waiting for EOF. Use it after the writer has exited, since
   /// another process may still have the write end open.
-  func finish() {
-    read(times: LoopLimits.readsAtEnd)
+  func drainAndClose() {
+    read(maxReads: LoopLimits.maxPipeDrainReads)
     close()
   }
 
@@ -67,12 +67,12 @@ package final class PipeReader: @unchecked Sendable {
     Glibc.close(descriptor)
   }
 
-  private func read(times: Int) {
+  private func read(maxReads: Int) {
     loop.assertCurrent()
-    for _ in 0..<times where isOpen {
-      let count = Glibc.read(descriptor, loop.scratch.baseAddress, loop.scratch.count)
+    for _ in 0..<maxReads where isOpen {
+      let count = Glibc.read(descriptor, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count)
       if count > 0 {
-        received(Span(_unsafeElements: UnsafeBufferPointer(loop.scratch)[..<count]))
+        received(Span(_unsafeElements: UnsafeBufferPointer(loop.receiveBuffer)[..<count]))
       } else if count < 0 && errno == EINTR {
         continue
       } else if count < 0 && errno == EAGAIN {

@@ -18,7 +18,7 @@ package final class PipeWriter: @unchecked Sendable {
   private var watch: Watch?
   private var queue: [UInt8] = []
   private var queueStart = 0
-  private var flushIsDue = false
+  private var isFlushScheduled = false
   private var wasCongested = false
   /// The total number of bytes passed to `write`, including those still queued.
   private(set) var writtenBytes = 0
@@ -41,7 +41,7 @@ package final class PipeWriter: @unchecked Sendable {
 
   /// The number of queued bytes that have not been written to the pipe yet.
   var queuedBytes: Int { queue.count - queueStart }
-  package var isCongested: Bool { queuedBytes > LoopLimits.congestedPipeBytes }
+  package var isCongested: Bool { queuedBytes > LoopLimits.pipeHighWatermark }
 
   /// Whether any data is still unread, either in the queue or in the pipe's buffer.
   var hasUnreadBytes: Bool {
@@ -58,7 +58,7 @@ package final class PipeWriter: @unchecked Sendable {
     body(&queue)
     writtenBytes += queue.count - before
     if isCongested { wasCongested = true }
-    flushSoon()
+    scheduleFlush()
   }
 
   /// Closes the pipe once the queue is flushed, so the reader sees EOF after the queued data.
@@ -66,15 +66,15 @@ package final class PipeWriter: @unchecked Sendable {
     loop.assertCurrent()
     guard state == .open else { return }
     state = .closing
-    flushSoon()
+    scheduleFlush()
   }
 
   /// Discards all unread data, including the pipe's buffer, and closes the pipe immediately. Use it when the reader has
   /// exited or is about to.
   ///
   /// - Returns: the number of bytes at the end of the written data that were not read and never will be.
-  func takeBack() -> Int {
-    let unread = state == .closed ? 0 : queuedBytes + unreadBytes()
+  func closeDiscardingUnread() -> Int {
+    let unread = state == .closed ? 0 : queuedBytes + drainPipe()
     close()
     return unread
   }
@@ -92,15 +92,15 @@ package final class PipeWriter: @unchecked Sendable {
 
   // MARK: Sending
 
-  private func flushSoon() {
-    guard !flushIsDue else { return }
-    flushIsDue = true
+  private func scheduleFlush() {
+    guard !isFlushScheduled else { return }
+    isFlushScheduled = true
     loop.execute { [weak self] in self?.flush() }
   }
 
   private func flush() {
-    flushIsDue = false
-    // A broken pipe keeps its queue so that `takeBack()` can count it.
+    isFlushScheduled = false
+    // A broken pipe keeps its queue so that `closeDiscardingUnread()` can count it.
     guard watch != nil else { return }
     while queuedBytes > 0 {
       let count = queue.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress! + queueStart, queuedBytes) }
@@ -117,7 +117,7 @@ package final class PipeWriter: @unchecked Sendable {
 
   private func afterFlush() {
     if queuedBytes == 0 {
-      queue.removeAll(keepingCapacity: queue.capacity <= LoopLimits.congestedPipeBytes)
+      queue.removeAll(keepingCapacity: queue.capacity <= LoopLimits.pipeHighWatermark)
       queueStart = 0
       if state == .closing { return close() }
     } else if queueStart > queue.count / 2 {
@@ -125,7 +125,7 @@ package final class PipeWriter: @unchecked Sendable {
       queueStart = 0
     }
     watch?.update(queuedBytes == 0 ? [] : .write)
-    if wasCongested, queuedBytes <= LoopLimits.drainedPipeBytes, state == .open {
+    if wasCongested, queuedBytes <= LoopLimits.pipeLowWatermark, state == .open {
       wasCongested = false
       drained()
     }
@@ -135,8 +135,8 @@ package final class PipeWriter: @unchecked Sendable {
     if !readiness.isDisjoint(with: .failed) { fail() } else if readiness.contains(.write) { flush() }
   }
 
-  /// Handles a broken pipe. The descriptor stays open for `takeBack()`, but is removed from epoll, which would
-  /// otherwise keep reporting the error.
+  /// Handles a broken pipe. The descriptor stays open for `closeDiscardingUnread()`, but is removed from epoll, which
+  /// would otherwise keep reporting the error.
   private func fail() {
     guard watch != nil else { return }
     watch?.cancel()
@@ -147,14 +147,14 @@ package final class PipeWriter: @unchecked Sendable {
 
   /// Drains the pipe's buffer through a new read end and returns the byte count. No other reader can have seen bytes
   /// that are read here.
-  private func unreadBytes() -> Int {
+  private func drainPipe() -> Int {
     let reader = open("/proc/self/fd/\(descriptor)", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
     // Without `/proc` the count is unknown, so assume that everything was read.
     guard reader >= 0 else { return 0 }
     defer { Glibc.close(reader) }
     var unread = 0
     while true {
-      let count = read(reader, loop.scratch.baseAddress, loop.scratch.count)
+      let count = read(reader, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count)
       if count > 0 { unread += count } else if count == 0 || errno != EINTR { return unread }
     }
   }

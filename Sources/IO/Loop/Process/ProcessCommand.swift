@@ -12,29 +12,30 @@ package struct ProcessCommand: Sendable {
   }
 
   /// The path of the executable. `PATH` is not searched.
-  package var file: String
+  package var executable: String
   /// The argument vector, including `argv[0]`.
-  package var words: [String]
+  package var arguments: [String]
   /// The environment, as `NAME=VALUE` strings.
   package var environment: [String]
   package var input = Stream.null
   package var output = Stream.inherited
   package var errors = Stream.inherited
   /// The signal that the child's process group receives when this process exits, even if it crashes or is killed.
-  package var signalAtOurEnd: Int32?
+  package var parentDeathSignal: Int32?
   /// The `RLIMIT_NOFILE` of the child and its descendants; nil inherits this process's limit.
-  package var openFiles: Int?
+  package var openFileLimit: Int?
   /// The mark that the child and its descendants inherit. `spawn` sets only its resource limit; the caller must add its
   /// variable to `environment`.
   package var mark: ProcessMark?
 
-  package init(file: String, words: [String], environment: [String]) {
-    (self.file, self.words, self.environment) = (file, words, environment)
+  package init(executable: String, arguments: [String], environment: [String]) {
+    (self.executable, self.arguments, self.environment) = (executable, arguments, environment)
   }
 
   /// Returns a command that runs `line` with `/bin/sh`. A simple command is run with `exec`, so it replaces the shell.
   package static func shell(_ line: String, environment: [String]) -> ProcessCommand {
-    ProcessCommand(file: "/bin/sh", words: ["sh", "-c", ShellLine.replacingShell(line)], environment: environment)
+    ProcessCommand(
+      executable: "/bin/sh", arguments: ["sh", "-c", ShellLine.replacingShell(line)], environment: environment)
   }
 
   /// Returns this process's environment, with `variables` set and `names` removed.
@@ -63,17 +64,17 @@ extension ProcessCommand {
   /// The calling thread blocks until the child has called exec, about a millisecond. In return, a failure to start is
   /// reported synchronously.
   ///
-  /// - Parameter descriptors: each must be at least `ChildPipe.lowest`. For a nil entry, the child inherits this
-  ///   process's descriptor with that number.
+  /// - Parameter descriptors: each must be at least `ChildPipe.minChildDescriptor`. For a nil entry, the child inherits
+  ///   this process's descriptor with that number.
   func spawn(_ descriptors: [Int32?]) throws(LoopError) -> pid_t {
     var actions = posix_spawn_file_actions_t()
     posix_spawn_file_actions_init(&actions)
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
-    let words = words.map { strdup($0) }
+    let arguments = arguments.map { strdup($0) }
     let environment = environment.map { strdup($0) }
     defer {
-      for text in words + environment { free(text) }
+      for text in arguments + environment { free(text) }
       posix_spawn_file_actions_destroy(&actions)
       posix_spawnattr_destroy(&attributes)
     }
@@ -87,9 +88,9 @@ extension ProcessCommand {
     let flags = POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF
     posix_spawnattr_setflags(&attributes, Int16(flags))
     var pid = pid_t()
-    let failure = posix_spawn(&pid, file, &actions, &attributes, words + [nil], environment + [nil])
-    guard failure == 0 else { throw LoopError(errno: failure, "start \(file)") }
-    if let openFiles { _ = shim_limit_files(pid, UInt(openFiles)) }
+    let failure = posix_spawn(&pid, executable, &actions, &attributes, arguments + [nil], environment + [nil])
+    guard failure == 0 else { throw LoopError(errno: failure, "start \(executable)") }
+    if let openFileLimit { _ = shim_limit_files(pid, UInt(openFileLimit)) }
     if let mark { _ = shim_limit_locks(pid, mark.limit) }
     return pid
   }

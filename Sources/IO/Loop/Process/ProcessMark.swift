@@ -11,16 +11,16 @@ package struct ProcessMark: Sendable {
   /// A random twelve-digit number that identifies the mark.
   let number: UInt
   /// A sub-ID of up to six digits that distinguishes process trees with the same mark; 0 matches all of them.
-  private var part: UInt = 0
+  private var subID: UInt = 0
 
-  private static let parts: UInt = 1_000_000
+  private static let subIDCount: UInt = 1_000_000
 
   package init(_ name: String) { (self.name, number) = (name, .random(in: 100_000_000_000..<1_000_000_000_000)) }
 
-  /// Returns a copy of the mark with a nonzero sub-ID derived from `part`.
-  package func part(_ part: UInt) -> ProcessMark {
+  /// Returns a copy of the mark with a nonzero sub-ID derived from `subID`.
+  package func subID(_ subID: UInt) -> ProcessMark {
     var mark = self
-    mark.part = 1 + part % (Self.parts - 1)
+    mark.subID = 1 + subID % (Self.subIDCount - 1)
     return mark
   }
 
@@ -29,18 +29,19 @@ package struct ProcessMark: Sendable {
   /// The environment entry, as `NAME=VALUE`.
   var entry: String { "\(name)=\(number)" }
 
-  /// The `RLIMIT_LOCKS` value: the digits of `number`, followed by `part` as six digits.
-  var limit: UInt { number * Self.parts + part }
+  /// The `RLIMIT_LOCKS` value: the digits of `number`, followed by `subID` as six digits.
+  var limit: UInt { number * Self.subIDCount + subID }
 
   /// Returns whether a process has this mark, given its `environ` and `limits` files from `/proc`. Only the limit
   /// contains the sub-ID, so a mark with a sub-ID ignores the environment.
-  func isCarried(environment: @autoclosure () -> [UInt8], limits: [UInt8]) -> Bool {
+  func matches(environment: @autoclosure () -> [UInt8], limits: [UInt8]) -> Bool {
     let label = Array("\nMax file locks".utf8)
     let rest = Self.find(label, in: limits).map { limits[($0 + label.count)...] } ?? []
     let soft = rest.drop { $0 == UInt8(ascii: " ") }.prefix { $0 != UInt8(ascii: " ") }
     let limit = UInt(String(decoding: soft, as: UTF8.self)) ?? 0
-    guard part == 0 else { return limit == self.limit }
-    return limit / Self.parts == number || Self.find(Array("\0\(entry)\0".utf8), in: [0] + environment() + [0]) != nil
+    guard subID == 0 else { return limit == self.limit }
+    return limit / Self.subIDCount == number
+      || Self.find(Array("\0\(entry)\0".utf8), in: [0] + environment() + [0]) != nil
   }
 
   /// Returns the offset of `needle` in `bytes`. It uses C for speed, because each scan searches the files of every

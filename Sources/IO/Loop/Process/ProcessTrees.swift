@@ -7,7 +7,7 @@ package enum ProcessTrees {
     /// processes, because forked workers and browsers share many.
     package var memoryBytes = 0
     /// The CPU time, including that of descendants that have exited and been reaped.
-    package var processorTime: Duration = .zero
+    package var cpuTime: Duration = .zero
   }
 
   struct Member {
@@ -33,15 +33,15 @@ package enum ProcessTrees {
     var usage = Dictionary(uniqueKeysWithValues: roots.map { ($0, Usage()) })
     for member in members(of: Set(roots), in: allEntries) {
       usage[member.root]!.memoryBytes += memory(of: member.id, counting: ["Pss_Anon:", "Pss_Shmem:"])
-      usage[member.root]!.processorTime += member.cpuTime
+      usage[member.root]!.cpuTime += member.cpuTime
     }
     return usage
   }
 
   /// All descendants of this process.
   static var descendants: [Member] {
-    let (entries, own) = (allEntries, getpid())
-    return members(of: Set(entries.filter { $0.value.parent == own }.keys), in: entries)
+    let (entries, ownPID) = (allEntries, getpid())
+    return members(of: Set(entries.filter { $0.value.parent == ownPID }.keys), in: entries)
   }
 
   /// Returns the proportional set size (PSS): resident memory, with shared pages divided among their processes.
@@ -62,12 +62,12 @@ package enum ProcessTrees {
   /// Returns the root of the tree that a process belongs to, by its process group or else by its ancestors.
   private static func root(of id: pid_t, _ entry: Entry, _ entries: [pid_t: Entry], _ roots: Set<pid_t>) -> pid_t? {
     if roots.contains(entry.group) { return entry.group }
-    var (place, steps) = (id, 0)
+    var (ancestor, steps) = (id, 0)
     // The entries are not an atomic snapshot, so the parent links may form a cycle. The step limit breaks it.
-    while !roots.contains(place), steps < 64, let next = entries[place]?.parent, next > 1 {
-      (place, steps) = (next, steps + 1)
+    while !roots.contains(ancestor), steps < 64, let next = entries[ancestor]?.parent, next > 1 {
+      (ancestor, steps) = (next, steps + 1)
     }
-    return roots.contains(place) ? place : nil
+    return roots.contains(ancestor) ? ancestor : nil
   }
 
   private static func entry(_ id: pid_t) -> Entry? {

@@ -5,11 +5,11 @@ enum ShellLine {
   /// Prefixes a simple command with `exec`, so that the child's exit status, signals and memory usage are the command's
   /// own. Most shells would otherwise remain as its parent. Anything more complex, such as a pipeline, a list or an
   /// assignment, is returned unchanged, and the shell waits for it.
-  static func replacingShell(_ line: String) -> String { isPlainCommand(line) ? "exec \(line)" : line }
+  static func replacingShell(_ line: String) -> String { isSimpleCommand(line) ? "exec \(line)" : line }
 
   /// Returns whether the line is a single external program with arguments. Returns false when in doubt, because `exec`
   /// cannot run a shell builtin or keyword.
-  static func isPlainCommand(_ line: String) -> Bool {
+  static func isSimpleCommand(_ line: String) -> Bool {
     guard !line.utf8.contains(where: { "|&;()`\n".utf8.contains($0) }) else { return false }
     let word = line.drop { $0 == " " }.prefix { $0 != " " }
     let isName = word.utf8.allSatisfy { byte in
@@ -20,12 +20,12 @@ enum ShellLine {
       default: "_./+-".utf8.contains(byte)
       }
     }
-    return isName && isProgram(String(word))
+    return isName && isExecutable(String(word))
   }
 
   /// Returns whether `name` is an executable file, searching `PATH` if it has no slash. The builtins that matter here
   /// (`exec`, `exit`, `eval`, `.`) have no executable of the same name.
-  private static func isProgram(_ name: String) -> Bool {
+  private static func isExecutable(_ name: String) -> Bool {
     guard !name.isEmpty else { return false }
     if name.contains("/") { return access(name, X_OK) == 0 }
     guard let path = getenv("PATH").map({ String(cString: $0) }) else { return false }

@@ -3,16 +3,16 @@ import Glibc
 /// Finds leftover descendants and zombies by scanning `/proc`. Every call blocks.
 package enum StrayProcesses {
   /// Sends SIGTERM to every other process that has inherited `mark`, in any process group or session. Sends SIGKILL to
-  /// those that remain after the grace period `patience`.
-  package static func end(with mark: ProcessMark, patience: Duration) {
+  /// those that remain after the grace period `gracePeriod`.
+  package static func terminate(with mark: ProcessMark, gracePeriod: Duration) {
     func strays() -> [pid_t] {
       all.filter { id in
-        id != getpid() && mark.isCarried(environment: environment(of: id), limits: limits(of: id))
+        id != getpid() && mark.matches(environment: environment(of: id), limits: limits(of: id))
       }
     }
     for stray in strays() { kill(stray, SIGTERM) }
-    let looks = max(1, Int(patience / .milliseconds(50)))
-    for _ in 0..<looks {
+    let maxPolls = max(1, Int(gracePeriod / .milliseconds(50)))
+    for _ in 0..<maxPolls {
       guard !strays().isEmpty else { return }
       usleep(50_000)
     }
@@ -21,8 +21,8 @@ package enum StrayProcesses {
 
   /// The children of this process that have exited and have not been reaped.
   static var zombies: Set<pid_t> {
-    let own = getpid()
-    return Set(all.filter { id in state(of: id).map { $0.isZombie && $0.parent == own } ?? false })
+    let ownPID = getpid()
+    return Set(all.filter { id in state(of: id).map { $0.isZombie && $0.parent == ownPID } ?? false })
   }
 
   static var all: [pid_t] { ((try? Directory.names(in: "/proc")) ?? []).compactMap { pid_t($0) } }

@@ -20,7 +20,7 @@ final class QuerySockets {
     init(_ server: NameServer, _ descriptor: Int32) { (self.server, self.descriptor) = (server, descriptor) }
   }
 
-  static let descriptors = 6
+  static let maxDescriptors = 6
   private static let queriesPerPort = 64
 
   private let loop: EventLoop
@@ -57,7 +57,7 @@ final class QuerySockets {
   private func port(for server: NameServer) throws(LoopError) -> Port {
     guard let current = ports.last(where: { $0.server == server }) else { return try open(to: server) }
     // Switch to a new socket only if enough descriptors remain for each of the other name servers to get one.
-    guard current.sent >= Self.queriesPerPort, ports.count + DNSLimits.nameServers <= Self.descriptors else {
+    guard current.sent >= Self.queriesPerPort, ports.count + DNSLimits.nameServers <= Self.maxDescriptors else {
       return current
     }
     return (try? open(to: server)) ?? current
@@ -67,7 +67,7 @@ final class QuerySockets {
     let address = SocketAddress(server)
     let port = Port(server, try Socket.open(address, stream: false))
     do throws(LoopError) {
-      Socket.set(port.descriptor, SOL_SOCKET, SO_RCVBUF, LoopLimits.datagramBufferBytes)
+      Socket.setOption(port.descriptor, SOL_SOCKET, SO_RCVBUF, LoopLimits.datagramBufferBytes)
       guard address.withSockAddr({ connect(port.descriptor, $0, $1) }) == 0 else {
         throw LoopError(errno: errno, "connect to \(address)")
       }
@@ -81,13 +81,13 @@ final class QuerySockets {
   }
 
   private func receive(on port: Port) {
-    for _ in 0..<LoopLimits.responsesPerEvent {
+    for _ in 0..<LoopLimits.dnsResponsesPerEvent {
       guard port.watch != nil else { return }
-      let count = recv(port.descriptor, loop.scratch.baseAddress, loop.scratch.count, 0)
+      let count = recv(port.descriptor, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count, 0)
       guard count >= 0 else { return errno == EAGAIN || errno == EINTR ? () : fail(port) }
       guard count >= 2 else { continue }
-      let id = UInt16(loop.scratch[0]) << 8 | UInt16(loop.scratch[1])
-      if byID[id] === port { report(.received(Array(loop.scratch[..<count]), id: id)) }
+      let id = UInt16(loop.receiveBuffer[0]) << 8 | UInt16(loop.receiveBuffer[1])
+      if byID[id] === port { report(.received(Array(loop.receiveBuffer[..<count]), id: id)) }
     }
   }
 

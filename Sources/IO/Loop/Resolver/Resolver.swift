@@ -35,7 +35,7 @@ package final class Resolver: @unchecked Sendable {
   }
 
   /// The maximum number of sockets that a resolver has open. An idle resolver has none.
-  package static let descriptors = QuerySockets.descriptors + DNSLimits.tcpConnections
+  package static let maxDescriptors = QuerySockets.maxDescriptors + DNSLimits.tcpConnections
 
   private let loop: EventLoop
   private let system: SystemResolver
@@ -55,10 +55,10 @@ package final class Resolver: @unchecked Sendable {
   private var tcpQueries: [UInt16: TCPQuery] = [:]
 
   private var callers: [WaiterID: Caller] = [:]
-  private var lastNumber = 0
+  private var lastWaiterID = 0
   /// The lookups not yet passed to the state machine. A separate loop job drains this queue and `finished`, a bounded
   /// number of entries per iteration of the event loop.
-  private var arriving = FIFO<WaiterID>()
+  private var pendingLookups = FIFO<WaiterID>()
   private var finished = FIFO<(WaiterID, Resolution)>()
   private var isJobScheduled = false
 
@@ -112,13 +112,13 @@ package final class Resolver: @unchecked Sendable {
     _ host: String, group: UInt64 = 0, completion: @escaping (Result<Answer, LoopError>) -> Void
   ) -> Lookup {
     loop.assertCurrent()
-    lastNumber += 1
-    let id = WaiterID(lastNumber)
+    lastWaiterID += 1
+    let id = WaiterID(lastWaiterID)
     callers[id] = Caller(host: host, group: group, completion: completion)
     if let address = SocketAddress(ip: host, port: 0) {
       finished.append((id, Resolution(.success([address.ipBytes]), ttl: systemTTL)))
     } else {
-      arriving.append(id)
+      pendingLookups.append(id)
       if let files, reloadAt <= loop.now { reload(files) }
     }
     scheduleJob()
@@ -131,23 +131,23 @@ package final class Resolver: @unchecked Sendable {
       reloadTimer.take()?.cancel()
       scheduleJob()
     }
-    reloadTimer = loop.schedule(after: LoopLimits.resolverFilesWait, resume)
+    reloadTimer = loop.schedule(after: LoopLimits.resolverReloadTimeout, resume)
     files.load(on: loop) { [self] configuration in
-      reloadAt = loop.now + (configuration == nil ? LoopLimits.resolverFilesRetry : DNSLimits.configurationTTL)
+      reloadAt = loop.now + (configuration == nil ? LoopLimits.resolverReloadRetryDelay : DNSLimits.configurationTTL)
       if let configuration { handle(.configure(configuration)) }
       resume()
     }
   }
 
   private func scheduleJob() {
-    guard !isJobScheduled, !finished.isEmpty || (!arriving.isEmpty && reloadTimer == nil) else { return }
+    guard !isJobScheduled, !finished.isEmpty || (!pendingLookups.isEmpty && reloadTimer == nil) else { return }
     isJobScheduled = true
     loop.execute { [self] in
-      for _ in 0..<LoopLimits.startsPerTurn {
-        guard reloadTimer == nil, let id = arriving.popFirst() else { break }
+      for _ in 0..<LoopLimits.jobStartsPerIteration {
+        guard reloadTimer == nil, let id = pendingLookups.popFirst() else { break }
         if let caller = callers[id] { handle(.lookUp(id, host: caller.host, group: caller.group)) }
       }
-      for _ in 0..<LoopLimits.startsPerTurn {
+      for _ in 0..<LoopLimits.jobStartsPerIteration {
         guard let (id, resolution) = finished.popFirst() else { break }
         if let caller = callers.removeValue(forKey: id) { caller.completion(Self.result(resolution, for: caller.host)) }
       }
@@ -162,7 +162,7 @@ package final class Resolver: @unchecked Sendable {
     inputs.append(input)
     guard !isHandling else { return }
     isHandling = true
-    for _ in 0..<LoopLimits.startsPerTurn {
+    for _ in 0..<LoopLimits.jobStartsPerIteration {
       guard let input = inputs.popFirst() else { break }
       machine.handle(input, at: MonotonicClock.now, into: &effects)
       for effect in effects { perform(effect) }

@@ -6,8 +6,8 @@ import Glibc
 final class ResolverFiles: Sendable {
   static let system = ResolverFiles(root: "")
 
-  private static let largestFile = 16 << 20
-  private static let thread = try? SideThread("resolver-files")
+  private static let maxFileBytes = 16 << 20
+  private static let thread = try? BackgroundThread("resolver-files")
 
   private let root: String
   /// The cached hosts file. Blocklists can make it large, so it is parsed only when it changes, and once for all loops.
@@ -34,7 +34,7 @@ final class ResolverFiles: Sendable {
     else { return nil }
     if let domains = getenv("LOCALDOMAIN") { resolvConf += "\nsearch \(String(cString: domains)) ." }
     if let options = getenv("RES_OPTIONS") { resolvConf += "\noptions \(String(cString: options))" }
-    configuration.hostName = HostName.own?.lowercased() ?? ""
+    configuration.hostName = HostName.current?.lowercased() ?? ""
     configuration.resolvConf = ResolvConf(resolvConf, hostName: configuration.hostName, address: Self.address)
     configuration.sources = NameSources(nsswitch, resolvedIsRunning: access(root + "/run/systemd/resolve", F_OK) == 0)
     configuration.preference = AddressPreference(interfaces: interfaces, gaiConf: gaiConf)
@@ -47,7 +47,7 @@ final class ResolverFiles: Sendable {
   private func text(of name: String) -> String? {
     let path = "\(root)/etc/\(name)"
     guard access(path, R_OK) == 0 else { return "" }
-    guard let bytes = try? File.contents(at: path, limit: Self.largestFile), bytes.count < Self.largestFile else {
+    guard let bytes = try? File.contents(at: path, limit: Self.maxFileBytes), bytes.count < Self.maxFileBytes else {
       return nil
     }
     return String(decoding: bytes, as: UTF8.self)
@@ -55,13 +55,13 @@ final class ResolverFiles: Sendable {
 
   private func readHosts() -> HostsFile? {
     guard let stamp = try? FileStatus(at: root + "/etc/hosts") else { return HostsFile() }
-    guard stamp.size < Self.largestFile else { return nil }
-    return hosts.withLock { known in
-      if known.stamp != stamp {
+    guard stamp.size < Self.maxFileBytes else { return nil }
+    return hosts.withLock { cached in
+      if cached.stamp != stamp {
         guard let text = text(of: "hosts") else { return nil }
-        known = (stamp, HostsFile(text, address: Self.address))
+        cached = (stamp, HostsFile(text, address: Self.address))
       }
-      return known.table
+      return cached.table
     }
   }
 

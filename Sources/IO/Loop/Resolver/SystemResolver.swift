@@ -30,17 +30,17 @@ final class SystemResolver: Sendable {
   func lookUp(_ host: String, on loop: EventLoop, timeout: Duration, completion: @escaping (Outcome) -> Void) {
     let call = Call(host, loop, timeout, completion)
     let (isQueued, needsThread) = backlog.withLock { backlog in
-      guard backlog.calls.count < LoopLimits.resolverQueue else { return (false, false) }
+      guard backlog.calls.count < LoopLimits.resolverQueueCapacity else { return (false, false) }
       backlog.calls.append(call)
       guard backlog.threads < LoopLimits.resolverThreads else { return (true, false) }
       backlog.threads += 1
       return (true, true)
     }
     guard isQueued else {
-      let context = "resolve \(host): \(LoopLimits.resolverQueue) lookups are queued already"
+      let context = "resolve \(host): \(LoopLimits.resolverQueueCapacity) lookups are queued already"
       return loop.execute { call.finish(.failure(LoopError(.exhausted, context))) }
     }
-    call.limit(LoopLimits.resolverWait, "wait for a thread to resolve \(host)")
+    call.setTimeout(LoopLimits.resolverQueueTimeout, "wait for a thread to resolve \(host)")
     guard needsThread else { return }
     // A dispatch queue is unsuitable: it has only about one thread per core, even when those threads are blocked.
     let failure = BlockingThread("resolver") { [self] in work() }.start()
@@ -64,8 +64,8 @@ final class SystemResolver: Sendable {
 
   private func work() {
     while let call = next() {
-      guard !call.isOver.load(ordering: .relaxed) else { continue }
-      call.loop.execute { call.limit(call.timeout, "resolve \(call.host)") }
+      guard !call.isFinished.load(ordering: .relaxed) else { continue }
+      call.loop.execute { call.setTimeout(call.timeout, "resolve \(call.host)") }
       let result = blockingLookup(call.host)
       call.loop.execute { call.finish(result) }
     }
@@ -94,7 +94,7 @@ final class SystemResolver: Sendable {
     var (addresses, next) = ([SocketAddress](), list)
     while let entry = next?.pointee {
       next = entry.ai_next
-      let address = SocketAddress(kernelForm: .init(start: entry.ai_addr, count: Int(entry.ai_addrlen)))
+      let address = SocketAddress(sockaddrBytes: .init(start: entry.ai_addr, count: Int(entry.ai_addrlen)))
       if let address, !addresses.contains(address) { addresses.append(address) }
     }
     return .success(addresses)
@@ -105,7 +105,7 @@ final class SystemResolver: Sendable {
 private final class Call: @unchecked Sendable {
   let host: String
   let loop: EventLoop
-  let isOver = Atomic<Bool>(false)
+  let isFinished = Atomic<Bool>(false)
   let timeout: Duration
   private var timer: LoopTimer?
   private var completion: ((SystemResolver.Outcome) -> Void)?
@@ -116,7 +116,7 @@ private final class Call: @unchecked Sendable {
   }
 
   /// Replaces the previous deadline.
-  func limit(_ duration: Duration, _ context: String) {
+  func setTimeout(_ duration: Duration, _ context: String) {
     guard completion != nil else { return }
     timer?.cancel()
     timer = loop.schedule(after: duration) { [self] in
@@ -125,7 +125,7 @@ private final class Call: @unchecked Sendable {
   }
 
   func finish(_ result: SystemResolver.Outcome) {
-    isOver.store(true, ordering: .relaxed)
+    isFinished.store(true, ordering: .relaxed)
     timer.take()?.cancel()
     completion.take()?(result)
   }

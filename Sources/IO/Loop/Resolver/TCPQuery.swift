@@ -7,7 +7,7 @@ final class TCPQuery: TCPConnectionDelegate {
   private let id: UInt16
   /// The callback for the response or a failure; nil once the query is closed.
   private var report: ((ResolverInput) -> Void)?
-  private var dial: TCPDial?
+  private var dial: HappyEyeballsConnector?
   private var connection: TCPConnection?
   private var input: [UInt8] = []
 
@@ -15,7 +15,8 @@ final class TCPQuery: TCPConnectionDelegate {
     _ query: [UInt8], id: UInt16, to server: NameServer, on loop: EventLoop, report: @escaping (ResolverInput) -> Void
   ) {
     (self.id, self.report) = (id, report)
-    dial = TCPDial([SocketAddress(server)], on: loop, timeout: LoopLimits.resolverWait) { [self] result in
+    dial = HappyEyeballsConnector([SocketAddress(server)], on: loop, timeout: LoopLimits.resolverQueueTimeout) {
+      [self] result in
       switch result {
       case .failure(let error): self.report?(.undeliverable(id: id, LookupFailure(transport: error)))
       case .success(let connection):

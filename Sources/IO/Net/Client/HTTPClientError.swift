@@ -65,7 +65,7 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
   package var description: String { message }
 
   /// Whether a name server reported that the host has no address, as opposed to not responding.
-  package var isUnknownHost: Bool { code == .dns && Resolver.statesNoAddress(message) }
+  package var isUnknownHost: Bool { code == .dns && Resolver.indicatesNoAddress(message) }
 
   /// Whether the server's certificate does not chain to a trusted CA. The cause may be just a missing intermediate
   /// certificate.

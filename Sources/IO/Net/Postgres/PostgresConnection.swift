@@ -17,7 +17,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
 
   /// The thread that reads the password file and derives SCRAM keys. Nil if the thread could not be started, in which
   /// case both run on the event loop.
-  private static let loginThread = try? SideThread("scram")
+  private static let loginThread = try? BackgroundThread("scram")
 
   let host: PostgresURL.Host
   /// The event callback. It is called only after `init` has returned, and never after `close()`.
@@ -28,7 +28,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
   private let encryption: PostgresSession.Encryption
   private let context: TLSContext
   private var lookup: Resolver.Lookup?
-  private var dial: TCPDial?
+  private var dial: HappyEyeballsConnector?
   private var socket: TCPConnection?
   private var session: PostgresSession?
 
@@ -45,7 +45,9 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
       lookup = nil
       switch result {
       case .success(let answer):
-        dial = TCPDial(answer.addresses(port: host.port), on: loop, timeout: dialTimeout) { [self] in dialed($0) }
+        dial = HappyEyeballsConnector(answer.addresses(port: host.port), on: loop, timeout: dialTimeout) { [self] in
+          dialed($0)
+        }
       case .failure(let error): fail(PostgresError(message: "\(error)"))
       }
     }
@@ -97,7 +99,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
       switch effect {
       case .send(let bytes): socket?.write { if $0.isEmpty { $0 = bytes } else { $0 += bytes } }
       case .startTLS:
-        socket?.secure(by: TLSStream(to: host.name, context)) { [self] in
+        socket?.startTLS(with: TLSStream(to: host.name, context)) { [self] in
           handle(.tlsEstablished(certificateHash: socket?.tls?.peerCertificateHash))
         }
       case .deriveKey(let derivation):

@@ -41,7 +41,7 @@ package final class HTTPServer: @unchecked Sendable {
   private var closing = 0
   /// Whether queued connections are being rejected because their wait for a free slot timed out.
   private var isRefusing = false
-  private let lingerPlaces: LingerPlaces
+  private let lingerPlaces: LingerSlots
   private var collectedBytes = 0
   /// The total number of connections accepted.
   private(set) var opened = 0
@@ -57,9 +57,9 @@ package final class HTTPServer: @unchecked Sendable {
   ) throws(LoopError) {
     (self.loop, self.limits, self.handler) = (loop, limits, handler)
     lock = ServerLock(tls: security)
-    givenNames = Set((names + [HostName.own].compactMap { $0 }).map { $0.lowercased() })
+    givenNames = Set((names + [HostName.current].compactMap { $0 }).map { $0.lowercased() })
     ownNames = givenNames
-    lingerPlaces = LingerPlaces(limit: limits.lingering)
+    lingerPlaces = LingerSlots(limit: limits.lingering)
     requests = RequestCounts(routes: handler.routes)
     listener = try TCPListener(loop: loop, address: address) { [weak self] connection in
       if let self { accept(connection) } else { connection.close() }
@@ -71,7 +71,7 @@ package final class HTTPServer: @unchecked Sendable {
   /// The number of open connections, including closing ones that are still sending their last response.
   package var connectionCount: Int { connections.count + closing }
   /// The number of connections in lingering close, which wait for the client to read the last response.
-  package var lingeringCount: Int { lingerPlaces.taken }
+  package var lingeringCount: Int { lingerPlaces.inUse }
   /// The number of response bytes that are queued but not yet sent, across all connections.
   package var queuedBytes: Int { connections.values.reduce(0) { $0 + $1.queuedBytes } }
 
@@ -104,7 +104,7 @@ package final class HTTPServer: @unchecked Sendable {
   private func accept(_ connection: TCPConnection) {
     let served = HTTPServerConnection(connection, server: self)
     if let context = lock.tls {
-      connection.secure(by: TLSStream(accepting: context)) { [weak served] in served?.agreed() }
+      connection.startTLS(with: TLSStream(accepting: context)) { [weak served] in served?.agreed() }
     }
     connections[ObjectIdentifier(served)] = served
     crowd.add(served.peer)
@@ -126,7 +126,7 @@ package final class HTTPServer: @unchecked Sendable {
   /// With a low file descriptor limit, a few dozen concurrent requests fill every slot.
   private func restIfFull() {
     guard limits.patience > .zero, !isRefusing, !isDraining, !hasRoom else { return }
-    listener.rest(for: limits.patience) { [weak self] in self?.refuseForAWhile() }
+    listener.pauseAccepts(for: limits.patience) { [weak self] in self?.refuseForAWhile() }
   }
 
   private func refuseForAWhile() {
@@ -143,11 +143,11 @@ package final class HTTPServer: @unchecked Sendable {
   }
 
   /// Whether the listener is paused because the server is full. Keep-alive is disabled meanwhile, to free slots.
-  var isCrowded: Bool { listener.isResting }
+  var isCrowded: Bool { listener.isPaused }
 
   /// Resumes a paused listener if a slot is available. Called when a connection closes or becomes idle.
   func roomCame() {
-    if listener.isResting, hasRoom { listener.resume() }
+    if listener.isPaused, hasRoom { listener.resume() }
   }
 
   /// Evicts idle keep-alive connections to free slots for new clients. Those idle longest go first, because a client

@@ -291,7 +291,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   // MARK: Closing
 
-  func limitUnacknowledgedData(to timeout: Duration) { connection.limitUnacknowledgedData(to: timeout) }
+  func limitUnacknowledgedData(to timeout: Duration) { connection.setUserTimeout(to: timeout) }
 
   func resetUnlessFlushed() { connection.resetsUnlessFlushed = true }
 

@@ -177,7 +177,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   /// Whether to keep reading while delivery is paused, in order to respond to pings. Reading stops once more input is
   /// buffered than an incomplete ping could account for, or if the peer is not reading the pongs.
   private var looksForPings: Bool {
-    input.range.count < Self.longestPing && connection.queuedBytes < 2 * LoopLimits.congestedBytes
+    input.range.count < Self.longestPing && connection.queuedBytes < 2 * LoopLimits.highWatermark
   }
 
   private func advanceHeld() {
@@ -236,7 +236,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
 
   private func answerPings(in bytes: Span<UInt8>, _ place: inout Int) {
     if case .over = state { return }
-    while connection.queuedBytes < 2 * LoopLimits.congestedBytes, let end = machine.endOfPing(in: bytes, at: place) {
+    while connection.queuedBytes < 2 * LoopLimits.highWatermark, let end = machine.endOfPing(in: bytes, at: place) {
       var output: [UInt8] = []
       _ = machine.next(in: bytes.extracting(..<end), at: &place, output: &output)
       if !output.isEmpty { connection.write(output) }

@@ -16,7 +16,7 @@ final class FileTasks: @unchecked Sendable {
   }
 
   /// One thread for all uploads: only one archive is expanded at a time, and no other work waits for it.
-  private static let thread = try? SideThread("task-files")
+  private static let thread = try? BackgroundThread("task-files")
   private static let pieceBytes = 64 << 10
 
   private let name: String

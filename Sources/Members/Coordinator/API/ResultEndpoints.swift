@@ -135,7 +135,7 @@ private final class ResultWalk: @unchecked Sendable {
     let look: @Sendable () -> Void = { [self] in
       for line in lines { take(JSONValue(trusted: line.bytes.dropLast())) }
     }
-    SideThread.compute(lines.reduce(0) { $0 + $1.bytes.count }, on: exchange.loop, look) { [exchange] in
+    BackgroundThread.offloadIfLarge(lines.reduce(0) { $0 + $1.bytes.count }, on: exchange.loop, look) { [exchange] in
       exchange.loop.execute { self.go() }
     }
   }

@@ -45,7 +45,7 @@ final class ResultRedaction: @unchecked Sendable {
       }
       let redact: @Sendable () -> [JSONValue] = { pairs.map { RedactedTask($0.task).redactor.document($0.document) } }
       // Redaction is much slower than parsing, so it always leaves the loop.
-      SideThread.compute(.max, on: loop, redact) { [self] in
+      BackgroundThread.offloadIfLarge(.max, on: loop, redact) { [self] in
         redacted += $0
         loop.execute { self.run() }
       }

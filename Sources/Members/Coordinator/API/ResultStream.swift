@@ -194,7 +194,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     guard selection.format == .lines else {
       // Rows of long values take a while.
       let render: @Sendable () -> [UInt8] = { [selection] in selection.render(chosen) }
-      return SideThread.compute(bytes, on: exchange.loop, render) { [self] in write([$0[...]]) }
+      return BackgroundThread.offloadIfLarge(bytes, on: exchange.loop, render) { [self] in write([$0[...]]) }
     }
     write(bytes > chosen.count * Self.joinedLineBytes ? chosen.map(\.bytes) : [selection.render(chosen)[...]])
   }

@@ -40,13 +40,14 @@ struct TaskDocument {
         }
         // A long value is walked through and copied beside the loop.
         let (count, loop) = (result?.bytes.count ?? 0, dispatcher.loop)
-        SideThread.compute(count, on: loop, { result?.fields }) { fields in
+        BackgroundThread.offloadIfLarge(count, on: loop, { result?.fields }) { fields in
           let document = TaskDocument(
             batch: batch, index: index, task: tasks[index], result: fields, progress: progress, position: position,
             silentLease: silentLease, times: dispatcher.keeper.keys)
           let head = document.head
           let task = tasks[index].map { JSONValue(trusted: $0.bytes) }
-          SideThread.compute(.max, on: loop, { Self.whole(head, task, result, redactsValue: redactsValue) }, then: then)
+          BackgroundThread.offloadIfLarge(
+            .max, on: loop, { Self.whole(head, task, result, redactsValue: redactsValue) }, then: then)
         }
       }
     }

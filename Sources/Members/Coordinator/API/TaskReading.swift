@@ -7,7 +7,7 @@ import Messages
 import Net
 
 /// Nil where no thread is to be had: then the loop reads all lines.
-private let lineReader = try? SideThread("task-lines")
+private let lineReader = try? BackgroundThread("task-lines")
 
 /// What becomes of a body's tasks, or of other values that come a line each.
 ///
@@ -220,7 +220,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
       digest?.update(bytes[...])
       return digest
     }
-    SideThread.compute(bytes.count, on: loop, hash) { [self] in
+    BackgroundThread.offloadIfLarge(bytes.count, on: loop, hash) { [self] in
       (digest, file, lines) = ($0, FileTasks(bytes, named: name), Lines(nil))
       convertNext()
     }
@@ -246,7 +246,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
           let isWhole = lines.take(bytes, read)
           return (lines, isWhole)
         }
-        SideThread.compute(bytes.count, on: loop, parse) { [self] parsed in
+        BackgroundThread.offloadIfLarge(bytes.count, on: loop, parse) { [self] parsed in
           (lines, isReading) = (parsed.0, false)
           took(isWhole: parsed.1)
           loop.execute { self.convertNext() }
@@ -267,7 +267,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
         return (.failure(error), digest)
       }
     }
-    SideThread.compute(body.count, on: loop, parse) { [self] in take($0) }
+    BackgroundThread.offloadIfLarge(body.count, on: loop, parse) { [self] in take($0) }
   }
 
   private typealias Parsed = (document: Result<SubmissionDocument, Problem>, digest: BodyDigest?)

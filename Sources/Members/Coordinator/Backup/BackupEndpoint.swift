@@ -19,7 +19,7 @@ final class BackupEndpoint {
 
   func start(_ exchange: HTTPExchange) throws(Problem) {
     guard let folder else { throw .nothingToBackUp }
-    guard exchanges.count < Self.mostAtOnce, let thread = try? SideThread("backup") else { throw .manyBackups }
+    guard exchanges.count < Self.mostAtOnce, let thread = try? BackgroundThread("backup") else { throw .manyBackups }
     let headers: HTTPHeaders = [
       "Content-Type": "application/x-tar", "Cache-Control": "no-store",
       "Content-Disposition": "attachment; filename=\"ignareo-backup.tar\"",
@@ -39,7 +39,7 @@ final class BackupEndpoint {
     for exchange in Array(exchanges.values) { fail(exchange, trouble.text) }
   }
 
-  private func send(_ source: BackupSource, to exchange: HTTPExchange, on thread: SideThread, sent: Int = 0) {
+  private func send(_ source: BackupSource, to exchange: HTTPExchange, on thread: BackgroundThread, sent: Int = 0) {
     guard exchanges[ObjectIdentifier(exchange)] != nil else { return }
     thread.run(on: exchange.loop) {
       Result { () throws(FileError) in try source.next() }

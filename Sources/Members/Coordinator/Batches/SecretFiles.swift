@@ -10,7 +10,7 @@ final class SecretFiles: SecretVault {
   private let loop: EventLoop
   private let log: Log
   /// Orders the writes and deletions of one file.
-  private lazy var disk = try? SideThread("secrets")
+  private lazy var disk = try? BackgroundThread("secrets")
 
   init(directory: String, on loop: EventLoop, log: Log) {
     (self.directory, self.loop, self.log) = (directory, loop, log)

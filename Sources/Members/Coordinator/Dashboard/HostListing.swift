@@ -69,7 +69,7 @@ final class HostListing {
     }
     // Tens of thousands of hosts take tens of milliseconds: others are not to wait for that.
     let bytes = (activity.count + known.count) * MemoryLayout<Row>.stride
-    SideThread.compute(bytes, on: dispatcher.loop, sort) { [self] in
+    BackgroundThread.offloadIfLarge(bytes, on: dispatcher.loop, sort) { [self] in
       order = $0
       then()
     }

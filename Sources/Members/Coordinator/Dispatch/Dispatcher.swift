@@ -37,7 +37,7 @@ final class Dispatcher: @unchecked Sendable {
   var changeCount = 0
   /// For what all exchanges bring together.
   let readingBudget: TurnBudget
-  let resultReader = try? SideThread("result-lines")
+  let resultReader = try? BackgroundThread("result-lines")
   private(set) var machine: DispatchMachine
   @exclusivity(unchecked) private var inputs: [DispatchMachine.Input] = []
   private var isFeeding = false

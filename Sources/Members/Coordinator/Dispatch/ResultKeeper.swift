@@ -12,7 +12,7 @@ final class ResultKeeper {
   private let log: Log
   private let writer: JournalWriter
   /// Nil where no thread is to be had: then the loop encodes all that is short.
-  private let encoder = try? SideThread("results")
+  private let encoder = try? BackgroundThread("results")
   /// Told after each step that may have filled the room for results.
   var onStored: () -> Void = {}
   /// Told of each batch whose end is durable.
@@ -121,7 +121,7 @@ final class ResultKeeper {
     }
     if records.group.byteCount > CoordinatorLimits.resultBytesAtOnce {
       // Not on the encoder's thread, where short results would wait for these.
-      SideThread.compute(records.group.byteCount, on: loop, work, then: then)
+      BackgroundThread.offloadIfLarge(records.group.byteCount, on: loop, work, then: then)
     } else if let encoder, !budget.take(records.group.ends.count) {
       encoder.run(on: loop, work, then: then)
     } else {

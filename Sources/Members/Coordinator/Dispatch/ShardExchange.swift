@@ -24,7 +24,7 @@ final class ShardExchange: @unchecked Sendable {
   private var knowledge: Duration?
   private let lines = ShardLines()
   private let budget: TurnBudget
-  private let reader: SideThread?
+  private let reader: BackgroundThread?
   private var sawEnd = false
   /// What has come while a piece is read beside the loop; nil while none is.
   private var unread: [UInt8]?
@@ -36,7 +36,7 @@ final class ShardExchange: @unchecked Sendable {
   /// - Parameters:
   ///   - budget: bytes that the loop reads in a turn.
   ///   - reader: reads what is more; nil: the loop does, but for long lines.
-  init(on loop: EventLoop, _ budget: TurnBudget, _ reader: SideThread?, _ onNews: @escaping (ShardNews) -> Void) {
+  init(on loop: EventLoop, _ budget: TurnBudget, _ reader: BackgroundThread?, _ onNews: @escaping (ShardNews) -> Void) {
     (self.loop, self.budget, self.reader, self.onNews) = (loop, budget, reader, onNews)
   }
 
@@ -83,7 +83,7 @@ final class ShardExchange: @unchecked Sendable {
   private func read(_ bytes: [UInt8]) {
     if lines.endsLongLine(with: bytes) {
       // By itself: others' results are not to wait for it.
-      readBeside { [lines, loop] in SideThread.compute(.max, on: loop, { lines.take(bytes) }, then: $0) }
+      readBeside { [lines, loop] in BackgroundThread.offloadIfLarge(.max, on: loop, { lines.take(bytes) }, then: $0) }
     } else if let reader, bytes.count > CoordinatorLimits.resultBytesKept, !budget.take(lines.cost(of: bytes)) {
       readBeside { [lines, loop] in reader.run(on: loop, { lines.take(bytes) }, then: $0) }
     } else {

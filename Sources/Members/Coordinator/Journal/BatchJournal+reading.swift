@@ -37,7 +37,7 @@ extension BatchJournal {
       }
       RecordFetch(engine, results, .result, expansion.seqs, in: places) { $0.records }.start { fetched in
         guard case .success(let records) = fetched else { return then(.failure(UnreadableLog())) }
-        SideThread.compute(expansion.byteCount + parents.byteCount, on: loop) {
+        BackgroundThread.offloadIfLarge(expansion.byteCount + parents.byteCount, on: loop) {
           expansion.offer(of: records, parent: { parents[$0].map { JSONValue(trusted: $0.bytes) } })
         } then: {
           then(.success($0))

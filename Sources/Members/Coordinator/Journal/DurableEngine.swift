@@ -30,9 +30,9 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   private let folder: JournalFolder
   /// By kind.
   private var lanes = CommitLane.allCases.map { _ in Lane() }
-  private let reader: SideThread
+  private let reader: BackgroundThread
   /// Looks through what is in memory: that must not wait for a disk that hangs.
-  private let looker: SideThread
+  private let looker: BackgroundThread
   private var tails: [LogID: Tail] = [:]
   /// Those with something that is not durable.
   private var line: [Tail] = []
@@ -54,8 +54,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   init(_ store: any JournalStore, on loop: EventLoop, log: Log) throws(LoopError) {
     loop.assertCurrent()
     (self.store, folder, self.loop, self.log) = (store, store.directory, loop, log)
-    reader = try SideThread("journal-read")
-    looker = try SideThread("journal-look")
+    reader = try BackgroundThread("journal-read")
+    looker = try BackgroundThread("journal-look")
     store.onTrouble = { [weak self] in self?.tellTrouble() }
   }
 

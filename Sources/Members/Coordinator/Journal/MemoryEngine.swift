@@ -7,7 +7,7 @@ import Loop
 /// Guarded by: the loop's thread.
 final class MemoryEngine: JournalEngine {
   private let loop: EventLoop
-  private let looker: SideThread
+  private let looker: BackgroundThread
   private var logs: [LogID: LogPieces] = [:]
   /// Reads whose bytes are being looked through, by log: those that come later end later.
   private var reads: [LogID: Int] = [:]
@@ -21,7 +21,7 @@ final class MemoryEngine: JournalEngine {
   /// - Throws: `exhausted` where no thread is to be had.
   init(on loop: EventLoop) throws(LoopError) {
     self.loop = loop
-    looker = try SideThread("journal-look")
+    looker = try BackgroundThread("journal-look")
   }
 
   func create(_ log: LogID) {

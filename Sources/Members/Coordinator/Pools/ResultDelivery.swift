@@ -33,7 +33,8 @@ final class ResultDelivery: @unchecked Sendable {
       }
       let good = lines.filter { $0.status == .ok }
       // A single value may have 64 MiB.
-      SideThread.compute(good.reduce(0) { $0 + $1.bytes.count }, on: book.loop, { Self.values(of: good) }) {
+      BackgroundThread.offloadIfLarge(good.reduce(0) { $0 + $1.bytes.count }, on: book.loop, { Self.values(of: good) })
+      {
         [self] in offer($0, through: end, retry)
       }
     }

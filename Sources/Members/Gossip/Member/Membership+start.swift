@@ -97,6 +97,6 @@ extension Membership {
 
   private static func defaultName(_ pattern: String, port: UInt16) -> String {
     let parts = pattern.split(separator: "*", maxSplits: 1, omittingEmptySubsequences: false)
-    return parts.joined(separator: "\(HostName.own ?? "member")-\(port)")
+    return parts.joined(separator: "\(HostName.current ?? "member")-\(port)")
   }
 }

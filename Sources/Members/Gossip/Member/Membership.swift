@@ -30,7 +30,7 @@ package final class Membership: @unchecked Sendable {
   private var isFeeding = false
   private var timer: LoopTimer?
   /// Resumes `leave`; set once leaving has begun.
-  private var afterLeaving: FirstCall?
+  private var afterLeaving: OnceCallback?
   /// Counts of messages that changed nothing, by reason. Most are duplicates.
   private(set) var ignoredCounts: [IgnoreReason: Int] = [:]
 
@@ -162,7 +162,7 @@ package final class Membership: @unchecked Sendable {
       loop.execute { [self] in
         guard afterLeaving == nil else { return continuation.resume() }
         join.stop()
-        afterLeaving = FirstCall { continuation.resume() }
+        afterLeaving = OnceCallback { continuation.resume() }
         feed(.leave)
       }
     }

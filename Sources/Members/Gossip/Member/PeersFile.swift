@@ -20,7 +20,7 @@ struct PeersFile: Sendable {
   private let directory: String
   /// Held for the life of the process. Two members with one directory would overwrite each other's peers, and could
   /// join unrelated clusters.
-  private let lock: File.LastingLock
+  private let lock: File.DetachedLock
 
   private var path: String { "\(directory)/peers" }
 

@@ -10,9 +10,9 @@ enum GossipPort {
   ) throws(LoopError) -> (listener: TCPListener, socket: UDPSocket) {
     for attempt in 1...GossipLimits.maxPortAttempts {
       do throws(LoopError) {
-        let listener = try TCPListener(loop: loop, address: address, accepted: accepted)
+        let listener = try TCPListener(loop: loop, address: address, onAccept: accepted)
         do throws(LoopError) {
-          return (listener, try UDPSocket(loop: loop, address: listener.localAddress, received: received))
+          return (listener, try UDPSocket(loop: loop, address: listener.localAddress, onDatagram: received))
         } catch {
           listener.close()
           throw error

@@ -37,7 +37,7 @@ final class GossipTransport: @unchecked Sendable {
   var onSecondaryKeyAccepted: ((Swim.OutgoingExchange, Swim.Address, GossipKey) -> Void)?
   private var nextIncoming: UInt64 = 0
   /// Limits the streams that linger after their response until the peer closes, since each holds a file descriptor.
-  private let lingerSlots = LingerPlaces(limit: GossipLimits.lingeringStreams)
+  private let lingerSlots = LingerSlots(limit: GossipLimits.lingeringStreams)
 
   /// - Parameters:
   ///   - timeout: the maximum total duration of a stream.
@@ -73,7 +73,7 @@ final class GossipTransport: @unchecked Sendable {
   }
 
   /// The number of packets that the kernel dropped because the socket's receive buffer was full.
-  var overflowDrops: Int { port?.socket.overflow ?? 0 }
+  var overflowDrops: Int { port?.socket.receiveDropCount ?? 0 }
 
   func recordDrop(_ reason: String, from source: SocketAddress, _ detail: @autoclosure () -> String) {
     drops.record(reason, from: source, detail(), remedy: DropCounter.notMemberlistRemedy, at: loop.now)
@@ -84,10 +84,10 @@ final class GossipTransport: @unchecked Sendable {
   /// Sends `messages` in one packet. Returns false if the send failed locally.
   func send(_ messages: [Message], to address: Swim.Address) -> Bool {
     guard let socket = port?.socket, let target = address.socketAddress else { return false }
-    let unsent = socket.unsent
+    let unsent = socket.sendErrorCount
     let bytes = envelope.datagram(messages)
     socket.send(bytes, to: target)
-    guard socket.unsent == unsent else {
+    guard socket.sendErrorCount == unsent else {
       traffic.unsentDatagrams += 1
       return false
     }
@@ -131,7 +131,7 @@ final class GossipTransport: @unchecked Sendable {
   /// The number of bytes buffered across all incoming streams: incomplete requests and unsent responses.
   var bufferedBytes: Int { incoming.values.reduce(0) { $0 + $1.bufferedBytes } }
   /// The number of streams that have sent their response and are waiting for the peer to close.
-  var lingeringCount: Int { lingerSlots.taken }
+  var lingeringCount: Int { lingerSlots.inUse }
 
   /// Evicts incoming streams until the buffered total is within `maxBufferedBytes`. Streams that buffer little are
   /// spared.

@@ -37,7 +37,7 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
   /// Sends the response, and closes the stream once it is flushed or the deadline passes. Until then the stream counts
   /// toward the transport's stream and buffer limits; otherwise peers that never read could make this process buffer
   /// any number of responses.
-  func finish(with bytes: [UInt8], lingeringIn slots: LingerPlaces) {
+  func finish(with bytes: [UInt8], lingeringIn slots: LingerSlots) {
     decoder = StreamDecoder(readsLabel: true)
     hasResponded = true
     connection.write(bytes)

@@ -67,7 +67,7 @@ final class ResultLineWriter: @unchecked Sendable {
   func writeLong(_ end: AttemptEnd, then: @escaping () -> Void) {
     let bytes = end.largeValueBytes + Limits.envelopeBytes
     bytesUnderWay += bytes
-    SideThread.compute(bytes, on: loop, { Self.line(of: end) }) { [self] line in
+    BackgroundThread.offloadIfLarge(bytes, on: loop, { Self.line(of: end) }) { [self] line in
       bytesUnderWay -= bytes
       flush()
       handOver(line)

@@ -36,7 +36,7 @@ final class SubmissionReading: @unchecked Sendable {
     let parse: @Sendable () -> Slice = { [elements, bytes, types = pool.types] in
       elements.isArray ? Slice(elements, of: bytes, types) : Slice(one: bytes, types)
     }
-    SideThread.compute(bytes.count, on: pool.loop, parse) { [self] in take($0) }
+    BackgroundThread.offloadIfLarge(bytes.count, on: pool.loop, parse) { [self] in take($0) }
   }
 
   private func finish(_ result: Result<TaskSubmission, Problem>) {

@@ -104,7 +104,7 @@ final class TaskEndpoints {
   private static func respond(to exchange: HTTPExchange, with parts: [ArraySlice<UInt8>]) {
     guard exchange.needsRedaction else { return exchange.respond(json: parts) }
     let redact: @Sendable () -> JSONValue = { Redactor().document(JSONValue(trusted: ArraySlice(parts.joined()))) }
-    SideThread.compute(.max, on: exchange.loop, redact) { exchange.respond(json: [$0.bytes]) }
+    BackgroundThread.offloadIfLarge(.max, on: exchange.loop, redact) { exchange.respond(json: [$0.bytes]) }
   }
 
   func cancel(_ id: String, _ exchange: HTTPExchange) {

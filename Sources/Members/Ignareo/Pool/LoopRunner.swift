@@ -25,7 +25,7 @@ package final class LoopRunner: @unchecked Sendable {
   private(set) lazy var computing = ComputingTurns(loop)
   private(set) lazy var compiler = LoopCompiler(loop)
   /// Reads long answers while the loop goes on. Nil where the process gets no further thread: then the loop does it.
-  private(set) lazy var reader = try? SideThread("answers")
+  private(set) lazy var reader = try? BackgroundThread("answers")
   /// For the large pages that are being searched for links.
   private(set) lazy var linkSlots = FairSemaphore(Limits.pagesSearchedAtOnce)
   /// What has yet to be handed to the loop's executor, and what was and has not begun.
@@ -112,7 +112,7 @@ package final class LoopRunner: @unchecked Sendable {
     guard case .waiting = run.attempt.phase else { return }
     run.attempt.phase = .starting(run)
     starting += 1
-    loop.carriers.start(run)
+    loop.swiftTaskPool.start(run)
   }
 
   /// An attempt that runs. Guarded by: as every run.

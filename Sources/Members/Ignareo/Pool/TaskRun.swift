@@ -7,7 +7,7 @@ internal import Net
 /// One run of one task, on one loop: its place among the tasks that run, its end by its own will or another's.
 ///
 /// Guarded by: the thread of the loop; each entry that touches a variable asserts it.
-class TaskRun: Carried, @unchecked Sendable {
+class TaskRun: PooledJob, @unchecked Sendable {
   /// Why a task was told to stop.
   enum Cancellation: Sendable, Equatable {
     case requested
@@ -113,7 +113,7 @@ class TaskRun: Carried, @unchecked Sendable {
   private(set) final var hasLeft = false
   /// Of a `SpawnedTask`, which has no room for it.
   final var phase = Phase.waiting
-  private var carrier: Carrier?
+  private var carrier: PooledTask?
   // Its place in the tree. Guarded by: the loop; a task that is linked is held by the queue of the carriers or by its
   // carrier, and unlinked before these let go.
   private unowned(unsafe) var firstChild: TaskRun?
@@ -132,12 +132,12 @@ class TaskRun: Carried, @unchecked Sendable {
   /// The `meta` of an attempt's task.
   var meta: JSONValue? { nil }
 
-  final func isCarried(by carrier: Carrier) {
+  final func willRun(on carrier: PooledTask) {
     self.carrier = carrier
     if cancellation != nil { carrier.cancel() }
   }
 
-  final func wasCarried() { carrier = nil }
+  final func didRun() { carrier = nil }
 
   func run(_ isolation: isolated LoopIsolation) async { preconditionFailure("a task that does nothing") }
 
@@ -172,7 +172,7 @@ class TaskRun: Carried, @unchecked Sendable {
     firstChild?.previous = child
     firstChild = child
     if let cancellation { child.cancel(cancellation) } else if hasLeft { child.cancel(.requested) }
-    runner.loop.carriers.start(child)
+    runner.loop.swiftTaskPool.start(child)
   }
 
   /// A child is over.

@@ -21,11 +21,11 @@ final class CodeStore: Sendable {
   private static let shortestLifetime = Duration.seconds(60)
 
   private let directory: String
-  private let disk: SideThread
+  private let disk: BackgroundThread
   private let entries = Mutex<[String: Entry]>([:])
 
   init() throws(LoopError) {
-    disk = try SideThread("code")
+    disk = try BackgroundThread("code")
     do { directory = try ScratchDirectory.create() } catch { throw LoopError(errno: error.code, error.operation) }
   }
 

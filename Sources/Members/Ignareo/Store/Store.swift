@@ -46,9 +46,9 @@ struct StoreSetupError: Error {
   init(_ message: String) { self.message = message }
 }
 
-extension SideThread {
-  static func forStore(_ name: String) throws(StoreSetupError) -> SideThread {
-    do { return try SideThread(name) } catch { throw StoreSetupError("\(error)") }
+extension BackgroundThread {
+  static func forStore(_ name: String) throws(StoreSetupError) -> BackgroundThread {
+    do { return try BackgroundThread(name) } catch { throw StoreSetupError("\(error)") }
   }
 
   /// Like `run(on:_:)`, for work that may throw.

@@ -11,16 +11,16 @@ final class FileUpload: UploadSource {
   private static let sharedBytes = 8 << 20
   private static let blockBytes = (8 << 10)...(256 << 10)
   private static let activeCount = Lock(0)
-  private static let thread = try? SideThread("uploads")
+  private static let thread = try? BackgroundThread("uploads")
 
   private let reader: BodyReader
-  private let thread: SideThread
+  private let thread: BackgroundThread
   private let loop: EventLoop
   private var failure: TaskFailure?
   /// From its first block to its last.
   private var isActive = false
 
-  private init(_ reader: BodyReader, _ thread: SideThread, _ loop: EventLoop) {
+  private init(_ reader: BodyReader, _ thread: BackgroundThread, _ loop: EventLoop) {
     (self.reader, self.thread, self.loop) = (reader, thread, loop)
   }
 

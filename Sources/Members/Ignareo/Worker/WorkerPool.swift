@@ -28,7 +28,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   private var isFailing = false
   private(set) var isClosing = false
   private var whenClosed: (@Sendable () -> Void)?
-  private lazy var strays = try? SideThread("worker-strays")
+  private lazy var strays = try? BackgroundThread("worker-strays")
   private var closingTimer: LoopTimer?
   // Read by other threads, for `GET /status`.
   private let running = Atomic<Int>(0)
@@ -70,7 +70,9 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
 
   /// Ends what a process has left behind, in whatever session; without a thread for that it stays until the node ends.
   func endStrays(of mark: ProcessMark) {
-    strays?.run { [patience = specification.limits.killPatience] in StrayProcesses.end(with: mark, patience: patience) }
+    strays?.run { [patience = specification.limits.killPatience] in
+      StrayProcesses.terminate(with: mark, gracePeriod: patience)
+    }
   }
 
   // MARK: Calls

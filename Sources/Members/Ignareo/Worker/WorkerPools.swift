@@ -11,14 +11,14 @@ final class WorkerPools: Sendable {
   let python: PythonPrograms?
   private let log: Log
   /// For what the workers have started, where this process is killed. Guarded by: the first loop's thread.
-  nonisolated(unsafe) private var keeper: StrayKeeper?
+  nonisolated(unsafe) private var keeper: StrayWatchdog?
 
   /// Tells the processes that this one's workers have started from all others, wherever they have gone.
   static let mark = ProcessMark("IGNAREO_NODE_PROCESS")
   private static let starts = Atomic<UInt>(0)
 
   /// The same for one life of one process.
-  static func nextMark() -> ProcessMark { mark.part(starts.wrappingAdd(1, ordering: .relaxed).oldValue) }
+  static func nextMark() -> ProcessMark { mark.subID(starts.wrappingAdd(1, ordering: .relaxed).oldValue) }
 
   /// For loops without a node.
   static let none = WorkerPools([], on: [], log: .silent)
@@ -41,7 +41,7 @@ final class WorkerPools: Sendable {
   /// - Parameter loop: the first one.
   func start(on loop: EventLoop) {
     guard !pools.isEmpty || python != nil else { return }
-    do throws(LoopError) { keeper = try StrayKeeper(of: Self.mark, on: loop) } catch {
+    do throws(LoopError) { keeper = try StrayWatchdog(of: Self.mark, on: loop) } catch {
       log.warning(
         "strays_unwatched",
         ["cause": "\(error)", "effect": "child processes of workers may survive if the node is killed"])
@@ -62,7 +62,7 @@ final class WorkerPools: Sendable {
     guard !pools.isEmpty || python != nil else { return }
     let patience = pools.map(\.specification.limits.killPatience).max() ?? Limits.workerKillPatience
     try? await BlockingCall.run("worker-strays", on: loop) {
-      StrayProcesses.end(with: Self.mark, patience: patience)
+      StrayProcesses.terminate(with: Self.mark, gracePeriod: patience)
     }
     await keeper?.close()
   }

@@ -24,7 +24,8 @@ extension WorkerProcess {
     linesBeingRead += 1
     // What it writes meanwhile would pile up without a bound.
     child?.pauseOutput()
-    SideThread.compute(line.count, on: pool.loop, { WorkerAnswer(line, isCut: isCut, now: WallClock.now) }) {
+    BackgroundThread.offloadIfLarge(line.count, on: pool.loop, { WorkerAnswer(line, isCut: isCut, now: WallClock.now) })
+    {
       [self, pool] answer in
       // An idle pool may have been closed and released meanwhile.
       defer { withExtendedLifetime(pool) {} }

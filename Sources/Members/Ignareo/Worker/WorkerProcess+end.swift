@@ -4,13 +4,13 @@ internal import Net
 
 /// The end of a process: what becomes of the calls that it held, and when it is started again.
 extension WorkerProcess {
-  func child(_ child: ChildProcess, ended end: ProcessEnd) {
+  func child(_ child: ChildProcess, ended end: ProcessTermination) {
     if state.isUnderstood { try? lines.finish { line, _ in take(line, isCut: true) } }
     // What it has answered counts, though it is gone.
     if linesBeingRead > 0 { whenRead = { [self] in settle(child, end) } } else { settle(child, end) }
   }
 
-  private func settle(_ child: ChildProcess, _ end: ProcessEnd) {
+  private func settle(_ child: ChildProcess, _ end: ProcessTermination) {
     speech.end()
     cancels.removeAll()
     permits.releaseAll()
@@ -21,7 +21,7 @@ extension WorkerProcess {
     for call in calls.read { call.finish(lost(call, story, before)) }
     giveBack(calls.unread, story, before)
     // One that was killed could end nothing: browsers that it drove would stay, and more of them with each time-out.
-    if before.cause != nil || end.isKill { pool.endStrays(of: mark) }
+    if before.cause != nil || end.wasSignaled { pool.endStrays(of: mark) }
     startAgain(after: before, story, lost: calls.read.count)
     pool.fill()
   }

@@ -131,9 +131,9 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
       ))
     mark = WorkerPools.nextMark()
     command.mark = mark
-    command.openFiles = specification.bounds.openFiles
+    command.openFileLimit = specification.bounds.openFiles
     (command.input, command.output, command.errors) = (.pipe, .pipe, .pipe)
-    command.signalAtOurEnd = SIGTERM
+    command.parentDeathSignal = SIGTERM
     lines = LineSplitter(limit: specification.limits.lineBytes)
     (noise, hello, unreadReplies) = (0, nil, UnreadReplies())
     do throws(LoopError) {
@@ -233,7 +233,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     case .new, .ending, .backingOff, .closed: return
     }
     state = .ending(child, cause)
-    child.terminate(patience: specification.limits.killPatience)
+    child.terminate(gracePeriod: specification.limits.killPatience)
   }
 
   /// Lets it end by itself for a while: it is of no use any more.

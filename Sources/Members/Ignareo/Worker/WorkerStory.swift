@@ -5,17 +5,17 @@ struct WorkerStory {
   let worker: String
   let number: Int
   let pid: Int32
-  let end: ProcessEnd
+  let end: ProcessTermination
   let lastLine: String
 
-  init(_ worker: String, _ number: Int, _ pid: Int32, _ end: ProcessEnd, _ lastLine: String) {
+  init(_ worker: String, _ number: Int, _ pid: Int32, _ end: ProcessTermination, _ lastLine: String) {
     (self.worker, self.number, self.pid, self.end, self.lastLine) = (worker, number, pid, end, lastLine)
   }
 
   /// A shell that runs more than one plain command tells of a signal by a status of its own.
   private var ending: String {
     guard case .exited(let status) = end, status > 128, status <= 192 else { return "\(end)" }
-    let signal = ProcessEnd.killed(signal: status - 128)
+    let signal = ProcessTermination.killed(signal: status - 128)
     return "\(end), which in a shell means that its command \(signal)"
   }
 

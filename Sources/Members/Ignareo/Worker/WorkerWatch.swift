@@ -50,10 +50,10 @@ final class WorkerWatch: @unchecked Sendable {
     }
     guard let most = bounds.processorTime else { return nil }
     guard let known = before[pid], known.answers == process.answers, process.heldCount > 0 else {
-      before[pid] = (process.answers, used.processorTime)
+      before[pid] = (process.answers, used.cpuTime)
       return nil
     }
-    guard used.processorTime - known.time > most else { return nil }
+    guard used.cpuTime - known.time > most else { return nil }
     return "used more than \(most.inSeconds) s of CPU time (--worker-cpu) without a response"
   }
 }

@@ -13,7 +13,7 @@ enum LocalHealth {
   static func diagnoses(data: String) -> [Diagnosis] {
     [
       openFiles(ProcessSetup.openFileLimit), memory(MachineMemory.bytes),
-      outgoing(File.text(at: "/proc/sys/net/ipv4/ip_local_port_range"), PortUse.reserved),
+      outgoing(File.text(at: "/proc/sys/net/ipv4/ip_local_port_range"), PortUsage.reserved),
       disk(data),
     ]
   }
@@ -46,7 +46,7 @@ enum LocalHealth {
     let list = taken.map(String.init).joined(separator: ",")
     return .advice(
       "ports", "outgoing connections may use \(list) as ephemeral ports, which delays startup",
-      PortUse.reservation(of: taken, beside: reserved))
+      PortUsage.reservationCommand(of: taken, keeping: reserved))
   }
 
   private static func disk(_ folder: String) -> Diagnosis {

@@ -8,7 +8,7 @@ struct FileVersions {
 
   private let stores: [String: ReadableStore]
   private let loop: EventLoop
-  private lazy var thread = try? SideThread("file-versions")
+  private lazy var thread = try? BackgroundThread("file-versions")
   /// By store and path. Many rows may attach the same file.
   private var cache: [[String]: String] = [:]
 

@@ -156,7 +156,7 @@ final class Upload: @unchecked Sendable {
   }
 
   private func drained(_ upload: HTTPUpload) async throws(Failure) {
-    let isDrained = await Wait.until(on: client.loop) { end in
+    let isDrained = await CallbackWait.until(on: client.loop) { end in
       upload.onDrain = end
       return { upload.onDrain = nil }
     }

@@ -30,10 +30,10 @@ final class MemberProcess: ChildProcessDelegate, @unchecked Sendable {
     self.changed = changed
     // Left out is what would lead all members to another cluster.
     var command = ProcessCommand(
-      file: Self.program, words: CommandLine.arguments.prefix(1) + arguments,
+      executable: Self.program, arguments: CommandLine.arguments.prefix(1) + arguments,
       environment: ProcessCommand.environment(without: ["IGNAREO_JOIN"]))
     command.output = .pipe
-    command.signalAtOurEnd = SIGTERM
+    command.parentDeathSignal = SIGTERM
     do throws(LoopError) { child = try ChildProcess(command, on: loop) } catch {
       throw Failure("cannot start \(name): \(error)")
     }
@@ -58,7 +58,7 @@ final class MemberProcess: ChildProcessDelegate, @unchecked Sendable {
   func child(_ child: ChildProcess, closed stream: ChildProcess.Stream) {}
   func childDrained(_ child: ChildProcess) {}
 
-  func child(_ child: ChildProcess, ended end: ProcessEnd) {
+  func child(_ child: ChildProcess, ended end: ProcessTermination) {
     state = .ended("\(end)")
     changed()
   }

@@ -67,7 +67,7 @@ struct WorkerOutputTests {
     try await withWorker(program) { bench async throws in
       // What reads long answers is busy with something else.
       let gate = TaskGate()
-      SideThread.compute(1 << 20, on: bench.loop, { while !gate.hasOpened { usleep(1_000) } }) {}
+      BackgroundThread.offloadIfLarge(1 << 20, on: bench.loop, { while !gate.hasOpened { usleep(1_000) } }) {}
       let task = try bench.add("{}")
       try await eventually(bench.loop, "the answer is there") { bench.worker.processes[0].linesBeingRead == 1 }
       bench.pool.cancel(task)
@@ -88,7 +88,7 @@ struct WorkerOutputTests {
     try await withWorker(program, tasks: 3) { bench async throws in
       let gate = TaskGate()
       let (long, hanging) = (try bench.add(#""long""#), try bench.add(#""never""#))
-      SideThread.compute(1 << 20, on: bench.loop, { while !gate.hasOpened { usleep(1_000) } }) {}
+      BackgroundThread.offloadIfLarge(1 << 20, on: bench.loop, { while !gate.hasOpened { usleep(1_000) } }) {}
       try await eventually(bench.loop, "the answer is there, and the other task") {
         bench.worker.processes[0].linesBeingRead == 1 && bench.worker.processes[0].heldCount == 2
       }

@@ -139,7 +139,7 @@ struct WorkerPoolTests {
       }
       // A pipe holds 64 KiB, its queue a little more than as much again.
       let left = records.count { !$0.hasEnded }
-      #expect(left > 0 && left < 2 * LoopLimits.congestedPipeBytes / 1_000 + 100)
+      #expect(left > 0 && left < 2 * LoopLimits.pipeHighWatermark / 1_000 + 100)
       for record in records where !record.hasEnded { bench.pool.cancel(record) }
       for record in records { _ = try await bench.pool.end(of: record) }
     }

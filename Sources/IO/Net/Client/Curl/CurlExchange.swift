@@ -84,7 +84,7 @@ final class CurlExchange {
     // declared `sockaddr`.
     let start = UnsafeRawPointer(address) + MemoryLayout<curl_sockaddr>.offset(of: \.addr)!
     let bytes = UnsafeRawBufferPointer(start: start, count: Int(address.pointee.addrlen))
-    guard let dialled = SocketAddress(kernelForm: bytes),
+    guard let dialled = SocketAddress(sockaddrBytes: bytes),
       let denial = transfer.client.denial(of: route.dialled.host, at: dialled, for: transfer)
     else { return true }
     dialProblem = .denied(denial)

@@ -30,7 +30,7 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
 
   private enum State {
     /// libcurl has not connected yet.
-    case waiting(OwnListener, bytes: [UInt8], endsThen: Bool)
+    case waiting(InProcessListener, bytes: [UInt8], endsThen: Bool)
     case open(TCPConnection)
     case over
   }
@@ -45,7 +45,7 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
 
   init(from source: HTTP1Connection, timing: HTTPClientTiming, on loop: EventLoop) throws(LoopError) {
     (self.source, self.timing) = (source, timing)
-    let listener = try OwnListener(on: loop) { [unowned self] in dialled($0) }
+    let listener = try InProcessListener(on: loop) { [unowned self] in dialled($0) }
     state = .waiting(listener, bytes: [], endsThen: false)
   }
 

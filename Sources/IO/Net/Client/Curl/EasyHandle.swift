@@ -230,7 +230,7 @@ final class EasyHandle: @unchecked Sendable {
       errno = ENOTCONN
       return -1
     case .toDial(let local):
-      let descriptor = OwnListener.openDialler()
+      let descriptor = InProcessListener.openClientSocket()
       guard descriptor >= 0 else { return -1 }
       relayAddress = .dialled
       // Guarded by: libcurl, which keeps `address` valid until this callback returns.

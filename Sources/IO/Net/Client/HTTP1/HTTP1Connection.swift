@@ -385,7 +385,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     }
     let endsWithConnection = if case .end? = try? parser.endOfInput() { true } else { false }
     // Without close_notify, an attacker may have truncated a body that has no length (RFC 9112, section 9.8).
-    guard body.isDropped || endsWithConnection && error == nil && tcp.endIsPeers else {
+    guard body.isDropped || endsWithConnection && error == nil && tcp.isCleanEOF else {
       let reason = error.map(Self.reason) ?? (endsWithConnection ? "no TLS close_notify" : "the body is incomplete")
       transfer.fail(.closed, TransferFailure.closedInBody(after: body.byteCount, reason))
       return

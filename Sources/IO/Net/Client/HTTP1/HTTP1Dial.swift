@@ -23,7 +23,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
 
   private enum State {
     case loadingContext
-    case connecting(TCPDial)
+    case connecting(HappyEyeballsConnector)
     /// The process has run out of file descriptors or local ports, and the dial is waiting to retry.
     case awaitingSocket
     case tunnelling(TCPConnection, TunnelHandshake)
@@ -44,7 +44,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   private var permit: Permit?
   private var context: TLSContext?
   private var connectedAt = Instant.zero
-  /// The timer for the steps that the timeout of `TCPDial` does not cover.
+  /// The timer for the steps that the timeout of `HappyEyeballsConnector` does not cover.
   private var timer: LoopTimer?
   private var slowTimer: LoopTimer?
 
@@ -92,7 +92,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   private func connect() {
     let remaining = max(.milliseconds(1), deadline - MonotonicClock.now)
     state = .connecting(
-      TCPDial(addresses, on: loop, timeout: remaining) { [self] result in
+      HappyEyeballsConnector(addresses, on: loop, timeout: remaining) { [self] result in
         switch result {
         case .success(let tcp): connected(tcp)
         case .failure(let error) where error.code == .exhausted && loop.now < deadline: waitForSocket()
@@ -131,7 +131,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     guard let context, case .tls(_, let member, _) = pool.key else { preconditionFailure("TLS without a context") }
     state = .securing(tcp)
     let stream = TLSStream(to: pool.origin.host, context, member: member, resuming: pool.tickets.take(for: context))
-    tcp.secure(by: stream) { self.succeed(tcp) }
+    tcp.startTLS(with: stream) { self.succeed(tcp) }
   }
 
   private func succeed(_ tcp: TCPConnection) {

@@ -34,7 +34,7 @@ struct UploadSender {
       // An `UploadSource` limits the memory of its blocks, so they must not accumulate in the connection's write
       // buffer.
       if upload.source != nil, sent > 0, connection.queuedBytes > 0 {
-        connection.requestDrainNotice()
+        connection.requestDrainCallback()
         break
       }
       var piece = HTTPUpload.Piece.later

@@ -55,7 +55,7 @@ final class MergedCABundle: Sendable {
   /// time.
   func keepFresh() {
     refresh()
-    try? SideThread("ca-bundle").run { [self] in
+    try? BackgroundThread("ca-bundle").run { [self] in
       while true {
         sleep(Self.refreshSeconds)
         refresh()

@@ -13,11 +13,11 @@ final class FileStore: JournalStore, @unchecked Sendable {
 
   private let loop: EventLoop
   private let log: Log
-  private let quick: SideThread
-  private let bulk: SideThread
+  private let quick: BackgroundThread
+  private let bulk: BackgroundThread
   /// Deleting many batches takes long, and results must not wait for it.
-  private let remover: SideThread
-  private let monitor: SideThread
+  private let remover: BackgroundThread
+  private let monitor: BackgroundThread
   /// Nil once the store is closed.
   private var monitorTimer: LoopTimer?
   /// Dropped, but still on the disk, which bounds their number.
@@ -25,8 +25,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
 
   init(_ directory: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
     (self.directory, self.loop, self.log) = (directory, loop, log)
-    (quick, bulk) = (try SideThread("journal-quick"), try SideThread("journal-bulk"))
-    (remover, monitor) = (try SideThread("journal-remove"), try SideThread("journal-monitor"))
+    (quick, bulk) = (try BackgroundThread("journal-quick"), try BackgroundThread("journal-bulk"))
+    (remover, monitor) = (try BackgroundThread("journal-remove"), try BackgroundThread("journal-monitor"))
     monitorDisk()
   }
 

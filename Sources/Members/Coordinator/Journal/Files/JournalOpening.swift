@@ -99,7 +99,7 @@ struct JournalOpening: Sendable {
 
   let folder: JournalFolder
   /// Held until the process ends.
-  private let lock: File.LastingLock
+  private let lock: File.DetachedLock
   /// Whether nobody had used it before.
   private let isNew: Bool
 
@@ -129,7 +129,7 @@ struct JournalOpening: Sendable {
 
   // MARK: The folder
 
-  private static func lock(_ folder: JournalFolder) throws(FileError) -> File.LastingLock {
+  private static func lock(_ folder: JournalFolder) throws(FileError) -> File.DetachedLock {
     let file = try File("\(folder.path)/lock", [.readWrite, .create])
     let lock = try file.lockUntilReleased()
     try? file.truncate(to: 0)

@@ -19,7 +19,7 @@ struct ImportSource {
     // Truncates torn writes, as the start of a coordinator does.
     let contents = opening.readBatches()
     if let first = contents.unreadable.first { throw StartError("\(first.path) cannot be read: \(first.why)") }
-    var term = try opening.beginTerm(as: HostName.own ?? "coordinator")
+    var term = try opening.beginTerm(as: HostName.current ?? "coordinator")
     term.isImported = true
     (identity, workedTime, metadata) = (term.identity, contents.workedTime, [.term(term)])
     batchCount = contents.batches.count

@@ -22,11 +22,11 @@ final class JournalCache: @unchecked Sendable {
   private let directory: CacheDirectory
   private let loop: EventLoop
   private let log: Log
-  private let writer: SideThread
+  private let writer: BackgroundThread
   /// Deletes, for which commits must not wait.
-  private let janitor: SideThread
+  private let janitor: BackgroundThread
   /// A sync also waits for other processes' writes to the disk, and a takeover must not.
-  private let syncer: SideThread
+  private let syncer: BackgroundThread
   private var checkpointTimer: LoopTimer?
   /// The kernel may have dropped what it could not write, and a later sync would succeed without it.
   private var hasFailedSync = false
@@ -34,8 +34,8 @@ final class JournalCache: @unchecked Sendable {
   /// Blocks.
   init(_ folder: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
     (directory, self.loop, self.log) = (CacheDirectory(folder: folder), loop, log)
-    (writer, janitor) = (try SideThread("cache-write"), try SideThread("cache-remove"))
-    syncer = try SideThread("cache-sync")
+    (writer, janitor) = (try BackgroundThread("cache-write"), try BackgroundThread("cache-remove"))
+    syncer = try BackgroundThread("cache-sync")
     (position, timeline) = (directory.position, directory.timeline)
     latest = [position, directory.latest].compactMap(\.self).max { $0.seq < $1.seq }
     janitor.run { try? folder.endRemovals() }

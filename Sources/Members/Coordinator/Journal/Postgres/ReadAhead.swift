@@ -17,7 +17,7 @@ final class ReadAhead: @unchecked Sendable {
   private static let stepBytes = 4 << 20
 
   private let folder: JournalFolder
-  private let thread: SideThread
+  private let thread: BackgroundThread
   private var lengths: [UUIDv7: Lengths] = [:]
   private var scans: [UUIDv7: BatchScan] = [:]
   /// Batches whose scan may not have reached their lengths.
@@ -26,7 +26,7 @@ final class ReadAhead: @unchecked Sendable {
 
   /// Nothing may change the cache until this returns. From then on, `note` must get every change.
   init(_ folder: JournalFolder, on loop: EventLoop) async throws(LoopError) {
-    (self.folder, thread) = (folder, try SideThread("cache-read"))
+    (self.folder, thread) = (folder, try BackgroundThread("cache-read"))
     await thread.run(on: loop) { [self] in
       for id in (try? folder.owners) ?? [] {
         func length(_ kind: LogID.Kind) -> Int {

@@ -55,7 +55,7 @@ final class DeadLetterWalk<Value: Sendable>: @unchecked Sendable {
   }
 
   private func choose(from items: DeadLetterLog.Items) {
-    SideThread.compute(items.reduce(0) { $0 + ($1.bytes?.count ?? 0) }, on: loop) { [select] () -> Piece in
+    BackgroundThread.offloadIfLarge(items.reduce(0) { $0 + ($1.bytes?.count ?? 0) }, on: loop) { [select] () -> Piece in
       items.compactMap { item, bytes in bytes.flatMap { select(DeadLetter($0)) }.map { (item, $0) } }
     } then: { [self] piece in
       if piece.isEmpty { proceed(after: nil) } else { visit(piece, proceed) }

@@ -44,7 +44,7 @@ final class SegmentCopy: @unchecked Sendable {
     let indexes = lines.map(\.taskIndex)
     segment.journal.readTasks(indexes) { [self] read in
       guard case .success(let tasks) = read else { return done(.unreadable) }
-      SideThread.compute(lines.reduce(tasks.byteCount) { $0 + $1.bytes.count }, on: loop) {
+      BackgroundThread.offloadIfLarge(lines.reduce(tasks.byteCount) { $0 + $1.bytes.count }, on: loop) {
         zip(indexes, lines).map { index, line in
           DeadLetter.item(task: tasks[index].flatMap { $0.isRefused ? nil : $0.bytes }, result: line)
         }

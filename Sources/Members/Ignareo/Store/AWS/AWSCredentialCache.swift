@@ -20,11 +20,11 @@ final class AWSCredentialCache: Sendable {
   private static let refreshInterval = Duration.seconds(1)
 
   private let transport: S3Transport
-  private let thread: SideThread
+  private let thread: BackgroundThread
   /// Guarded by: its lock.
   private let state: Lock<State>
 
-  init(_ source: AWSSettings.CredentialSource, _ transport: S3Transport, readingOn thread: SideThread) {
+  init(_ source: AWSSettings.CredentialSource, _ transport: S3Transport, readingOn thread: BackgroundThread) {
     (self.transport, self.thread) = (transport, thread)
     var initial = State(latest: .failure(StoreSetupError("no credentials were requested yet")))
     if case .keys(let keys) = source { initial.latest = .success(keys) }

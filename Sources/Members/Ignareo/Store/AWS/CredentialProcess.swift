@@ -15,16 +15,16 @@ final class CredentialProcess: ChildProcessDelegate {
   private var output: [UInt8] = []
   /// Why it was killed.
   private var excess: String?
-  private var waiter: UnsafeContinuation<ProcessEnd, Never>?
+  private var waiter: UnsafeContinuation<ProcessTermination, Never>?
 
   init(_ words: [String]) { self.words = words }
 
   func credentials(on loop: EventLoop) async throws(StoreSetupError) -> SignatureV4.Credentials {
     // The shell only searches PATH: it does not interpret the words.
     var command = ProcessCommand(
-      file: "/bin/sh", words: ["sh", "-c", #"exec "$@""#, "credential_process"] + words,
+      executable: "/bin/sh", arguments: ["sh", "-c", #"exec "$@""#, "credential_process"] + words,
       environment: ProcessCommand.environment())
-    (command.output, command.signalAtOurEnd) = (.pipe, SIGKILL)
+    (command.output, command.parentDeathSignal) = (.pipe, SIGKILL)
     let child: ChildProcess
     do { child = try ChildProcess(command, on: loop) } catch { throw failure("did not start: \(error)") }
     child.delegate = self
@@ -58,5 +58,5 @@ final class CredentialProcess: ChildProcessDelegate {
 
   func child(_ child: ChildProcess, closed stream: ChildProcess.Stream) {}
   func childDrained(_ child: ChildProcess) {}
-  func child(_ child: ChildProcess, ended end: ProcessEnd) { waiter.take()?.resume(returning: end) }
+  func child(_ child: ChildProcess, ended end: ProcessTermination) { waiter.take()?.resume(returning: end) }
 }

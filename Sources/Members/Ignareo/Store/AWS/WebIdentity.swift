@@ -17,7 +17,7 @@ struct WebIdentity: Sendable {
   let authorities: String?
 
   /// Call it on the transport's loop. The file is read each time, because its issuer rotates it.
-  func credentials(_ transport: S3Transport, readingOn thread: SideThread) async throws(StoreSetupError)
+  func credentials(_ transport: S3Transport, readingOn thread: BackgroundThread) async throws(StoreSetupError)
     -> SignatureV4.Credentials
   {
     let token = await thread.run(on: transport.loop) { File.text(at: tokenFile).filter { !$0.isWhitespace } }

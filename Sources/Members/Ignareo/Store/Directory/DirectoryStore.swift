@@ -7,10 +7,10 @@ final class DirectoryStore: Store {
   let root: String
   private let area: StagingArea
   /// Separate from the commit thread, so that large files keep streaming during a sync.
-  private let writer: SideThread
+  private let writer: BackgroundThread
   private let committer: GroupCommit
   /// Reads and writes the response caches in the store. It starts with the first. Guarded by: its lock.
-  private let cacheThread = Lock<SideThread?>(nil)
+  private let cacheThread = Lock<BackgroundThread?>(nil)
 
   init(_ location: String, named name: String) throws(StoreSetupError) {
     // A file over `ulimit -f` must fail its task with EFBIG, and not end the node.
@@ -51,7 +51,7 @@ final class DirectoryStore: Store {
     async throws -> Value
   {
     let thread = cacheThread.withLock {
-      $0 = $0 ?? (try? SideThread("cache"))
+      $0 = $0 ?? (try? BackgroundThread("cache"))
       return $0 ?? writer
     }
     context.run.shared.noteHeld(true)

@@ -14,7 +14,7 @@ final class GroupCommit: Sendable {
 
   private let root: String
   private let area: StagingArea
-  private let thread: SideThread
+  private let thread: BackgroundThread
   private let pending = Lock<[Entry]>([])
 
   init(root: String, area: StagingArea) throws(StoreSetupError) {

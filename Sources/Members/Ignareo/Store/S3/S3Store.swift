@@ -21,7 +21,7 @@ final class S3Store: Store {
   /// For messages.
   let location: String
   /// Hashes, and reads credentials.
-  let thread: SideThread
+  let thread: BackgroundThread
   let transport: S3Transport
   let credentials: AWSCredentialCache
   let keys = KeyRegistry()

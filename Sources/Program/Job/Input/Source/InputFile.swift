@@ -82,7 +82,7 @@ package final class InputFile: InputStage, @unchecked Sendable {
   }
 
   private func waitUntilReadable(_ file: File, on loop: EventLoop) async throws(JobError) {
-    let isReadable = await Wait.until(on: loop) { end in
+    let isReadable = await CallbackWait.until(on: loop) { end in
       let watch = try? loop.watch(file.descriptor, .read) { _ in end() }
       // A descriptor that epoll refuses, such as /dev/null, never blocks.
       if watch == nil { end() }

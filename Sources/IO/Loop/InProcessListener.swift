@@ -8,21 +8,21 @@ import Glibc
 /// other processes are closed immediately.
 ///
 /// Guarded by: the event loop's thread; each entry point asserts it.
-package final class OwnListener: @unchecked Sendable {
+package final class InProcessListener: @unchecked Sendable {
   private let loop: EventLoop
   private let descriptor: Int32
   private var watch: Watch?
-  private let accepted: (Result<TCPConnection, LoopError>) -> Void
+  private let onAccept: (Result<TCPConnection, LoopError>) -> Void
   /// The bytes of the `sockaddr_un` to connect to.
   package let address: [UInt8]
 
   /// - Throws: `exhausted` if no socket can be created.
   package init(
-    on loop: EventLoop, accepted: @escaping (Result<TCPConnection, LoopError>) -> Void
+    on loop: EventLoop, onAccept: @escaping (Result<TCPConnection, LoopError>) -> Void
   ) throws(LoopError) {
     loop.assertCurrent()
     descriptor = try Self.open()
-    (self.loop, self.accepted) = (loop, accepted)
+    (self.loop, self.onAccept) = (loop, onAccept)
     do throws(LoopError) {
       address = try Self.bind(descriptor)
       watch = try loop.watch(descriptor, .read) { [unowned self] _ in accept() }
@@ -33,7 +33,7 @@ package final class OwnListener: @unchecked Sendable {
   }
 
   /// Opens a non-blocking Unix stream socket to connect with. Returns -1 and sets `errno` on failure.
-  package static func openDialler() -> Int32 {
+  package static func openClientSocket() -> Int32 {
     socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue), 0)
   }
 
@@ -47,7 +47,7 @@ package final class OwnListener: @unchecked Sendable {
   }
 
   private static func open() throws(LoopError) -> Int32 {
-    let descriptor = openDialler()
+    let descriptor = openClientSocket()
     guard descriptor >= 0 else { throw LoopError(errno: errno, "open a local socket") }
     return descriptor
   }
@@ -83,8 +83,8 @@ package final class OwnListener: @unchecked Sendable {
     }
     do throws(LoopError) {
       // A Unix socket peer has no IP address, so use a placeholder.
-      let nowhere = SocketAddress(ipBytes: [0, 0, 0, 0], port: 0)!
-      finish(.success(try TCPConnection(loop: loop, descriptor: connected, peer: nowhere)))
+      let placeholder = SocketAddress(ipBytes: [0, 0, 0, 0], port: 0)!
+      finish(.success(try TCPConnection(loop: loop, descriptor: connected, peer: placeholder)))
     } catch {
       Glibc.close(connected)
       finish(.failure(error))
@@ -93,6 +93,6 @@ package final class OwnListener: @unchecked Sendable {
 
   private func finish(_ result: Result<TCPConnection, LoopError>) {
     close()
-    accepted(result)
+    onAccept(result)
   }
 }

@@ -5,22 +5,22 @@ import Glibc
 /// work serially, in submission order.
 ///
 /// The thread exits once this object is deallocated and all submitted work is done.
-package final class SideThread: Sendable {
-  private let queue = SideQueue()
+package final class BackgroundThread: Sendable {
+  private let queue = BlockingWorkQueue()
 
   /// - Parameter name: the thread name, at most 15 bytes.
   /// - Throws: `exhausted` if the thread cannot be created.
   package init(_ name: String) throws(LoopError) {
-    let failure = BlockingThread(name) { [queue] in
-      while var work = queue.take() {
-        for place in work.indices {
+    let errorNumber = BlockingThread(name) { [queue] in
+      while var work = queue.takeAll() {
+        for index in work.indices {
           // Release each closure as soon as it has run: it may capture megabytes.
-          let call = exchange(&work[place], with: {})
+          let call = exchange(&work[index], with: {})
           call()
         }
       }
     }.start()
-    guard failure == 0 else { throw LoopError(errno: failure, "start a thread for \(name)") }
+    guard errorNumber == 0 else { throw LoopError(errno: errorNumber, "start a thread for \(name)") }
   }
 
   deinit { queue.close() }
@@ -43,16 +43,17 @@ package final class SideThread: Sendable {
     }
   }
 
-  /// The shared thread for `compute`. Nil if it cannot be created, in which case the work runs on the event loop.
-  private static let documents = try? SideThread("documents")
+  /// The shared thread for `offloadIfLarge`. Nil if it cannot be created, in which case the work runs on the event
+  /// loop.
+  private static let parserThread = try? BackgroundThread("documents")
 
   /// Runs `body`, which parses or serializes about `bytes` bytes, and passes its result to `then`. Small inputs run
   /// inline; large ones run on a shared background thread, so that they do not block the event loop.
-  package static func compute<Value: Sendable>(
+  package static func offloadIfLarge<Value: Sendable>(
     _ bytes: Int, on loop: EventLoop, _ body: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void
   ) {
-    guard bytes > LoopLimits.parsedAtOnce, let documents else { return then(body()) }
-    documents.run(on: loop, body, then: then)
+    guard bytes > LoopLimits.maxInlineParseBytes, let parserThread else { return then(body()) }
+    parserThread.run(on: loop, body, then: then)
   }
 
   /// Runs `body` on the thread, without a completion callback.
@@ -66,54 +67,54 @@ private struct LoopCompletion<Value>: @unchecked Sendable {
 }
 
 /// A blocking work queue with a single consumer. Guarded by: `mutex`; the consumer waits on the condition variable
-/// `filled`.
-private final class SideQueue: @unchecked Sendable {
+/// `notEmpty`.
+private final class BlockingWorkQueue: @unchecked Sendable {
   typealias Work = @Sendable () -> Void
 
-  private var waiting: [Work] = []
+  private var pending: [Work] = []
   private var isClosed = false
   // Heap-allocated because neither may move. Owned by this object and freed with it.
   private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
-  private let filled = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
+  private let notEmpty = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
 
   init() {
     mutex.initialize(to: pthread_mutex_t())
-    filled.initialize(to: pthread_cond_t())
-    let failure = pthread_mutex_init(mutex, nil) | pthread_cond_init(filled, nil)
-    precondition(failure == 0, "a mutex cannot be made: errno \(failure)")
+    notEmpty.initialize(to: pthread_cond_t())
+    let errorNumber = pthread_mutex_init(mutex, nil) | pthread_cond_init(notEmpty, nil)
+    precondition(errorNumber == 0, "a mutex cannot be made: errno \(errorNumber)")
   }
 
   deinit {
-    pthread_cond_destroy(filled)
+    pthread_cond_destroy(notEmpty)
     pthread_mutex_destroy(mutex)
-    filled.deallocate()
+    notEmpty.deallocate()
     mutex.deallocate()
   }
 
   func append(_ work: @escaping Work) {
     pthread_mutex_lock(mutex)
-    waiting.append(work)
+    pending.append(work)
     pthread_mutex_unlock(mutex)
     // Signal after unlocking, or the woken thread would immediately block on the mutex.
-    pthread_cond_signal(filled)
+    pthread_cond_signal(notEmpty)
   }
 
   func close() {
     pthread_mutex_lock(mutex)
     isClosed = true
-    pthread_cond_signal(filled)
+    pthread_cond_signal(notEmpty)
     pthread_mutex_unlock(mutex)
   }
 
   /// Blocks until there is work, then removes and returns all of it. Returns nil once the queue is closed and empty.
-  func take() -> [Work]? {
+  func takeAll() -> [Work]? {
     pthread_mutex_lock(mutex)
     defer { pthread_mutex_unlock(mutex) }
-    while waiting.isEmpty {
+    while pending.isEmpty {
       if isClosed { return nil }
-      pthread_cond_wait(filled, mutex)
+      pthread_cond_wait(notEmpty, mutex)
     }
-    defer { waiting = [] }
-    return waiting
+    defer { pending = [] }
+    return pending
   }
 }

@@ -1,7 +1,7 @@
 /// Reports which local ports are listening or reserved, from `/proc/net/tcp` and related files (proc(5)).
-package enum PortUse {
+package enum PortUsage {
   /// The socket states of a listening TCP socket (`0A`) and of an unconnected UDP socket (`07`).
-  private static let listening = ["0A", "07"]
+  private static let listeningStates = ["0A", "07"]
 
   /// Returns whether a socket listens on the port, as opposed to an outgoing connection using it as its source port.
   /// UDP sockets count if `datagrams` is set. Also returns true if the socket tables cannot be read.
@@ -20,16 +20,16 @@ package enum PortUse {
   ///   and port, the remote address and port, and the state.
   static func listens(_ table: String, on port: UInt16) -> Bool {
     let digits = String(port, radix: 16, uppercase: true)
-    let ending = ":" + String(repeating: "0", count: 4 - digits.count) + digits
+    let portSuffix = ":" + String(repeating: "0", count: 4 - digits.count) + digits
     return table.split(separator: "\n").dropFirst().contains { line in
       let fields = line.split(separator: " ", maxSplits: 4)
-      return fields.count > 3 && fields[1].hasSuffix(ending) && listening.contains(String(fields[3]))
+      return fields.count > 3 && fields[1].hasSuffix(portSuffix) && listeningStates.contains(String(fields[3]))
     }
   }
 
   /// Returns the `sysctl` command that excludes `ports` from ephemeral port allocation. It repeats the ports that are
   /// already `reserved`, because the command replaces the whole list.
-  package static func reservation(of ports: [Int], beside reserved: String) -> String {
+  package static func reservationCommand(of ports: [Int], keeping reserved: String) -> String {
     let all = reserved.split(whereSeparator: \.isWhitespace).map(String.init) + ports.map(String.init)
     return "sysctl -w net.ipv4.ip_local_reserved_ports=\(all.joined(separator: ","))"
   }

@@ -4,7 +4,7 @@ import Glibc
 /// itself. It is a child shell that waits for this process to die.
 ///
 /// Guarded by: the loop's thread.
-package final class StrayKeeper: ChildProcessDelegate, @unchecked Sendable {
+package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
   /// The watchdog's script. EOF on stdin means that this process has died. The script then sends SIGTERM to every
   /// marked process, and SIGKILL two seconds later.
   private static let script = """
@@ -22,11 +22,12 @@ package final class StrayKeeper: ChildProcessDelegate, @unchecked Sendable {
     """
 
   private let shell: ChildProcess
-  private var onEnd: (() -> Void)?
+  private var onExit: (() -> Void)?
 
   package init(of mark: ProcessMark, on loop: EventLoop) throws(LoopError) {
     var command = ProcessCommand(
-      file: "/bin/sh", words: ["ignareo-strays", "-c", Self.script, "ignareo-strays", mark.entry, "\(mark.number)"],
+      executable: "/bin/sh",
+      arguments: ["ignareo-strays", "-c", Self.script, "ignareo-strays", mark.entry, "\(mark.number)"],
       environment: ProcessCommand.environment())
     // The watchdog must not inherit stdout or stderr, or it would delay EOF for readers of a killed process's output.
     (command.input, command.output, command.errors) = (.pipe, .null, .null)
@@ -35,14 +36,14 @@ package final class StrayKeeper: ChildProcessDelegate, @unchecked Sendable {
   }
 
   /// Closes the watchdog's stdin, which simulates the death of this process. Used by tests.
-  func beginEnd() { shell.closeInput() }
+  func simulateParentDeath() { shell.closeInput() }
 
   /// Kills the watchdog without triggering its cleanup, and waits until it has exited.
   package func close() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       shell.loop.execute { [self] in
         guard !shell.hasEnded else { return continuation.resume() }
-        onEnd = { continuation.resume() }
+        onExit = { continuation.resume() }
         shell.send(SIGKILL)
       }
     }
@@ -51,8 +52,8 @@ package final class StrayKeeper: ChildProcessDelegate, @unchecked Sendable {
   package func child(_ child: ChildProcess, wrote bytes: Span<UInt8>, to stream: ChildProcess.Stream) {}
   package func child(_ child: ChildProcess, closed stream: ChildProcess.Stream) {}
   package func childDrained(_ child: ChildProcess) {}
-  package func child(_ child: ChildProcess, ended end: ProcessEnd) {
-    onEnd?()
-    onEnd = nil
+  package func child(_ child: ChildProcess, ended end: ProcessTermination) {
+    onExit?()
+    onExit = nil
   }
 }

@@ -4,27 +4,27 @@ import Testing
 @testable import Loop
 
 /// Guarded by: the loop's thread.
-private final class Piece: Carried, @unchecked Sendable {
+private final class Piece: PooledJob, @unchecked Sendable {
   private let body: @Sendable (Piece, isolated LoopIsolation) async -> Void
-  private(set) var carrier: Carrier?
+  private(set) var carrier: PooledTask?
   private(set) var wasCancelled = false
 
   init(_ body: @escaping @Sendable (Piece, isolated LoopIsolation) async -> Void) { self.body = body }
 
-  func isCarried(by carrier: Carrier) { self.carrier = carrier }
+  func willRun(on carrier: PooledTask) { self.carrier = carrier }
 
   func run(_ isolation: isolated LoopIsolation) async {
     await body(self, isolation)
     wasCancelled = Task.isCancelled
   }
 
-  func wasCarried() { carrier = nil }
+  func didRun() { carrier = nil }
 }
 
 /// The state that the test's jobs record. Guarded by: the loop's thread.
 private final class Notes: @unchecked Sendable {
   var order: [Int] = []
-  var carriers: Set<Carrier> = []
+  var carriers: Set<PooledTask> = []
   var waiting: [UnsafeContinuation<Void, Never>] = []
   var count = 0
 }
@@ -41,7 +41,7 @@ private final class Notes: @unchecked Sendable {
     try await on { loop in
       let notes = Notes()
       for number in 0..<1000 {
-        loop.carriers.start(
+        loop.swiftTaskPool.start(
           Piece { piece, _ in
             notes.order.append(number)
             notes.carriers.insert(piece.carrier!)
@@ -60,7 +60,7 @@ private final class Notes: @unchecked Sendable {
       let notes = Notes()
       func start(_ count: Int) {
         for _ in 0..<count {
-          loop.carriers.start(
+          loop.swiftTaskPool.start(
             Piece { piece, _ in
               notes.carriers.insert(piece.carrier!)
               await withUnsafeContinuation { notes.waiting.append($0) }
@@ -87,8 +87,8 @@ private final class Notes: @unchecked Sendable {
         notes.count += 1
       }
       let second = Piece { _, _ in notes.count += 1 }
-      loop.carriers.start(first)
-      loop.carriers.start(second)
+      loop.swiftTaskPool.start(first)
+      loop.swiftTaskPool.start(second)
       while notes.count < 2 { await loop.yield() }
       await loop.yield()
       #expect(first.wasCancelled && !second.wasCancelled)
@@ -101,13 +101,13 @@ private final class Notes: @unchecked Sendable {
       let notes = Notes()
       var (largest, before) = (0, 0)
       loop.schedule(at: loop.now) {
-        for _ in 0..<5000 { loop.carriers.start(Piece { _, _ in notes.count += 1 }) }
+        for _ in 0..<5000 { loop.swiftTaskPool.start(Piece { _, _ in notes.count += 1 }) }
       }
       while notes.count < 5000 {
         await loop.yield()
         (largest, before) = (max(largest, notes.count - before), notes.count)
       }
-      #expect(largest <= 2 * LoopLimits.startsPerTurn)
+      #expect(largest <= 2 * LoopLimits.jobStartsPerIteration)
     }
   }
 }

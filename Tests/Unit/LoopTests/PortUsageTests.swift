@@ -11,11 +11,11 @@ import Testing
 
   @Test("a listening socket is distinguished from an outgoing connection")
   func table() {
-    #expect(PortUse.listens(Self.table, on: 0x1f0a))
-    #expect(!PortUse.listens(Self.table, on: 0xd431))
-    #expect(!PortUse.listens(Self.table, on: 0x0a))
+    #expect(PortUsage.listens(Self.table, on: 0x1f0a))
+    #expect(!PortUsage.listens(Self.table, on: 0xd431))
+    #expect(!PortUsage.listens(Self.table, on: 0x0a))
     let datagrams = "  sl  local_address\n 7: 00000000:1F0B 00000000:0000 07 00000000:00000000"
-    #expect(PortUse.listens(datagrams, on: 0x1f0b))
+    #expect(PortUsage.listens(datagrams, on: 0x1f0b))
   }
 
   @Test("a real listener is found in the kernel's socket table")
@@ -24,7 +24,7 @@ import Testing
     defer { loop.stop() }
     try await loop.spawn { () async throws -> Void in
       let listener = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { $0.close() }
-      #expect(PortUse.hasListener(listener.localAddress.port))
+      #expect(PortUsage.hasListener(listener.localAddress.port))
       listener.close()
     }.value
   }

@@ -2,17 +2,17 @@
 /// its peer to close. A connection that gets no slot is closed immediately.
 ///
 /// Guarded by: the thread of the connections' event loop.
-package final class LingerPlaces {
+package final class LingerSlots {
   private let limit: Int
-  package private(set) var taken = 0
+  package private(set) var inUse = 0
 
   package init(limit: Int) { self.limit = limit }
 
-  func take() -> Bool {
-    guard taken < limit else { return false }
-    taken += 1
+  func tryAcquire() -> Bool {
+    guard inUse < limit else { return false }
+    inUse += 1
     return true
   }
 
-  func giveBack() { taken -= 1 }
+  func release() { inUse -= 1 }
 }

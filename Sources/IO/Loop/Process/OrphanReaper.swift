@@ -7,23 +7,23 @@ import Glibc
 /// consecutive scans, several seconds apart, both find it.
 ///
 /// Guarded by: the loop's thread.
-package final class OrphanWatch: @unchecked Sendable {
+package final class OrphanReaper: @unchecked Sendable {
   private let loop: EventLoop
   private var timer: LoopTimer?
-  private var ended: Set<pid_t> = []
+  private var previousZombies: Set<pid_t> = []
 
   /// Starts scanning for zombies. Returns nil unless this process is PID 1.
   package init?(on loop: EventLoop) {
     guard getpid() == 1 else { return nil }
     self.loop = loop
-    look()
+    scan()
   }
 
-  private func look() {
+  private func scan() {
     let zombies = StrayProcesses.zombies
-    for id in ended.intersection(zombies) { waitpid(id, nil, WNOHANG) }
-    ended = zombies
-    timer = loop.schedule(after: LoopLimits.orphanLook) { [weak self] in self?.look() }
+    for id in previousZombies.intersection(zombies) { waitpid(id, nil, WNOHANG) }
+    previousZombies = zombies
+    timer = loop.schedule(after: LoopLimits.orphanReapInterval) { [weak self] in self?.scan() }
   }
 
   package func close() { timer?.cancel() }

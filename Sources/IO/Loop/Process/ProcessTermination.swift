@@ -1,14 +1,14 @@
 import Glibc
 
 /// The termination status of a child process.
-package enum ProcessEnd: Equatable, Sendable {
+package enum ProcessTermination: Equatable, Sendable {
   case exited(status: Int32)
   case killed(signal: Int32)
   /// The status is lost: other code in this program reaped the child first, or the program ignores SIGCHLD.
   case unknown
 
   /// Whether the process was killed by a signal.
-  package var isKill: Bool { if case .killed = self { true } else { false } }
+  package var wasSignaled: Bool { if case .killed = self { true } else { false } }
 
   /// Decodes a status from waitpid(2).
   init(waitStatus status: Int32) {
@@ -17,7 +17,7 @@ package enum ProcessEnd: Equatable, Sendable {
   }
 }
 
-extension ProcessEnd: CustomStringConvertible {
+extension ProcessTermination: CustomStringConvertible {
   /// The status as a phrase that follows the name of the process, such as `ended with status 1`.
   package var description: String {
     switch self {

@@ -1,5 +1,5 @@
 /// A callback that runs at most once; later calls do nothing.
-package final class FirstCall: @unchecked Sendable {
+package final class OnceCallback: @unchecked Sendable {
   // Guarded by: the thread of the event loop on which it was created.
   private var body: (() -> Void)?
 

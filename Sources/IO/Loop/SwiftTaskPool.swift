@@ -1,0 +1,128 @@
+import Clockwork
+
+/// A reusable Swift task that belongs to `SwiftTaskPool` and runs one job at a time.
+package typealias PooledTask = Task<Void, Never>
+
+/// An asynchronous job that runs from start to finish on one pooled Swift task of `SwiftTaskPool`.
+package protocol PooledJob: AnyObject, Sendable {
+  /// Called just before `run`, with the Swift task that will run the job. Until `didRun`, canceling that task
+  /// cancels the job.
+  func willRun(on task: PooledTask)
+  func run(_ isolation: isolated LoopIsolation) async
+  /// Called after `run` has returned. The Swift task may now be reused for another job.
+  func didRun()
+}
+
+/// A per-event-loop pool of reusable Swift tasks that run asynchronous jobs.
+///
+/// Creating a Swift task costs 1.5 µs and 1.4 KB, several times the cost of a short job. A pooled task therefore takes
+/// the next queued job when it finishes one, and a new task is created only while all others are suspended in a job. A
+/// bounded number of idle tasks is kept. A canceled task is never reused, because cancellation is permanent. Jobs do
+/// not inherit the submitter's task-local values.
+///
+/// Guarded by: the event loop's thread; `start` asserts it.
+package final class SwiftTaskPool: @unchecked Sendable {
+  /// The event loop owns this pool and outlives it.
+  private unowned(unsafe) let loop: EventLoop
+  @exclusivity(unchecked) private var queuedJobs = FIFO<any PooledJob>()
+  private var idleTasks: [UnsafeContinuation<Void, Never>] = []
+  /// The tasks that were created but have not started yet. They start in creation order.
+  private var unstartedTasks = FIFO<PooledTask>()
+  private var isDispatchScheduled = false
+  private var isClosed = false
+  /// The start time of the event loop iteration that `startedThisIteration` counts jobs for.
+  private var iterationStart = Instant.zero
+  private var startedThisIteration = 0
+
+  init(loop: EventLoop) { self.loop = loop }
+
+  /// Queues a job. It starts soon, after the jobs that are already queued.
+  package func start(_ job: any PooledJob) {
+    loop.assertCurrent()
+    queuedJobs.append(job)
+    scheduleDispatch()
+  }
+
+  /// Lets the idle tasks exit. Running jobs continue.
+  func close() {
+    isClosed = true
+    let idleTasks = self.idleTasks
+    self.idleTasks = []
+    for task in idleTasks { task.resume() }
+  }
+
+  private func scheduleDispatch() {
+    guard !isDispatchScheduled else { return }
+    isDispatchScheduled = true
+    loop.execute { [self] in dispatch() }
+  }
+
+  /// Wakes or creates one pooled task. That task is enqueued on the event loop before the next `dispatch`, so if jobs
+  /// are still queued by then, every task is suspended in a job and another one is needed.
+  private func dispatch() {
+    isDispatchScheduled = false
+    guard !queuedJobs.isEmpty else { return }
+    guard canStartJob else { return dispatchNextIteration() }
+    if let task = idleTasks.popLast() { task.resume() } else { unstartedTasks.append(loop.spawnPooledTask()) }
+    scheduleDispatch()
+  }
+
+  /// Whether another job may start in this iteration. The limit leaves time for the event loop's other work.
+  private var canStartJob: Bool {
+    if iterationStart != loop.now { (iterationStart, startedThisIteration) = (loop.now, 0) }
+    return startedThisIteration < LoopLimits.jobStartsPerIteration
+  }
+
+  private func dispatchNextIteration() {
+    isDispatchScheduled = true
+    loop.schedule(at: loop.now) { [self] in dispatch() }
+  }
+
+  // MARK: Called by pooled tasks
+
+  fileprivate func takeUnstartedTask() -> PooledTask {
+    guard let task = unstartedTasks.popFirst() else { preconditionFailure("a carrier begins that nobody has made") }
+    assert(withUnsafeCurrentTask { $0?.hashValue } == task.hashValue, "carriers begin in another order than that")
+    return task
+  }
+
+  fileprivate func dequeueJob(on task: PooledTask) -> (any PooledJob)? {
+    guard canStartJob, let next = queuedJobs.popFirst() else { return nil }
+    startedThisIteration += 1
+    next.willRun(on: task)
+    return next
+  }
+
+  fileprivate var canPark: Bool { !isClosed && idleTasks.count < LoopLimits.maxIdlePooledTasks }
+
+  fileprivate func park(_ task: UnsafeContinuation<Void, Never>) { idleTasks.append(task) }
+}
+
+extension LoopIsolation {
+  /// The main loop of a pooled task. It is split into non-inlined functions to keep its async frame small: 100,000
+  /// tasks may be suspended at once, and each should fit, together with its job, in the first slab of its task
+  /// allocator.
+  func runPooledTask() async {
+    let task = loop.swiftTaskPool.takeUnstartedTask()
+    repeat {
+      while let next = dequeueJob(on: task) {
+        await next.run(self)
+        next.didRun()
+        if task.isCancelled { return }
+      }
+    } while await park()
+  }
+
+  @inline(never)
+  private func dequeueJob(on task: PooledTask) -> (any PooledJob)? {
+    loop.swiftTaskPool.dequeueJob(on: task)
+  }
+
+  /// Suspends until the pool has another job. Returns false if the task should exit instead.
+  @inline(never)
+  private func park() async -> Bool {
+    guard loop.swiftTaskPool.canPark else { return false }
+    await withUnsafeContinuation { loop.swiftTaskPool.park($0) }
+    return loop.swiftTaskPool.canPark
+  }
+}
