@@ -182,7 +182,7 @@ package final class TCPConnection: @unchecked Sendable {
 
   /// Whether an EOF can be trusted to come from the peer. With TLS that requires `close_notify`, because a bare FIN may
   /// be a truncation attack. Always true without TLS.
-  package var isCleanEOF: Bool { tlsState?.stream.peerHasEnded ?? true }
+  package var isCleanEOF: Bool { tlsState?.stream.receivedCloseNotify ?? true }
 
   /// Decrypts the first `count` bytes of the receive buffer and delivers the plaintext to the delegate.
   private func receiveTLS(_ tlsState: TLSConnectionState, _ count: Int) {
@@ -194,7 +194,8 @@ package final class TCPConnection: @unchecked Sendable {
     } catch {
       // Send the TLS alert or error response, on a best-effort basis.
       _ = try? send(tlsState)
-      return end(with: LoopError(error), sentErrorResponse: error.cause == .notTLS && tlsState.stream.answersOthers)
+      return end(
+        with: LoopError(error), sentErrorResponse: error.cause == .notTLS && tlsState.stream.respondsToPlaintext)
     }
     guard tlsState.pendingBytes <= LoopLimits.highWatermark else {
       return end(with: LoopError(TLSFailure(.other, "it sends TLS messages but does not read the responses")))
@@ -212,7 +213,7 @@ package final class TCPConnection: @unchecked Sendable {
 
   /// Whether the peer has sent `close_notify` and the delegate has not been notified yet.
   private var hasUnreportedCloseNotify: Bool {
-    tlsState?.stream.peerHasEnded == true && !hasReportedEnd && state == .open
+    tlsState?.stream.receivedCloseNotify == true && !hasReportedEnd && state == .open
   }
 
   private func reportCloseNotify() {
@@ -224,10 +225,10 @@ package final class TCPConnection: @unchecked Sendable {
   /// Sends pending ciphertext. Encrypts the next chunk of the send queue only once the previous one is fully sent.
   private func send(_ tlsState: TLSConnectionState) throws(LoopError) {
     repeat {
-      tlsState.markSent(try send(tlsState.stream.sealed, from: tlsState.start))
-      guard !tlsState.hasOutput, tlsState.stream.isOpen else { return }
+      tlsState.markSent(try send(tlsState.stream.pendingOutput, from: tlsState.start))
+      guard !tlsState.hasOutput, tlsState.stream.isHandshakeComplete else { return }
       output.removeFirst(try tlsState.encrypt(bytes: output.bytes, from: output.start))
-      if case .closing = state, output.count == 0 { tlsState.stream.end() }
+      if case .closing = state, output.count == 0 { tlsState.stream.sendCloseNotify() }
     } while tlsState.hasOutput
   }
 
@@ -369,10 +370,10 @@ package final class TCPConnection: @unchecked Sendable {
     guard state != .closed else { return }
     loop.assertCurrent()
     if state == .lingering { lingerSlots?.release() }
-    if state == .open, let tlsState, tlsState.stream.isOpen, queuedBytes == 0, !resetsUnlessFlushed {
+    if state == .open, let tlsState, tlsState.stream.isHandshakeComplete, queuedBytes == 0, !resetsUnlessFlushed {
       // Send `close_notify`, so that the peer can distinguish this close from truncation.
-      tlsState.stream.end()
-      _ = try? send(tlsState.stream.sealed, from: 0)
+      tlsState.stream.sendCloseNotify()
+      _ = try? send(tlsState.stream.pendingOutput, from: 0)
     }
     state = .closed
     watch?.cancel()

@@ -13,7 +13,7 @@ final class TLSConnectionState {
     (self.stream, self.onHandshake) = (stream, onHandshake)
   }
 
-  var pendingBytes: Int { stream.sealed.count - start }
+  var pendingBytes: Int { stream.pendingOutput.count - start }
   var hasOutput: Bool { pendingBytes > 0 }
 
   /// Encrypts up to `LoopLimits.tlsChunkBytes` of `queue` from offset `start`. Returns the number of bytes consumed,
@@ -22,15 +22,15 @@ final class TLSConnectionState {
     let count = min(queue.count - start, LoopLimits.tlsChunkBytes)
     guard count > 0 else { return 0 }
     do throws(TLSFailure) {
-      return try stream.seal(queue.span.bytes.extracting(start..<start + count)) ? count : 0
+      return try stream.encrypt(queue.span.bytes.extracting(start..<start + count)) ? count : 0
     } catch { throw LoopError(error) }
   }
 
   func markSent(_ count: Int) {
     start += count
-    guard start == stream.sealed.count else { return }
+    guard start == stream.pendingOutput.count else { return }
     // Keep the capacity for the next request, unless a burst has made the buffer large.
-    stream.sealed.removeAll(keepingCapacity: stream.sealed.capacity <= LoopLimits.retainedCiphertextBytes)
+    stream.pendingOutput.removeAll(keepingCapacity: stream.pendingOutput.capacity <= LoopLimits.retainedCiphertextBytes)
     start = 0
   }
 
@@ -38,7 +38,7 @@ final class TLSConnectionState {
   func releaseCallback() { onHandshake = nil }
 
   func notifyHandshakeIfComplete() {
-    guard stream.isOpen, let onHandshake else { return }
+    guard stream.isHandshakeComplete, let onHandshake else { return }
     self.onHandshake = nil
     onHandshake()
   }

@@ -15,7 +15,9 @@ package struct CertifiedNames: Sendable, Equatable {
 
   init(of certificate: OpaquePointer?) {
     let names = TLSPeerName.alternativeNames(in: certificate)
-    let members = names.uris.filter { $0.hasPrefix(Self.scheme) }.map { Self.decoded($0.dropFirst(Self.scheme.count)) }
+    let members = names.uris.filter { $0.hasPrefix(Self.scheme) }.map {
+      Self.percentDecoded($0.dropFirst(Self.scheme.count))
+    }
     if !members.isEmpty {
       patterns = members
     } else {
@@ -23,7 +25,7 @@ package struct CertifiedNames: Sendable, Equatable {
     }
   }
 
-  package func cover(_ name: String) -> Bool { patterns.contains { Self.matches(name, $0) } }
+  package func covers(_ name: String) -> Bool { patterns.contains { Self.matches(name, $0) } }
 
   /// The first five names, for error messages and logs.
   package var text: String { patterns.isEmpty ? "nobody" : patterns.prefix(5).joined(separator: ", ") }
@@ -35,9 +37,9 @@ package struct CertifiedNames: Sendable, Equatable {
   }
 
   /// Returns an error unless the certificate is valid for `member`.
-  static func flaw(of certificate: OpaquePointer?, for member: String) -> TLSFailure? {
+  static func mismatch(of certificate: OpaquePointer?, for member: String) -> TLSFailure? {
     let names = CertifiedNames(of: certificate)
-    guard !names.cover(member) else { return nil }
+    guard !names.covers(member) else { return nil }
     return TLSFailure(
       .certificate(X509_V_ERR_HOSTNAME_MISMATCH), "its certificate is for \(names.text), not for the member \(member)")
   }
@@ -49,11 +51,11 @@ package struct CertifiedNames: Sendable, Equatable {
   static func uri(of pattern: String) -> String {
     scheme
       + pattern.utf8.map { byte in
-        isPlain(byte) ? String(UnicodeScalar(byte)) : "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16)
+        isUnescaped(byte) ? String(UnicodeScalar(byte)) : "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16)
       }.joined()
   }
 
-  private static func isPlain(_ byte: UInt8) -> Bool {
+  private static func isUnescaped(_ byte: UInt8) -> Bool {
     switch byte {
     case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
       UInt8(ascii: "0")...UInt8(ascii: "9"):
@@ -62,7 +64,7 @@ package struct CertifiedNames: Sendable, Equatable {
     }
   }
 
-  private static func decoded(_ text: Substring) -> String {
+  private static func percentDecoded(_ text: Substring) -> String {
     var bytes: [UInt8] = []
     var rest = text.utf8[...]
     while let byte = rest.popFirst() {

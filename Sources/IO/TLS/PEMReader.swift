@@ -3,7 +3,7 @@ import COpenSSL
 /// Parses and serializes PEM certificates and private keys (RFC 7468).
 enum PEMReader {
   /// The maximum number of certificates read from one PEM text. No realistic bundle has more.
-  private static let most = 1000
+  private static let maxCertificates = 1000
 
   /// An X.509 certificate. Guarded by: OpenSSL's reference counting; the certificate is not modified once it is shared.
   final class Certificate: @unchecked Sendable {
@@ -58,27 +58,27 @@ enum PEMReader {
 
   /// Returns the certificates in `text`, and throws if there are none.
   ///
-  /// - Parameter what: a description of the certificates, for error messages.
-  static func certificates(in text: String, called what: String) throws(TLSFailure) -> [Certificate] {
+  /// - Parameter label: a description of the certificates, for error messages.
+  static func certificates(in text: String, describedAs label: String) throws(TLSFailure) -> [Certificate] {
     var found: [Certificate] = []
-    let isRead = read(text) { source in
-      while found.count < most, let certificate = shim_read_certificate(source) {
+    let reachedEnd = read(text) { source in
+      while found.count < maxCertificates, let certificate = shim_read_certificate(source) {
         found.append(Certificate(owning: certificate))
       }
       // OpenSSL reports the normal end of the input as `PEM_R_NO_START_LINE`.
-      return ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE || found.count == most
+      return ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE || found.count == maxCertificates
     }
-    guard isRead, !found.isEmpty else {
+    guard reachedEnd, !found.isEmpty else {
       throw TLSFailure(
-        .ownCertificate,
-        found.isEmpty && isRead
-          ? "no certificate found in the \(what): PEM text starts with -----BEGIN CERTIFICATE-----"
-          : "certificate \(found.count + 1) of the \(what) cannot be read")
+        .localCertificate,
+        found.isEmpty && reachedEnd
+          ? "no certificate found in the \(label): PEM text starts with -----BEGIN CERTIFICATE-----"
+          : "certificate \(found.count + 1) of the \(label) cannot be read")
     }
     return found
   }
 
-  static func key(in text: String, called what: String) throws(TLSFailure) -> Key {
+  static func key(in text: String, describedAs label: String) throws(TLSFailure) -> Key {
     var key: Key?
     _ = read(text) { source in
       key = shim_read_key(source).map(Key.init(owning:))
@@ -86,10 +86,10 @@ enum PEMReader {
     }
     guard let key else {
       throw TLSFailure(
-        .ownCertificate,
+        .localCertificate,
         text.contains("ENCRYPTED")
-          ? "the key of the \(what) is encrypted; remove its passphrase (openssl pkey -in KEY)"
-          : "the \(what) has no readable private key; expected PEM text with -----BEGIN PRIVATE KEY-----")
+          ? "the key of the \(label) is encrypted; remove its passphrase (openssl pkey -in KEY)"
+          : "the \(label) has no readable private key; expected PEM text with -----BEGIN PRIVATE KEY-----")
     }
     return key
   }

@@ -9,34 +9,34 @@ package final class TLSContext: @unchecked Sendable {
   let pointer: OpaquePointer
   private let protocols: [UInt8]
   /// The cache of server certificate chains that this context has recently verified.
-  fileprivate let verified = VerifiedChains()
+  fileprivate let verifiedChains = VerifiedChainCache()
   /// Whether a client checks the host name. If false, it accepts a trusted certificate for any host.
   fileprivate var verifiesHostName = true
   /// The plaintext bytes that a server sends to a client that does not speak TLS; empty to send no such response.
-  private(set) var answerToOthers: [UInt8] = []
+  private(set) var plaintextResponse: [UInt8] = []
 
   /// Returns a client context.
   ///
   /// - Parameters:
-  ///   - authorities: the trust store for server certificates. Nil disables verification, so any peer can impersonate
+  ///   - trustStore: the trust store for server certificates. Nil disables verification, so any peer can impersonate
   ///     the server.
   ///   - identity: the client certificate, presented to servers that request one.
   ///   - protocols: the ALPN protocols to offer, most preferred first, such as `http/1.1`.
   package static func client(
-    believing authorities: TLSAuthorities?, as identity: TLSIdentity? = nil, verifiesHostName: Bool = true,
+    trusting trustStore: TLSTrustStore?, as identity: TLSIdentity? = nil, verifiesHostName: Bool = true,
     protocols: [String] = ["http/1.1"]
   ) throws(TLSFailure) -> TLSContext {
     let context = TLSContext(TLS_client_method(), protocols)
-    defer { withExtendedLifetime(authorities) {} }
+    defer { withExtendedLifetime(trustStore) {} }
     context.verifiesHostName = verifiesHostName
-    try context.show(identity)
+    try context.useIdentity(identity)
     context.protocols.withUnsafeBufferPointer {
       _ = SSL_CTX_set_alpn_protos(context.pointer, $0.baseAddress, UInt32($0.count))
     }
-    context.keepTickets()
+    context.collectSessionTickets()
     if identity == nil {
       SSL_CTX_set_client_cert_cb(context.pointer) { ssl, _, _ in
-        TLSStream.of(ssl)?.lacksCertificate = true
+        TLSStream.of(ssl)?.lacksClientCertificate = true
         return 0
       }
     } else {
@@ -44,10 +44,10 @@ package final class TLSContext: @unchecked Sendable {
       // the certificate after it has read the HTTP request.
       SSL_CTX_set_post_handshake_auth(context.pointer, 1)
     }
-    if let authorities {
-      SSL_CTX_set1_cert_store(context.pointer, authorities.store)
+    if let trustStore {
+      SSL_CTX_set1_cert_store(context.pointer, trustStore.store)
       SSL_CTX_set_verify(context.pointer, SSL_VERIFY_PEER, nil)
-      SSL_CTX_set_cert_verify_callback(context.pointer, checkServer, nil)
+      SSL_CTX_set_cert_verify_callback(context.pointer, verifyServerCertificate, nil)
     } else {
       SSL_CTX_set_verify(context.pointer, SSL_VERIFY_NONE, nil)
       // A caller that disables verification also wants to reach legacy servers that lack secure renegotiation.
@@ -59,17 +59,17 @@ package final class TLSContext: @unchecked Sendable {
   /// Returns a server context.
   ///
   /// - Parameters:
-  ///   - clients: the trust store for client certificates (mTLS). If nil, no client certificate is requested.
-  ///   - clientsMustShow: whether to reject clients without a certificate. A presented certificate must be valid either
-  ///     way.
-  ///   - answerToOthers: the plaintext response for a client that does not speak TLS.
+  ///   - clientCAs: the trust store for client certificates (mTLS). If nil, no client certificate is requested.
+  ///   - requiresClientCertificate: whether to reject clients without a certificate. A presented certificate must be
+  ///     valid either way.
+  ///   - plaintextResponse: the plaintext response for a client that does not speak TLS.
   package static func server(
-    as identity: TLSIdentity, believing clients: TLSAuthorities? = nil, clientsMustShow: Bool = true,
-    protocols: [String] = ["http/1.1"], answerToOthers: [UInt8] = []
+    as identity: TLSIdentity, trusting clientCAs: TLSTrustStore? = nil, requiresClientCertificate: Bool = true,
+    protocols: [String] = ["http/1.1"], plaintextResponse: [UInt8] = []
   ) throws(TLSFailure) -> TLSContext {
     let context = TLSContext(TLS_server_method(), protocols)
-    defer { withExtendedLifetime(clients) {} }
-    context.answerToOthers = answerToOthers
+    defer { withExtendedLifetime(clientCAs) {} }
+    context.plaintextResponse = plaintextResponse
     shim_refuse_renegotiation(context.pointer)
     // Send the chain exactly as configured. Otherwise OpenSSL would try to build it from the store at each handshake.
     shim_set_mode(context.pointer, Int(SSL_MODE_NO_AUTO_CHAIN))
@@ -78,17 +78,17 @@ package final class TLSContext: @unchecked Sendable {
     // Resumption uses stateless session tickets. An internal session cache would double the cost of a resumed
     // connection.
     shim_set_session_cache(context.pointer, Int(SSL_SESS_CACHE_SERVER | SSL_SESS_CACHE_NO_INTERNAL))
-    try context.show(identity)
+    try context.useIdentity(identity)
     // An unretained pointer is safe: each connection retains this context, so it outlives every callback.
-    SSL_CTX_set_alpn_select_cb(context.pointer, chooseProtocol, Unmanaged.passUnretained(context).toOpaque())
+    SSL_CTX_set_alpn_select_cb(context.pointer, alpnSelectCallback, Unmanaged.passUnretained(context).toOpaque())
     var name = Array("ignareo".utf8)
     SSL_CTX_set_session_id_context(context.pointer, &name, UInt32(name.count))
-    if let clients {
-      SSL_CTX_set1_cert_store(context.pointer, clients.store)
-      let force = clientsMustShow ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0
-      SSL_CTX_set_verify(context.pointer, SSL_VERIFY_PEER | force, nil)
+    if let clientCAs {
+      SSL_CTX_set1_cert_store(context.pointer, clientCAs.store)
+      let requireFlag = requiresClientCertificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0
+      SSL_CTX_set_verify(context.pointer, SSL_VERIFY_PEER | requireFlag, nil)
       // Advertise the acceptable CA names. Without them, a browser would offer all of the user's certificates.
-      for authority in clients.certificates { SSL_CTX_add_client_CA(context.pointer, authority.pointer) }
+      for authority in clientCAs.certificates { SSL_CTX_add_client_CA(context.pointer, authority.pointer) }
     }
     return context
   }
@@ -105,27 +105,27 @@ package final class TLSContext: @unchecked Sendable {
 
   deinit { SSL_CTX_free(pointer) }
 
-  private func show(_ identity: TLSIdentity?) throws(TLSFailure) {
+  private func useIdentity(_ identity: TLSIdentity?) throws(TLSFailure) {
     guard let identity else { return }
     defer { withExtendedLifetime(identity) {} }
     ERR_clear_error()
-    let isTaken =
+    let succeeded =
       SSL_CTX_use_certificate(pointer, identity.certificates[0].pointer) == 1
       && SSL_CTX_use_PrivateKey(pointer, identity.key.pointer) == 1
       && identity.certificates.dropFirst().allSatisfy { shim_add_chain_certificate(pointer, $0.pointer) == 1 }
-    guard isTaken else { throw TLSFailure(.ownCertificate, TLSFailure.latest(isOpen: false).text) }
+    guard succeeded else { throw TLSFailure(.localCertificate, TLSFailure.latest(isHandshakeComplete: false).text) }
   }
 
   /// The maximum number of session tickets that a stream holds until its owner collects them. A server may send any
   /// number.
-  private static let mostTickets = 16
+  private static let maxTickets = 16
 
   /// Stores new session tickets in their `TLSStream` instead of OpenSSL's cache, because the stream's owner knows which
   /// server they belong to.
-  private func keepTickets() {
+  private func collectSessionTickets() {
     shim_set_session_cache(pointer, Int(SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL))
     SSL_CTX_sess_set_new_cb(pointer) { ssl, session in
-      guard let stream = TLSStream.of(ssl), stream.tickets.count < TLSContext.mostTickets, let session else { return 0 }
+      guard let stream = TLSStream.of(ssl), stream.tickets.count < TLSContext.maxTickets, let session else { return 0 }
       stream.tickets.append(TLSTicket(owning: session))
       return 1
     }
@@ -133,12 +133,12 @@ package final class TLSContext: @unchecked Sendable {
 
   /// Selects the ALPN protocol. The result points into `offered`, which OpenSSL keeps valid until it has copied the
   /// selection.
-  fileprivate func choose(among offered: UnsafeBufferPointer<UInt8>) -> (UnsafePointer<UInt8>, UInt8)? {
-    protocols.withUnsafeBufferPointer { own in
-      var chosen: UnsafeMutablePointer<UInt8>?  // Points into `own`: valid within this closure.
+  fileprivate func selectProtocol(among offered: UnsafeBufferPointer<UInt8>) -> (UnsafePointer<UInt8>, UInt8)? {
+    protocols.withUnsafeBufferPointer { supported in
+      var chosen: UnsafeMutablePointer<UInt8>?  // Points into `supported`: valid within this closure.
       var count: UInt8 = 0
       let result = SSL_select_next_proto(
-        &chosen, &count, own.baseAddress, UInt32(own.count), offered.baseAddress, UInt32(offered.count))
+        &chosen, &count, supported.baseAddress, UInt32(supported.count), offered.baseAddress, UInt32(offered.count))
       guard result == OPENSSL_NPN_NEGOTIATED,
         let range = offered.firstRange(of: UnsafeBufferPointer(start: chosen, count: Int(count)))
       else { return nil }
@@ -149,31 +149,34 @@ package final class TLSContext: @unchecked Sendable {
 
 /// The client's certificate verification callback. It verifies the chain with OpenSSL, and then checks the member name
 /// or host name.
-private let checkServer: @convention(c) (OpaquePointer?, UnsafeMutableRawPointer?) -> Int32 = { check, _ in
-  guard let stream = TLSStream.of(shim_connection(check)), let host = stream.peerName else { return 0 }
-  guard stream.context.verified.holds(check, check: { X509_verify_cert(check) == 1 }) else {
-    let code = X509_STORE_CTX_get_error(check)
-    stream.refusal = TLSFailure(.certificate(code), String(cString: X509_verify_cert_error_string(Int(code))))
+private let verifyServerCertificate: @convention(c) (OpaquePointer?, UnsafeMutableRawPointer?) -> Int32 = {
+  storeContext, _ in
+  guard let stream = TLSStream.of(shim_connection(storeContext)), let host = stream.peerName else { return 0 }
+  guard stream.context.verifiedChains.isValid(storeContext, verify: { X509_verify_cert(storeContext) == 1 }) else {
+    let code = X509_STORE_CTX_get_error(storeContext)
+    stream.verificationFailure = TLSFailure(
+      .certificate(code), String(cString: X509_verify_cert_error_string(Int(code))))
     return 0
   }
-  let certificate = X509_STORE_CTX_get0_cert(check)
+  let certificate = X509_STORE_CTX_get0_cert(storeContext)
   if let member = stream.member {
-    stream.refusal = CertifiedNames.flaw(of: certificate, for: member)
+    stream.verificationFailure = CertifiedNames.mismatch(of: certificate, for: member)
   } else if stream.context.verifiesHostName {
-    stream.refusal = TLSPeerName.flaw(of: certificate, for: host)
+    stream.verificationFailure = TLSPeerName.mismatch(of: certificate, for: host)
   }
-  guard stream.refusal == nil else {
-    X509_STORE_CTX_set_error(check, X509_V_ERR_HOSTNAME_MISMATCH)
+  guard stream.verificationFailure == nil else {
+    X509_STORE_CTX_set_error(storeContext, X509_V_ERR_HOSTNAME_MISMATCH)
     return 0
   }
   return 1
 }
 
-private let chooseProtocol: SSL_CTX_alpn_select_cb_func = { _, chosen, chosenCount, offered, offeredCount, context in
+private let alpnSelectCallback: SSL_CTX_alpn_select_cb_func = {
+  _, chosen, chosenCount, offered, offeredCount, context in
   // Guarded by: the connection retains its context.
   let context = Unmanaged<TLSContext>.fromOpaque(context!).takeUnretainedValue()
   let names = UnsafeBufferPointer(start: offered, count: Int(offeredCount))
-  guard let (name, count) = context.choose(among: names) else { return SSL_TLSEXT_ERR_ALERT_FATAL }
+  guard let (name, count) = context.selectProtocol(among: names) else { return SSL_TLSEXT_ERR_ALERT_FATAL }
   chosen?.pointee = name
   chosenCount?.pointee = count
   return SSL_TLSEXT_ERR_OK

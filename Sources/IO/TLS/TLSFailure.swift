@@ -10,7 +10,7 @@ package struct TLSFailure: Error, Sendable, Equatable {
     /// The peer sent a fatal alert. The value is the alert number (RFC 8446, section 6).
     case alert(Int)
     /// A locally configured certificate, private key or CA bundle is invalid.
-    case ownCertificate
+    case localCertificate
     case other
   }
 
@@ -21,13 +21,14 @@ package struct TLSFailure: Error, Sendable, Equatable {
   package init(_ cause: Cause, _ text: String) { (self.cause, self.text) = (cause, text) }
 
   /// Whether the peer supports none of the offered ALPN protocols. This is usually a server that speaks only HTTP/2.
-  package var isWithoutCommonProtocol: Bool { cause == .alert(120) }
+  package var isALPNMismatch: Bool { cause == .alert(120) }
 
-  static let lacksCertificate = TLSFailure(.alert(116), "the peer requires a client certificate, but none was given")
+  static let clientCertificateRequired = TLSFailure(
+    .alert(116), "the peer requires a client certificate, but none was given")
 
   /// Whether the peer rejected the local certificate, or required one and got none. In TLS 1.3 this alert arrives after
   /// the client's handshake has completed, and the peer has processed none of the data sent in the meantime.
-  package var refusesOwnCertificate: Bool {
+  package var isLocalCertificateRejected: Bool {
     switch cause {
     case .alert(42...46), .alert(48), .alert(116): true
     default: false
@@ -35,24 +36,24 @@ package struct TLSFailure: Error, Sendable, Equatable {
   }
 
   /// Returns the most recent error in this thread's OpenSSL error queue, and clears the queue.
-  static func latest(isOpen: Bool) -> TLSFailure {
+  static func latest(isHandshakeComplete: Bool) -> TLSFailure {
     let error = ERR_peek_last_error()
     ERR_clear_error()
-    return of(error, isOpen: isOpen)
+    return of(error, isHandshakeComplete: isHandshakeComplete)
   }
 
   /// Converts an OpenSSL error code.
   ///
   /// - Parameters:
   ///   - error: OpenSSL's packed library and reason code, or 0 if there is none.
-  ///   - isOpen: whether the handshake had completed.
-  package static func of(_ error: UInt, isOpen: Bool) -> TLSFailure {
+  ///   - isHandshakeComplete: whether the handshake had completed.
+  package static func of(_ error: UInt, isHandshakeComplete: Bool) -> TLSFailure {
     guard error != 0 else { return TLSFailure(.other, "TLS failed for an unknown reason") }
     let (library, reason) = (Int(ERR_GET_LIB(error)), Int(ERR_GET_REASON(error)))
-    let words = ERR_reason_error_string(error).map { String(cString: $0) } ?? "error \(reason)"
-    guard library == ERR_LIB_SSL else { return TLSFailure(.other, "TLS failed: \(words)") }
-    if reason >= Int(SSL_AD_REASON_OFFSET) { return alert(reason - Int(SSL_AD_REASON_OFFSET), words) }
-    if !isOpen, Self.signsOfOthers.contains(Int32(reason)) {
+    let reasonText = ERR_reason_error_string(error).map { String(cString: $0) } ?? "error \(reason)"
+    guard library == ERR_LIB_SSL else { return TLSFailure(.other, "TLS failed: \(reasonText)") }
+    if reason >= Int(SSL_AD_REASON_OFFSET) { return alert(reason - Int(SSL_AD_REASON_OFFSET), reasonText) }
+    if !isHandshakeComplete, Self.notTLSReasons.contains(Int32(reason)) {
       return TLSFailure(.notTLS, "its response is not TLS; this port may serve plain HTTP (http://)")
     }
     switch Int32(reason) {
@@ -60,28 +61,28 @@ package struct TLSFailure: Error, Sendable, Equatable {
       return TLSFailure(.other, "the peer supports only insecure TLS versions (older than 1.2)")
     case SSL_R_UNSAFE_LEGACY_RENEGOTIATION_DISABLED:
       return TLSFailure(.other, "its TLS is too old to be safe: it lacks secure renegotiation (RFC 5746)")
-    default: return TLSFailure(.other, "TLS failed: \(words)")
+    default: return TLSFailure(.other, "TLS failed: \(reasonText)")
     }
   }
 
   /// The OpenSSL reason codes which, during the handshake, indicate that the peer speaks another protocol or sent
   /// garbage.
-  private static let signsOfOthers: Set<Int32> = [
+  private static let notTLSReasons: Set<Int32> = [
     SSL_R_WRONG_VERSION_NUMBER, SSL_R_HTTP_REQUEST, SSL_R_HTTPS_PROXY_REQUEST, SSL_R_PACKET_LENGTH_TOO_LONG,
     SSL_R_BAD_RECORD_TYPE, SSL_R_UNEXPECTED_MESSAGE, SSL_R_RECORD_LENGTH_MISMATCH, SSL_R_BAD_PACKET,
     SSL_R_WRONG_SSL_VERSION, SSL_R_ENCRYPTED_LENGTH_TOO_LONG, SSL_R_DATA_LENGTH_TOO_LONG,
   ]
 
-  private static func alert(_ number: Int, _ words: String) -> TLSFailure {
+  private static func alert(_ number: Int, _ reasonText: String) -> TLSFailure {
     let text: String =
       switch number {
       case 40: "the peer supports none of the offered TLS parameters (handshake failure)"
       case 42, 43, 44, 45, 46, 48: "the peer does not accept this side's certificate (alert \(number))"
       case 70: "the peer supports neither TLS 1.2 nor 1.3"
       case 112: "the peer does not serve this host name (unrecognized name)"
-      case 116: lacksCertificate.text
+      case 116: clientCertificateRequired.text
       case 120: "the peer does not support HTTP/1.1"
-      default: "the peer aborted the handshake: \(words)"
+      default: "the peer aborted the handshake: \(reasonText)"
       }
     return TLSFailure(.alert(number), text)
   }

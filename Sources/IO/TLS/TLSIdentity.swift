@@ -5,7 +5,7 @@ package struct TLSIdentity: Sendable {
 
   /// Returns the member names and hosts that the first certificate in a PEM text is valid for.
   package static func names(in text: String) throws(TLSFailure) -> (members: CertifiedNames, hosts: [String]) {
-    let leaf = try PEMReader.certificates(in: text, called: "certificate")[0]
+    let leaf = try PEMReader.certificates(in: text, describedAs: "certificate")[0]
     return (leaf.names, leaf.hosts)
   }
 
@@ -19,8 +19,8 @@ package struct TLSIdentity: Sendable {
   /// Returns the expiry time of the CA in `bundle` that issued this chain, in seconds since the Unix epoch. Other CAs
   /// are ignored, because a rotation leaves the previous CA in the bundle. If none of them issued the chain, returns
   /// the latest expiry time in the bundle.
-  package func notAfter(ofIssuerIn bundle: TLSAuthorities) -> Int? {
-    let issuers = certificates.map { own in bundle.certificates.filter { $0.hasIssued(own) } }
+  package func notAfter(ofIssuerIn bundle: TLSTrustStore) -> Int? {
+    let issuers = certificates.map { certificate in bundle.certificates.filter { $0.hasIssued(certificate) } }
     return (issuers.first { !$0.isEmpty } ?? bundle.certificates).map(\.notAfter).max()
   }
 
@@ -28,13 +28,13 @@ package struct TLSIdentity: Sendable {
   ///
   /// - Parameters:
   ///   - text: PEM text with the leaf certificate first, followed by any intermediates. The key may be anywhere.
-  ///   - what: a description of the certificate, for error messages.
-  /// - Throws: `ownCertificate` if the certificate or the key is missing or malformed, or if they do not match.
-  package init(pem text: String, called what: String = "client certificate") throws(TLSFailure) {
-    certificates = try PEMReader.certificates(in: text, called: what)
-    key = try PEMReader.key(in: text, called: what)
+  ///   - label: a description of the certificate, for error messages.
+  /// - Throws: `localCertificate` if the certificate or the key is missing or malformed, or if they do not match.
+  package init(pem text: String, describedAs label: String = "client certificate") throws(TLSFailure) {
+    certificates = try PEMReader.certificates(in: text, describedAs: label)
+    key = try PEMReader.key(in: text, describedAs: label)
     guard certificates[0].matches(key) else {
-      throw TLSFailure(.ownCertificate, "the \(what) and its key do not match")
+      throw TLSFailure(.localCertificate, "the \(label) and its key do not match")
     }
   }
 }

@@ -4,27 +4,27 @@ import Glibc
 /// Host name verification: checks that a certificate is valid for the host that was dialed (RFC 9110, section 4.3.4).
 enum TLSPeerName {
   /// The maximum number of names listed in an error message. A certificate may contain thousands.
-  private static let toldNames = 5
+  private static let maxReportedNames = 5
 
   /// Returns an error unless the certificate is valid for `host`.
-  static func flaw(of certificate: OpaquePointer?, for host: String) -> TLSFailure? {
-    guard !isMeant(host, by: certificate) else { return nil }
+  static func mismatch(of certificate: OpaquePointer?, for host: String) -> TLSFailure? {
+    guard !isCovered(host, by: certificate) else { return nil }
     let names = names(in: certificate)
-    let told =
+    let nameList =
       names.isEmpty
       ? "no host at all"
-      : names.prefix(toldNames).joined(separator: ", ")
-        + (names.count > toldNames ? " and \(names.count - toldNames) more" : "")
-    return TLSFailure(.certificate(X509_V_ERR_HOSTNAME_MISMATCH), "its certificate is for \(told), not for \(host)")
+      : names.prefix(maxReportedNames).joined(separator: ", ")
+        + (names.count > maxReportedNames ? " and \(names.count - maxReportedNames) more" : "")
+    return TLSFailure(.certificate(X509_V_ERR_HOSTNAME_MISMATCH), "its certificate is for \(nameList), not for \(host)")
   }
 
-  static func isAddress(_ host: String) -> Bool {
-    var space = in6_addr()
-    return inet_pton(AF_INET, host, &space) == 1 || inet_pton(AF_INET6, host, &space) == 1
+  static func isIPAddress(_ host: String) -> Bool {
+    var buffer = in6_addr()
+    return inet_pton(AF_INET, host, &buffer) == 1 || inet_pton(AF_INET6, host, &buffer) == 1
   }
 
-  private static func isMeant(_ host: String, by certificate: OpaquePointer?) -> Bool {
-    if isAddress(host) {
+  private static func isCovered(_ host: String, by certificate: OpaquePointer?) -> Bool {
+    if isIPAddress(host) {
       if X509_check_ip_asc(certificate, host, 0) == 1 { return true }
       // Hand-made certificates often have the IP address only in the common name, so fall back to that if there is no
       // SAN extension.
@@ -33,8 +33,8 @@ enum TLSPeerName {
     }
     // A trailing dot names the same host, but never appears in certificates.
     let name = host.hasSuffix(".") ? String(host.dropLast()) : host
-    let rules = UInt32(X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS)
-    return X509_check_host(certificate, name, name.utf8.count, rules, nil) == 1
+    let flags = UInt32(X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS)
+    return X509_check_host(certificate, name, name.utf8.count, flags, nil) == 1
   }
 
   private static func names(in certificate: OpaquePointer?) -> [String] {
@@ -78,8 +78,8 @@ enum TLSPeerName {
   }
 
   /// Sanitizes untrusted text for error messages: truncates it, and replaces all but visible ASCII characters with `?`.
-  private static func printable(_ bytes: some Collection<UInt8>, upTo most: Int = 255) -> String {
-    String(decoding: bytes.prefix(most).map { $0 > 0x20 && $0 < 0x7f ? $0 : UInt8(ascii: "?") }, as: UTF8.self)
+  private static func printable(_ bytes: some Collection<UInt8>, upTo maxLength: Int = 255) -> String {
+    String(decoding: bytes.prefix(maxLength).map { $0 > 0x20 && $0 < 0x7f ? $0 : UInt8(ascii: "?") }, as: UTF8.self)
   }
 
   private static func address(_ bytes: UnsafeBufferPointer<UInt8>) -> String? {

@@ -9,7 +9,7 @@ package final class TLSStream {
   /// record that was partially received earlier.
   package static let recordBytes = 16_384 + 512
   /// The maximum number of renegotiations. Some TLS 1.2 servers renegotiate to request a client certificate.
-  private static let mostRenegotiations = 3
+  private static let maxRenegotiations = 3
 
   /// The `SSL` object, owned by this object and valid for its lifetime.
   let ssl: OpaquePointer
@@ -22,21 +22,21 @@ package final class TLSStream {
   fileprivate var input = UnsafeRawBufferPointer(start: nil, count: 0)
   /// Whether OpenSSL ran out of input and needs more to continue. This replaces `SSL_get_error`, whose result depends
   /// on stale errors that other code may have left in this thread's error queue.
-  fileprivate var isStarved = false
+  fileprivate var needsInput = false
   /// The bytes to send to the peer. The owner drains this buffer.
-  package var sealed: [UInt8] = []
+  package var pendingOutput: [UInt8] = []
   /// Whether the handshake has completed, so that application data can be exchanged.
-  package private(set) var isOpen = false
+  package private(set) var isHandshakeComplete = false
   /// Whether the peer has sent `close_notify`.
-  package private(set) var peerHasEnded = false
+  package private(set) var receivedCloseNotify = false
   /// The reason why the peer's certificate failed verification.
-  var refusal: TLSFailure?
+  var verificationFailure: TLSFailure?
   /// Whether the server requested a client certificate while none is configured.
-  var lacksCertificate = false
+  var lacksClientCertificate = false
   /// The session tickets received from the server, for later resumption. The owner drains this array.
   package var tickets: [TLSTicket] = []
 
-  /// Creates the client side of a connection, and writes the ClientHello to `sealed`.
+  /// Creates the client side of a connection, and writes the ClientHello to `pendingOutput`.
   ///
   /// - Parameters:
   ///   - host: an ASCII host name or an IP address. The certificate must match it if the context verifies host names.
@@ -48,9 +48,11 @@ package final class TLSStream {
     self.init(context, peerName: host, member: member)
     SSL_set_connect_state(ssl)
     // SNI allows neither IP addresses nor a trailing dot (RFC 6066, section 3).
-    if !TLSPeerName.isAddress(host) { shim_set_server_name(ssl, host.hasSuffix(".") ? String(host.dropLast()) : host) }
+    if !TLSPeerName.isIPAddress(host) {
+      shim_set_server_name(ssl, host.hasSuffix(".") ? String(host.dropLast()) : host)
+    }
     if let ticket { SSL_set_session(ssl, ticket.session) }
-    try? shakeHands()
+    try? continueHandshake()
   }
 
   /// Creates the server side of a connection.
@@ -60,15 +62,15 @@ package final class TLSStream {
   }
 
   private init(_ context: TLSContext, peerName: String?, member: String? = nil) {
-    guard let ssl = SSL_new(context.pointer), let wire = BIO_new(Wire.method) else {
+    guard let ssl = SSL_new(context.pointer), let bio = BIO_new(StreamBIO.method) else {
       fatalError("OpenSSL has no memory for a connection")
     }
     (self.ssl, self.context, self.peerName, self.member) = (ssl, context, peerName, member)
     // An unretained pointer is safe: this object frees the `SSL` and the BIO that store it.
     let owner = Unmanaged.passUnretained(self).toOpaque()
-    BIO_set_data(wire, owner)
-    BIO_set_init(wire, 1)
-    SSL_set_bio(ssl, wire, wire)
+    BIO_set_data(bio, owner)
+    BIO_set_init(bio, 1)
+    SSL_set_bio(ssl, bio, bio)
     shim_set_owner(ssl, owner)
   }
 
@@ -80,26 +82,26 @@ package final class TLSStream {
 
   // MARK: Reading and writing
 
-  /// Processes ciphertext from the peer. Writes the decrypted data to `clear`, and appends any handshake messages or
-  /// alerts that must be sent to `sealed`.
+  /// Processes ciphertext from the peer. Writes the decrypted data to `plaintext`, and appends any handshake messages
+  /// or alerts that must be sent to `pendingOutput`.
   ///
-  /// - Parameter clear: the plaintext buffer, with a capacity of at least `bytes.count + recordBytes`.
-  /// - Returns: the number of bytes written to `clear`.
+  /// - Parameter plaintext: the plaintext buffer, with a capacity of at least `bytes.count + recordBytes`.
+  /// - Returns: the number of bytes written to `plaintext`.
   package func receive(
-    _ bytes: UnsafeRawBufferPointer, into clear: UnsafeMutableRawBufferPointer
+    _ bytes: UnsafeRawBufferPointer, into plaintext: UnsafeMutableRawBufferPointer
   ) throws(TLSFailure) -> Int {
     input = bytes
     defer { input = UnsafeRawBufferPointer(start: nil, count: 0) }
-    if !isOpen {
-      try shakeHands()
-      guard isOpen else { return 0 }
+    if !isHandshakeComplete {
+      try continueHandshake()
+      guard isHandshakeComplete else { return 0 }
     }
     var filled = 0
-    while filled < clear.count {
+    while filled < plaintext.count {
       var count = 0
-      isStarved = false
-      // Each call reads one record. `clear` is large enough for all records that `bytes` can complete.
-      if SSL_read_ex(ssl, clear.baseAddress! + filled, clear.count - filled, &count) == 1 {
+      needsInput = false
+      // Each call reads one record. `plaintext` is large enough for all records that `bytes` can complete.
+      if SSL_read_ex(ssl, plaintext.baseAddress! + filled, plaintext.count - filled, &count) == 1 {
         filled += count
         // Another read would allocate a record buffer only to find no input.
         guard input.isEmpty, SSL_has_pending(ssl) == 0, SSL_in_init(ssl) == 0 else { continue }
@@ -107,15 +109,15 @@ package final class TLSStream {
         // here, between records (CVE-2024-4741).
         SSL_free_buffers(ssl)
         return filled
-      } else if isStarved {
-        guard SSL_in_init(ssl) == 0 || shim_renegotiations(ssl) <= Self.mostRenegotiations else {
+      } else if needsInput {
+        guard SSL_in_init(ssl) == 0 || shim_renegotiations(ssl) <= Self.maxRenegotiations else {
           throw TLSFailure(.other, "it renegotiates TLS too often")
         }
         return filled
       } else if SSL_get_shutdown(ssl) & SSL_RECEIVED_SHUTDOWN != 0, SSL_in_init(ssl) == 0 {
         // The peer sent `close_notify`. A fatal alert also sets `SSL_RECEIVED_SHUTDOWN`, but must not count as a clean
         // end of the response. It returns OpenSSL to the handshake state, which `SSL_in_init` detects.
-        peerHasEnded = true
+        receivedCloseNotify = true
         return filled
       } else {
         throw failure()
@@ -124,49 +126,49 @@ package final class TLSStream {
     preconditionFailure("a TLS record holds more than its ciphertext")
   }
 
-  /// Encrypts `bytes` and appends the records to `sealed`. The handshake must have completed.
+  /// Encrypts `bytes` and appends the records to `pendingOutput`. The handshake must have completed.
   ///
   /// - Returns: false if a renegotiation is in progress. The caller must retry after more input has been received.
   @discardableResult
-  package func seal(_ bytes: RawSpan) throws(TLSFailure) -> Bool {
-    precondition(isOpen, "TLS is asked to send before its handshake is over")
+  package func encrypt(_ bytes: RawSpan) throws(TLSFailure) -> Bool {
+    precondition(isHandshakeComplete, "TLS is asked to send before its handshake is over")
     guard !bytes.isEmpty else { return true }
     var count = 0
-    isStarved = false
-    let isSealed = bytes.withUnsafeBytes { SSL_write_ex(ssl, $0.baseAddress, $0.count, &count) == 1 }
-    if !isSealed, isStarved { return false }
-    guard isSealed, count == bytes.byteCount else { throw TLSFailure.latest(isOpen: true) }
+    needsInput = false
+    let isEncrypted = bytes.withUnsafeBytes { SSL_write_ex(ssl, $0.baseAddress, $0.count, &count) == 1 }
+    if !isEncrypted, needsInput { return false }
+    guard isEncrypted, count == bytes.byteCount else { throw TLSFailure.latest(isHandshakeComplete: true) }
     return true
   }
 
   /// Sends `close_notify`, which lets the peer distinguish the end of the data from a truncation attack.
-  package func end() {
-    guard isOpen, SSL_get_shutdown(ssl) & SSL_SENT_SHUTDOWN == 0 else { return }
+  package func sendCloseNotify() {
+    guard isHandshakeComplete, SSL_get_shutdown(ssl) & SSL_SENT_SHUTDOWN == 0 else { return }
     _ = SSL_shutdown(ssl)
     ERR_clear_error()
   }
 
-  private func shakeHands() throws(TLSFailure) {
+  private func continueHandshake() throws(TLSFailure) {
     ERR_clear_error()
-    isStarved = false
+    needsInput = false
     if SSL_do_handshake(ssl) == 1 {
-      isOpen = true
-    } else if !isStarved {
+      isHandshakeComplete = true
+    } else if !needsInput {
       let failure = failure()
-      if failure.cause == .notTLS, !context.answerToOthers.isEmpty { sealed = context.answerToOthers }
+      if failure.cause == .notTLS, !context.plaintextResponse.isEmpty { pendingOutput = context.plaintextResponse }
       throw failure
     }
   }
 
   private func failure() -> TLSFailure {
-    if let refusal {
+    if let verificationFailure {
       ERR_clear_error()
-      return refusal
+      return verificationFailure
     }
-    let latest = TLSFailure.latest(isOpen: isOpen)
+    let latest = TLSFailure.latest(isHandshakeComplete: isHandshakeComplete)
     // TLS 1.2 has no `certificate_required` alert, so servers send `handshake_failure` (40) instead.
-    let isMeant = latest.cause == .alert(40) || latest.refusesOwnCertificate
-    return lacksCertificate && isMeant ? .lacksCertificate : latest
+    let isCertificateAlert = latest.cause == .alert(40) || latest.isLocalCertificateRejected
+    return lacksClientCertificate && isCertificateAlert ? .clientCertificateRequired : latest
   }
 
   // MARK: Negotiated parameters
@@ -174,7 +176,7 @@ package final class TLSStream {
   /// The protocol version, such as `TLSv1.3`.
   package var version: String { String(cString: SSL_get_version(ssl)) }
   /// Whether a peer that does not speak TLS gets a plaintext response.
-  package var answersOthers: Bool { !context.answerToOthers.isEmpty }
+  package var respondsToPlaintext: Bool { !context.plaintextResponse.isEmpty }
   /// The member names in the peer's certificate; nil if the peer presented no certificate.
   package var peerNames: CertifiedNames? { SSL_get0_peer_certificate(ssl).map { CertifiedNames(of: $0) } }
   /// Whether an earlier session was resumed, in which case no certificate was sent in this handshake.
@@ -206,7 +208,7 @@ package final class TLSTicket {
 }
 
 /// A custom OpenSSL BIO that reads from and writes to the buffers of a `TLSStream` instead of a socket.
-private enum Wire {
+private enum StreamBIO {
   /// The BIO's method table. Guarded by: it is immutable after initialization, and never freed.
   nonisolated(unsafe) static let method: OpaquePointer = {
     guard let method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "wire") else {
@@ -224,27 +226,27 @@ private enum Wire {
 
   private static let read:
     @convention(c) (OpaquePointer?, UnsafeMutablePointer<CChar>?, Int, UnsafeMutablePointer<Int>?) -> Int32 = {
-      bio, target, room, taken in
+      bio, target, capacity, transferred in
       let stream = stream(bio)
-      let count = min(room, stream.input.count)
+      let count = min(capacity, stream.input.count)
       shim_clear_retry(bio)
       guard count > 0 else {
-        stream.isStarved = true
+        stream.needsInput = true
         shim_retry_read(bio)
         return 0
       }
       // Guarded by: both buffers are valid for the duration of this callback.
       UnsafeMutableRawPointer(target!).copyMemory(from: stream.input.baseAddress!, byteCount: count)
       stream.input = UnsafeRawBufferPointer(rebasing: stream.input[count...])
-      taken!.pointee = count
+      transferred!.pointee = count
       return 1
     }
 
   private static let write:
     @convention(c) (OpaquePointer?, UnsafePointer<CChar>?, Int, UnsafeMutablePointer<Int>?) -> Int32 = {
-      bio, source, count, taken in
-      stream(bio).sealed.append(contentsOf: UnsafeRawBufferPointer(start: source, count: count))
-      taken!.pointee = count
+      bio, source, count, transferred in
+      stream(bio).pendingOutput.append(contentsOf: UnsafeRawBufferPointer(start: source, count: count))
+      transferred!.pointee = count
       return 1
     }
 

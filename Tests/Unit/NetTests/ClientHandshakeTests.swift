@@ -118,7 +118,7 @@ struct ClientHandshakeTests {
   func missingCertificate(engines: Engines) async throws {
     let (authority, clients) = (TestAuthority(), TestAuthority("clients"))
     try await withClient(engines) { loop, client in
-      let server = try TLSServer(loop, authority.issue(), believing: TLSAuthorities(pem: clients.certificate))
+      let server = try TLSServer(loop, authority.issue(), believing: TLSTrustStore(pem: clients.certificate))
       defer { server.close() }
       var request = HTTPClientRequest(server.url(), method: "POST", body: .bytes([1]))
       request.authorities = authority.certificate
@@ -187,10 +187,10 @@ private final class TLSServer: TCPConnectionDelegate, @unchecked Sendable {
   private var listener: TCPListener!
 
   init(
-    _ loop: EventLoop, _ issued: TestAuthority.Issued, believing clients: TLSAuthorities? = nil,
+    _ loop: EventLoop, _ issued: TestAuthority.Issued, believing clients: TLSTrustStore? = nil,
     protocols: [String] = ["http/1.1"]
   ) throws {
-    let context = try TLSContext.server(as: TLSIdentity(pem: issued.text), believing: clients, protocols: protocols)
+    let context = try TLSContext.server(as: TLSIdentity(pem: issued.text), trusting: clients, protocols: protocols)
     listener = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { [unowned self] in
       let stream = TLSStream(accepting: context)
       streams.append(stream)

@@ -14,7 +14,7 @@ struct ClientProxyTests {
     respond: @escaping (ScriptedConnection, ScriptedServer.Request) -> Void = { site, _ in site.send(body: "x") }
   ) throws -> ScriptedServer {
     let identity = try TLSIdentity(pem: authority.issue().text)
-    let context = try TLSContext.server(as: identity, believing: nil, protocols: ["h2", "http/1.1"])
+    let context = try TLSContext.server(as: identity, trusting: nil, protocols: ["h2", "http/1.1"])
     return try ScriptedServer(loop) { connection, request in
       guard request.method == "CONNECT" else { return respond(connection, request) }
       connection.send("HTTP/1.1 200 OK\r\n\r\n")

@@ -103,8 +103,8 @@ private final class TLSAnswers: TCPConnectionDelegate, @unchecked Sendable {
   private var listener: TCPListener!
 
   init(_ loop: EventLoop, _ identity: String, believing clients: TestAuthority? = nil) throws {
-    let authorities = try clients.map { try TLSAuthorities(pem: $0.certificate) }
-    let context = try TLSContext.server(as: TLSIdentity(pem: identity), believing: authorities)
+    let authorities = try clients.map { try TLSTrustStore(pem: $0.certificate) }
+    let context = try TLSContext.server(as: TLSIdentity(pem: identity), trusting: authorities)
     listener = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { [unowned self] in
       connections.append($0)
       $0.delegate = self

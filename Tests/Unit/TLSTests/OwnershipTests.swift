@@ -11,7 +11,7 @@ struct OwnershipTests {
     "an unusable CA file is an error that names the cause",
     arguments: [("/dev/null", "PEM"), (#filePath, "PEM"), ("/no/such/file", "No such file")])
   func unusableFile(path: String, cause: String) {
-    let failure = #expect(throws: TLSFailure.self) { try TLSAuthorities(file: path) }
+    let failure = #expect(throws: TLSFailure.self) { try TLSTrustStore(file: path) }
     #expect(failure?.text.contains(cause) == true && ERR_peek_error() == 0)
   }
 
@@ -33,7 +33,7 @@ struct OwnershipTests {
   func badTexts() throws {
     let (first, second) = (try CertificateAuthority(named: "first"), try CertificateAuthority(named: "second"))
     for text in ["", first.key, first.certificate + second.certificate.dropLast(60)] {
-      #expect(throws: TLSFailure.self) { try TLSAuthorities(pem: text) }
+      #expect(throws: TLSFailure.self) { try TLSTrustStore(pem: text) }
       #expect(throws: TLSFailure.self) { try TLSIdentity.names(in: text) }
     }
     for key in ["", second.key, String(first.key.dropLast(60))] {

@@ -12,7 +12,7 @@ struct TLSStreamTests {
       var pair = try Pair(to: "localhost")
       pair.piece = piece
       try pair.shakeHands()
-      #expect(pair.client.isOpen && pair.server.isOpen)
+      #expect(pair.client.isHandshakeComplete && pair.server.isHandshakeComplete)
       #expect(pair.client.version == "TLSv1.3")
       #expect(pair.client.applicationProtocol == "http/1.1")
       #expect(try pair.send(Array("GET / HTTP/1.1".utf8)) == Array("GET / HTTP/1.1".utf8))
@@ -38,10 +38,10 @@ struct TLSStreamTests {
   func end() throws {
     var pair = try Pair(to: "localhost")
     try pair.shakeHands()
-    #expect(!pair.client.peerHasEnded)
-    pair.server.end()
+    #expect(!pair.client.receivedCloseNotify)
+    pair.server.sendCloseNotify()
     _ = try pair.deliver(to: pair.client, from: pair.server)
-    #expect(pair.client.peerHasEnded)
+    #expect(pair.client.receivedCloseNotify)
   }
 
   @Test(
@@ -76,13 +76,13 @@ struct TLSStreamTests {
   func shownAgain() throws {
     let authority = TestAuthority()
     let contexts = try (
-      TLSContext.client(believing: TLSAuthorities(pem: authority.certificate)),
+      TLSContext.client(trusting: TLSTrustStore(pem: authority.certificate)),
       TLSContext.server(as: TLSIdentity(pem: authority.issue(["DNS:localhost"]).text))
     )
     for _ in 0..<2 {
       var pair = try Pair(to: "localhost", contexts: contexts)
       try pair.shakeHands()
-      #expect(pair.client.isOpen)
+      #expect(pair.client.isHandshakeComplete)
       var other = try Pair(to: "127.0.0.1", contexts: contexts)
       #expect(throws: TLSFailure.self) { try other.shakeHands() }
     }
@@ -115,7 +115,7 @@ struct TLSStreamTests {
       _ = try? pair.receive([23, 3, 3, 0, 32] + [UInt8](repeating: 1, count: 32), pair.server)
       _ = try pair.deliver(to: pair.client, from: pair.server)
     }
-    #expect(failure?.cause == .alert(20) && !pair.client.peerHasEnded)
+    #expect(failure?.cause == .alert(20) && !pair.client.receivedCloseNotify)
   }
 
   @Test("an intermediate CA or a self-signed server certificate can be used as a trust anchor")
@@ -126,9 +126,9 @@ struct TLSStreamTests {
     let alone = TestAuthority.issueAlone(["DNS:localhost"])
     var own = try Pair(
       to: "localhost",
-      contexts: (.client(believing: TLSAuthorities(pem: alone.chain)), .server(as: TLSIdentity(pem: alone.text))))
+      contexts: (.client(trusting: TLSTrustStore(pem: alone.chain)), .server(as: TLSIdentity(pem: alone.text))))
     try own.shakeHands()
-    #expect(pair.client.isOpen && own.client.isOpen)
+    #expect(pair.client.isHandshakeComplete && own.client.isHandshakeComplete)
   }
 
   @Test("SNI is sent without a trailing dot, and not at all for an IP address")
@@ -150,7 +150,7 @@ struct TLSStreamTests {
     SSL_CTX_set_options(server.pointer, 1 << 16)  // `SSL_OP_NO_SESSION_RESUMPTION_ON_RENEGOTIATION`
     let me = try TLSIdentity(pem: TestAuthority("clients").issue(subject: "me").text)
     var pair = try Pair(
-      to: "localhost", contexts: (.client(believing: TLSAuthorities(pem: authority.certificate), as: me), server))
+      to: "localhost", contexts: (.client(trusting: TLSTrustStore(pem: authority.certificate), as: me), server))
     try pair.shakeHands()
     #expect(pair.client.version == "TLSv1.2" && SSL_get0_peer_certificate(pair.server.ssl) == nil)
     SSL_set_verify(pair.server.ssl, SSL_VERIFY_PEER) { _, _ in 1 }
@@ -159,7 +159,7 @@ struct TLSStreamTests {
       SSL_do_handshake(pair.server.ssl)
       _ = try pair.deliver(to: pair.client, from: pair.server)
       // Application data cannot be sent during a renegotiation.
-      #expect(try pair.client.seal([1].span.bytes) == false)
+      #expect(try pair.client.encrypt([1].span.bytes) == false)
       for _ in 0..<3 {
         _ = try pair.deliver(to: pair.server, from: pair.client)
         _ = try pair.deliver(to: pair.client, from: pair.server)
@@ -188,9 +188,9 @@ struct TLSStreamTests {
   func clientCertificates() throws {
     let (authority, clients) = (TestAuthority(), TestAuthority("clients"))
     let server = try TLSContext.server(
-      as: TLSIdentity(pem: authority.issue().text), believing: TLSAuthorities(pem: clients.certificate))
+      as: TLSIdentity(pem: authority.issue().text), trusting: TLSTrustStore(pem: clients.certificate))
     func isLetIn(_ identity: TLSIdentity?) throws -> Bool {
-      let client = try TLSContext.client(believing: TLSAuthorities(pem: authority.certificate), as: identity)
+      let client = try TLSContext.client(trusting: TLSTrustStore(pem: authority.certificate), as: identity)
       var pair = try Pair(to: "localhost", contexts: (client, server))
       do {
         try pair.shakeHands()
@@ -205,9 +205,9 @@ struct TLSStreamTests {
   @Test("a client certificate is sent when the server requests post-handshake authentication")
   func postHandshakeAuthentication() throws {
     let authority = TestAuthority()
-    let trusted = try TLSAuthorities(pem: authority.certificate)
-    let client = try TLSContext.client(believing: trusted, as: TLSIdentity(pem: authority.issue(subject: "me").text))
-    let server = try TLSContext.server(as: TLSIdentity(pem: authority.issue().text), believing: trusted)
+    let trusted = try TLSTrustStore(pem: authority.certificate)
+    let client = try TLSContext.client(trusting: trusted, as: TLSIdentity(pem: authority.issue(subject: "me").text))
+    let server = try TLSContext.server(as: TLSIdentity(pem: authority.issue().text), trusting: trusted)
     var pair = try Pair(to: "localhost", contexts: (client, server))
     SSL_set_verify(pair.server.ssl, SSL_VERIFY_PEER | SSL_VERIFY_POST_HANDSHAKE, nil)
     try pair.shakeHands()
@@ -247,7 +247,7 @@ private struct Pair {
     try self.init(
       to: host,
       contexts: (
-        .client(believing: TLSAuthorities(pem: authority.certificate)), .server(as: TLSIdentity(pem: issued.text))
+        .client(trusting: TLSTrustStore(pem: authority.certificate)), .server(as: TLSIdentity(pem: issued.text))
       ))
   }
 
@@ -258,26 +258,26 @@ private struct Pair {
   }
 
   mutating func shakeHands() throws {
-    while !(client.isOpen && server.isOpen) {
+    while !(client.isHandshakeComplete && server.isHandshakeComplete) {
       _ = try deliver(to: server, from: client)
       _ = try deliver(to: client, from: server)
     }
   }
 
   func send(_ bytes: [UInt8]) throws -> [UInt8] {
-    try client.seal(bytes.span.bytes)
+    try client.encrypt(bytes.span.bytes)
     return try deliver(to: server, from: client)
   }
 
   func answer(_ bytes: [UInt8]) throws -> [UInt8] {
     _ = try deliver(to: server, from: client)
-    try server.seal(bytes.span.bytes)
+    try server.encrypt(bytes.span.bytes)
     return try deliver(to: client, from: server)
   }
 
   func deliver(to: TLSStream, from: TLSStream) throws -> [UInt8] {
-    let bytes = from.sealed
-    from.sealed = []
+    let bytes = from.pendingOutput
+    from.pendingOutput = []
     var clear: [UInt8] = []
     for start in stride(from: 0, to: bytes.count, by: piece) {
       clear += try receive(Array(bytes[start..<min(start + piece, bytes.count)]), to)

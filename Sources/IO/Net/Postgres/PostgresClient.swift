@@ -59,7 +59,7 @@ package final class PostgresClient: @unchecked Sendable {
     }
     do throws(TLSFailure) {
       context = try .client(
-        believing: try file.map(TLSAuthorities.init(file:)), verifiesHostName: url.sslMode == .verifyFull,
+        trusting: try file.map(TLSTrustStore.init(file:)), verifiesHostName: url.sslMode == .verifyFull,
         protocols: ["postgresql"])
     } catch { throw PostgresError(message: "sslrootcert: \(error.text)") }
   }

@@ -13,8 +13,8 @@ package struct CertificateAuthority: Sendable {
     package let key: String
   }
 
-  private let own: PEMReader.Certificate
-  private let ownKey: PEMReader.Key
+  private let caCertificate: PEMReader.Certificate
+  private let caKey: PEMReader.Key
   /// The CA certificate that members trust, in PEM format.
   package let certificate: String
   package let key: String
@@ -22,25 +22,25 @@ package struct CertificateAuthority: Sendable {
   /// Generates a new self-signed CA.
   package init(named name: String) throws(TLSFailure) {
     let key = PEMReader.Key(owning: shim_make_key())
-    let made = CertificateMaker(name, days: Self.days, key)
-    made.add(NID_basic_constraints, "critical,CA:TRUE,pathlen:1")
-    made.add(NID_key_usage, "critical,keyCertSign,cRLSign")
-    made.add(NID_subject_key_identifier, "hash")
-    own = try made.signed(by: nil)
-    ownKey = key
-    (certificate, self.key) = (own.text, key.text)
+    let builder = CertificateBuilder(name, days: Self.days, key)
+    builder.add(NID_basic_constraints, "critical,CA:TRUE,pathlen:1")
+    builder.add(NID_key_usage, "critical,keyCertSign,cRLSign")
+    builder.add(NID_subject_key_identifier, "hash")
+    caCertificate = try builder.signed(by: nil)
+    caKey = key
+    (certificate, self.key) = (caCertificate.text, key.text)
   }
 
   /// Loads an existing CA from its PEM certificate and private key.
   package init(certificate: String, key: String) throws(TLSFailure) {
     // The bundle may contain other trusted CAs: earlier ones, or the next one if a rotation was interrupted.
-    let all = try PEMReader.certificates(in: certificate, called: "CA certificates")
-    let found = try PEMReader.key(in: key, called: "CA")
-    guard let fitting = all.first(where: { $0.matches(found) }) else {
-      throw TLSFailure(.ownCertificate, "the CA certificate and key do not match")
+    let all = try PEMReader.certificates(in: certificate, describedAs: "CA certificates")
+    let privateKey = try PEMReader.key(in: key, describedAs: "CA")
+    guard let matching = all.first(where: { $0.matches(privateKey) }) else {
+      throw TLSFailure(.localCertificate, "the CA certificate and key do not match")
     }
-    (own, ownKey) = (fitting, found)
-    (self.certificate, self.key) = (own.text, ownKey.text)
+    (caCertificate, caKey) = (matching, privateKey)
+    (self.certificate, self.key) = (caCertificate.text, caKey.text)
   }
 
   /// Issues a member certificate with a new key, for both server and client authentication.
@@ -50,30 +50,30 @@ package struct CertificateAuthority: Sendable {
   ///   - hosts: the host names and IP addresses that clients connect to, which become SANs.
   package func issue(to member: String, hosts: [String]) throws(TLSFailure) -> Issued {
     let key = PEMReader.Key(owning: shim_make_key())
-    let made = CertificateMaker(member, days: Self.memberDays, key)
-    made.add(NID_basic_constraints, "critical,CA:FALSE")
-    made.add(NID_key_usage, "critical,digitalSignature")
-    made.add(NID_ext_key_usage, "serverAuth,clientAuth")
-    let names = hosts.map { (TLSPeerName.isAddress($0) ? "IP:" : "DNS:") + $0 }
-    made.add(NID_subject_alt_name, (["URI:" + CertifiedNames.uri(of: member)] + names).joined(separator: ","))
-    return Issued(certificate: try made.signed(by: (own, ownKey)).text, key: key.text)
+    let builder = CertificateBuilder(member, days: Self.memberDays, key)
+    builder.add(NID_basic_constraints, "critical,CA:FALSE")
+    builder.add(NID_key_usage, "critical,digitalSignature")
+    builder.add(NID_ext_key_usage, "serverAuth,clientAuth")
+    let names = hosts.map { (TLSPeerName.isIPAddress($0) ? "IP:" : "DNS:") + $0 }
+    builder.add(NID_subject_alt_name, (["URI:" + CertifiedNames.uri(of: member)] + names).joined(separator: ","))
+    return Issued(certificate: try builder.signed(by: (caCertificate, caKey)).text, key: key.text)
   }
 
   /// Cross-signs the next CA and returns the certificate as PEM. Members with certificates from the next CA include it
   /// in their chain, so that peers that trust only this CA accept them.
-  package func vouch(for next: CertificateAuthority) throws(TLSFailure) -> String {
-    let made = CertificateMaker(copying: next.own, days: Self.days, next.ownKey)
-    made.add(NID_basic_constraints, "critical,CA:TRUE,pathlen:0")
-    made.add(NID_key_usage, "critical,keyCertSign,cRLSign")
-    made.add(NID_subject_key_identifier, "hash")
-    return try made.signed(by: (own, ownKey)).text
+  package func crossSign(for next: CertificateAuthority) throws(TLSFailure) -> String {
+    let builder = CertificateBuilder(copying: next.caCertificate, days: Self.days, next.caKey)
+    builder.add(NID_basic_constraints, "critical,CA:TRUE,pathlen:0")
+    builder.add(NID_key_usage, "critical,keyCertSign,cRLSign")
+    builder.add(NID_subject_key_identifier, "hash")
+    return try builder.signed(by: (caCertificate, caKey)).text
   }
 }
 
 /// Builds and signs one X.509 certificate. Guarded by: its creator, which does not share it.
-private struct CertificateMaker {
+private struct CertificateBuilder {
   /// The offset of `notBefore`, in seconds. Certificates are backdated by a day to tolerate clock skew.
-  private static let early = -86_400
+  private static let notBeforeOffset = -86_400
 
   private let certificate: PEMReader.Certificate
   /// The subject's key pair.
@@ -104,17 +104,17 @@ private struct CertificateMaker {
     let number = BN_bin2bn(serial, 16, nil)
     BN_to_ASN1_INTEGER(number, X509_get_serialNumber(pointer))
     BN_free(number)
-    X509_gmtime_adj(X509_getm_notBefore(pointer), Self.early)
+    X509_gmtime_adj(X509_getm_notBefore(pointer), Self.notBeforeOffset)
     X509_gmtime_adj(X509_getm_notAfter(pointer), days * 86_400)
     X509_set_pubkey(pointer, key.pointer)
   }
 
-  func add(_ kind: Int32, _ value: String) { add(kind, value, issuer: nil) }
+  func add(_ nid: Int32, _ value: String) { add(nid, value, issuer: nil) }
 
-  private func add(_ kind: Int32, _ value: String, issuer: OpaquePointer?) {
+  private func add(_ nid: Int32, _ value: String, issuer: OpaquePointer?) {
     var context = X509V3_CTX()
     X509V3_set_ctx(&context, issuer ?? certificate.pointer, certificate.pointer, nil, nil, 0)
-    guard let field = X509V3_EXT_conf_nid(nil, &context, kind, value) else { return }
+    guard let field = X509V3_EXT_conf_nid(nil, &context, nid, value) else { return }
     X509_add_ext(certificate.pointer, field, -1)
     X509_EXTENSION_free(field)
   }
@@ -123,11 +123,11 @@ private struct CertificateMaker {
   ///
   /// - Parameter issuer: the issuing CA's certificate and key; nil for a self-signed certificate.
   func signed(by issuer: (PEMReader.Certificate, PEMReader.Key)?) throws(TLSFailure) -> PEMReader.Certificate {
-    let above = issuer?.0.pointer ?? certificate.pointer
-    X509_set_issuer_name(certificate.pointer, X509_get_subject_name(above))
-    if issuer != nil { add(NID_authority_key_identifier, "keyid:always", issuer: above) }
+    let issuerCertificate = issuer?.0.pointer ?? certificate.pointer
+    X509_set_issuer_name(certificate.pointer, X509_get_subject_name(issuerCertificate))
+    if issuer != nil { add(NID_authority_key_identifier, "keyid:always", issuer: issuerCertificate) }
     let isSigned = X509_sign(certificate.pointer, (issuer?.1 ?? key).pointer, EVP_sha256()) > 0
-    guard isSigned, ERR_peek_error() == 0 else { throw TLSFailure.latest(isOpen: false) }
+    guard isSigned, ERR_peek_error() == 0 else { throw TLSFailure.latest(isHandshakeComplete: false) }
     return certificate
   }
 }

@@ -116,7 +116,7 @@ package struct CADirectory: Sendable {
   package func rotate() throws(UsageError) -> [String] {
     let old = try loadCA()
     let next = try Self.generateCA()
-    let crossSigned = try Self.withUsageError { () throws(TLSFailure) in try old.vouch(for: next) }
+    let crossSigned = try Self.withUsageError { () throws(TLSFailure) in try old.crossSign(for: next) }
     try write(next.certificate + old.certificate, Name.caBundle)
     try write(crossSigned, Self.crossSigned)
     try write(next.key, Name.caKey)
@@ -128,7 +128,7 @@ package struct CADirectory: Sendable {
         continue
       }
       let identity = try Self.withUsageError { () throws(TLSFailure) in
-        try TLSIdentity(pem: certificate + key, called: "certificate in \(path)/\(directory)")
+        try TLSIdentity(pem: certificate + key, describedAs: "certificate in \(path)/\(directory)")
       }
       guard let member = identity.names.patterns.first else { continue }
       directories.append(try issue(member, identity.hosts, next))

@@ -31,7 +31,7 @@ struct LoadedCredentials: Sendable {
       if first.contains("*") { membership.namePattern = first } else { membership.name = first }
       return
     }
-    guard !names.cover(name) else { return }
+    guard !names.covers(name) else { return }
     throw UsageError(
       origin: "flag --name",
       why: "'\(name)' does not match its certificate (\(names.text)): the other members would reject it; "
@@ -50,10 +50,11 @@ struct LoadedCredentials: Sendable {
     let identityPEM = try Self.text(certificate) + "\n" + Self.text(key)
     let caBundle = try files.caBundle.map { path throws(UsageError) in try Self.text(path) }
     do throws(TLSFailure) {
-      let identity = try TLSIdentity(pem: identityPEM, called: "certificate in \(certificate)")
-      let authorities = try caBundle.map { text throws(TLSFailure) in try TLSAuthorities(pem: text) }
+      let identity = try TLSIdentity(pem: identityPEM, describedAs: "certificate in \(certificate)")
+      let authorities = try caBundle.map { text throws(TLSFailure) in try TLSTrustStore(pem: text) }
       tls = try TLSContext.server(
-        as: identity, believing: authorities, clientsMustShow: tokens == nil, answerToOthers: Self.plaintextResponse)
+        as: identity, trusting: authorities, requiresClientCertificate: tokens == nil,
+        plaintextResponse: Self.plaintextResponse)
       (names, hosts) = (identity.names, identity.hosts)
       let ca = authorities.flatMap(identity.notAfter(ofIssuerIn:)).map { CertificateExpiry(.ca, seconds: $0) }
       expiries = [CertificateExpiry(.member, seconds: identity.notAfter), ca].compactMap(\.self)

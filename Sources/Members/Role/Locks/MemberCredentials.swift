@@ -41,7 +41,7 @@ package final class MemberCredentials: @unchecked Sendable {
       ? nil
       : Doorkeeper(tokens: loaded.tokens ?? TokenList(), log: log) { names in
         guard hasMutualTLS else { return nil }
-        return (role == .coordinator ? !hasTokens : coordinators.names.contains(where: names.cover)) ? .operate : .read
+        return (role == .coordinator ? !hasTokens : coordinators.names.contains(where: names.covers)) ? .operate : .read
       }
     for path in files.secrets { SecretFile.check(path, log: log) }
   }
@@ -99,7 +99,7 @@ package final class MemberCredentials: @unchecked Sendable {
     case .success(let new) where new.hasExpired(at: WallClock.now) && !loaded.hasExpired(at: WallClock.now):
       apply(.failure(UsageError("the certificate has expired, or this machine's clock is wrong")))
     case .success(let new):
-      if let name = membership?.name, let names = new.names, new.tlsCredentials != nil, !names.cover(name) {
+      if let name = membership?.name, let names = new.names, new.tlsCredentials != nil, !names.covers(name) {
         let cause = "the certificate is for \(names.text) now, but this member is named \(name)"
         return apply(.failure(UsageError(cause)))
       }

@@ -111,15 +111,15 @@ import Testing
     let authority = try CertificateAuthority(named: "mine")
     let node = try authority.issue(to: "node-*", hosts: ["localhost"])
     let boss = try authority.issue(to: "boss", hosts: [])
-    let believed = try TLSAuthorities(pem: authority.certificate)
+    let believed = try TLSTrustStore(pem: authority.certificate)
     try await withServer { exchange in
       exchange.respond(status: 200, body: Array((exchange.caller?.name ?? "nobody").utf8))
     } _: { (server, loop) async throws in
       let identity = try TLSIdentity(pem: node.certificate + node.key)
       server.lock = ServerLock(
         tls: try TLSContext.server(
-          as: identity, believing: believed, clientsMustShow: false,
-          answerToOthers: Array("HTTP/1.1 400 No\r\n\r\n".utf8)),
+          as: identity, trusting: believed, requiresClientCertificate: false,
+          plaintextResponse: Array("HTTP/1.1 400 No\r\n\r\n".utf8)),
         door: Doorkeeper(tokens: try Self.list(), log: .silent) { _ in .operate })
       let client = HTTPClient(loop: loop)
       defer { client.close() }
@@ -148,7 +148,7 @@ import Testing
   @Test("after a CA rotation, members with certificates from the old and the new CA can connect to each other")
   func rotation() throws {
     let (old, new) = (try CertificateAuthority(named: "1"), try CertificateAuthority(named: "2"))
-    let vouched = try old.vouch(for: new)
+    let vouched = try old.crossSign(for: new)
     let before = try old.issue(to: "a", hosts: ["localhost"])
     let after = try new.issue(to: "a", hosts: ["localhost"])
     for (shown, believed) in [
@@ -158,17 +158,17 @@ import Testing
     ] {
       let server = TLSStream(accepting: try TLSContext.server(as: TLSIdentity(pem: shown)))
       let client = TLSStream(
-        to: "h", try TLSContext.client(believing: TLSAuthorities(pem: believed)), member: "a")
+        to: "h", try TLSContext.client(trusting: TLSTrustStore(pem: believed)), member: "a")
       var clear = [UInt8](repeating: 0, count: 64 << 10)
       for _ in 0..<4 {
         for (from, to) in [(client, server), (server, client)] {
-          let bytes = from.sealed
-          from.sealed = []
+          let bytes = from.pendingOutput
+          from.pendingOutput = []
           _ = try clear.withUnsafeMutableBytes { clear in try bytes.withUnsafeBytes { try to.receive($0, into: clear) }
           }
         }
       }
-      #expect(client.isOpen && server.isOpen)
+      #expect(client.isHandshakeComplete && server.isHandshakeComplete)
     }
   }
 }

@@ -29,7 +29,7 @@ extension EasyHandle {
   /// Returns the reason why the request's CA certificates or client certificate are not valid PEM, or nil if they are.
   static func flaw(ofTextsIn request: HTTPClientRequest) -> String? {
     do throws(TLSFailure) {
-      if let text = request.authorities { _ = try TLSAuthorities(pem: text) }
+      if let text = request.authorities { _ = try TLSTrustStore(pem: text) }
       if let text = request.clientCertificate { _ = try TLSIdentity(pem: text) }
       return nil
     } catch { return error.text }
@@ -37,18 +37,18 @@ extension EasyHandle {
 
   /// Returns the error message if libcurl's error `text` shows that the server rejected the client certificate.
   func certificateRefusal(_ text: String) -> String? {
-    guard let failure = Self.failure(in: text), failure.refusesOwnCertificate else { return nil }
+    guard let failure = Self.failure(in: text), failure.isLocalCertificateRejected else { return nil }
     return failure.text
   }
 
   /// Whether the server rejected every protocol that was offered by ALPN.
-  var lacksCommonProtocol: Bool { Self.failure(in: failureText)?.isWithoutCommonProtocol == true }
+  var lacksCommonProtocol: Bool { Self.failure(in: failureText)?.isALPNMismatch == true }
 
   /// Extracts the OpenSSL error code from a message such as `… error:0A00010B:SSL routines::…`.
   private static func failure(in text: String) -> TLSFailure? {
     let parts = text.split(separator: ":")
     guard let mark = parts.firstIndex(where: { $0.hasSuffix("error") }), mark + 1 < parts.count else { return nil }
-    return UInt(parts[mark + 1], radix: 16).map { TLSFailure.of($0, isOpen: false) }
+    return UInt(parts[mark + 1], radix: 16).map { TLSFailure.of($0, isHandshakeComplete: false) }
   }
 
   /// The subject alternative names of the server's certificate, parsed from a list such as `DNS:a.example, IP

@@ -291,7 +291,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     // If the response came before the request was fully sent, the server would misread the rest of that request and the
     // next one, so the connection cannot be reused.
     let isClean = tcp.queuedBytes == 0 && upload?.isOver ?? true
-    if isClean, tcp.isOpen, tcp.tls?.peerHasEnded != true { becomeIdle() } else { close() }
+    if isClean, tcp.isOpen, tcp.tls?.receivedCloseNotify != true { becomeIdle() } else { close() }
   }
 
   private func timing(of transfer: HTTPTransfer) -> HTTPClientTiming {
@@ -370,7 +370,9 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   private func lose(_ transfer: HTTPTransfer, _ error: LoopError?) {
     close()
-    if let refusal = error?.tls, refusal.refusesOwnCertificate { return transfer.certificateWasRejected(refusal.text) }
+    if let refusal = error?.tls, refusal.isLocalCertificateRejected {
+      return transfer.certificateWasRejected(refusal.text)
+    }
     transfer.connectionWasLost(wasReused: establishment == nil, reason: error.map(Self.reason))
   }
 

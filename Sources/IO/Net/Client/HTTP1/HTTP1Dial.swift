@@ -180,10 +180,10 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     case .connect(let error): transfer.fail(.connect, cause(of: error))
     case .tunnel(let reason): transfer.fail(.connect, reason)
     // Requests to a cluster member cannot fall back to libcurl, which cannot verify the member name in a certificate.
-    case .tls(let failure) where failure.isWithoutCommonProtocol && transfer.request.member == nil:
+    case .tls(let failure) where failure.isALPNMismatch && transfer.request.member == nil:
       transfer.protocolWasRefused()
     case .tls(let failure):
-      let code: HTTPClientError.Code = failure.cause == .ownCertificate ? .badRequest : .tls
+      let code: HTTPClientError.Code = failure.cause == .localCertificate ? .badRequest : .tls
       transfer.fail(code, failure.sentence, certificate: failure.certificate)
     case .handshakeTimeout:
       transfer.fail(.connect, "connected, but the TLS handshake did not finish within \(timeout.inSeconds) s")

@@ -8,16 +8,16 @@ import TLS
 /// Parsing the system bundle takes 30 to 60 ms, so it runs off the event loop.
 enum AuthorityFiles {
   private struct File {
-    var authorities: TLSAuthorities?
+    var authorities: TLSTrustStore?
     var stamp: FileStatus?
-    var readers: [@Sendable (Result<TLSAuthorities, TLSFailure>) -> Void] = []
+    var readers: [@Sendable (Result<TLSTrustStore, TLSFailure>) -> Void] = []
   }
 
   private static let files = Lock<[String: File]>([:])
 
   /// Loads the CA certificates that the file at `path` currently contains, and calls `done` once on `loop`.
   static func read(
-    _ path: String, on loop: EventLoop, _ done: @escaping @Sendable (Result<TLSAuthorities, TLSFailure>) -> Void
+    _ path: String, on loop: EventLoop, _ done: @escaping @Sendable (Result<TLSTrustStore, TLSFailure>) -> Void
   ) {
     let isFirst = files.withLock { files in
       files[path, default: File()].readers.append { result in loop.execute { done(result) } }
@@ -37,7 +37,7 @@ enum AuthorityFiles {
     let known = files.withLock { files in files[path].flatMap { $0.stamp == stamp ? $0.authorities : nil } }
     if let known { return finish(path, .success(known)) }
     do throws(TLSFailure) {
-      let authorities = try TLSAuthorities(file: path)
+      let authorities = try TLSTrustStore(file: path)
       files.withLock { files in
         files[path]?.authorities = authorities
         files[path]?.stamp = stamp
@@ -46,7 +46,7 @@ enum AuthorityFiles {
     } catch { finish(path, .failure(error)) }
   }
 
-  private static func finish(_ path: String, _ result: Result<TLSAuthorities, TLSFailure>) {
+  private static func finish(_ path: String, _ result: Result<TLSTrustStore, TLSFailure>) {
     let readers = files.withLock { files in
       let readers = files[path]?.readers ?? []
       files[path]?.readers = []

@@ -11,7 +11,7 @@ final class ClientContexts: @unchecked Sendable {
 
   private struct Entry {
     var context: TLSContext?
-    var authorities: TLSAuthorities?
+    var authorities: TLSTrustStore?
     /// The time at which the CA file was last checked for changes.
     var lookedAt = Instant.zero
     var lastUsed = Instant.zero
@@ -69,13 +69,13 @@ final class ClientContexts: @unchecked Sendable {
       }
     case .text(let text):
       offLoop(demand) { () throws(TLSFailure) in
-        let authorities = try TLSAuthorities(pem: text)
+        let authorities = try TLSTrustStore(pem: text)
         return (try Self.context(demand, authorities), authorities)
       }
     }
   }
 
-  private func make(_ demand: TLSDemand, believing authorities: TLSAuthorities?) {
+  private func make(_ demand: TLSDemand, believing authorities: TLSTrustStore?) {
     if let entry = entries[demand], entry.context != nil, entry.authorities === authorities {
       return finish(demand, .success(entry.context!), authorities)
     }
@@ -84,10 +84,10 @@ final class ClientContexts: @unchecked Sendable {
 
   /// Creates a context off the event loop, because the time to parse PEM certificates and keys grows with their size.
   private func offLoop(
-    _ demand: TLSDemand, _ make: @escaping @Sendable () throws(TLSFailure) -> (TLSContext, TLSAuthorities?)
+    _ demand: TLSDemand, _ make: @escaping @Sendable () throws(TLSFailure) -> (TLSContext, TLSTrustStore?)
   ) {
     loop.spawn { [self] in
-      let result: Result<(TLSContext, TLSAuthorities?), TLSFailure>
+      let result: Result<(TLSContext, TLSTrustStore?), TLSFailure>
       do throws(LoopError) {
         result = try await BlockingCall.run("tls-context", on: loop) {
           do throws(TLSFailure) { return .success(try make()) } catch { return .failure(error) }
@@ -101,13 +101,13 @@ final class ClientContexts: @unchecked Sendable {
   }
 
   private static func context(
-    _ demand: TLSDemand, _ authorities: TLSAuthorities?
+    _ demand: TLSDemand, _ authorities: TLSTrustStore?
   ) throws(TLSFailure) -> TLSContext {
     let identity = try demand.certificate.map { text throws(TLSFailure) in try TLSIdentity(pem: text) }
-    return try TLSContext.client(believing: authorities, as: identity)
+    return try TLSContext.client(trusting: authorities, as: identity)
   }
 
-  private func finish(_ demand: TLSDemand, _ result: Result<TLSContext, TLSFailure>, _ authorities: TLSAuthorities?) {
+  private func finish(_ demand: TLSDemand, _ result: Result<TLSContext, TLSFailure>, _ authorities: TLSTrustStore?) {
     guard var entry = entries[demand] else { return }
     let waiting = entry.waiting
     (entry.waiting, entry.isLooking, entry.lookedAt) = ([], false, loop.now)

@@ -70,7 +70,7 @@ final class MergedCABundle: Sendable {
       for name in ((try? Directory.names(in: directory)) ?? []).sorted() {
         for text in Self.certificates(in: Self.read("\(directory)/\(name)") ?? []) where known.insert(text).inserted {
           // Each certificate is validated first, because OpenSSL rejects a whole bundle if one certificate is corrupt.
-          if (try? TLSAuthorities(pem: text)) != nil { merged += "\n\(text)\n".utf8 }
+          if (try? TLSTrustStore(pem: text)) != nil { merged += "\n\(text)\n".utf8 }
         }
       }
     }

@@ -4,7 +4,7 @@ extension TLSFailure {
   /// The certificate that caused the failure, the server's or the client's; nil if the cause is not a certificate.
   var certificate: HTTPClientError.Certificate? {
     if case .certificate = cause { return .servers }
-    return refusesOwnCertificate ? .own : nil
+    return isLocalCertificateRejected ? .own : nil
   }
 
   /// The user-facing error message, which follows the host name. Certificate errors use the same wording as in the

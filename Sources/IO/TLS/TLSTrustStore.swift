@@ -5,7 +5,7 @@ import Glibc
 /// loaded once for all connections, and never on an event loop.
 ///
 /// Guarded by: OpenSSL's own lock; no certificates are added after initialization.
-package final class TLSAuthorities: @unchecked Sendable {
+package final class TLSTrustStore: @unchecked Sendable {
   /// The `X509_STORE`, owned by this object. Each context that uses it holds its own reference.
   let store: OpaquePointer
   /// The CA certificates if they were given as PEM text; empty if they were loaded from a file. A server sends their
@@ -33,9 +33,9 @@ package final class TLSAuthorities: @unchecked Sendable {
   /// Parses a CA bundle.
   ///
   /// - Parameter text: PEM certificates. Any text between them is ignored.
-  /// - Throws: `ownCertificate` if the text contains no certificate, or a malformed one.
+  /// - Throws: `localCertificate` if the text contains no certificate, or a malformed one.
   package init(pem text: String) throws(TLSFailure) {
-    certificates = try PEMReader.certificates(in: text, called: "CA certificates")
+    certificates = try PEMReader.certificates(in: text, describedAs: "CA certificates")
     store = Self.makeStore()
     for certificate in certificates { X509_STORE_add_cert(store, certificate.pointer) }
     ERR_clear_error()
