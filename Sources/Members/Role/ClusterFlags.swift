@@ -69,9 +69,10 @@ package enum ClusterFlags {
     options.allowedHosts = try allowedHosts(flags)
     try parseCredentials(&options, flags, role)
     options.targets = try targets(flags)
-    options.targets.guardsInner = options.credentials.tokens != nil || options.credentials.caBundle != nil
+    options.targets.deniesLocalTargets = options.credentials.tokens != nil || options.credentials.caBundle != nil
     options.membership.isSecured =
-      options.targets.guardsInner && options.credentials.certificate != nil && options.membership.gossipKeyFile != nil
+      options.targets.deniesLocalTargets && options.credentials.certificate != nil
+      && options.membership.gossipKeyFile != nil
     options.logLevel = try flags.choice("log-level", of: ClusterOptions.LogLevel.self) ?? options.logLevel
     options.logFormat = try flags.choice("log-format", of: ClusterOptions.LogFormat.self) ?? options.logFormat
     options.memory = try flags.bytes("memory") ?? options.memory
@@ -132,7 +133,7 @@ package enum ClusterFlags {
     func patterns(_ name: String) throws(UsageError) -> [TargetRules.Pattern] {
       var all: [TargetRules.Pattern] = []
       for text in flags.texts(name) {
-        guard let patterns = TargetRules.Pattern.all(text) else {
+        guard let patterns = TargetRules.Pattern.parse(text) else {
           throw flags.error(
             name,
             "'\(text)' is neither an address (10.0.0.7, 10.0.0.0/8, ::1) nor a host (shop.example, *.example.com, *)")

@@ -222,7 +222,7 @@ package final class RoleLifecycle: @unchecked Sendable {
   }
 
   private func updateMemberTargets(_ membership: Membership) {
-    targets?.note(members: Set(membership.members.flatMap(\.listeners) + ownListeners))
+    targets?.update(members: Set(membership.members.flatMap(\.listeners) + ownListeners))
   }
 
   /// The open file limit below which a warning is logged, because file descriptors would run out before any other

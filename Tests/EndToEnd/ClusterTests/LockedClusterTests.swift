@@ -97,7 +97,7 @@ import Testing
       for (who, http) in [("coordinator", boss.http), ("node", node.http)] {
         for path in ["/healthz", "/nodes", "/openapi.json", "/metrics", "/nothing"] {
           var request = HTTPClientRequest("https://\(http)\(path)")
-          request.authorities = authorities
+          request.caBundle = authorities
           statuses["\(who) \(path)"] = try await client.fetch(request).status
         }
         statuses["\(who) in the clear"] = try await client.fetch(HTTPClientRequest("http://\(http)/nodes")).status

@@ -26,7 +26,7 @@ struct ClientHTTP2Tests {
       }
       try await eventually("all are answered") { done == 50 }
       #expect(versions == ["2"] && bodies == Set((0..<50).map { "you asked for /\($0)" }))
-      #expect(client.connectionCounts == (1, 1) && client.figures.own.opened == 0)
+      #expect(client.connectionCounts == (1, 1) && client.statistics.builtIn.opened == 0)
     }
   }
 

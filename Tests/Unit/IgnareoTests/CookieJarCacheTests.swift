@@ -8,11 +8,11 @@ import Testing
   private let place = CookiePlace(url: "http://h/", host: "h", isTLS: false)
 
   private func set(_ value: String, in scope: CookieJarCache.Scope, listing: UInt64? = nil) async {
-    await scope.withJar(listing: listing, login: nil) { $0.take(["Set-Cookie": "a=\(value)"], from: place) }
+    await scope.withJar(listing: listing, login: nil) { $0.storeCookies(["Set-Cookie": "a=\(value)"], from: place) }
   }
 
   private func field(in scope: CookieJarCache.Scope, listing: UInt64? = nil) async -> String? {
-    await scope.withJar(listing: listing, login: nil) { $0.field(for: place) }
+    await scope.withJar(listing: listing, login: nil) { $0.cookieHeader(for: place) }
       .map { String(decoding: $0, as: UTF8.self) }
   }
 

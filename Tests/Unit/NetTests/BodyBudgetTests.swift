@@ -13,7 +13,7 @@ import Testing
     let (count, size, limit) = (24, 512 << 10, 1 << 20)
     let bodies = BodyBudget(limit: limit)
     var configuration = HTTPClientConfiguration()
-    configuration.bodies = bodies
+    configuration.bodyBudget = bodies
     try await withClient(engines, configuration) { loop, client in
       // The last byte of each body is withheld until the budget has been seen full. Otherwise all bodies could complete
       // between two polls.
@@ -49,7 +49,7 @@ import Testing
   func shares() async throws {
     let bodies = BodyBudget(limit: 1 << 20)
     var configuration = HTTPClientConfiguration()
-    configuration.bodies = bodies
+    configuration.bodyBudget = bodies
     let size = 200 << 10
     try await withClient(.both, configuration) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
@@ -60,12 +60,12 @@ import Testing
       for _ in 0..<3 { answers.append(try await client.fetch(HTTPClientRequest(server.url("/")))) }
       // Up to 64 KiB of each body may be uncounted.
       #expect(3 * (size - 64 << 10)...3 * size ~= bodies.heldBytes, "\(bodies.heldBytes)")
-      let shares = answers.compactMap(\.share)
-      #expect(shares.count == 3 && shares[0].holdIfRoom(2 * size))
+      let shares = answers.compactMap(\.reservation)
+      #expect(shares.count == 3 && shares[0].tryHold(2 * size))
       // One reservation may exceed the limit; otherwise none might ever complete.
-      #expect(shares[1].holdIfRoom(7 * size) && !shares[2].holdIfRoom(7 * size))
+      #expect(shares[1].tryHold(7 * size) && !shares[2].tryHold(7 * size))
       // A replayed body reserves twice, and must not wait for its own excess.
-      #expect(shares[1].holdIfRoom(8 * size))
+      #expect(shares[1].tryHold(8 * size))
       shares[1].hold(0)
       #expect(bodies.heldBytes <= 3 * size)
       answers = []
@@ -77,14 +77,14 @@ import Testing
   func timeouts(engines: Engines) async throws {
     var configuration = HTTPClientConfiguration()
     let bodies = BodyBudget(limit: 256 << 10)
-    configuration.bodies = bodies
+    configuration.bodyBudget = bodies
     try await withClient(engines, configuration) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
         connection.send(body: String(filledWith: "h", count: 400 << 10))
       }
       defer { server.close() }
-      var hog: BodyShare? = BodyShare(of: bodies)
-      #expect(hog?.holdIfRoom(1 << 20) == true)
+      var hog: BodyReservation? = BodyReservation(of: bodies)
+      #expect(hog?.tryHold(1 << 20) == true)
       loop.schedule(after: .milliseconds(1_500)) { hog = nil }
       var request = HTTPClientRequest(server.url())
       request.timeout = .seconds(1)
@@ -98,7 +98,7 @@ import Testing
     let (total, size, count) = (9 << 20, 1 << 20, 16)
     let bodies = BodyBudget(total: total)
     var configuration = HTTPClientConfiguration()
-    configuration.bodies = bodies
+    configuration.bodyBudget = bodies
     try await withClient(.both, configuration) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
         let head = "HTTP/1.1 200 OK\r\nContent-Length: \(size + 1)\r\n\r\n"
@@ -116,7 +116,7 @@ import Testing
   func stalled(engines: Engines) async throws {
     var configuration = HTTPClientConfiguration()
     let bodies = BodyBudget(limit: 336 << 10)
-    configuration.bodies = bodies
+    configuration.bodyBudget = bodies
     try await withClient(engines, configuration) { loop, client in
       let half = String(filledWith: "h", count: 200 << 10)
       let server = try ScriptedServer(loop) { connection, request in

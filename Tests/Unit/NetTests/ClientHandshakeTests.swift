@@ -16,7 +16,7 @@ struct ClientHandshakeTests {
       let server = try TLSServer(loop, authority.issue())
       defer { server.close() }
       var request = HTTPClientRequest(server.url())
-      request.authorities = authority.certificate
+      request.caBundle = authority.certificate
       #expect(try await client.fetch(request).body == Array("hello".utf8))
       #expect(try await client.fetch(request).timing.tls == .zero)
       #expect(server.streams.map(\.isResumed) == [false])
@@ -39,10 +39,10 @@ struct ClientHandshakeTests {
       request.verifiesTLS = false
       #expect(try await client.fetch(request).status == 200)
       request.verifiesTLS = true
-      request.authorities = other.certificate
+      request.caBundle = other.certificate
       let error = try await failure(of: request, on: client)
       #expect(error.code == .tls && error.surelyNoEffect, "\(error)")
-      request.authorities = authority.certificate
+      request.caBundle = authority.certificate
       request.clientCertificate = other.issue(subject: "me").text
       #expect(try await client.fetch(request).status == 200)
       #expect(server.streams.count == 3)
@@ -67,7 +67,7 @@ struct ClientHandshakeTests {
   func badTexts() async throws {
     try await withClient { loop, client in
       var request = HTTPClientRequest("https://127.0.0.1:1/")
-      request.authorities = "ca.pem"
+      request.caBundle = "ca.pem"
       let error = try await failure(of: request, on: client)
       #expect(error.code == .badRequest && error.message.contains("-----BEGIN CERTIFICATE-----"), "\(error)")
     }
@@ -98,7 +98,7 @@ struct ClientHandshakeTests {
   @Test("without a CA bundle, a verifying request fails with a hint and does not leak its connection slot")
   func noAuthorities() async throws {
     var configuration = HTTPClientConfiguration()
-    (configuration.authoritiesFile, configuration.maxConnectionsPerHost) = (nil, 2)
+    (configuration.caFile, configuration.maxConnectionsPerHost) = (nil, 2)
     try await withClient(.both, configuration) { loop, client in
       let server = try TLSServer(loop, TestAuthority().issue())
       defer { server.close() }
@@ -121,9 +121,9 @@ struct ClientHandshakeTests {
       let server = try TLSServer(loop, authority.issue(), believing: TLSTrustStore(pem: clients.certificate))
       defer { server.close() }
       var request = HTTPClientRequest(server.url(), method: "POST", body: .bytes([1]))
-      request.authorities = authority.certificate
+      request.caBundle = authority.certificate
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .tls && error.surelyNoEffect && error.certificate == .own, "\(error)")
+      #expect(error.code == .tls && error.surelyNoEffect && error.certificate == .client, "\(error)")
       #expect(error.message.contains("client certificate"), "\(error)")
     }
   }
@@ -135,7 +135,7 @@ struct ClientHandshakeTests {
       let server = try TLSServer(loop, authority.issue())
       defer { server.close() }
       var request = HTTPClientRequest(server.url("/br"))
-      (request.authorities, request.acceptsCompression) = (authority.certificate, true)
+      (request.caBundle, request.acceptsCompression) = (authority.certificate, true)
       #expect(try await client.fetch(request).body == Array("hello".utf8))
       #expect(server.streams.count == 1)
     }
@@ -148,7 +148,7 @@ struct ClientHandshakeTests {
       let server = try TLSServer(loop, authority.issue())
       defer { server.close() }
       var request = HTTPClientRequest(server.url("/last"))
-      request.authorities = authority.certificate
+      request.caBundle = authority.certificate
       var (body, result): ([UInt8], Result<HTTPClientTiming, HTTPClientError>?) = ([], nil)
       var transfer: HTTPTransfer?
       transfer = client.start(
@@ -170,7 +170,7 @@ struct ClientHandshakeTests {
       let server = try TLSServer(loop, authority.issue())
       defer { server.close() }
       var request = HTTPClientRequest(server.url("/to-the-end"))
-      request.authorities = authority.certificate
+      request.caBundle = authority.certificate
       #expect(try await client.fetch(request).body == Array("hello".utf8))
       request.url = server.url("/cut")
       let error = try await failure(of: request, on: client)

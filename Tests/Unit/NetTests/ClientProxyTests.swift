@@ -72,9 +72,9 @@ struct ClientProxyTests {
       let proxy = try Self.proxy(loop, authority)
       defer { proxy.close() }
       var request = HTTPClientRequest("https://a.invalid/")
-      (request.proxy, request.authorities) = (proxy.url(), authority.certificate)
+      (request.proxy, request.caBundle) = (proxy.url(), authority.certificate)
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .tls && error.certificate == .servers && error.surelyNoEffect)
+      #expect(error.code == .tls && error.certificate == .server && error.surelyNoEffect)
     }
   }
 

@@ -46,7 +46,7 @@ struct ClientTLSCauseTests {
       let server = try TLSAnswers(loop, flaw.identity())
       defer { server.close() }
       var request = HTTPClientRequest(server.url, method: "POST")
-      request.authorities = Self.root.certificate
+      request.caBundle = Self.root.certificate
       let error = try await failure(of: request, on: client)
       #expect(error.code == .tls && error.surelyNoEffect)
       #expect(error.message.contains(": \(flaw.words)"), "\(error)")
@@ -60,7 +60,7 @@ struct ClientTLSCauseTests {
       defer { server.close() }
       var request = HTTPClientRequest(server.url)
       #expect(try await failure(of: request, on: client).code == .tls)
-      request.authorities = Self.root.certificate
+      request.caBundle = Self.root.certificate
       let error = try await failure(of: request, on: client)
       #expect(error.message.contains("requires a client certificate"), "\(error)")
       request.clientCertificate = Self.root.issue(subject: "me").text
@@ -74,9 +74,9 @@ struct ClientTLSCauseTests {
       let server = try TLSAnswers(loop, Self.root.issue().text)
       defer { server.close() }
       var request = HTTPClientRequest(server.url)
-      request.authorities = "ca.pem"
+      request.caBundle = "ca.pem"
       #expect(try await failure(of: request, on: client).code == .badRequest)
-      (request.authorities, request.clientCertificate) = (Self.root.certificate, Self.root.certificate)
+      (request.caBundle, request.clientCertificate) = (Self.root.certificate, Self.root.certificate)
       let error = try await failure(of: request, on: client)
       #expect(error.code == .badRequest && error.message.contains("private key"), "\(error)")
     }

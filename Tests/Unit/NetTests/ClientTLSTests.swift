@@ -28,7 +28,7 @@ struct ClientTLSTests {
   func ownAuthority() async throws {
     let server = try TLSServer()
     var configuration = HTTPClientConfiguration()
-    configuration.authoritiesFile = server.certificate
+    configuration.caFile = server.certificate
     try await withClient(.both, configuration) { _, client in
       #expect(try await client.fetch(HTTPClientRequest("https://localhost:\(server.port)/")).status == 200)
       let other = try await failure(of: HTTPClientRequest("https://127.0.0.1:\(server.port)/"), on: client)

@@ -195,16 +195,16 @@ extension HTTPClient {
   /// Records that an idle connection to this server stayed open between two requests, so that a POST also reuses
   /// connections.
   func trustConnections(to url: String) {
-    (try? origins.origin(of: url))?.keepAlive.survived(.seconds(1))
+    (try? origins.origin(of: url))?.keepAlive.recordStillOpen(.seconds(1))
   }
 
-  var own: HTTPClientFigures.Connections { figures.own }
+  var own: HTTPClientStatistics.Connections { statistics.builtIn }
 }
 
 extension OriginTable {
   func origin(of url: String, proxy: String? = nil) throws -> Origin {
     var request = HTTPClientRequest(url)
     request.proxy = proxy
-    return try route(for: &request).dialled
+    return try route(for: &request).dialed
   }
 }

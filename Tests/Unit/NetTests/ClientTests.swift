@@ -240,7 +240,7 @@ struct ClientTests {
         }
       }
       let origin = try client.origins.origin(of: "http://\(name):\(server.port)")
-      #expect(origin.addresses.all.isEmpty && client.figures.waiting == 10)
+      #expect(origin.addresses.all.isEmpty && client.statistics.waiting == 10)
       try await eventually(loop, "all are answered") { done == 10 }
       #expect(origin.addresses.generation == 1)
       #expect(server.requests.allSatisfy { $0.header("host") == "\(name):\(server.port)" })

@@ -118,11 +118,11 @@ struct ConnectionPoolTests {
       let server = try Self.secureServer(loop) { _ in }
       defer { server.close() }
       var request = Self.request(to: server)
-      (request.verifiesTLS, request.authorities) = (true, TestAuthority("other").certificate)
+      (request.verifiesTLS, request.caBundle) = (true, TestAuthority("other").certificate)
       weak var transfer: HTTPTransfer?
       transfer = client.start(request, onBody: { _ in }, onEnd: { _ in })
       try await eventually(loop, "the transfer is released") { transfer == nil }
-      #expect(client.figures.errors == [.tls: 1])
+      #expect(client.statistics.errors == [.tls: 1])
     }
   }
 

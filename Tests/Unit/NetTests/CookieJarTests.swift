@@ -10,18 +10,18 @@ struct CookieJarTests {
   }
 
   private func field(_ jar: CookieJar, _ path: String) -> String? {
-    jar.field(for: place(path)).map { String(decoding: $0, as: UTF8.self) }
+    jar.cookieHeader(for: place(path)).map { String(decoding: $0, as: UTF8.self) }
   }
 
   @Test("the jar returns the cookies that successive responses set, by path, until it is cleared")
   func takes() {
     let jar = CookieJar()
     #expect(field(jar, "/") == nil && jar.cookies.isEmpty)
-    jar.take(["Content-Type": "text/html"], from: place("/"))
-    jar.take(["Set-Cookie": "a=1; Path=/"], from: place("/"))
-    jar.take(["set-cookie": "b=2"], from: place("/shop/login"))
+    jar.storeCookies(["Content-Type": "text/html"], from: place("/"))
+    jar.storeCookies(["Set-Cookie": "a=1; Path=/"], from: place("/"))
+    jar.storeCookies(["set-cookie": "b=2"], from: place("/shop/login"))
     #expect(field(jar, "/shop") == "b=2; a=1" && field(jar, "/") == "a=1" && jar.cookies.count == 2)
-    jar.take(["Set-Cookie": "c=3"], from: place("/"))
+    jar.storeCookies(["Set-Cookie": "c=3"], from: place("/"))
     jar.removeAll()
     #expect(field(jar, "/") == nil && jar.cookies.isEmpty)
   }
@@ -30,8 +30,8 @@ struct CookieJarTests {
     "a site can set a cookie for its own domain, but not for a public suffix")
   func suffixes() {
     let jar = CookieJar()
-    jar.take(["Set-Cookie": "a=1; Domain=shop.co.uk"], from: place("/"))
-    jar.take(["Set-Cookie": "b=1; Domain=co.uk"], from: place("/"))
+    jar.storeCookies(["Set-Cookie": "a=1; Domain=shop.co.uk"], from: place("/"))
+    jar.storeCookies(["Set-Cookie": "b=1; Domain=co.uk"], from: place("/"))
     #expect(jar.cookies.map { String(decoding: $0.domain, as: UTF8.self) } == ["shop.co.uk"])
   }
 }

@@ -10,7 +10,7 @@ struct LineSplitterTests {
     func note(_ bytes: ArraySlice<UInt8>, _ number: Int) {
       lines.append("\(number):\(String(decoding: bytes, as: UTF8.self))")
     }
-    for chunk in chunks { try splitter.take(Array(chunk.utf8), note) }
+    for chunk in chunks { try splitter.feed(Array(chunk.utf8), note) }
     try splitter.finish(note)
     return lines
   }
@@ -51,13 +51,13 @@ struct LineSplitterTests {
       lines.append("\(number):\(String(decoding: bytes, as: UTF8.self))")
       return number % 2 == 1
     }
-    var rest = try splitter.take(Array("a\nb\nc\nd\ne".utf8)[...], while: note)
+    var rest = try splitter.feed(Array("a\nb\nc\nd\ne".utf8)[...], while: note)
     #expect(String(decoding: rest, as: UTF8.self) == "c\nd\ne" && lines == ["1:a", "2:b"])
-    rest = try splitter.take(rest, while: note)
-    #expect(splitter.heldBytes == 0)
-    rest = try splitter.take(rest, while: note)
-    #expect(rest.isEmpty && splitter.heldBytes == 1 && lines == ["1:a", "2:b", "3:c", "4:d"])
-    rest = try splitter.take(Array("E\nf\ng".utf8)[...], while: note)
+    rest = try splitter.feed(rest, while: note)
+    #expect(splitter.bufferedBytes == 0)
+    rest = try splitter.feed(rest, while: note)
+    #expect(rest.isEmpty && splitter.bufferedBytes == 1 && lines == ["1:a", "2:b", "3:c", "4:d"])
+    rest = try splitter.feed(Array("E\nf\ng".utf8)[...], while: note)
     #expect(String(decoding: rest, as: UTF8.self) == "g" && lines.suffix(2) == ["5:eE", "6:f"])
   }
 }

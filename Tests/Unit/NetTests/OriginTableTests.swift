@@ -30,8 +30,8 @@ struct OriginTableTests {
 
   @Test("only the evicted origins that are in libcurl's DNS cache are removed from it")
   func forgotten() throws {
-    var names = CurlNameCache()
-    let table = OriginTable { names.forget($0) }
+    var names = CurlDNSCache()
+    let table = OriginTable { names.evict($0) }
     let known = try origin(0, in: table)
     resolve(known, to: "192.0.2.1")
     #expect(names.takeEntries(for: known) == ["h0.example:80:192.0.2.1"])
@@ -42,7 +42,7 @@ struct OriginTableTests {
 
   @Test("DNS cache entries that libcurl never received are passed with the next transfer, before newer ones")
   func restored() throws {
-    var names = CurlNameCache()
+    var names = CurlDNSCache()
     let origin = try origin(0, in: OriginTable())
     resolve(origin, to: "192.0.2.1")
     names.restore(names.takeEntries(for: origin))

@@ -12,7 +12,7 @@ struct PoolGrowthTests {
   private func size(requests: Int, latency: Duration, patience: Duration, silence: Duration = .zero) -> Int {
     var growth = PoolGrowth()
     growth.responseDidEnd(latency: latency, at: now)
-    let isEnough = { growth.nextDial(queued: requests - $0, connections: $0, patience: patience) > now + silence }
+    let isEnough = { growth.nextDial(queued: requests - $0, connections: $0, maxWait: patience) > now + silence }
     return (1..<requests).first(where: isEnough) ?? requests
   }
 
@@ -31,9 +31,9 @@ struct PoolGrowthTests {
   func busy() {
     var growth = PoolGrowth()
     growth.responseDidEnd(latency: .seconds(3), at: now)
-    #expect(growth.nextDial(queued: 50, connections: 2, patience: .seconds(4)) <= now)
+    #expect(growth.nextDial(queued: 50, connections: 2, maxWait: .seconds(4)) <= now)
     #expect(
-      growth.nextDial(queued: 50, connections: 2, patience: .seconds(4), load: .handshaking) == now + .seconds(4))
+      growth.nextDial(queued: 50, connections: 2, maxWait: .seconds(4), load: .handshaking) == now + .seconds(4))
   }
 
   @Test("while the consumer is congested, a slow host's pool grows, but a silent fast host's growth is delayed")
@@ -41,9 +41,9 @@ struct PoolGrowthTests {
     var (slow, fast) = (PoolGrowth(), PoolGrowth())
     slow.responseDidEnd(latency: .seconds(1), at: now)
     fast.responseDidEnd(latency: .milliseconds(50), at: now)
-    #expect(slow.nextDial(queued: 30, connections: 1, patience: .seconds(5), load: .congested) <= now)
-    #expect(fast.nextDial(queued: 30, connections: 1, patience: .seconds(5), load: .congested) == now + .seconds(5))
-    #expect(fast.nextDial(queued: 30, connections: 1, patience: .seconds(5)) < now + .seconds(1))
+    #expect(slow.nextDial(queued: 30, connections: 1, maxWait: .seconds(5), load: .congested) <= now)
+    #expect(fast.nextDial(queued: 30, connections: 1, maxWait: .seconds(5), load: .congested) == now + .seconds(5))
+    #expect(fast.nextDial(queued: 30, connections: 1, maxWait: .seconds(5)) < now + .seconds(1))
   }
 
   @Test("one fast host does not keep a proxy's pool small")
@@ -51,7 +51,7 @@ struct PoolGrowthTests {
     var growth = PoolGrowth()
     growth.responseDidEnd(latency: .milliseconds(1), isForwarded: true, at: now)
     for _ in 0..<50 { growth.responseDidEnd(latency: .seconds(1), isForwarded: true, at: now) }
-    #expect(growth.nextDial(queued: 1000, connections: 100, patience: .seconds(1)) <= now)
+    #expect(growth.nextDial(queued: 1000, connections: 100, maxWait: .seconds(1)) <= now)
   }
 
   @Test(
@@ -59,13 +59,13 @@ struct PoolGrowthTests {
   func price(isTLS: Bool) {
     var growth = PoolGrowth(isTLS: isTLS)
     for _ in 0..<30 { growth.responseDidEnd(latency: .milliseconds(50), at: now) }
-    #expect((growth.nextDial(queued: 10, connections: 1, patience: .seconds(5)) > now) == isTLS)
+    #expect((growth.nextDial(queued: 10, connections: 1, maxWait: .seconds(5)) > now) == isTLS)
   }
 
   @Test("a host in steady use gets all the connections that it can use")
   func steady() {
     var growth = PoolGrowth()
     for _ in 0..<5000 { growth.responseDidEnd(latency: .microseconds(100), at: now) }
-    #expect(growth.nextDial(queued: 1, connections: 255, patience: .seconds(5)) <= now)
+    #expect(growth.nextDial(queued: 1, connections: 255, maxWait: .seconds(5)) <= now)
   }
 }

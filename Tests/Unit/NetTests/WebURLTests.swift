@@ -55,7 +55,7 @@ struct WebURLTests {
   func credentials() throws {
     let url = try WebURL("http://ann:p@ss wörd@shop.example/x")
     #expect(url.text == "http://ann:p%40ss%20w%C3%B6rd@shop.example/x")
-    #expect(url.address == "http://shop.example/x" && url.authority == "shop.example:80")
+    #expect(url.textWithoutCredentials == "http://shop.example/x" && url.authority == "shop.example:80")
     #expect(try WebURL(url.text) == url)
   }
 

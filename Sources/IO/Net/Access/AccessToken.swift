@@ -16,15 +16,15 @@ package struct AccessToken: Sendable {
   package static func generate() -> AccessToken {
     var bytes = [UInt8](repeating: 0, count: randomBytes)
     precondition(RAND_bytes(&bytes, Int32(randomBytes)) == 1, "the system gives no randomness")
-    let letters = Base64.encode(bytes).compactMap { letter in
-      switch letter {
+    let characters = Base64.encode(bytes).compactMap { character in
+      switch character {
       case "+": "-" as Character
       case "/": "_"
       case "=": nil
-      default: letter
+      default: character
       }
     }
-    return AccessToken(prefix + String(letters))
+    return AccessToken(prefix + String(characters))
   }
 
   var digest: [UInt8] { Digest.rawSHA256(Array(text.utf8)) }

@@ -6,42 +6,42 @@ import HTTP
 package enum LoginPage {
   package static let path = "/login"
   package static let cookie = "ignareo"
-  private static let bodyBytes = 4_096
+  private static let maxBodyBytes = 4_096
   private static let cookieSeconds = 30 * 86_400
 
   /// Handles a request for the login page on a server that does not require authentication.
-  package static func answer(_ exchange: HTTPExchange) { answer(exchange, nil) }
+  package static func handle(_ exchange: HTTPExchange) { handle(exchange, nil) }
 
-  static func answer(_ exchange: HTTPExchange, _ door: Doorkeeper?) {
+  static func handle(_ exchange: HTTPExchange, _ authenticator: RequestAuthenticator?) {
     switch exchange.request.method {
     case "POST":
-      exchange.collectBody(upTo: bodyBytes) { result in
+      exchange.collectBody(upTo: maxBodyBytes) { result in
         switch result {
-        case .success(let body): logIn(exchange, Query(body), door)
+        case .success(let body): logIn(exchange, Query(body), authenticator)
         case .failure(let error): exchange.respond(error)
         }
       }
-    case "DELETE": exchange.respond(status: 204, headers: ["Set-Cookie": field("", lastsFor: 0, exchange)])
-    case "GET", "HEAD": show(exchange, status: 200, isWrong: false, isOpen: door == nil)
+    case "DELETE": exchange.respond(status: 204, headers: ["Set-Cookie": setCookieValue("", maxAge: 0, exchange)])
+    case "GET", "HEAD": show(exchange, status: 200, isTokenInvalid: false, isUnauthenticated: authenticator == nil)
     default:
       exchange.respond(.methodNotAllowed(exchange.request.method, path, allow: "GET, HEAD, POST, DELETE"))
     }
   }
 
-  private static func logIn(_ exchange: HTTPExchange, _ form: Query, _ door: Doorkeeper?) {
-    let next = "." + (form["next"].flatMap { isOwn($0) ? $0 : nil } ?? "/")
-    guard let door else { return exchange.respond(status: 303, headers: ["Location": next]) }
+  private static func logIn(_ exchange: HTTPExchange, _ form: Query, _ authenticator: RequestAuthenticator?) {
+    let next = "." + (form["next"].flatMap { isLocalPath($0) ? $0 : nil } ?? "/")
+    guard let authenticator else { return exchange.respond(status: 303, headers: ["Location": next]) }
     let token = AccessToken(form["token"] ?? "")
-    guard door.caller(with: token) != nil else {
-      return door.punish(exchange) { refuse(exchange, isWrong: true) }
+    guard authenticator.caller(with: token) != nil else {
+      return authenticator.throttle(exchange) { reject(exchange, isTokenInvalid: true) }
     }
-    let cookie = field(token.text, lastsFor: cookieSeconds, exchange)
+    let cookie = setCookieValue(token.text, maxAge: cookieSeconds, exchange)
     exchange.respond(status: 303, headers: ["Location": next, "Set-Cookie": cookie, "Cache-Control": "no-store"])
   }
 
   /// Returns the `Set-Cookie` value. It has no `Path`, so the browser scopes the cookie to the directory of `/login`,
   /// and other applications behind the same proxy do not receive the token.
-  private static func field(_ value: String, lastsFor seconds: Int, _ exchange: HTTPExchange) -> String {
+  private static func setCookieValue(_ value: String, maxAge seconds: Int, _ exchange: HTTPExchange) -> String {
     // Behind TLS termination, `Origin` has the scheme that the browser uses.
     let isSecure = exchange.isOverTLS || exchange.request.headers["Origin"]?.hasPrefix("https://") == true
     return "\(cookie)=\(value); Max-Age=\(seconds); HttpOnly; SameSite=Strict\(isSecure ? "; Secure" : "")"
@@ -49,31 +49,34 @@ package enum LoginPage {
 
   /// Returns whether `path` is local to this server, to prevent open redirects. Browsers resolve `//host` and `/\host`
   /// to another host.
-  private static func isOwn(_ path: String) -> Bool {
+  private static func isLocalPath(_ path: String) -> Bool {
     path.hasPrefix("/") && !path.hasPrefix("//") && path.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && $0 != 0x5c }
   }
 
-  static func refuse(_ exchange: HTTPExchange, isWrong: Bool) {
+  static func reject(_ exchange: HTTPExchange, isTokenInvalid: Bool) {
     // After a 401, a browser discards the proxy's password and asks for it again.
-    show(exchange, status: Doorkeeper.hasProxyCredentials(exchange.request.headers) ? 403 : 401, isWrong: isWrong)
+    show(
+      exchange, status: RequestAuthenticator.hasProxyCredentials(exchange.request.headers) ? 403 : 401,
+      isTokenInvalid: isTokenInvalid)
   }
 
-  private static func show(_ exchange: HTTPExchange, status: Int, isWrong: Bool, isOpen: Bool = false) {
+  private static func show(_ exchange: HTTPExchange, status: Int, isTokenInvalid: Bool, isUnauthenticated: Bool = false)
+  {
     let target = exchange.request.target
-    let next = exchange.request.path == path || !isOwn(target) ? "/" : target
+    let next = exchange.request.path == path || !isLocalPath(target) ? "/" : target
     let root = "." + String(repeating: "/..", count: max(0, exchange.request.pathSegments.count - 1))
     let body =
-      isOpen
+      isUnauthenticated
       ? "<p>This member does not require a token. <a href=\"./\">Continue</a></p>"
       : """
-      \(isWrong ? "<p role=\"alert\">This token is not valid for this cluster.</p>" : "")
+      \(isTokenInvalid ? "<p role=\"alert\">This token is not valid for this cluster.</p>" : "")
       <form method="post" action="\(root)\(path)">
       <input type="hidden" name="next" value="\(HTMLText.escaped(next))">
       <label>Token <input type="password" name="token" autocomplete="current-password" required autofocus></label>
       <button>Sign in</button></form>
       <p>The cluster's operator creates tokens with <code>ignareo token new</code>.</p>
       """
-    var headers = HTMLText.headers(allowsOwnStyle: true)
+    var headers = HTMLText.headers(allowsInlineStyle: true)
     headers.add("Cache-Control", "no-store")
     if status == 401 { headers.add("WWW-Authenticate", "Bearer realm=\"ignareo\"") }
     exchange.respond(status: status, headers: headers, body: Array((head + body + "</main></body></html>\n").utf8))

@@ -6,10 +6,10 @@ import COpenSSL
 package struct TokenList: Sendable {
   static let digestBytes = 32
   /// The maximum number of tokens. It is limited because each request's token is compared with all of them.
-  private static let most = 1_000
-  private static let nameBytes = 64
+  private static let maxTokens = 1_000
+  private static let maxNameBytes = 64
 
-  package struct Flaw: Error, Equatable {
+  package struct TokenFileError: Error, Equatable {
     /// The error message, worded to follow the file name.
     package let text: String
   }
@@ -20,26 +20,31 @@ package struct TokenList: Sendable {
   package init() {}
 
   /// Parses a token file. Blank lines and lines that start with `#` are ignored.
-  package init(_ text: String) throws(Flaw) {
+  package init(_ text: String) throws(TokenFileError) {
     for (number, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
       let words = line.split(whereSeparator: \.isWhitespace).map(String.init)
       guard let first = words.first, !first.hasPrefix("#") else { continue }
       // Error messages never quote the line, because it may contain a token that was pasted in place of its digest.
       guard let role = AccessRole(rawValue: first) else {
-        throw Flaw(text: "line \(number + 1) must start with read, submit or operate")
+        throw TokenFileError(text: "line \(number + 1) must start with read, submit or operate")
       }
       guard words.count == 3, let digest = Self.digest(words[2]) else {
-        throw Flaw(
+        throw TokenFileError(
           text: "line \(number + 1) is not of the form ROLE NAME DIGEST (a digest has 64 hex digits); "
             + "`ignareo token new` writes such lines")
       }
-      guard words[1].utf8.count <= Self.nameBytes, !has(words[1]) else {
-        throw Flaw(text: "line \(number + 1): the name is longer than \(Self.nameBytes) bytes or is a duplicate")
+      guard words[1].utf8.count <= Self.maxNameBytes, !has(words[1]) else {
+        throw TokenFileError(
+          text: "line \(number + 1): the name is longer than \(Self.maxNameBytes) bytes or is a duplicate")
       }
       callers.append(Caller(name: words[1], role: role, digest: digest))
     }
-    guard !callers.isEmpty else { throw Flaw(text: "it contains no tokens; create one with `ignareo token new`") }
-    guard callers.count <= Self.most else { throw Flaw(text: "it contains more than \(Self.most) tokens") }
+    guard !callers.isEmpty else {
+      throw TokenFileError(text: "it contains no tokens; create one with `ignareo token new`")
+    }
+    guard callers.count <= Self.maxTokens else {
+      throw TokenFileError(text: "it contains more than \(Self.maxTokens) tokens")
+    }
   }
 
   package func has(_ name: String) -> Bool { callers.contains { $0.name == name } }
@@ -50,8 +55,8 @@ package struct TokenList: Sendable {
     return "\(role.rawValue) \(name) \(digits)\n"
   }
 
-  package static func isName(_ name: String) -> Bool {
-    1...nameBytes ~= name.utf8.count && !name.hasPrefix("#") && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f }
+  package static func isValidName(_ name: String) -> Bool {
+    1...maxNameBytes ~= name.utf8.count && !name.hasPrefix("#") && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f }
   }
 
   /// Returns the caller that `token` identifies, or nil if it is unknown. The lookup takes constant time, regardless of
@@ -60,7 +65,7 @@ package struct TokenList: Sendable {
     let digest = token.digest
     var found: Caller?
     for caller in callers {
-      if let kept = caller.digest, CRYPTO_memcmp(kept, digest, Self.digestBytes) == 0 { found = caller }
+      if let storedDigest = caller.digest, CRYPTO_memcmp(storedDigest, digest, Self.digestBytes) == 0 { found = caller }
     }
     return found
   }
@@ -69,8 +74,8 @@ package struct TokenList: Sendable {
     let digits = Array(text.utf8)
     guard digits.count == 2 * digestBytes else { return nil }
     var bytes: [UInt8] = []
-    for place in stride(from: 0, to: digits.count, by: 2) {
-      let pair = digits[place...place + 1].compactMap { Character(Unicode.Scalar($0)).hexDigitValue }
+    for index in stride(from: 0, to: digits.count, by: 2) {
+      let pair = digits[index...index + 1].compactMap { Character(Unicode.Scalar($0)).hexDigitValue }
       guard pair.count == 2 else { return nil }
       bytes.append(UInt8(pair[0] << 4 | pair[1]))
     }

@@ -14,9 +14,9 @@ package enum ClientLimits {
     return limits
   }()
   /// The maximum number of Digest challenges that a request responds to while the server reports a stale nonce.
-  static let digestChallenges = 3
+  static let maxDigestChallenges = 3
   /// How long requests to a host go through libcurl after that host sent a content coding that only libcurl decodes.
-  static let foreignEncodingTTL: Duration = .seconds(60)
+  static let unsupportedEncodingTTL: Duration = .seconds(60)
 
   // MARK: Response bodies
 
@@ -31,7 +31,7 @@ package enum ClientLimits {
   /// A body is charged to the memory budget in steps of this size.
   package static let chargedBytes = 64 << 10
   static let budgetPoll: Duration = .milliseconds(20)
-  static let resumedPerTurn = 32
+  static let maxResumesPerIteration = 32
   /// A body that has not grown by `chargedBytes` for this long counts as stalled, and its exemption from `BodyThrottle`
   /// passes to a paused body.
   static let bodyStall: Duration = .milliseconds(100)
@@ -43,7 +43,7 @@ package enum ClientLimits {
   /// The high and low watermarks of an upload's queue.
   static let uploadCongestedBytes = 256 << 10
   static let uploadDrainedBytes = 64 << 10
-  static let uploadPiece = 64 << 10
+  static let uploadChunkBytes = 64 << 10
   /// A smaller request leaves with TCP's initial window (RFC 6928), so it counts as delivered once it is written.
   static let initialWindowBytes = 14_600
   /// The range of intervals for polling whether the peer has acknowledged a request body. The kernel has no event for
@@ -57,7 +57,7 @@ package enum ClientLimits {
   static let origins = 4096
   static let originsSwept = 6
   /// How long addresses stay in use after their TTL while they cannot be refreshed (RFC 8767).
-  static let staleAddresses: Duration = .seconds(600)
+  static let staleAddressLifetime: Duration = .seconds(600)
   static let refreshRetry: Duration = .seconds(2)
   /// How long a DNS lookup waits for a free file descriptor.
   static let lookupDescriptorWait: Duration = .seconds(60)
@@ -72,9 +72,9 @@ package enum ClientLimits {
   /// The number of concurrent TLS handshakes that may saturate a CPU, which makes every host look slow.
   static let busyHandshakes = 8
   /// How long a request may wait for a busy connection instead of dialing a new one: `reuseWaitPerRequest` times the
-  /// event loop's peak number of requests, capped at `longestReuseWait`.
+  /// event loop's peak number of requests, capped at `maxReuseWait`.
   static let reuseWaitPerRequest = (plain: Duration.microseconds(300), tls: Duration.milliseconds(3))
-  static let longestReuseWait: Duration = .seconds(5)
+  static let maxReuseWait: Duration = .seconds(5)
   /// Once a pool has served this many responses per connection, it may dial another one regardless of the expected
   /// wait.
   static let responsesPerDial = (plain: 16, tls: 64)
@@ -84,13 +84,13 @@ package enum ClientLimits {
   static let socketRetry: Duration = .milliseconds(50)
   static let idleTimeout: Duration = .seconds(90)
   /// The maximum number of idle connections closed in one iteration of the event loop, because each sends a TLS alert.
-  static let closedPerTurn = 256
+  static let maxClosesPerIteration = 256
   /// A connection younger than this is reused even if DNS no longer lists its address, because many hosts rotate their
   /// records.
   static let addressGrace: Duration = .seconds(5)
   static let congestionPoll: Duration = .milliseconds(5)
   /// How long pools grow cautiously after congestion, which tends to recur.
-  static let congestionMemory: Duration = .seconds(1)
+  static let congestionCooldown: Duration = .seconds(1)
   /// Once congestion ends, each poll starts one more request than the previous poll, up to this number. Otherwise the
   /// responses on all connections would arrive at once.
   static let startsPerPoll = 256
@@ -98,7 +98,7 @@ package enum ClientLimits {
   // MARK: TLS and libcurl
 
   /// How long a CA file is assumed to be unchanged.
-  static let authoritiesFresh: Duration = .seconds(60)
+  static let caFileTTL: Duration = .seconds(60)
   /// The maximum number of cached TLS contexts. Each combination of CAs and client certificate needs its own.
   static let tlsContexts = 64
   /// The maximum number of TLS session tickets kept per pool.

@@ -9,64 +9,64 @@ import Loop
 /// Guarded by: the event loop of the client whose requests use the jar, or its owner's lock.
 package final class CookieJar: CookieSource, @unchecked Sendable {
   /// The headers of the latest response that set cookies. They are parsed lazily, because most jars are never read.
-  @exclusivity(unchecked) private var unread: Unread?
+  @exclusivity(unchecked) private var pending: PendingCookies?
   /// Nil until there is a cookie.
   @exclusivity(unchecked) private var store: CookieStore?
 
   package init() {}
 
   /// Stores the cookies in a response's `Set-Cookie` headers.
-  package func take(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace) {
+  package func storeCookies(_ headers: HTTPHeaders, from context: @autoclosure () -> CookiePlace) {
     guard headers.contains("set-cookie") else { return }
-    read()
-    unread = Unread(headers: headers, place: place(), time: WallClock.now)
+    parsePending()
+    pending = PendingCookies(headers: headers, context: context(), time: WallClock.now)
   }
 
   /// Returns the value of the `Cookie` header for a request, or nil if no cookie applies.
-  package func field(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
-    read()
-    return store == nil ? nil : store?.field(for: place(), at: WallClock.now)
+  package func cookieHeader(for context: @autoclosure () -> CookiePlace) -> [UInt8]? {
+    parsePending()
+    return store == nil ? nil : store?.field(for: context(), at: WallClock.now)
   }
 
   /// The cookies that have not expired.
   package var cookies: [StoredCookie] {
-    read()
+    parsePending()
     return store?.cookies(at: WallClock.now) ?? []
   }
 
   /// The memory used by the stored cookies.
   package var byteCount: Int {
-    read()
+    parsePending()
     return store?.byteCount ?? 0
   }
 
   /// Parses the pending `Set-Cookie` headers into the store.
-  private func read() {
-    guard let unread else { return }
-    self.unread = nil
+  private func parsePending() {
+    guard let pending else { return }
+    self.pending = nil
     store = store ?? CookieStore()
-    store?.take(unread.headers, from: unread.place, at: unread.time, suffixes: PublicSuffixFile.rules)
+    store?.take(pending.headers, from: pending.context, at: pending.time, suffixes: PublicSuffixFile.rules)
   }
 
   /// Stores a cookie. An expired cookie deletes the stored one that it matches, and an invalid cookie is ignored.
   package func set(_ cookie: StoredCookie) {
     guard cookie.flaw == nil else { return }
-    read()
+    parsePending()
     store = store ?? CookieStore()
     store?.set(cookie, at: WallClock.now)
   }
 
-  package func removeAll() { (store, unread) = (nil, nil) }
+  package func removeAll() { (store, pending) = (nil, nil) }
 }
 
 /// The headers of a response whose `Set-Cookie` fields have not been parsed yet.
-private final class Unread: Sendable {
+private final class PendingCookies: Sendable {
   let headers: HTTPHeaders
-  let place: CookiePlace
+  let context: CookiePlace
   let time: Timestamp
 
-  init(headers: HTTPHeaders, place: CookiePlace, time: Timestamp) {
-    (self.headers, self.place, self.time) = (headers, place, time)
+  init(headers: HTTPHeaders, context: CookiePlace, time: Timestamp) {
+    (self.headers, self.context, self.time) = (headers, context, time)
   }
 }
 
@@ -78,9 +78,9 @@ private enum PublicSuffixFile {
   static let rules = PublicSuffixes(list: bytes) ?? .withoutList
 
   /// The maximum file size, about twenty times the actual size of the list.
-  private static let bytesAtMost = 4 << 20
+  private static let maxBytes = 4 << 20
 
   private static var bytes: [UInt8] {
-    (try? File("/usr/share/publicsuffix/public_suffix_list.dat", .nonBlocking).readToEnd(limit: bytesAtMost)) ?? []
+    (try? File("/usr/share/publicsuffix/public_suffix_list.dat", .nonBlocking).readToEnd(limit: maxBytes)) ?? []
   }
 }

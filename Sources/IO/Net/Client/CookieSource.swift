@@ -4,7 +4,7 @@ package import HTTP
 /// responses set. The client calls it on its event loop.
 package protocol CookieSource: AnyObject, Sendable {
   /// Stores the cookies in a response's `Set-Cookie` headers.
-  func take(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace)
+  func storeCookies(_ headers: HTTPHeaders, from context: @autoclosure () -> CookiePlace)
   /// Returns the value of the `Cookie` header for a request, or nil if no cookie applies.
-  func field(for place: @autoclosure () -> CookiePlace) -> [UInt8]?
+  func cookieHeader(for context: @autoclosure () -> CookiePlace) -> [UInt8]?
 }

@@ -13,7 +13,7 @@ package import Loop
 package final class HTTPClient: @unchecked Sendable {
   package let loop: EventLoop
   package let configuration: HTTPClientConfiguration
-  let nesting = Nesting()
+  let reentrancy = ReentrancyGuard()
   let decoders = ContentDecoderPool()
   let origins: OriginTable
   let slots: ConnectionSlots
@@ -24,7 +24,7 @@ package final class HTTPClient: @unchecked Sendable {
 
   @exclusivity(unchecked) private var transfers: [HTTPTransfer] = []
   private var isClosed = false
-  private var begun = 0
+  private var startedCount = 0
   private var errors: [HTTPClientError.Code: Int] = [:]
 
   /// Creates a client. Call this on the event loop's thread, and call `close()` before releasing the client.
@@ -33,10 +33,10 @@ package final class HTTPClient: @unchecked Sendable {
     (self.loop, self.configuration) = (loop, configuration)
     deferredTimers = DeferredTimers(on: loop)
     slots = ConnectionSlots(configuration, on: loop)
-    throttle = configuration.bodies.map { BodyThrottle($0, on: loop) }
+    throttle = configuration.bodyBudget.map { BodyThrottle($0, on: loop) }
     http1 = HTTP1Engine(configuration, slots: slots, on: loop)
-    curl = CurlEngine(configuration, nesting: nesting, on: loop) { [http1] in http1.reclaimSockets() }
-    origins = OriginTable { [curl] in curl.names.forget($0) }
+    curl = CurlEngine(configuration, nesting: reentrancy, on: loop) { [http1] in http1.reclaimSockets() }
+    origins = OriginTable { [curl] in curl.names.evict($0) }
   }
 
   deinit { assert(isClosed, "an HTTPClient was released without close()") }
@@ -49,12 +49,14 @@ package final class HTTPClient: @unchecked Sendable {
     (http1.connections.open + curl.connections.open, http1.connections.opened + curl.connections.opened)
   }
 
-  package var figures: HTTPClientFigures {
+  package var statistics: HTTPClientStatistics {
     loop.assertCurrent()
-    var figures = HTTPClientFigures()
-    (figures.running, figures.waiting) = (slots.inUse, transfers.count - slots.inUse)
-    (figures.begun, figures.errors, figures.own, figures.libcurl) = (begun, errors, http1.connections, curl.connections)
-    return figures
+    var statistics = HTTPClientStatistics()
+    (statistics.running, statistics.waiting) = (slots.inUse, transfers.count - slots.inUse)
+    (statistics.started, statistics.errors, statistics.builtIn, statistics.libcurl) = (
+      startedCount, errors, http1.connections, curl.connections
+    )
+    return statistics
   }
 
   /// Starts a request whose response is streamed. The callbacks run on the loop, after this returns; `onEnd` is called
@@ -110,9 +112,9 @@ package final class HTTPClient: @unchecked Sendable {
     loop.assertCurrent()
     guard !exchange(&isClosed, with: true) else { return }
     // All transfers are stopped before any of them completes, so that none acquires a slot freed by another.
-    nesting.inside {
+    reentrancy.withEngineOnStack {
       for transfer in transfers { transfer.fail(.cancelled, "the client was closed") }
-      nesting.afterwards { [self] in
+      reentrancy.runOrDefer { [self] in
         deferredTimers.close()
         origins.close()
         curl.close()
@@ -127,7 +129,7 @@ package final class HTTPClient: @unchecked Sendable {
     loop.assertCurrent()
     transfer.index = transfers.count
     transfers.append(transfer)
-    begun += 1
+    startedCount += 1
     if isClosed { transfer.fail(.cancelled, "the client is closed") }
     transfer.start(for: owner)
   }
@@ -143,14 +145,14 @@ package final class HTTPClient: @unchecked Sendable {
   /// Returns the reason why a hop must not start, or nil if it may. Each hop is checked against the addresses that it
   /// would connect to.
   func denial(of route: Route, for transfer: HTTPTransfer) -> String? {
-    if transfer.request.member != nil, configuration.engines == .libcurl || route.dialled.addresses.all.isEmpty {
+    if transfer.request.member != nil, configuration.engines == .libcurl || route.dialed.addresses.all.isEmpty {
       return "the built-in HTTP client cannot connect to this member's address"
     }
-    if transfer.request.forbidsPrivateAddresses, PrivateAddresses.reach(of: route) != .public {
+    if transfer.request.forbidsPrivateAddresses, PrivateAddresses.scope(of: route) != .public {
       transfer.request.addressLog?.recordRefusal()
       return PrivateAddresses.denial
     }
-    return transfer.request.isOfCluster ? nil : configuration.targets?.denial(of: route)
+    return transfer.request.isClusterInternal ? nil : configuration.targetGuard?.denial(of: route)
   }
 
   /// Returns the reason why a transfer must not connect to one address of the host or proxy, or nil if it may. The
@@ -160,6 +162,6 @@ package final class HTTPClient: @unchecked Sendable {
       transfer.request.addressLog?.recordRefusal()
       return PrivateAddresses.denial
     }
-    return transfer.request.isOfCluster ? nil : configuration.targets?.denial(of: host, at: address)
+    return transfer.request.isClusterInternal ? nil : configuration.targetGuard?.denial(of: host, at: address)
   }
 }

@@ -9,7 +9,7 @@ package struct HTTPClientConfiguration: Sendable {
   package var maxConnections = 10_000
   /// The memory budget for bodies that are being collected, shared with other clients. If nil, only each request's own
   /// size limit applies.
-  package var bodies: BodyBudget?
+  package var bodyBudget: BodyBudget?
   /// Whether requests may wait for busy connections to save dials: good for throughput, bad for latency.
   package var prefersReuse = false
   /// Backpressure from the consumer of the responses: while it returns true, requests wait for a connection.
@@ -26,10 +26,10 @@ package struct HTTPClientConfiguration: Sendable {
   /// The engines in use. Tests and benchmarks change this to run each engine separately.
   package var engines = Engines.both
   /// The path of a PEM bundle of trusted CA certificates; nil if there is no bundle.
-  package var authoritiesFile = AuthorityFiles.system
+  package var caFile = CAFileCache.system
 
   /// The SSRF protection that restricts where requests may go. If nil, all targets are allowed.
-  package var targets: TargetGuard?
+  package var targetGuard: TargetGuard?
 
   /// Whether cleartext HTTP/1.1 requests go to this process's own listeners. See `SocketAddress.inProcess`.
   package var isInProcess = false

@@ -52,7 +52,7 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
     }
   }
 
-  package enum Certificate: Hashable, Sendable { case servers, own }
+  package enum Certificate: Hashable, Sendable { case server, client }
 
   package init(
     _ code: Code, host: String, _ message: String, surelyNoEffect: Bool, certificate: Certificate? = nil,
@@ -69,7 +69,7 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
 
   /// Whether the server's certificate does not chain to a trusted CA. The cause may be just a missing intermediate
   /// certificate.
-  package var lacksIssuer: Bool { certificate == .servers && message.contains(TLSCause.unknownIssuer) }
+  package var isUnknownIssuer: Bool { certificate == .server && message.contains(TLSCause.unknownIssuer) }
 
   /// Whether the host refused the connection (`ECONNREFUSED`).
   package var isRefused: Bool {

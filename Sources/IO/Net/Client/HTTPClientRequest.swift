@@ -82,7 +82,7 @@ package struct HTTPClientRequest: Sendable {
   package var followsRedirects = true
   /// A callback that runs on the event loop before a redirect changes the method to GET. If it returns a reason, the
   /// transfer fails with that reason instead.
-  package var objectionToGet: (@Sendable (_ status: Int, _ source: String, _ target: String) -> String?)?
+  package var redirectToGetVeto: (@Sendable (_ status: Int, _ source: String, _ target: String) -> String?)?
   package var maxRedirects = 10
   /// The maximum size of the body after decompression, which guards against decompression bombs. If nil, the limit is
   /// `ClientLimits.collectedBytes` for `fetch`, and a streamed response has none.
@@ -97,14 +97,14 @@ package struct HTTPClientRequest: Sendable {
   package var proxy: String?
   package var verifiesTLS = true
   /// The CA certificates to trust instead of the system's, as PEM text.
-  package var authorities: String?
+  package var caBundle: String?
   /// The client certificate and its private key as PEM text, for servers that require mTLS.
   package var clientCertificate: String?
   /// The name of the cluster member that the server must be. Its certificate is verified against this name instead of
   /// the URL's host.
   package var member: String?
   /// Whether this is one of the cluster's internal requests, which are exempt from `TargetRules`.
-  package var isOfCluster = false
+  package var isClusterInternal = false
   /// Whether every hop is barred from `PrivateAddresses` (SSRF protection), even if `TargetRules` allows them.
   package var forbidsPrivateAddresses = false
   /// Whether `forbidsPrivateAddresses` is turned on by the first hop whose addresses are all public.
@@ -140,25 +140,25 @@ package struct HTTPClientRequest: Sendable {
     (self.url, self.method, self.headers, self.body) = (url, method, headers, body)
   }
 
-  @inline(__always) var mayBeSentTwice: Bool {
-    Self.mayBeSentTwice(method, body, isIdempotent: isIdempotent)
+  @inline(__always) var isRetryable: Bool {
+    Self.isRetryable(method, body, isIdempotent: isIdempotent)
   }
 
   /// Returns whether a request may be resent. It takes individual fields, for callers that must not copy the whole
   /// request.
-  static func mayBeSentTwice(_ method: String, _ body: Body, isIdempotent: Bool?) -> Bool {
+  static func isRetryable(_ method: String, _ body: Body, isIdempotent: Bool?) -> Bool {
     body.isReplayable && (isIdempotent ?? HTTPMethod.isIdempotent(method))
   }
 
   /// Returns whether the rest of the request body must be sent after a response with this head. An error, or a redirect
   /// that moves the request to another URL, means that the client should stop sending (RFC 9112, section 9.5).
   @inline(__always) func mustFinishBody(after status: Int, _ headers: HTTPHeaders) -> Bool {
-    requiresWholeBody && (status < 300 || status == 303 || status == 302 && leadsToResult(headers))
+    requiresWholeBody && (status < 300 || status == 303 || status == 302 && redirectsToResult(headers))
   }
 
   /// Returns whether a 302 response to a POST points to its result. Most frameworks send 302 where they mean 303. A
   /// redirect to the same path at another origin means that the resource has moved.
-  private func leadsToResult(_ headers: HTTPHeaders) -> Bool {
+  private func redirectsToResult(_ headers: HTTPHeaders) -> Bool {
     guard method == "POST", let source = ParsedURL(url),
       let target = headers["location"].flatMap({ ParsedURL($0, base: source) })
     else { return false }
@@ -166,7 +166,7 @@ package struct HTTPClientRequest: Sendable {
   }
 
   /// The reason why the request cannot be sent, or nil if it is valid. Headers are validated when they are added.
-  var flaw: String? {
+  var validationError: String? {
     if method == "GET" || method == "POST" { return nil }
     guard HTTPHeaders.isName(method) else { return "the method \"\(method)\" is not a valid HTTP token" }
     if method == "HEAD", case .none = body { return nil }

@@ -26,7 +26,7 @@ package struct HTTPClientResponse: Sendable {
   package var timing: HTTPClientTiming
   /// The part of the client's `BodyBudget` reserved for a large body. It is returned when the last reference is
   /// released.
-  package var share: BodyShare?
+  package var reservation: BodyReservation?
   /// The number of redirects followed.
   package var redirects: UInt8 = 0
 

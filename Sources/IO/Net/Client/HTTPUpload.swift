@@ -3,11 +3,11 @@
 ///
 /// Guarded by: the event loop of the client that sends it; the transfer asserts it.
 package final class HTTPUpload: @unchecked Sendable {
-  enum Piece: Equatable {
+  enum ReadResult: Equatable {
     case bytes(Int)
     case end
     /// No bytes are available yet.
-    case later
+    case wouldBlock
   }
 
   /// The content length, or nil if the body is sent with chunked transfer coding.
@@ -17,7 +17,7 @@ package final class HTTPUpload: @unchecked Sendable {
   private var sourceOffset = 0
   private var isReading = false
   private var queue: [UInt8] = []
-  private var start = 0
+  private var readIndex = 0
   private var isFinished = false
   private var wasCongested = false
   weak var transfer: HTTPTransfer?
@@ -41,22 +41,22 @@ package final class HTTPUpload: @unchecked Sendable {
     precondition(!isFinished, "write after finish")
     queue.append(contentsOf: bytes)
     if isCongested { wasCongested = true }
-    transfer?.uploadHasMore()
+    transfer?.uploadDataAvailable()
   }
 
   package func finish() {
     isFinished = true
-    transfer?.uploadHasMore()
+    transfer?.uploadDataAvailable()
   }
 
-  var queuedBytes: Int { queue.count - start }
+  var queuedBytes: Int { queue.count - readIndex }
 
   /// Restarts the body from its first byte. Returns false if there is no source, because bytes passed to `write` are
   /// discarded once sent.
   @discardableResult
   func rewind() -> Bool {
     guard source != nil else { return false }
-    (queue, start, sourceOffset, isFinished) = ([], 0, 0, byteCount == 0)
+    (queue, readIndex, sourceOffset, isFinished) = ([], 0, 0, byteCount == 0)
     readBlock()
     return true
   }
@@ -72,35 +72,37 @@ package final class HTTPUpload: @unchecked Sendable {
       guard let block else { return _ = transfer.fail(.badRequest, "the request body cannot be read") }
       (queue, sourceOffset) = (block, offset + block.count)
       isFinished = sourceOffset == byteCount
-      transfer.uploadHasMore()
+      transfer.uploadDataAvailable()
     }
   }
 
-  func take(into space: UnsafeMutableRawBufferPointer) -> Piece {
-    let count = min(space.count, queuedBytes)
-    guard count > 0 else { return isFinished ? .end : .later }
-    queue.withUnsafeBytes { space.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[start..<start + count])) }
-    taken(count)
+  func read(into buffer: UnsafeMutableRawBufferPointer) -> ReadResult {
+    let count = min(buffer.count, queuedBytes)
+    guard count > 0 else { return isFinished ? .end : .wouldBlock }
+    queue.withUnsafeBytes {
+      buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[readIndex..<readIndex + count]))
+    }
+    consume(count)
     return .bytes(count)
   }
 
   /// Moves `count` bytes from the queue to `output`. `count` must not exceed `queuedBytes`.
-  func take(_ count: Int, into output: inout [UInt8]) -> Piece {
-    guard count > 0 else { return isFinished ? .end : .later }
-    output += queue[start..<start + count]
-    taken(count)
+  func read(_ count: Int, into output: inout [UInt8]) -> ReadResult {
+    guard count > 0 else { return isFinished ? .end : .wouldBlock }
+    output += queue[readIndex..<readIndex + count]
+    consume(count)
     return .bytes(count)
   }
 
-  private func taken(_ count: Int) {
-    start += count
-    if start == queue.count {
+  private func consume(_ count: Int) {
+    readIndex += count
+    if readIndex == queue.count {
       queue.removeAll(keepingCapacity: source == nil)
-      start = 0
+      readIndex = 0
       readBlock()
-    } else if source == nil, start > queue.count / 2 {
-      queue.removeFirst(start)
-      start = 0
+    } else if source == nil, readIndex > queue.count / 2 {
+      queue.removeFirst(readIndex)
+      readIndex = 0
     }
   }
 

@@ -9,8 +9,8 @@ enum TLSCause {
   /// - Parameters:
   ///   - code: an OpenSSL `X509_V_ERR_*` value.
   ///   - names: the names that the certificate is valid for, if known.
-  ///   - words: OpenSSL's own message, used for codes that have no message here.
-  static func certificate(_ code: Int, names: [String] = [], or words: String) -> String {
+  ///   - fallback: OpenSSL's own message, used for codes that have no message here.
+  static func certificate(_ code: Int, names: [String] = [], or fallback: String) -> String {
     switch code {
     case 9: "its certificate is not valid yet: check this machine's clock and the server's"
     case 10: "its certificate has expired: the server needs a new one, unless this machine's clock is wrong"
@@ -20,7 +20,7 @@ enum TLSCause {
     case 26: "its certificate is not valid for server authentication"
     case 62, 64: names.isEmpty ? "its certificate is for another name" : "its certificate is for \(list(names)) only"
     case 66, 67, 68: "its certificate uses a weak key or signature: the server needs a new one"
-    default: "certificate verification failed: \(words)"
+    default: "certificate verification failed: \(fallback)"
     }
   }
 

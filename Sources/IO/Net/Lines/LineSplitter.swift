@@ -15,7 +15,7 @@ package struct LineSplitter {
 
   package let limit: Int
   /// The buffered start of a line whose newline has not arrived.
-  private var rest: [UInt8] = []
+  private var partialLine: [UInt8] = []
   /// The 1-based number of the last line read. Blank lines are counted.
   package private(set) var number = 0
 
@@ -24,13 +24,13 @@ package struct LineSplitter {
   package init(limit: Int = .max - 1) { self.limit = limit }
 
   /// The number of bytes buffered for an incomplete line.
-  package var heldBytes: Int { rest.count }
+  package var bufferedBytes: Int { partialLine.count }
 
   /// Calls `body` with each line that ends in `bytes`, and with its line number.
-  package mutating func take(
+  package mutating func feed(
     _ bytes: [UInt8], _ body: (ArraySlice<UInt8>, Int) -> Void
   ) throws(TooLong) {
-    _ = try take(bytes[...]) { line, number in
+    _ = try feed(bytes[...]) { line, number in
       body(line, number)
       return true
     }
@@ -39,12 +39,12 @@ package struct LineSplitter {
   /// Calls `body` with each line that ends in `bytes`, and with its line number, until `body` returns false.
   ///
   /// - Returns: the unconsumed rest of `bytes`.
-  package mutating func take(
+  package mutating func feed(
     _ bytes: ArraySlice<UInt8>, while body: (ArraySlice<UInt8>, Int) -> Bool
   ) throws(TooLong) -> ArraySlice<UInt8> {
     var start = bytes.startIndex
     while let end = Self.lineBreak(in: bytes, from: start) {
-      if end == start, rest.isEmpty {
+      if end == start, partialLine.isEmpty {
         // Skip runs of newlines in bulk. One compressed megabyte can expand to a gigabyte of them, and handling them
         // one by one would cost more than any task.
         let blank = Self.blankLines(in: bytes, from: start)
@@ -52,25 +52,25 @@ package struct LineSplitter {
         continue
       }
       number += 1
-      var goesOn = true
-      if rest.isEmpty {
-        try give(bytes[start..<end]) { goesOn = body($0, $1) }
+      var shouldContinue = true
+      if partialLine.isEmpty {
+        try emit(bytes[start..<end]) { shouldContinue = body($0, $1) }
       } else {
-        rest += bytes[start..<end]
-        let line = rest
-        rest = []
-        try give(line[...]) { goesOn = body($0, $1) }
+        partialLine += bytes[start..<end]
+        let line = partialLine
+        partialLine = []
+        try emit(line[...]) { shouldContinue = body($0, $1) }
       }
       start = end + 1
-      if !goesOn { return bytes[start...] }
+      if !shouldContinue { return bytes[start...] }
     }
     guard start < bytes.endIndex else { return [] }
-    if rest.isEmpty, bytes.endIndex - start > 4_096 { rest.reserveCapacity(2 * (bytes.endIndex - start)) }
-    rest += bytes[start...]
+    if partialLine.isEmpty, bytes.endIndex - start > 4_096 { partialLine.reserveCapacity(2 * (bytes.endIndex - start)) }
+    partialLine += bytes[start...]
     // Allow one extra byte, which may be the carriage return of a CRLF.
-    if rest.count > limit + 1 {
+    if partialLine.count > limit + 1 {
       number += 1
-      throw TooLong(line: number, beginning: rest.prefix(Self.beginningBytes))
+      throw TooLong(line: number, beginning: partialLine.prefix(Self.beginningBytes))
     }
     return []
   }
@@ -79,12 +79,12 @@ package struct LineSplitter {
   private static func blankLines(in bytes: ArraySlice<UInt8>, from start: Int) -> Int {
     bytes.withUnsafeBytes { buffer in
       let first = start - bytes.startIndex
-      var place = first
-      while place + 8 <= buffer.count,
-        buffer.loadUnaligned(fromByteOffset: place, as: UInt64.self) == 0x0a0a_0a0a_0a0a_0a0a
-      { place += 8 }
-      while place < buffer.count, buffer[place] == 0x0a { place += 1 }
-      return place - first
+      var offset = first
+      while offset + 8 <= buffer.count,
+        buffer.loadUnaligned(fromByteOffset: offset, as: UInt64.self) == 0x0a0a_0a0a_0a0a_0a0a
+      { offset += 8 }
+      while offset < buffer.count, buffer[offset] == 0x0a { offset += 1 }
+      return offset - first
     }
   }
 
@@ -101,13 +101,13 @@ package struct LineSplitter {
 
   /// Calls `body` with the last line if it has no trailing newline. Call it at the end of the input.
   package mutating func finish(_ body: (ArraySlice<UInt8>, Int) -> Void) throws(TooLong) {
-    let line = rest
-    rest = []
+    let line = partialLine
+    partialLine = []
     number += 1
-    try give(line[...], body)
+    try emit(line[...], body)
   }
 
-  private func give(_ line: ArraySlice<UInt8>, _ body: (ArraySlice<UInt8>, Int) -> Void) throws(TooLong) {
+  private func emit(_ line: ArraySlice<UInt8>, _ body: (ArraySlice<UInt8>, Int) -> Void) throws(TooLong) {
     var line = line.last == 0x0d ? line.dropLast() : line
     // Windows editors start a file with a byte order mark, and some programs export an empty table as nothing else.
     if number == 1, line.starts(with: [0xef, 0xbb, 0xbf] as [UInt8]) { line = line.dropFirst(3) }

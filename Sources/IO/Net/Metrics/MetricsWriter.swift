@@ -82,7 +82,7 @@ package struct MetricsWriter: Sendable {
   private mutating func family(
     _ name: String, samples: String, _ type: String, _ help: String, _ body: (inout Samples) -> Void
   ) {
-    precondition(Self.isName(name), "'\(name)' names no metric")
+    precondition(Self.isValidName(name), "'\(name)' names no metric")
     precondition(families.insert(name).inserted, "the metric \(name) is written twice")
     bytes += "# HELP \(name) ".utf8
     append(help, escapingQuotes: format == .openMetrics)
@@ -100,15 +100,15 @@ package struct MetricsWriter: Sendable {
     bytes += name.utf8
     var separator = UInt8(ascii: "{")
     for (label, text) in labels {
-      precondition(Self.isName(label) && label != "le", "'\(label)' names no label of \(name)")
-      append(label, text, behind: &separator)
+      precondition(Self.isValidName(label) && label != "le", "'\(label)' names no label of \(name)")
+      append(label, text, after: &separator)
     }
-    if let bound { append("le", bound, behind: &separator) }
+    if let bound { append("le", bound, after: &separator) }
     if separator == UInt8(ascii: ",") { bytes.append(UInt8(ascii: "}")) }
     bytes += " \(value)\n".utf8
   }
 
-  private mutating func append(_ label: String, _ text: String, behind separator: inout UInt8) {
+  private mutating func append(_ label: String, _ text: String, after separator: inout UInt8) {
     bytes.append(separator)
     separator = UInt8(ascii: ",")
     bytes += label.utf8
@@ -134,7 +134,7 @@ package struct MetricsWriter: Sendable {
   }
 
   /// Returns whether `text` matches `[a-zA-Z_][a-zA-Z0-9_]*`. Colons are reserved for Prometheus recording rules.
-  private static func isName(_ text: String) -> Bool {
+  private static func isValidName(_ text: String) -> Bool {
     guard let first = text.utf8.first, first > UInt8(ascii: "9") else { return false }
     return text.utf8.allSatisfy { byte in
       switch byte {

@@ -51,8 +51,8 @@ package final class PostgresClient: @unchecked Sendable {
     var file: String?
     if case .file(let path) = url.rootCertificates { file = path }
     if url.rootCertificates == .system {
-      AuthorityFiles.prepareSystem()
-      file = AuthorityFiles.system
+      CAFileCache.prepareSystem()
+      file = CAFileCache.system
       guard file != nil else {
         throw PostgresError(message: "this system has no CA bundle; install ca-certificates, or add sslrootcert=FILE")
       }

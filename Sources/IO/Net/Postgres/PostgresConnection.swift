@@ -116,9 +116,9 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
 
   private func fail(_ error: PostgresError, mayDependOnTLS: Bool = false) {
     let onEvent = onEvent
-    let usedChoice = encryption == .none || socket?.tls != nil
+    let usedRequestedEncryption = encryption == .none || socket?.tls != nil
     close()
-    onEvent?(.failed(error.at(host), mayDependOnTLS: mayDependOnTLS && usedChoice))
+    onEvent?(.failed(error.at(host), mayDependOnTLS: mayDependOnTLS && usedRequestedEncryption))
   }
 
   // MARK: TCPConnectionDelegate
@@ -133,7 +133,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     guard let failure = error?.tls else {
       return fail(PostgresError(message: "connection lost: \(error?.description ?? "closed by the server")"))
     }
-    let fix = failure.certificate == .servers ? "; check sslrootcert and the host name in the URL" : ""
-    fail(PostgresError(message: "TLS: \(failure.text)\(fix)"), mayDependOnTLS: true)
+    let hint = failure.certificate == .server ? "; check sslrootcert and the host name in the URL" : ""
+    fail(PostgresError(message: "TLS: \(failure.text)\(hint)"), mayDependOnTLS: true)
   }
 }

@@ -43,7 +43,7 @@ final class PrimarySearch {
   }
 
   /// The encryption modes to try for each host, in the order that libpq uses for the URL's `sslmode`.
-  private var encryptions: [PostgresSession.Encryption] {
+  private var encryptionModes: [PostgresSession.Encryption] {
     switch url.sslMode {
     case .require, .verifyCA, .verifyFull: [.required]
     case _ where url.channelBinding == .require: [.required]
@@ -64,12 +64,12 @@ final class PrimarySearch {
       if hostDeadline == deadline, failedHosts > 0 { return finish(.failure(PostgresError(combining: errors))) }
       skipHost()
     }
-    connect(encryptions[...])
+    connect(encryptionModes[...])
   }
 
-  private func connect(_ encryptions: ArraySlice<PostgresSession.Encryption>) {
+  private func connect(_ encryptionModes: ArraySlice<PostgresSession.Encryption>) {
     let attempt = PostgresConnection(
-      to: url.hosts[hostIndex], of: url, encryption: encryptions[encryptions.startIndex], context: context,
+      to: url.hosts[hostIndex], of: url, encryption: encryptionModes[encryptionModes.startIndex], context: context,
       dialTimeout: max(deadline - MonotonicClock.now, .zero) + .seconds(1), on: loop)
     connection = attempt
     attempt.onEvent = { [self] event in
@@ -79,9 +79,9 @@ final class PrimarySearch {
         finish(.success(attempt))
       case .failed(let error, let mayDependOnTLS):
         // If the fallback attempt finds a read-only standby, the error from the first encryption mode is irrelevant.
-        if error.isReadOnly, encryptions.startIndex > 0 { errors.removeLast() }
+        if error.isReadOnly, encryptionModes.startIndex > 0 { errors.removeLast() }
         errors.append(error)
-        if mayDependOnTLS, encryptions.count > 1 { connect(encryptions.dropFirst()) } else { skipHost() }
+        if mayDependOnTLS, encryptionModes.count > 1 { connect(encryptionModes.dropFirst()) } else { skipHost() }
       case .completed: preconditionFailure("a connection completed a request before it was ready")
       }
     }

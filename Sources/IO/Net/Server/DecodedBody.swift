@@ -13,23 +13,23 @@ package final class DecodedBody: @unchecked Sendable {
     /// Waiting for more data from the client.
     case waiting
     /// Decoding the received bytes, starting at the given offset.
-    case decoding([UInt8], place: Int)
-    case over
+    case decoding([UInt8], offset: Int)
+    case finished
   }
 
   /// The maximum input decoded per iteration of the event loop. Input is limited too, because a block that produces no
   /// output still costs CPU time.
-  private static let bytesPerTurn = 8 << 10
+  private static let bytesPerIteration = 8 << 10
 
   private let exchange: HTTPExchange
   private let coding: ContentCoding
   private lazy var reader = GzipReader()
   private var state = State.waiting {
     // The handler may retain this object, and with it the whole collected body, so break the cycle.
-    didSet { if case .over = state { handler = { _ in } } }
+    didSet { if case .finished = state { handler = { _ in } } }
   }
   private var isPaused = false
-  private var isPlanned = false
+  private var isDecodeScheduled = false
   private var handler: (HTTPExchange.BodyEvent) -> Void = { _ in }
 
   package init(_ exchange: HTTPExchange, _ coding: ContentCoding) { (self.exchange, self.coding) = (exchange, coding) }
@@ -38,7 +38,7 @@ package final class DecodedBody: @unchecked Sendable {
   package func read(_ handler: @escaping (HTTPExchange.BodyEvent) -> Void) {
     guard coding == .gzip else { return exchange.readBody(handler) }
     self.handler = handler
-    exchange.readBody { [self] in take($0) }
+    exchange.readBody { [self] in handleBodyEvent($0) }
   }
 
   /// Stops delivering the body, which applies backpressure to the client, until `resume()`.
@@ -51,7 +51,7 @@ package final class DecodedBody: @unchecked Sendable {
     guard isPaused else { return }
     isPaused = false
     // Decoding is deferred, because the caller may still be processing a chunk.
-    if case .decoding = state { later() } else { exchange.resumeBody() }
+    if case .decoding = state { scheduleDecode() } else { exchange.resumeBody() }
   }
 
   /// Buffers the whole body. Fails with 413 as soon as the decoded size is known to exceed `limit` bytes.
@@ -61,18 +61,20 @@ package final class DecodedBody: @unchecked Sendable {
       return completion(.failure(tooLarge))
     }
     var collected: [UInt8] = []
-    var isOver = false
+    var isFinished = false
     func end(_ result: Result<[UInt8], HTTPError>) {
-      isOver = true
-      state = .over
-      try? exchange.hold(0)
+      isFinished = true
+      state = .finished
+      try? exchange.setBufferedBytes(0)
       completion(result)
     }
     read { [exchange] event in
-      guard !isOver else { return }
+      guard !isFinished else { return }
       switch event {
       case .chunk(let bytes):
-        do throws(HTTPError) { try exchange.hold(collected.count + bytes.count) } catch { return end(.failure(error)) }
+        do throws(HTTPError) { try exchange.setBufferedBytes(collected.count + bytes.count) } catch {
+          return end(.failure(error))
+        }
         // Incremental growth would copy the buffer repeatedly. Capacity is reserved only after 1 MiB has arrived, so
         // that a `Content-Length` alone allocates no memory.
         if collected.count <= 1 << 20, collected.count + bytes.count > 1 << 20,
@@ -90,15 +92,15 @@ package final class DecodedBody: @unchecked Sendable {
 
   // MARK: Gzip
 
-  private func take(_ event: HTTPExchange.BodyEvent) {
-    if case .over = state { return }
+  private func handleBodyEvent(_ event: HTTPExchange.BodyEvent) {
+    if case .finished = state { return }
     switch event {
     case .chunk(let bytes):
       exchange.pauseBody()
-      state = .decoding(bytes, place: 0)
+      state = .decoding(bytes, offset: 0)
       decode()
     case .end:
-      do throws(GzipError) { try reader.end() } catch { return fail(Self.flaw(error)) }
+      do throws(GzipError) { try reader.end() } catch { return fail(Self.invalidGzipError(error)) }
       end(.end)
     case .failed(let error): fail(error)
     }
@@ -108,37 +110,39 @@ package final class DecodedBody: @unchecked Sendable {
 
   private func end(_ event: HTTPExchange.BodyEvent) {
     let handler = handler
-    state = .over
+    state = .finished
     handler(event)
   }
 
-  private static func flaw(_ error: GzipError) -> HTTPError {
+  private static func invalidGzipError(_ error: GzipError) -> HTTPError {
     HTTPError(
       status: 400,
       reason: "Content-Encoding is gzip, but the body is not valid gzip: \(error). Send the complete gzip data, "
         + "or send it uncompressed without Content-Encoding.")
   }
 
-  private func later() {
-    guard !isPlanned else { return }
-    isPlanned = true
+  private func scheduleDecode() {
+    guard !isDecodeScheduled else { return }
+    isDecodeScheduled = true
     exchange.loop.execute { [self] in
-      isPlanned = false
+      isDecodeScheduled = false
       decode()
     }
   }
 
   private func decode() {
-    guard !isPaused, !exchange.isHandedOver, case .decoding(let input, var place) = state else { return }
-    let part = input.span.extracting(..<min(input.count, place + Self.bytesPerTurn))
-    let piece: [UInt8]?
-    do throws(GzipError) { piece = try reader.next(in: part, at: &place) } catch { return fail(Self.flaw(error)) }
-    if piece == nil, place == input.count {
+    guard !isPaused, !exchange.isFinishedByHandler, case .decoding(let input, var offset) = state else { return }
+    let part = input.span.extracting(..<min(input.count, offset + Self.bytesPerIteration))
+    let decoded: [UInt8]?
+    do throws(GzipError) { decoded = try reader.next(in: part, at: &offset) } catch {
+      return fail(Self.invalidGzipError(error))
+    }
+    if decoded == nil, offset == input.count {
       state = .waiting
       return exchange.resumeBody()
     }
-    state = .decoding(input, place: place)
-    later()
-    if let piece { handler(.chunk(piece)) }
+    state = .decoding(input, offset: offset)
+    scheduleDecode()
+    if let decoded { handler(.chunk(decoded)) }
   }
 }

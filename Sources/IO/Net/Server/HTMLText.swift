@@ -5,9 +5,9 @@ package enum HTMLText {
   /// Returns the headers for an HTML page. The Content Security Policy allows only scripts served by this server, and
   /// forbids framing and requests to other origins.
   ///
-  /// - Parameter allowsOwnStyle: whether the page uses inline styles instead of style sheets from this server.
-  package static func headers(allowsOwnStyle: Bool = false) -> HTTPHeaders {
-    let style = allowsOwnStyle ? "'unsafe-inline'" : "'self'"
+  /// - Parameter allowsInlineStyle: whether the page uses inline styles instead of style sheets from this server.
+  package static func headers(allowsInlineStyle: Bool = false) -> HTTPHeaders {
+    let style = allowsInlineStyle ? "'unsafe-inline'" : "'self'"
     return [
       "Content-Type": "text/html; charset=utf-8",
       "Content-Security-Policy":

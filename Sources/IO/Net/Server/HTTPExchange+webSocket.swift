@@ -12,14 +12,14 @@ extension HTTPExchange {
   ) throws(WebSocketHandshake.Refusal) {
     do throws(HTTPError) { try checkOrigin() } catch { throw WebSocketHandshake.Refusal(error) }
     let headers = try WebSocketHandshake.accept(request)
-    switchProtocols(headers)?.becomeWebSocket(delegate)
+    switchProtocols(headers)?.upgradeToWebSocket(delegate)
   }
 
-  package func respond(_ refusal: WebSocketHandshake.Refusal) {
-    var headers = refusal.headers
+  package func respond(_ rejection: WebSocketHandshake.Refusal) {
+    var headers = rejection.headers
     headers.add("Content-Type", "application/problem+json")
     // The rejection's `Connection` header lists `Upgrade`, so add `close` to it if the connection is not persistent.
     if let connection = headers["Connection"], !request.keepsAlive { headers["Connection"] = connection + ", close" }
-    respond(status: refusal.error.status, headers: headers, body: Problem(refusal.error).json())
+    respond(status: rejection.error.status, headers: headers, body: Problem(rejection.error).json())
   }
 }

@@ -22,7 +22,7 @@ package final class HTTPExchange: @unchecked Sendable {
     case failed(HTTPError)
   }
 
-  private enum Answer {
+  private enum ResponseState {
     case none
     case streaming(chunked: Bool)
     /// The handler has finished the response, but the backlog is still being sent as the client reads.
@@ -42,23 +42,23 @@ package final class HTTPExchange: @unchecked Sendable {
   package var route: Int?
   private var connection: HTTPServerConnection?
   private var body = Body.unread
-  private var answer = Answer.none
-  private var backlog = AnswerBacklog()
+  private var responseState = ResponseState.none
+  private var backlog = ResponseBacklog()
   private(set) var awaitsContinue: Bool
   /// Whether the request body is exempt from the body timeout and may stay idle indefinitely.
-  private(set) var bodyMayRest = false
+  private(set) var bodyMayIdle = false
   /// The number of bytes that this request has charged to the server's memory budget.
-  private var heldBytes = 0
+  private var reservedBytes = 0
   private(set) var mustClose = false
   private var abortHandlers: [() -> Void] = []
   private var drainHandlers: [() -> Void] = []
 
-  /// - Parameter isWhole: whether the request has no body, and so is already complete.
-  init(_ request: HTTPRequestHead, isWhole: Bool, connection: HTTPServerConnection) {
+  /// - Parameter isComplete: whether the request has no body, and so is already complete.
+  init(_ request: HTTPRequestHead, isComplete: Bool, connection: HTTPServerConnection) {
     (self.request, self.connection) = (request, connection)
     (loop, peer, isOverTLS) = (connection.loop, connection.peer, connection.isOverTLS)
-    awaitsContinue = request.expectsContinue && !isWhole
-    if isWhole { body = .complete }
+    awaitsContinue = request.expectsContinue && !isComplete
+    if isComplete { body = .complete }
   }
 
   /// The header fields sent with every response. `nosniff` stops browsers from overriding the declared `Content-Type`.
@@ -70,7 +70,7 @@ package final class HTTPExchange: @unchecked Sendable {
   /// Calls `handler` once if the connection closes before the response is finished.
   package func onAbort(_ handler: @escaping () -> Void) {
     loop.assertCurrent()
-    guard !isHandedOver else { return }
+    guard !isFinishedByHandler else { return }
     if connection == nil { handler() } else { abortHandlers.append(handler) }
   }
 
@@ -78,20 +78,20 @@ package final class HTTPExchange: @unchecked Sendable {
 
   /// Streams the request body to `handler` as it arrives. Call it at most once.
   ///
-  /// - Parameter mayRest: whether the body is a long-lived stream that may stay idle indefinitely. Otherwise the body
+  /// - Parameter mayIdle: whether the body is a long-lived stream that may stay idle indefinitely. Otherwise the body
   ///   timeout applies.
-  package func readBody(mayRest: Bool = false, _ handler: @escaping (BodyEvent) -> Void) {
+  package func readBody(mayIdle: Bool = false, _ handler: @escaping (BodyEvent) -> Void) {
     loop.assertCurrent()
     switch body {
     case .unread:
       body = .reading(handler)
-      bodyMayRest = mayRest
-      guard let connection else { return fail(Self.gone) }
+      bodyMayIdle = mayIdle
+      guard let connection else { return fail(Self.clientDisconnected) }
       if awaitsContinue {
         awaitsContinue = false
         connection.write { $0 += HTTPWire.continueResponse }
       }
-      connection.bodyIsWanted()
+      connection.resumeReadingBody()
     case .complete: handler(.end)
     case .failed(let error): handler(.failed(error))
     case .reading, .paused: preconditionFailure("the body of \(request.target) is read already")
@@ -102,23 +102,23 @@ package final class HTTPExchange: @unchecked Sendable {
   package func pauseBody() {
     guard case .reading(let handler) = body else { return }
     body = .paused(handler)
-    connection?.bodyIsPaused()
+    connection?.suspendBodyTimeout()
   }
 
   package func resumeBody() {
     guard case .paused(let handler) = body else { return }
     body = .reading(handler)
-    connection?.bodyIsWanted()
+    connection?.resumeReadingBody()
   }
 
   /// Sets the number of bytes buffered for this request. They count toward the memory budget that all connections
   /// share, and are released when the response ends.
   ///
   /// - Throws: 503 if the budget would be exceeded. The previous amount then stays charged.
-  package func hold(_ bytes: Int) throws(HTTPError) {
-    guard let connection, bytes != heldBytes else { return }
-    try connection.collect(bytes - heldBytes)
-    heldBytes = bytes
+  package func setBufferedBytes(_ bytes: Int) throws(HTTPError) {
+    guard let connection, bytes != reservedBytes else { return }
+    try connection.reserveMemory(bytes - reservedBytes)
+    reservedBytes = bytes
   }
 
   /// Buffers the whole body. Fails with 413 as soon as its size is known to exceed `limit` bytes.
@@ -136,7 +136,7 @@ package final class HTTPExchange: @unchecked Sendable {
     guard begin() else { return }
     let isBodiless = status == 204 || status == 304
     writeHead(status, headers, isBodiless ? .none : .length(body.count))
-    answer = .streaming(chunked: false)
+    responseState = .streaming(chunked: false)
     if !isBodiless { write(body) }
     finish()
   }
@@ -153,7 +153,7 @@ package final class HTTPExchange: @unchecked Sendable {
     var headers = headers
     headers.add("Content-Type", "application/json")
     writeHead(status, headers, .length(parts.reduce(0) { $0 + $1.count }))
-    answer = .streaming(chunked: false)
+    responseState = .streaming(chunked: false)
     for part in parts { write(part) }
     finish()
   }
@@ -183,7 +183,7 @@ package final class HTTPExchange: @unchecked Sendable {
     // Otherwise nginx holds the stream back until its buffer is full.
     headers["X-Accel-Buffering"] = "no"
     writeHead(status, headers, framing)
-    answer = .streaming(chunked: framing == .chunked)
+    responseState = .streaming(chunked: framing == .chunked)
   }
 
   /// Sets a timeout for unacknowledged TCP data, so that a stream detects a client whose host or network is down. It
@@ -200,10 +200,12 @@ package final class HTTPExchange: @unchecked Sendable {
   package func write(parts: [ArraySlice<UInt8>]) {
     loop.assertCurrent()
     let count = parts.reduce(0) { $0 + $1.count }
-    guard connection != nil, case .streaming(let isChunked) = answer, count > 0, !request.methodIs("HEAD") else {
+    guard connection != nil, case .streaming(let isChunked) = responseState, count > 0, !request.methodIs("HEAD") else {
       return
     }
-    guard count > AnswerBacklog.pieceBytes || !backlog.isEmpty else { return queue(parts, count: count, isChunked) }
+    guard count > ResponseBacklog.maxChunkBytes || !backlog.isEmpty else {
+      return queue(parts, count: count, isChunked)
+    }
     for part in parts where !part.isEmpty { backlog.append(part) }
     sendBacklog()
   }
@@ -214,29 +216,29 @@ package final class HTTPExchange: @unchecked Sendable {
   }
 
   private func sendBacklog() {
-    switch answer {
+    switch responseState {
     case .none, .complete: break
-    case .streaming(let isChunked): moveBacklog(isChunked)
+    case .streaming(let isChunked): flushBacklog(isChunked)
     case .ending(let isChunked):
-      moveBacklog(isChunked)
+      flushBacklog(isChunked)
       if backlog.isEmpty { complete(isChunked) }
     }
   }
 
-  private func moveBacklog(_ isChunked: Bool) {
-    while let connection, !connection.isCongested, let piece = backlog.next() {
-      queue([piece], count: piece.count, isChunked)
+  private func flushBacklog(_ isChunked: Bool) {
+    while let connection, !connection.isCongested, let chunk = backlog.next() {
+      queue([chunk], count: chunk.count, isChunked)
     }
   }
 
   package func finish() {
     loop.assertCurrent()
-    guard case .streaming(let isChunked) = answer else { return }
-    if backlog.isEmpty { complete(isChunked) } else { answer = .ending(chunked: isChunked) }
+    guard case .streaming(let isChunked) = responseState else { return }
+    if backlog.isEmpty { complete(isChunked) } else { responseState = .ending(chunked: isChunked) }
   }
 
   private func complete(_ isChunked: Bool) {
-    answer = .complete
+    responseState = .complete
     if isChunked, !request.methodIs("HEAD") { connection?.write { HTTPWire.appendLastChunk(to: &$0) } }
     end()
   }
@@ -254,7 +256,7 @@ package final class HTTPExchange: @unchecked Sendable {
   /// Aborts a response in progress by closing the connection, so that the client can detect the truncation.
   package func abort() {
     loop.assertCurrent()
-    guard !isHandedOver else { return }
+    guard !isFinishedByHandler else { return }
     connection?.abort()
   }
 
@@ -265,29 +267,29 @@ package final class HTTPExchange: @unchecked Sendable {
     precondition(bodyIsComplete, "\(request.target) has a body, which would be taken for the next protocol")
     guard begin(), let connection else { return nil }
     writeHead(101, headers, .none)
-    answer = .complete
+    responseState = .complete
     release()
     return connection
   }
 
   private func begin() -> Bool {
     loop.assertCurrent()
-    guard case .none = answer else {
+    guard case .none = responseState else {
       assertionFailure("\(request.method) \(request.target) is answered already")
       return false
     }
-    if connection == nil { answer = .complete }
+    if connection == nil { responseState = .complete }
     return connection != nil
   }
 
   private func writeHead(_ status: Int, _ headers: HTTPHeaders, _ framing: HTTPFraming) {
     guard let connection else { return }
-    connection.note(route: route, status: status)
+    connection.recordResponse(route: route, status: status)
     // A client that did not get its 100 (Continue) may or may not send the body, so the start of the next request would
     // be ambiguous.
     if awaitsContinue || !connection.keepsAlive(request) { mustClose = true }
     // Also close if the unread body may stay idle indefinitely or is too long to discard.
-    if !bodyIsComplete, bodyMayRest || connection.closesWithin(request.framing) { mustClose = true }
+    if !bodyIsComplete, bodyMayIdle || connection.isTooLongToDiscard(request.framing) { mustClose = true }
     connection.write { output in
       HTTPWire.appendResponseHead(
         status: status, headers: headers, framing: framing, keepsAlive: !mustClose, version: request.version,
@@ -297,8 +299,8 @@ package final class HTTPExchange: @unchecked Sendable {
 
   private func end() {
     guard let connection else { return }
-    try? hold(0)
-    connection.answered()
+    try? setBufferedBytes(0)
+    connection.responseCompleted()
     // The exchange releases its connection once both the response and the request body are complete.
     if bodyIsComplete { release() }
   }
@@ -307,22 +309,22 @@ package final class HTTPExchange: @unchecked Sendable {
 
   func checkOrigin() throws(HTTPError) {
     guard let connection else { return }
-    try PageOrigin.check(request, ownNames: connection.ownNames)
+    try PageOrigin.check(request, ownNames: connection.allowedHosts)
   }
 
   /// Whether the response has started but is not complete.
   var isStreaming: Bool {
-    switch answer {
+    switch responseState {
     case .streaming, .ending: true
     case .none, .complete: false
     }
   }
   /// Whether the handler has finished the response, although part of it may still be in the backlog.
-  var isHandedOver: Bool { isAnswered || isEnding }
-  var isEnding: Bool { if case .ending = answer { true } else { false } }
+  var isFinishedByHandler: Bool { isResponseComplete || isEnding }
+  var isEnding: Bool { if case .ending = responseState { true } else { false } }
   /// The number of bytes that have been written but are not yet in the connection's write queue.
   package var backlogBytes: Int { backlog.bytes }
-  var isAnswered: Bool { if case .complete = answer { true } else { false } }
+  var isResponseComplete: Bool { if case .complete = responseState { true } else { false } }
 
   var bodyIsComplete: Bool {
     switch body {
@@ -333,21 +335,21 @@ package final class HTTPExchange: @unchecked Sendable {
 
   var wantsBody: Bool {
     switch body {
-    case .unread, .paused: isAnswered
+    case .unread, .paused: isResponseComplete
     case .reading: true
     case .complete, .failed: false
     }
   }
 
   func bodyArrived(_ bytes: [UInt8]) {
-    if case .reading(let handler) = body, !isHandedOver { handler(.chunk(bytes)) }
+    if case .reading(let handler) = body, !isFinishedByHandler { handler(.chunk(bytes)) }
   }
 
   func bodyEnded() {
     let body = self.body
     self.body = .complete
-    if case .reading(let handler) = body, !isHandedOver { handler(.end) }
-    if isAnswered { release() }
+    if case .reading(let handler) = body, !isFinishedByHandler { handler(.end) }
+    if isResponseComplete { release() }
   }
 
   /// Fails the request body. The rest of the input cannot be parsed, so the connection closes after this response.
@@ -365,14 +367,14 @@ package final class HTTPExchange: @unchecked Sendable {
   }
 
   func connectionEnded() {
-    let handlers = isHandedOver ? [] : abortHandlers
+    let handlers = isFinishedByHandler ? [] : abortHandlers
     release()
-    fail(Self.gone)
+    fail(Self.clientDisconnected)
     for handler in handlers { handler() }
     drained()
   }
 
-  private static let gone = HTTPError(status: 400, reason: "The client disconnected.")
+  private static let clientDisconnected = HTTPError(status: 400, reason: "The client disconnected.")
 
   private func fail(_ error: HTTPError) {
     let body = self.body
@@ -381,14 +383,14 @@ package final class HTTPExchange: @unchecked Sendable {
     case .unread: self.body = .failed(error)
     case .reading(let handler), .paused(let handler):
       self.body = .failed(error)
-      if !isHandedOver { handler(.failed(error)) }
+      if !isFinishedByHandler { handler(.failed(error)) }
     }
   }
 
   private func release() {
-    try? hold(0)
+    try? setBufferedBytes(0)
     connection = nil
-    backlog = AnswerBacklog()
+    backlog = ResponseBacklog()
     abortHandlers = []
   }
 }

@@ -8,41 +8,41 @@ package final class HTTPServer: @unchecked Sendable {
   // Guarded by: the event loop's thread, which each entry point asserts.
 
   /// The maximum number of connections scanned for idle ones when the server is full.
-  private static let lookedAtForRoom = 1_024
+  private static let maxIdleScan = 1_024
   /// The maximum number of idle connections evicted at once.
-  private static let endedForRoom = 16
+  private static let maxEvictions = 16
   /// How long the server accepts and rejects queued connections after their wait has timed out, before it pauses the
   /// listener again.
-  private static let refusing: Duration = .milliseconds(50)
+  private static let rejectionPeriod: Duration = .milliseconds(50)
 
   package let loop: EventLoop
   let limits: HTTPServerLimits
   let handler: any HTTPHandler
   /// The allowed host names, in lowercase, in addition to IP addresses. Browser requests are checked against them (see
   /// `PageOrigin`).
-  private(set) var ownNames: Set<String>
-  private let givenNames: Set<String>
+  private(set) var allowedHosts: Set<String>
+  private let configuredHosts: Set<String>
   /// The TLS and authentication settings. After a change, existing connections keep their original TLS settings.
-  package var lock: ServerLock {
+  package var security: ServerSecurity {
     didSet {
-      ownNames = givenNames.union(lock.hosts.map { $0.lowercased() })
+      allowedHosts = configuredHosts.union(security.hosts.map { $0.lowercased() })
       // Close the connections that are using a token that has been revoked.
       for connection in Array(connections.values) {
-        if let caller = connection.caller, lock.door?.knows(caller) == false { connection.abort() }
+        if let caller = connection.caller, security.authenticator?.isStillValid(caller) == false { connection.abort() }
       }
     }
   }
   private var listener: TCPListener!
   private var connections: [ObjectIdentifier: any ServedConnection] = [:]
-  private var crowd = ServedAddresses()
-  private var clock = DateHeader()
+  private var connectionsPerAddress = ConnectionsPerAddress()
+  private var dateHeader = DateHeader()
   private(set) var isDraining = false
   /// The number of closing connections that are still flushing their write queues.
-  private var closing = 0
+  private var closingCount = 0
   /// Whether queued connections are being rejected because their wait for a free slot timed out.
-  private var isRefusing = false
-  private let lingerPlaces: LingerSlots
-  private var collectedBytes = 0
+  private var isRejecting = false
+  private let lingerSlots: LingerSlots
+  private var bufferedBytes = 0
   /// The total number of connections accepted.
   private(set) var opened = 0
   /// The total number of connections rejected because of a connection limit.
@@ -53,25 +53,25 @@ package final class HTTPServer: @unchecked Sendable {
   /// - Throws: `LoopError` with `addressInUse`, `badAddress` or `exhausted`.
   package init(
     loop: EventLoop, address: SocketAddress, names: [String] = [], limits: HTTPServerLimits = HTTPServerLimits(),
-    security: TLSContext? = nil, handler: any HTTPHandler
+    tls: TLSContext? = nil, handler: any HTTPHandler
   ) throws(LoopError) {
     (self.loop, self.limits, self.handler) = (loop, limits, handler)
-    lock = ServerLock(tls: security)
-    givenNames = Set((names + [HostName.current].compactMap { $0 }).map { $0.lowercased() })
-    ownNames = givenNames
-    lingerPlaces = LingerSlots(limit: limits.lingering)
+    security = ServerSecurity(tls: tls)
+    configuredHosts = Set((names + [HostName.current].compactMap { $0 }).map { $0.lowercased() })
+    allowedHosts = configuredHosts
+    lingerSlots = LingerSlots(limit: limits.lingering)
     requests = RequestCounts(routes: handler.routes)
     listener = try TCPListener(loop: loop, address: address) { [weak self] connection in
       if let self { accept(connection) } else { connection.close() }
     }
-    listener.onExhausted = { [weak self] in self?.makeRoom() }
+    listener.onExhausted = { [weak self] in self?.evictIdleConnections() }
   }
 
   package var localAddress: SocketAddress { listener.localAddress }
   /// The number of open connections, including closing ones that are still sending their last response.
-  package var connectionCount: Int { connections.count + closing }
+  package var connectionCount: Int { connections.count + closingCount }
   /// The number of connections in lingering close, which wait for the client to read the last response.
-  package var lingeringCount: Int { lingerPlaces.inUse }
+  package var lingeringCount: Int { lingerSlots.inUse }
   /// The number of response bytes that are queued but not yet sent, across all connections.
   package var queuedBytes: Int { connections.values.reduce(0) { $0 + $1.queuedBytes } }
 
@@ -85,7 +85,7 @@ package final class HTTPServer: @unchecked Sendable {
     loop.assertCurrent()
     isDraining = true
     listener.close()
-    for connection in connections.values { connection.endOnceIdle() }
+    for connection in connections.values { connection.closeWhenIdle() }
   }
 
   /// Closes the listener and all connections immediately, aborting the exchanges in progress.
@@ -96,90 +96,93 @@ package final class HTTPServer: @unchecked Sendable {
 
   /// Whether any connection has unfinished output: a response that is still being written, bytes that the kernel has
   /// not yet accepted, or a WebSocket Close frame that the client has not acknowledged.
-  package var hasUnsentAnswers: Bool {
+  package var hasUnsentResponses: Bool {
     loop.assertCurrent()
-    return closing > 0 || connections.values.contains { $0.hasUnsentAnswer }
+    return closingCount > 0 || connections.values.contains { $0.hasUnsentResponse }
   }
 
   private func accept(_ connection: TCPConnection) {
     let served = HTTPServerConnection(connection, server: self)
-    if let context = lock.tls {
-      connection.startTLS(with: TLSStream(accepting: context)) { [weak served] in served?.agreed() }
+    if let context = security.tls {
+      connection.startTLS(with: TLSStream(accepting: context)) { [weak served] in served?.tlsHandshakeCompleted() }
     }
     connections[ObjectIdentifier(served)] = served
-    crowd.add(served.peer)
+    connectionsPerAddress.add(served.peer)
     opened += 1
-    if connectionCount > limits.connections { makeRoom() }
+    if connectionCount > limits.connections { evictIdleConnections() }
     // The per-address limit applies only if authentication is enabled. An unauthenticated server does not restrict
     // clients by address either.
-    let isCrowd = lock.door != nil && crowd.count(of: served.peer) > limits.connectionsOfOneAddress
-    guard connectionCount > limits.connections || isCrowd else {
+    let exceedsAddressLimit =
+      security.authenticator != nil && connectionsPerAddress.count(of: served.peer) > limits.connectionsPerAddress
+    guard connectionCount > limits.connections || exceedsAddressLimit else {
       served.start()
-      return restIfFull()
+      return pauseAcceptingIfFull()
     }
     refused += 1
     // A 503 cannot be sent before the TLS handshake completes, and waiting for that would occupy a slot.
-    if lock.tls == nil { served.refuse(isCrowd: isCrowd) } else { served.abort() }
+    if security.tls == nil { served.reject(exceedsAddressLimit: exceedsAddressLimit) } else { served.abort() }
   }
 
   /// Pauses the listener if the server is full, so that new connections wait in the listen backlog for a free slot.
   /// With a low file descriptor limit, a few dozen concurrent requests fill every slot.
-  private func restIfFull() {
-    guard limits.patience > .zero, !isRefusing, !isDraining, !hasRoom else { return }
-    listener.pauseAccepts(for: limits.patience) { [weak self] in self?.refuseForAWhile() }
+  private func pauseAcceptingIfFull() {
+    guard limits.acceptTimeout > .zero, !isRejecting, !isDraining, !hasCapacity else { return }
+    listener.pauseAccepts(for: limits.acceptTimeout) { [weak self] in self?.startRejecting() }
   }
 
-  private func refuseForAWhile() {
-    isRefusing = true
-    loop.schedule(after: Self.refusing) { [weak self] in
-      self?.isRefusing = false
-      self?.restIfFull()
+  private func startRejecting() {
+    isRejecting = true
+    loop.schedule(after: Self.rejectionPeriod) { [weak self] in
+      self?.isRejecting = false
+      self?.pauseAcceptingIfFull()
     }
   }
 
-  private var hasRoom: Bool {
+  private var hasCapacity: Bool {
     connectionCount < limits.connections
-      || connections.values.prefix(Self.lookedAtForRoom).contains(where: \.mayGo)
+      || connections.values.prefix(Self.maxIdleScan).contains(where: \.isEvictable)
   }
 
   /// Whether the listener is paused because the server is full. Keep-alive is disabled meanwhile, to free slots.
-  var isCrowded: Bool { listener.isPaused }
+  var isAtCapacity: Bool { listener.isPaused }
 
   /// Resumes a paused listener if a slot is available. Called when a connection closes or becomes idle.
-  func roomCame() {
-    if listener.isPaused, hasRoom { listener.resume() }
+  func resumeAcceptingIfPossible() {
+    if listener.isPaused, hasCapacity { listener.resume() }
   }
 
   /// Evicts idle keep-alive connections to free slots for new clients. Those idle longest go first, because a client
   /// that has just connected is about to send a request.
-  private func makeRoom() {
-    let idle = connections.values.prefix(Self.lookedAtForRoom).compactMap { served in
-      (served as? HTTPServerConnection).flatMap { one in one.idleUntil.map { (one, until: $0) } }
+  private func evictIdleConnections() {
+    let idle = connections.values.prefix(Self.maxIdleScan).compactMap { served in
+      (served as? HTTPServerConnection).flatMap { candidate in candidate.idleUntil.map { (candidate, until: $0) } }
     }
-    for (connection, _) in idle.sorted(by: { $0.until < $1.until }).prefix(Self.endedForRoom) { connection.abort() }
+    for (connection, _) in idle.sorted(by: { $0.until < $1.until }).prefix(Self.maxEvictions) { connection.abort() }
   }
 
   /// Flushes the connection's write queue, then closes it.
   func close(afterFlush connection: TCPConnection) {
-    closing += 1
-    connection.closeAfterFlush(lingeringIn: lingerPlaces) { [self] in
-      closing -= 1
-      roomCame()
+    closingCount += 1
+    connection.closeAfterFlush(lingeringIn: lingerSlots) { [self] in
+      closingCount -= 1
+      resumeAcceptingIfPossible()
     }
   }
 
   /// Charges `count` bytes to the memory budget for buffered request bodies and WebSocket messages. A negative `count`
   /// releases bytes. Throws 503 if the budget would be exceeded.
-  func collect(_ count: Int) throws(HTTPError) {
-    guard collectedBytes + count <= limits.collectedBytes else {
-      throw HTTPError(status: 503, reason: "\(collectedBytes) bytes of other requests are being read; try again soon.")
+  func reserveMemory(_ count: Int) throws(HTTPError) {
+    guard bufferedBytes + count <= limits.bufferedBytes else {
+      throw HTTPError(status: 503, reason: "\(bufferedBytes) bytes of other requests are being read; try again soon.")
     }
-    collectedBytes += count
+    bufferedBytes += count
   }
 
-  func forget(_ connection: any ServedConnection) {
-    if connections.removeValue(forKey: ObjectIdentifier(connection)) != nil { crowd.remove(connection.peer) }
-    roomCame()
+  func unregister(_ connection: any ServedConnection) {
+    if connections.removeValue(forKey: ObjectIdentifier(connection)) != nil {
+      connectionsPerAddress.remove(connection.peer)
+    }
+    resumeAcceptingIfPossible()
   }
 
   /// Replaces the object that serves a connection after a protocol upgrade.
@@ -189,5 +192,5 @@ package final class HTTPServer: @unchecked Sendable {
   }
 
   /// The value of the `Date` response header (RFC 9110, section 6.6.1), formatted at most once per second.
-  var date: [UInt8] { clock.bytes(at: WallClock.now) }
+  var date: [UInt8] { dateHeader.bytes(at: WallClock.now) }
 }

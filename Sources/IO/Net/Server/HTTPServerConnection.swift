@@ -16,22 +16,22 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   private var parser: HTTPRequestParser
   private var exchange: HTTPExchange?
   private let startedAt: Instant
-  private var hasAsked = false
+  private var hasReceivedRequest = false
   /// The names in the client's TLS certificate, read at the first request.
   private lazy var clientNames = connection.tls?.peerNames
   /// The WebSocket that this connection was upgraded to. No further requests are parsed once it is set.
-  private var successor: WebSocketConnection?
+  private var webSocket: WebSocketConnection?
   /// The bytes received but not yet parsed.
   private var pending: [UInt8] = []
   private var isAdvancing = false
   /// Whether the client has half-closed the connection: it sends nothing more, but is still reading.
-  private var peerHasEnded = false
+  private var peerHalfClosed = false
   private var discarded = 0
   /// The number of body bytes received since the body deadline was last set.
   private var bodyBytes = 0
   /// Whether the deadline is the request head timeout. It starts at the head's first byte, and further bytes do not
   /// extend it.
-  private var headIsTimed = false
+  private var isHeadTimeoutSet = false
   private var deadline: Instant?
   private var deadlineTimer: LoopTimer?
   private var timerDue = Instant.distantFuture
@@ -48,16 +48,16 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   var peer: SocketAddress { connection.peer }
   var isCongested: Bool { connection.isCongested }
   var queuedBytes: Int { connection.queuedBytes + (exchange?.backlogBytes ?? 0) }
-  var hasUnsentAnswer: Bool { queuedBytes > 0 || exchange?.isStreaming == true }
+  var hasUnsentResponse: Bool { queuedBytes > 0 || exchange?.isStreaming == true }
 
   /// The time at which this idle connection times out. Nil if it is not idle: a response is pending, a request is
   /// partly received, or the client has just connected and is about to send its first request.
   var idleUntil: Instant? {
     guard exchange == nil, parser.isIdle, pending.isEmpty, queuedBytes == 0 else { return nil }
-    return hasAsked || loop.now - startedAt >= server.limits.patience ? deadline : nil
+    return hasReceivedRequest || loop.now - startedAt >= server.limits.acceptTimeout ? deadline : nil
   }
 
-  var mayGo: Bool { idleUntil != nil }
+  var isEvictable: Bool { idleUntil != nil }
 
   func start() {
     connection.startReading()
@@ -65,34 +65,34 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   }
 
   /// Starts the idle timeout once the TLS handshake has completed.
-  func agreed() { setDeadline(server.limits.idleTimeout) }
+  func tlsHandshakeCompleted() { setDeadline(server.limits.idleTimeout) }
 
   var caller: Caller? { exchange?.caller }
   var isOverTLS: Bool { connection.tls != nil }
 
   /// Sends a 503 for too many connections and closes the connection, without reading a request.
   ///
-  /// - Parameter isCrowd: whether the per-address limit was exceeded, rather than the server-wide limit.
-  func refuse(isCrowd: Bool) {
-    let held =
-      isCrowd
-      ? "This server already has \(server.limits.connectionsOfOneAddress) connections from your address"
-      : "This server already has \(server.limits.connections) connections\(server.limits.fewFiles)"
+  /// - Parameter exceedsAddressLimit: whether the per-address limit was exceeded, rather than the server-wide limit.
+  func reject(exceedsAddressLimit: Bool) {
+    let cause =
+      exceedsAddressLimit
+      ? "This server already has \(server.limits.connectionsPerAddress) connections from your address"
+      : "This server already has \(server.limits.connections) connections\(server.limits.fileLimitHint)"
     let problem = Problem(
       status: 503, code: "too_many_connections", title: "Too many connections",
-      detail: "\(held); reuse one, or try again soon.", retryAfter: 1)
-    answerOutOfTurn(problem)
+      detail: "\(cause); reuse one, or try again soon.", retryAfter: 1)
+    respondAndClose(problem)
   }
 
   /// Closes the connection if no request is in progress, after flushing the rest of the last response.
-  func endOnceIdle() {
+  func closeWhenIdle() {
     if exchange == nil, parser.isIdle { closeAfterFlush() }
   }
 
   /// Closes the connection immediately and notifies the exchange in progress.
   func abort() {
     connection.close()
-    forget()
+    tearDown()
   }
 
   // MARK: Reading
@@ -100,14 +100,14 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
     if pending.isEmpty {
       let consumed = advance(bytes)
-      if consumed < bytes.count, connection.isOpen { keep(bytes.extracting(consumed..<bytes.count)) }
+      if consumed < bytes.count, connection.isOpen { bufferInput(bytes.extracting(consumed..<bytes.count)) }
     } else {
-      keep(bytes)
+      bufferInput(bytes)
     }
     advancePending()
   }
 
-  private func keep(_ bytes: Span<UInt8>) {
+  private func bufferInput(_ bytes: Span<UInt8>) {
     bytes.withUnsafeBufferPointer { pending.append(contentsOf: $0) }  // Guarded by: copied within the call.
   }
 
@@ -119,9 +119,9 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
       let consumed = advance(input.span)
       pending = consumed == input.count ? [] : Array(input[consumed...])
     }
-    if !isAdvancing, let successor { return handOver(to: successor) }
+    if !isAdvancing, let webSocket { return handOver(to: webSocket) }
     guard connection.isOpen else { return }
-    if peerHasEnded {
+    if peerHalfClosed {
       if exchange == nil { closeAfterFlush() }
       return
     }
@@ -133,7 +133,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   }
 
   /// Whether the parser's next event has a consumer.
-  private var wantsInput: Bool { connection.isOpen && successor == nil && (exchange?.wantsBody ?? true) }
+  private var wantsInput: Bool { connection.isOpen && webSocket == nil && (exchange?.wantsBody ?? true) }
 
   private func advance(_ bytes: Span<UInt8>) -> Int {
     isAdvancing = true
@@ -143,64 +143,64 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
       while wantsInput, let event = try parser.next(in: bytes, at: &offset) {
         if case .head(let head) = event {
           // A request without a body is complete after its head, so consume its `end` event before calling the handler.
-          let isWhole = head.framing == .none
-          if isWhole { _ = try parser.next(in: bytes, at: &offset) }
-          begin(head, isWhole: isWhole)
+          let isComplete = head.framing == .none
+          if isComplete { _ = try parser.next(in: bytes, at: &offset) }
+          begin(head, isComplete: isComplete)
         } else {
-          take(event, in: bytes)
+          handleParserEvent(event, in: bytes)
         }
       }
     } catch {
       fail(error)
       return bytes.count
     }
-    if exchange == nil, !parser.isIdle, !headIsTimed {
-      headIsTimed = true
+    if exchange == nil, !parser.isIdle, !isHeadTimeoutSet {
+      isHeadTimeoutSet = true
       setDeadline(server.limits.headTimeout)
     }
     return offset
   }
 
-  private func take(_ event: HTTPRequestParser.Event, in bytes: Span<UInt8>) {
+  private func handleParserEvent(_ event: HTTPRequestParser.Event, in bytes: Span<UInt8>) {
     switch event {
     case .head: break
     case .body(let range):
       guard let exchange else { return }
-      if exchange.isAnswered { return discard(range.count) }
+      if exchange.isResponseComplete { return discard(range.count) }
       bodyBytes += range.count
-      if bodyBytes >= server.limits.bodyBytesPerTimeout { timeBody() }
+      if bodyBytes >= server.limits.bodyBytesPerTimeout { resetBodyTimeout() }
       // Guarded by: copied within the call.
       exchange.bodyArrived(bytes.extracting(range).withUnsafeBufferPointer { Array($0) })
     case .end:
-      rest()
+      clearReadDeadline()
       exchange?.bodyEnded()
-      settle()
+      finishExchangeIfDone()
     }
   }
 
-  private func begin(_ head: HTTPRequestHead, isWhole: Bool) {
-    rest()
-    (headIsTimed, hasAsked) = (false, true)
+  private func begin(_ head: HTTPRequestHead, isComplete: Bool) {
+    clearReadDeadline()
+    (isHeadTimeoutSet, hasReceivedRequest) = (false, true)
     discarded = 0
-    let exchange = HTTPExchange(head, isWhole: isWhole, connection: self)
+    let exchange = HTTPExchange(head, isComplete: isComplete, connection: self)
     self.exchange = exchange
     // Host and origin are checked here so that no handler can omit the check. A cross-origin page must not be able to
     // read or change anything.
     do throws(HTTPError) {
-      try PageOrigin.checkHost(head, ownNames: server.ownNames)
-      if !head.isSafe { try PageOrigin.check(head, ownNames: server.ownNames) }
+      try PageOrigin.checkHost(head, ownNames: server.allowedHosts)
+      if !head.isSafe { try PageOrigin.check(head, ownNames: server.allowedHosts) }
     } catch {
       return exchange.respond(error)
     }
-    guard let door = server.lock.door else { return server.handler.handle(exchange) }
-    door.receive(exchange, needing: server.handler.role(for: head), from: clientNames) {
+    guard let authenticator = server.security.authenticator else { return server.handler.handle(exchange) }
+    authenticator.authorize(exchange, requiring: server.handler.role(for: head), from: clientNames) {
       server.handler.handle(exchange)
     }
   }
 
   /// Returns whether an unread body is too long to discard. The response must then not advertise keep-alive, because
   /// the client's next request would be lost.
-  func closesWithin(_ framing: HTTPFraming) -> Bool {
+  func isTooLongToDiscard(_ framing: HTTPFraming) -> Bool {
     if case .length(let count) = framing { count > server.limits.discardedBytes } else { false }
   }
 
@@ -213,51 +213,53 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   func write(_ body: (inout [UInt8]) -> Void) {
     connection.write(body)
-    watchWrite()
+    startWriteTimeoutIfNeeded()
   }
 
   func write(slices: [ArraySlice<UInt8>]) {
     connection.write(slices: slices)
-    watchWrite()
+    startWriteTimeoutIfNeeded()
   }
 
-  private func watchWrite() {
+  private func startWriteTimeoutIfNeeded() {
     if connection.queuedBytes > 0, deadline == nil { setDeadline(server.limits.writeTimeout) }
   }
 
   var date: [UInt8] { server.date }
-  func note(route: Int?, status: Int) { server.requests.note(route: route, status: status) }
+  func recordResponse(route: Int?, status: Int) { server.requests.record(route: route, status: status) }
 
   /// Returns whether the connection may stay open after the response to `request`.
-  func keepsAlive(_ request: HTTPRequestHead) -> Bool { request.keepsAlive && !server.isDraining && !server.isCrowded }
+  func keepsAlive(_ request: HTTPRequestHead) -> Bool {
+    request.keepsAlive && !server.isDraining && !server.isAtCapacity
+  }
 
   /// Starts the body timeout and resumes parsing. Called when the handler starts or resumes reading the body.
-  func bodyIsWanted() {
-    timeBody()
+  func resumeReadingBody() {
+    resetBodyTimeout()
     advancePending()
   }
 
-  private func timeBody() {
+  private func resetBodyTimeout() {
     bodyBytes = 0
-    if exchange?.bodyMayRest == true { rest() } else { setDeadline(server.limits.bodyTimeout) }
+    if exchange?.bodyMayIdle == true { clearReadDeadline() } else { setDeadline(server.limits.bodyTimeout) }
   }
 
-  func bodyIsPaused() { rest() }
+  func suspendBodyTimeout() { clearReadDeadline() }
 
-  var ownNames: Set<String> { server.ownNames }
+  var allowedHosts: Set<String> { server.allowedHosts }
 
   /// Charges `count` bytes to the memory budget that all connections share, or releases them if `count` is negative.
-  func collect(_ count: Int) throws(HTTPError) { try server.collect(count) }
+  func reserveMemory(_ count: Int) throws(HTTPError) { try server.reserveMemory(count) }
 
   /// Handles the completion of the response. If it is called from within the parser loop, that loop continues by
   /// itself.
-  func answered() {
-    settle()
+  func responseCompleted() {
+    finishExchangeIfDone()
     if !isAdvancing { advancePending() }
   }
 
-  private func settle() {
-    guard let exchange, exchange.isAnswered else { return }
+  private func finishExchangeIfDone() {
+    guard let exchange, exchange.isResponseComplete else { return }
     if exchange.mustClose { return closeAfterFlush() }
     guard exchange.bodyIsComplete else {
       // The rest of the body is parsed and discarded, up to a limit, to reach the next request.
@@ -268,24 +270,24 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     if server.isDraining { return closeAfterFlush() }
     setDeadline(server.limits.idleTimeout)
     // This is deferred to the next iteration of the event loop, when the last bytes of the response have been sent.
-    if server.isCrowded { connection.loop.execute { [server] in server.roomCame() } }
+    if server.isAtCapacity { connection.loop.execute { [server] in server.resumeAcceptingIfPossible() } }
   }
 
   // MARK: Switching protocols
 
   /// Upgrades the connection to a WebSocket after the 101 response is written. Input that followed the request is
   /// handed over now or, if the handler was called from the parser loop, as soon as that loop returns.
-  func becomeWebSocket(_ makeDelegate: (WebSocketConnection) -> any WebSocketDelegate) {
+  func upgradeToWebSocket(_ makeDelegate: (WebSocketConnection) -> any WebSocketDelegate) {
     let socket = WebSocketConnection(connection, server: server, of: exchange?.caller, makeDelegate)
-    successor = socket
+    webSocket = socket
     exchange = nil
-    dropDeadline()
+    cancelDeadline()
     server.replace(self, by: socket)
     advancePending()
   }
 
-  private func handOver(to successor: WebSocketConnection) {
-    successor.read(behind: pending)
+  private func handOver(to webSocket: WebSocketConnection) {
+    webSocket.startReading(initialBytes: pending)
     pending = []
   }
 
@@ -300,27 +302,27 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
     // A client that half-closes the connection (`nc -N`) still gets the responses that are already finished. If a
     // response is still pending, the half-close is treated as a disconnect, as most servers do.
-    guard error != nil || !(exchange?.isAnswered ?? true) else { return closeAfterFlush() }
+    guard error != nil || !(exchange?.isResponseComplete ?? true) else { return closeAfterFlush() }
     if error == nil, let exchange, exchange.isEnding {
-      peerHasEnded = true
+      peerHalfClosed = true
       return
     }
     // A connection that is already closing is not aborted: it may be flushing an error to a client that did not use
     // TLS.
-    if connection.isOpen { abort() } else { forget() }
+    if connection.isOpen { abort() } else { tearDown() }
   }
 
   /// Handles a malformed or timed-out request, after which the rest of the input cannot be parsed. An exchange that is
   /// waiting for its body is notified, and its response is the last on this connection.
   private func fail(_ error: HTTPError) {
     guard let exchange else {
-      note(route: nil, status: error.status)
-      return answerOutOfTurn(Problem(error))
+      recordResponse(route: nil, status: error.status)
+      return respondAndClose(Problem(error))
     }
-    if exchange.isAnswered { closeAfterFlush() } else { exchange.bodyFailed(error) }
+    if exchange.isResponseComplete { closeAfterFlush() } else { exchange.bodyFailed(error) }
   }
 
-  private func answerOutOfTurn(_ problem: Problem) {
+  private func respondAndClose(_ problem: Problem) {
     let body = problem.json()
     var headers: HTTPHeaders = ["Content-Type": "application/problem+json"]
     if let seconds = problem.retryAfter { headers.add("Retry-After", String(seconds)) }
@@ -335,27 +337,27 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   private func closeAfterFlush() {
     server.close(afterFlush: connection)
-    forget()
+    tearDown()
   }
 
-  private func forget() {
-    dropDeadline()
+  private func tearDown() {
+    cancelDeadline()
     let exchange = self.exchange
     self.exchange = nil
-    server.forget(self)
+    server.unregister(self)
     exchange?.connectionEnded()
   }
 
   // MARK: Deadlines
 
-  private func dropDeadline() {
+  private func cancelDeadline() {
     deadline = nil
     deadlineTimer?.cancel()
     deadlineTimer = nil
   }
 
   /// Clears the read deadline. Only the write timeout applies, and only if output is queued.
-  private func rest() {
+  private func clearReadDeadline() {
     deadline = nil
     if connection.queuedBytes > 0 { setDeadline(server.limits.writeTimeout) }
   }
@@ -388,17 +390,17 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
       // A slow reader is allowed. Only one that has made no progress is disconnected.
       if connection.sentBytes == sentAtDeadline { abort() } else { setDeadline(server.limits.writeTimeout) }
     } else if let exchange {
-      if exchange.isAnswered {
+      if exchange.isResponseComplete {
         closeAfterFlush()
-      } else if exchange.wantsBody, !exchange.bodyMayRest {
-        fail(Self.tooSlow)
+      } else if exchange.wantsBody, !exchange.bodyMayIdle {
+        fail(Self.requestTimeout)
       }
     } else if parser.isIdle {
       abort()
     } else {
-      fail(Self.tooSlow)
+      fail(Self.requestTimeout)
     }
   }
 
-  private static let tooSlow = HTTPError(status: 408, reason: "The request did not arrive in time.")
+  private static let requestTimeout = HTTPError(status: 408, reason: "The request did not arrive in time.")
 }

@@ -8,14 +8,14 @@ package struct HTTPServerLimits: Sendable {
   /// The maximum number of concurrent connections, including closing ones that are still sending their last response.
   /// Further connections wait or get 503. The default is at most half of the file descriptor limit, so that descriptors
   /// remain for gossip and outgoing connections.
-  package var connections = min(Self.mostConnections, ProcessSetup.openFileLimit / 2)
-  static let mostConnections = 20_000
+  package var connections = min(Self.maxConnections, ProcessSetup.openFileLimit / 2)
+  static let maxConnections = 20_000
   /// How long a new connection waits for a slot when all connections are busy, before it gets 503. It is also the time
   /// that a new connection has to send its first request before it can be evicted as idle.
-  package var patience: Duration = .seconds(2)
+  package var acceptTimeout: Duration = .seconds(2)
   /// The maximum number of connections per client address: half of the total, so that one client cannot lock out the
   /// others (503). Loopback addresses are exempt.
-  package var connectionsOfOneAddress: Int { max(1, connections / 2) }
+  package var connectionsPerAddress: Int { max(1, connections / 2) }
   /// The maximum number of connections in lingering close, including rejected ones, in addition to `connections`.
   /// Further ones are closed immediately, which can cause the client to lose the last response.
   package var lingering = min(2_500, ProcessSetup.openFileLimit / 16)
@@ -33,7 +33,7 @@ package struct HTTPServerLimits: Sendable {
   package var pipelinedBytes = 65_536
   /// The memory budget, across all connections, for request bodies and WebSocket messages that are buffered until they
   /// are complete or processed (503, or close code 1013 for a WebSocket).
-  package var collectedBytes = 268_435_456
+  package var bufferedBytes = 268_435_456
   /// The maximum number of unread body bytes discarded to keep a connection alive after the handler has responded.
   /// Beyond it, the connection is closed.
   package var discardedBytes = 262_144
@@ -43,11 +43,11 @@ package struct HTTPServerLimits: Sendable {
   package init() {}
 
   /// - Parameter memory: the process's memory budget in bytes. One body of the maximum size fits regardless.
-  package init(memory: Int) { collectedBytes = min(collectedBytes, max(64 << 20, memory / 4)) }
+  package init(memory: Int) { bufferedBytes = min(bufferedBytes, max(64 << 20, memory / 4)) }
 
   /// A hint appended to the 503 if the open file limit is what caps `connections`; otherwise empty.
-  var fewFiles: String {
-    guard connections < Self.mostConnections, connections == ProcessSetup.openFileLimit / 2 else { return "" }
+  var fileLimitHint: String {
+    guard connections < Self.maxConnections, connections == ProcessSetup.openFileLimit / 2 else { return "" }
     return " (its open file limit is \(ProcessSetup.openFileLimit); run `ulimit -n 65536` before starting it)"
   }
 }

@@ -4,7 +4,7 @@ package import JSON
 /// An RFC 9457 problem details object, sent as `application/problem+json`.
 package struct Problem: Error, Sendable {
   /// One of several validation errors in a request. It is an element of the `errors` array.
-  package struct Fault: Sendable {
+  package struct ErrorDetail: Sendable {
     /// The 1-based line number in an NDJSON body.
     package var line: Int?
     /// A JSON Pointer (RFC 6901) into the line or the document.
@@ -23,7 +23,7 @@ package struct Problem: Error, Sendable {
   /// A human-readable explanation of the cause and the remedy.
   package var detail: String
   package var instance: String?
-  package var faults: [Fault]
+  package var errors: [ErrorDetail]
   /// The number of seconds to wait before retrying, sent as `Retry-After`.
   package var retryAfter: Int?
   /// The methods that the resource supports, sent as `Allow`.
@@ -36,11 +36,11 @@ package struct Problem: Error, Sendable {
   package var extensions: [(name: String, value: String)] = []
 
   package init(
-    status: Int, code: String, title: String, detail: String, instance: String? = nil, faults: [Fault] = [],
+    status: Int, code: String, title: String, detail: String, instance: String? = nil, errors: [ErrorDetail] = [],
     retryAfter: Int? = nil, allow: String? = nil, acceptEncoding: String? = nil
   ) {
     (self.status, self.code, self.title, self.detail) = (status, code, title, detail)
-    (self.instance, self.faults, self.retryAfter, self.allow) = (instance, faults, retryAfter, allow)
+    (self.instance, self.errors, self.retryAfter, self.allow) = (instance, errors, retryAfter, allow)
     self.acceptEncoding = acceptEncoding
   }
 
@@ -74,10 +74,10 @@ package struct Problem: Error, Sendable {
   package static func unsupportedMediaType(_ given: String?, expected: String) -> Problem {
     // `curl -d` sends this content type by default.
     let isForm = given?.lowercased().hasPrefix("application/x-www-form-urlencoded") == true
-    let wayOut = isForm ? " With curl: -H 'Content-Type: application/json'." : ""
+    let remedy = isForm ? " With curl: -H 'Content-Type: application/json'." : ""
     return Problem(
       status: 415, code: "unsupported_media_type", title: "Unsupported media type",
-      detail: "Content-Type is \(given.map { "'\($0)'" } ?? "missing"); send \(expected).\(wayOut)")
+      detail: "Content-Type is \(given.map { "'\($0)'" } ?? "missing"); send \(expected).\(remedy)")
   }
 
   package static func invalidJSON(_ detail: String) -> Problem {
@@ -99,16 +99,16 @@ package struct Problem: Error, Sendable {
     object.member("detail", detail)
     if let instance { object.member("instance", instance) }
     for (name, value) in extensions { object.member(name, value) }
-    if let first = faults.first { Self.write(first, into: &object, isTop: true) }
-    guard !faults.isEmpty else { return }
+    if let first = errors.first { Self.write(first, into: &object, isTopLevel: true) }
+    guard !errors.isEmpty else { return }
     object.array("errors") { array in
-      for fault in faults { array.object { Self.write(fault, into: &$0, isTop: false) } }
+      for error in errors { array.object { Self.write(error, into: &$0, isTopLevel: false) } }
     }
   }
 
-  private static func write(_ fault: Fault, into object: inout JSONWriter, isTop: Bool) {
-    if let line = fault.line { object.member("line", line) }
-    if let pointer = fault.pointer { object.member("pointer", pointer) }
-    if !isTop { object.member("detail", fault.detail) }
+  private static func write(_ error: ErrorDetail, into object: inout JSONWriter, isTopLevel: Bool) {
+    if let line = error.line { object.member("line", line) }
+    if let pointer = error.pointer { object.member("pointer", pointer) }
+    if !isTopLevel { object.member("detail", error.detail) }
   }
 }

@@ -13,16 +13,16 @@ struct RequestCounts {
   /// Counts one response.
   ///
   /// - Parameter route: an index into `routes`, or nil if no route matched.
-  mutating func note(route: Int?, status: Int) {
-    let place = (route ?? routes.count) * Self.classes.count + status / 100 - 1
-    if counts.indices.contains(place) { counts[place] += 1 }
+  mutating func record(route: Int?, status: Int) {
+    let index = (route ?? routes.count) * Self.classes.count + status / 100 - 1
+    if counts.indices.contains(index) { counts[index] += 1 }
   }
 
   /// Writes the counters. The 2xx, 4xx and 5xx series are written even when zero, because Prometheus's `rate` misses
   /// the initial value of a new series.
   func write(into samples: inout MetricsWriter.Samples) {
-    for (place, count) in counts.enumerated() {
-      let (route, status) = (place / Self.classes.count, place % Self.classes.count + 1)
+    for (index, count) in counts.enumerated() {
+      let (route, status) = (index / Self.classes.count, index % Self.classes.count + 1)
       guard count > 0 || status == 2 || status >= 4 else { continue }
       samples.sample(count, ["route": route < routes.count ? routes[route] : "other", "status": "\(status)xx"])
     }

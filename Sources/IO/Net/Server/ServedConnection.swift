@@ -9,15 +9,15 @@ protocol ServedConnection: AnyObject {
   /// The number of bytes that are queued but not yet sent.
   var queuedBytes: Int { get }
   /// Whether a response or message has been started but not completely sent.
-  var hasUnsentAnswer: Bool { get }
+  var hasUnsentResponse: Bool { get }
   /// Whether the connection is idle and may be evicted to free a slot for a new one.
-  var mayGo: Bool { get }
+  var isEvictable: Bool { get }
   /// Closes the connection for a graceful shutdown as soon as nothing remains to be sent, which may be immediately.
-  func endOnceIdle()
+  func closeWhenIdle()
   /// Closes the connection immediately and notifies its exchange or delegate.
   func abort()
 }
 
 extension ServedConnection {
-  var mayGo: Bool { false }
+  var isEvictable: Bool { false }
 }

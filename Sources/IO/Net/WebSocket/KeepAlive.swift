@@ -11,45 +11,45 @@ struct KeepAlive {
     case wait(until: Instant)
     case ping
     /// The peer sent nothing within the pong timeout.
-    case silent
+    case pongTimedOut
     /// The peer read none of the queued output within the write timeout.
     case stalled
   }
 
-  private enum Sign {
-    case heard(at: Instant)
-    case asked(at: Instant)
+  private enum PingState {
+    case received(at: Instant)
+    case pingSent(at: Instant)
   }
 
   private let limits: WebSocketConnectionLimits
-  private var sign: Sign
+  private var pingState: PingState
   /// The number of bytes sent at the last observed write progress, and the time of that observation.
-  private var taken: (bytes: Int, since: Instant)
+  private var writeProgress: (bytes: Int, since: Instant)
 
   init(_ limits: WebSocketConnectionLimits, at now: Instant) {
     self.limits = limits
-    sign = .heard(at: now)
-    taken = (0, now)
+    pingState = .received(at: now)
+    writeProgress = (0, now)
   }
 
-  mutating func heard(at now: Instant) { sign = .heard(at: now) }
+  mutating func received(at now: Instant) { pingState = .received(at: now) }
 
-  mutating func judge(at now: Instant, sentBytes: Int, queuedBytes: Int, isReading: Bool) -> Verdict {
+  mutating func check(at now: Instant, sentBytes: Int, queuedBytes: Int, isReading: Bool) -> Verdict {
     // A slow reader is allowed. Only one that has made no progress is disconnected.
-    if queuedBytes == 0 || sentBytes != taken.bytes { taken = (sentBytes, now) }
-    let stallEnds = taken.since + limits.writeTimeout
-    if stallEnds <= now { return .stalled }
-    if !isReading { sign = .heard(at: now) }
-    switch sign {
-    case .heard(let time):
+    if queuedBytes == 0 || sentBytes != writeProgress.bytes { writeProgress = (sentBytes, now) }
+    let writeDeadline = writeProgress.since + limits.writeTimeout
+    if writeDeadline <= now { return .stalled }
+    if !isReading { pingState = .received(at: now) }
+    switch pingState {
+    case .received(let time):
       let due = time + limits.pingInterval
-      if due > now { return .wait(until: min(due, stallEnds)) }
-      sign = .asked(at: now)
+      if due > now { return .wait(until: min(due, writeDeadline)) }
+      pingState = .pingSent(at: now)
       return .ping
-    case .asked(let time):
+    case .pingSent(let time):
       let due = time + limits.pongTimeout
       // A pong does not reschedule the timer, so check again no later than the next ping could be due.
-      return due > now ? .wait(until: min(due, now + limits.pingInterval, stallEnds)) : .silent
+      return due > now ? .wait(until: min(due, now + limits.pingInterval, writeDeadline)) : .pongTimedOut
     }
   }
 }

@@ -7,7 +7,7 @@ import Loop
 /// fragments.
 struct MessageBacklog {
   /// The maximum size of a fragment. A message of at most this size bypasses an empty backlog.
-  static let pieceBytes = 128 << 10
+  static let maxFragmentBytes = 128 << 10
 
   private struct Message {
     let isText: Bool
@@ -34,12 +34,12 @@ struct MessageBacklog {
   /// Appends the frame for the next fragment to `output`.
   mutating func writeNext(to output: inout [UInt8]) {
     guard var message = current.take() ?? messages.popFirst() else { return }
-    let piece = message.parts[message.next].prefix(Self.pieceBytes)
-    message.parts[message.next].removeFirst(piece.count)
+    let fragment = message.parts[message.next].prefix(Self.maxFragmentBytes)
+    message.parts[message.next].removeFirst(fragment.count)
     if message.parts[message.next].isEmpty { message.next += 1 }
     let isLast = message.next == message.parts.count
-    WebSocketWire.appendPart(piece, isText: message.isText, isFirst: !message.hasBegun, isLast: isLast, to: &output)
-    bytes -= piece.count
+    WebSocketWire.appendPart(fragment, isText: message.isText, isFirst: !message.hasBegun, isLast: isLast, to: &output)
+    bytes -= fragment.count
     message.hasBegun = true
     if !isLast { current = message }
   }

@@ -17,11 +17,11 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     /// The server has started the closing handshake and is waiting for the peer's Close frame. Messages received
     /// meanwhile are discarded.
     case closing(any WebSocketDelegate)
-    case over
+    case closed
   }
 
   /// The maximum size of a ping frame in bytes, including its header.
-  private static let longestPing = 131
+  private static let maxPingFrameBytes = 131
 
   private let connection: TCPConnection
   private let server: HTTPServer
@@ -29,22 +29,22 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   private var limits: WebSocketConnectionLimits { server.limits.webSocket }
   private var state = State.opening
   private var machine: WebSocketMachine
-  private var input = HeldInput()
+  private var input = WebSocketInputBuffer()
   private var backlog = MessageBacklog()
   /// The Close frame to send once the backlog is empty.
-  private var closeToCome: WebSocketClose?
+  private var pendingClose: WebSocketClose?
   private var isPaused = false
   private var isAdvancing = false
   private var keepAlive: KeepAlive
   private var timer: LoopTimer?
   /// The number of bytes of incomplete or unprocessed messages that are charged to the server's memory budget.
-  private var heldBytes = 0
+  private var reservedBytes = 0
   /// The size of the message that the delegate was handling when it paused.
   private var pausedBytes = 0
   /// The deadline for the rest of a partly received message.
-  private var messageDue: Instant?
+  private var messageDeadline: Instant?
   /// The connection's `sentBytes` at the last check of the close timeout, which is extended while writes make progress.
-  private var sentAtLook = 0
+  private var sentAtLastCheck = 0
 
   init(
     _ connection: TCPConnection, server: HTTPServer, of caller: Caller? = nil,
@@ -55,17 +55,17 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     keepAlive = KeepAlive(server.limits.webSocket, at: connection.loop.now)
     state = .open(delegate(self))
     connection.delegate = self
-    look()
+    checkTimeouts()
   }
 
   /// Starts reading frames.
   ///
   /// - Parameter bytes: the input that was received after the handshake request.
-  func read(behind bytes: [UInt8]) {
-    if case .over = state { return }
+  func startReading(initialBytes bytes: [UInt8]) {
+    if case .closed = state { return }
     input.append(bytes.span)
-    advanceHeld()
-    if server.isDraining { endOnceIdle() }
+    processBufferedInput()
+    if server.isDraining { closeWhenIdle() }
   }
 
   package var loop: EventLoop { connection.loop }
@@ -77,7 +77,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   package var isOpen: Bool {
     switch state {
     case .opening, .open: true
-    case .closing, .over: false
+    case .closing, .closed: false
     }
   }
 
@@ -101,7 +101,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   private func send(_ message: some Collection<UInt8>, isText: Bool) {
     loop.assertCurrent()
     guard isOpen else { return }
-    if backlog.isEmpty, message.count <= MessageBacklog.pieceBytes {
+    if backlog.isEmpty, message.count <= MessageBacklog.maxFragmentBytes {
       connection.write { WebSocketWire.appendPart(message, isText: isText, to: &$0) }
     } else {
       backlog.append([Array(message)[...]], isText: isText)
@@ -109,9 +109,11 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     }
   }
 
-  private func sendBacklog(atOnce: Bool = false) {
-    while !backlog.isEmpty, atOnce || !connection.isCongested { connection.write { backlog.writeNext(to: &$0) } }
-    guard backlog.isEmpty, let close = closeToCome.take() else { return }
+  private func sendBacklog(ignoringCongestion: Bool = false) {
+    while !backlog.isEmpty, ignoringCongestion || !connection.isCongested {
+      connection.write { backlog.writeNext(to: &$0) }
+    }
+    guard backlog.isEmpty, let close = pendingClose.take() else { return }
     connection.write { machine.close(close, output: &$0) }
   }
 
@@ -122,13 +124,13 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     switch state {
     case .opening: preconditionFailure("a WebSocket is closed before it has its delegate")
     case .open(let delegate):
-      closeToCome = WebSocketClose(code: code, reason: reason)
+      pendingClose = WebSocketClose(code: code, reason: reason)
       sendBacklog()
       state = .closing(delegate)
-      sentAtLook = connection.sentBytes
+      sentAtLastCheck = connection.sentBytes
       armTimer(loop.now + limits.closeTimeout)
       resume()
-    case .closing, .over: break
+    case .closing, .closed: break
     }
   }
 
@@ -144,71 +146,71 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     loop.assertCurrent()
     isPaused = false
     pausedBytes = 0
-    advanceHeld()
+    processBufferedInput()
   }
 
   package func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
-    keepAlive.heard(at: loop.now)
+    keepAlive.received(at: loop.now)
     let consumed = input.isEmpty ? advance(bytes) : 0
-    if case .over = state { return }
+    if case .closed = state { return }
     input.append(bytes.extracting(consumed..<bytes.count))
-    advanceHeld()
+    processBufferedInput()
   }
 
   package func connectionDrained(_ connection: TCPConnection) {
     sendBacklog()
-    guard !isCongested else { return advanceHeld() }
+    guard !isCongested else { return processBufferedInput() }
     if case .open(let delegate) = state { delegate.socketDrained(self) }
-    advanceHeld()
+    processBufferedInput()
   }
 
   package func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
-    end(.abnormal, reason: error.map { "\($0)" } ?? "the connection ended without a Close frame", sendingTheRest: false)
+    end(.abnormal, reason: error.map { "\($0)" } ?? "the connection ended without a Close frame", flushing: false)
   }
 
   /// Whether the state machine's next event can be consumed now.
   private var wantsInput: Bool {
     switch state {
-    case .opening, .over: false
+    case .opening, .closed: false
     case .open, .closing: !isPaused && !isCongested
     }
   }
 
   /// Whether to keep reading while delivery is paused, in order to respond to pings. Reading stops once more input is
   /// buffered than an incomplete ping could account for, or if the peer is not reading the pongs.
-  private var looksForPings: Bool {
-    input.range.count < Self.longestPing && connection.queuedBytes < 2 * LoopLimits.highWatermark
+  private var shouldReadPings: Bool {
+    input.range.count < Self.maxPingFrameBytes && connection.queuedBytes < 2 * LoopLimits.highWatermark
   }
 
-  private func advanceHeld() {
+  private func processBufferedInput() {
     guard !isAdvancing else { return }
-    let (held, range) = (input.bytes, input.range)
-    let consumed = range.isEmpty ? 0 : advance(held.span.extracting(range))
-    if case .over = state { return }
+    let (buffered, range) = (input.bytes, input.range)
+    let consumed = range.isEmpty ? 0 : advance(buffered.span.extracting(range))
+    if case .closed = state { return }
     input.drop(consumed)
-    if wantsInput || looksForPings { connection.startReading() } else { connection.pauseReading() }
-    timeMessage()
-    countHeld()
+    if wantsInput || shouldReadPings { connection.startReading() } else { connection.pauseReading() }
+    updateMessageDeadline()
+    updateReservedMemory()
   }
 
   /// Starts or clears the message timeout. It runs only while a partly received message is being read, so a message
   /// that arrives all at once needs no timer.
-  private func timeMessage() {
-    guard wantsInput, case .open = state, machine.openMessageBytes != nil else { return messageDue = nil }
-    guard messageDue == nil else { return }
-    messageDue = loop.now + limits.messageTimeout
-    judge()
+  private func updateMessageDeadline() {
+    guard wantsInput, case .open = state, machine.openMessageBytes != nil else { return messageDeadline = nil }
+    guard messageDeadline == nil else { return }
+    messageDeadline = loop.now + limits.messageTimeout
+    checkLiveness()
   }
 
   /// Charges buffered input to the memory budget that all sockets and request bodies share. Closes with 1013 if the
   /// budget is exceeded.
-  private func countHeld() {
-    if case .over = state { return }
-    let held = input.range.count + pausedBytes + (machine.openMessageBytes ?? 0)
-    guard held != heldBytes else { return }
+  private func updateReservedMemory() {
+    if case .closed = state { return }
+    let buffered = input.range.count + pausedBytes + (machine.openMessageBytes ?? 0)
+    guard buffered != reservedBytes else { return }
     do throws(HTTPError) {
-      try server.collect(held - heldBytes)
-      heldBytes = held
+      try server.reserveMemory(buffered - reservedBytes)
+      reservedBytes = buffered
     } catch {
       fail(.tryAgainLater, reason: error.reason)
     }
@@ -217,34 +219,34 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   private func advance(_ bytes: Span<UInt8>) -> Int {
     isAdvancing = true
     defer { isAdvancing = false }
-    var place = 0
+    var offset = 0
     while wantsInput {
       var output: [UInt8] = []
-      let event = machine.next(in: bytes, at: &place, output: &output)
+      let event = machine.next(in: bytes, at: &offset, output: &output)
       if !output.isEmpty { connection.write(output) }
       switch event {
       case .text(let text): deliver(.text(text))
       case .binary(let bytes): deliver(.binary(bytes))
       case .pong: break
-      case .closed(let code, let reason): end(code, reason: reason, sendingTheRest: true)
-      case nil: return place
+      case .closed(let code, let reason): end(code, reason: reason, flushing: true)
+      case nil: return offset
       }
     }
-    answerPings(in: bytes, &place)
-    return place
+    respondToPings(in: bytes, &offset)
+    return offset
   }
 
-  private func answerPings(in bytes: Span<UInt8>, _ place: inout Int) {
-    if case .over = state { return }
-    while connection.queuedBytes < 2 * LoopLimits.highWatermark, let end = machine.endOfPing(in: bytes, at: place) {
+  private func respondToPings(in bytes: Span<UInt8>, _ offset: inout Int) {
+    if case .closed = state { return }
+    while connection.queuedBytes < 2 * LoopLimits.highWatermark, let end = machine.endOfPing(in: bytes, at: offset) {
       var output: [UInt8] = []
-      _ = machine.next(in: bytes.extracting(..<end), at: &place, output: &output)
+      _ = machine.next(in: bytes.extracting(..<end), at: &offset, output: &output)
       if !output.isEmpty { connection.write(output) }
     }
   }
 
   private func deliver(_ message: WebSocketMessage) {
-    messageDue = nil
+    messageDeadline = nil
     guard case .open(let delegate) = state else { return }
     delegate.socket(self, received: message)
     pausedBytes = isPaused ? message.bytes.count : 0
@@ -252,91 +254,91 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
 
   // MARK: Interface for the server
 
-  var hasUnsentAnswer: Bool {
+  var hasUnsentResponse: Bool {
     if case .closing = state { true } else { queuedBytes > 0 }
   }
 
-  func endOnceIdle() {
-    if case .open(let delegate) = state { delegate.socketMustEnd(self) }
+  func closeWhenIdle() {
+    if case .open(let delegate) = state { delegate.socketShouldClose(self) }
   }
 
-  func abort() { end(.abnormal, reason: "the server closed", sendingTheRest: false) }
+  func abort() { end(.abnormal, reason: "the server closed", flushing: false) }
 
   // MARK: Closing
 
   /// Closes the TCP connection and notifies the delegate.
   ///
-  /// - Parameter sendingTheRest: whether to flush the write queue first. False if the connection has failed or is being
+  /// - Parameter flushing: whether to flush the write queue first. False if the connection has failed or is being
   ///   aborted.
-  private func end(_ code: WebSocketCloseCode, reason: String, sendingTheRest: Bool) {
+  private func end(_ code: WebSocketCloseCode, reason: String, flushing: Bool) {
     let delegate: any WebSocketDelegate
     switch state {
-    case .open(let taker), .closing(let taker): delegate = taker
-    case .opening, .over: return
+    case .open(let current), .closing(let current): delegate = current
+    case .opening, .closed: return
     }
-    state = .over
-    input = HeldInput()
-    try? server.collect(-heldBytes)
-    heldBytes = 0
+    state = .closed
+    input = WebSocketInputBuffer()
+    try? server.reserveMemory(-reservedBytes)
+    reservedBytes = 0
     timer?.cancel()
     timer = nil
-    if sendingTheRest {
+    if flushing {
       server.close(afterFlush: connection)
     } else {
       connection.close()
     }
-    server.forget(self)
+    server.unregister(self)
     delegate.socket(self, endedWith: code, reason: reason)
   }
 
   /// Sends a Close frame and closes the connection without waiting for the peer's Close frame.
   private func fail(_ code: WebSocketCloseCode, reason: String) {
-    sendBacklog(atOnce: true)
+    sendBacklog(ignoringCongestion: true)
     connection.write { machine.close(WebSocketClose(code: code, reason: reason), output: &$0) }
-    end(code, reason: reason, sendingTheRest: true)
+    end(code, reason: reason, flushing: true)
   }
 
   // MARK: Deadlines
 
   /// Checks the timeouts and schedules the next check. The connection's single timer is not rescheduled on activity.
   /// The deadlines are evaluated when it fires.
-  private func look() {
+  private func checkTimeouts() {
     switch state {
-    case .opening, .over: break
-    case .open: judge()
+    case .opening, .closed: break
+    case .open: checkLiveness()
     case .closing:
-      if connection.sentBytes == sentAtLook {
-        return end(.abnormal, reason: "the peer did not respond to the Close frame in time", sendingTheRest: false)
+      if connection.sentBytes == sentAtLastCheck {
+        return end(.abnormal, reason: "the peer did not respond to the Close frame in time", flushing: false)
       }
-      sentAtLook = connection.sentBytes
+      sentAtLastCheck = connection.sentBytes
       armTimer(loop.now + limits.closeTimeout)
     }
   }
 
-  private func judge() {
-    if let messageDue, messageDue <= loop.now {
+  private func checkLiveness() {
+    if let messageDeadline, messageDeadline <= loop.now {
       return fail(.policyViolation, reason: "a message was not complete within \(limits.messageTimeout.inSeconds) s")
     }
-    let verdict = keepAlive.judge(
+    let verdict = keepAlive.check(
       at: loop.now, sentBytes: connection.sentBytes, queuedBytes: queuedBytes, isReading: wantsInput)
     switch verdict {
-    case .wait(let due): armTimer(min(due, messageDue ?? due))
+    case .wait(let due): armTimer(min(due, messageDeadline ?? due))
     case .ping:
       connection.write { machine.ping(output: &$0) }
-      judge()
-    case .silent:
+      checkLiveness()
+    case .pongTimedOut:
       let reason = "no response to a ping within \(limits.pongTimeout.inSeconds) s"
-      sendBacklog(atOnce: true)
+      sendBacklog(ignoringCongestion: true)
       connection.write { machine.close(WebSocketClose(code: .policyViolation, reason: reason), output: &$0) }
-      end(.abnormal, reason: reason, sendingTheRest: true)
+      end(.abnormal, reason: reason, flushing: true)
     case .stalled:
       let reason = "the peer read none of \(queuedBytes) queued bytes for \(limits.writeTimeout.inSeconds) s"
-      end(.abnormal, reason: reason, sendingTheRest: false)
+      end(.abnormal, reason: reason, flushing: false)
     }
   }
 
   private func armTimer(_ due: Instant) {
     timer?.cancel()
-    timer = loop.schedule(at: due) { [weak self] in self?.look() }
+    timer = loop.schedule(at: due) { [weak self] in self?.checkTimeouts() }
   }
 }

@@ -21,7 +21,7 @@ package protocol WebSocketDelegate: AnyObject {
   func socketDrained(_ socket: WebSocketConnection)
   /// Called when the server is shutting down. The delegate should close the socket with 1001 as soon as it has nothing
   /// more to send, which may be immediately.
-  func socketMustEnd(_ socket: WebSocketConnection)
+  func socketShouldClose(_ socket: WebSocketConnection)
   /// Called once, when the socket has closed. Nothing can be sent afterward.
   ///
   /// - Parameter code: the peer's close code, or the server's if it failed the connection. It is 1005 for a Close frame

@@ -101,7 +101,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     }
     let book = batches.dispatcher.book
     guard let batch = book[id] else {
-      if book.isShelved(id) { throw .forbidden(caller, needing: .operate) }
+      if book.isShelved(id) { throw .forbidden(caller, requiring: .operate) }
       return
     }
     if batch.manifest.owner != caller.name { throw .others("batch", caller) }
@@ -218,7 +218,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.status, _): exchange.respond(json: surroundings.status())
     case (.metrics, _): exchange.respondMetrics(surroundings.metrics)
     case (.openAPI, _): exchange.respond(json: description)
-    case (.login, _): LoginPage.answer(exchange)
+    case (.login, _): LoginPage.handle(exchange)
     case (.alive, _): exchange.respond(json: Self.alive)
     case (.ready, _): try reportReadiness(exchange, surroundings)
     }
@@ -304,7 +304,7 @@ extension Problem {
   static func badRequest(_ detail: String, pointer: String? = nil) -> Problem {
     Problem(
       status: 400, code: "bad_request", title: "Bad request", detail: detail,
-      faults: pointer.map { [Fault(pointer: $0, detail: detail)] } ?? [])
+      errors: pointer.map { [ErrorDetail(pointer: $0, detail: detail)] } ?? [])
   }
 
   static func badParameter(_ name: String, _ value: String, _ wanted: String) -> Problem {

@@ -12,7 +12,7 @@ final class ItemDraft: LineDraft {
   private(set) var bytes = 0
   /// The items' size in the journal, with that of their future tasks and results.
   private(set) var footprint = Footprint.zero
-  private var faults: [Problem.Fault] = []
+  private var faults: [Problem.ErrorDetail] = []
   private var isTooLarge = false
   /// Told of each more that is held.
   private let hold: (_ bytes: Int) -> Void
@@ -39,7 +39,7 @@ final class ItemDraft: LineDraft {
   func add(_ error: TaskSpecError, line: Int?) {
     if error.code == .tooLarge { isTooLarge = true }
     guard !isHopeless else { return }
-    faults.append(Problem.Fault(line: line, pointer: error.pointer.description, detail: error.detail))
+    faults.append(Problem.ErrorDetail(line: line, pointer: error.pointer.description, detail: error.detail))
   }
 
   private func take(_ value: JSONValue) {

@@ -17,13 +17,13 @@ struct LineReading<Value: Sendable>: Sendable {
   /// Whether to read these bytes, or the line that ends in them, takes longer than a loop should.
   func isLong(with bytes: [UInt8]) -> Bool {
     bytes.count > CoordinatorLimits.linesReadAtOnce
-      || lines.heldBytes > CoordinatorLimits.linesReadAtOnce && bytes.contains(UInt8(ascii: "\n"))
+      || lines.bufferedBytes > CoordinatorLimits.linesReadAtOnce && bytes.contains(UInt8(ascii: "\n"))
   }
 
   /// - Returns: whether all of it could be cut into lines; behind one that is too long nothing can.
   mutating func take(_ bytes: [UInt8], _ read: Reader) -> Bool {
     digest?.update(bytes[...])
-    do throws(LineSplitter.TooLong) { try lines.take(bytes) { found.append(($1, read($0))) } } catch { return fail() }
+    do throws(LineSplitter.TooLong) { try lines.feed(bytes) { found.append(($1, read($0))) } } catch { return fail() }
     return true
   }
 

@@ -174,7 +174,7 @@ struct SubmissionDocument: Sendable {
     let detail = "/\(key.string): \(what) must be at most \(TaskLimits.bytes) bytes (1 MiB), like a task"
     throw Problem(
       status: 413, code: "too_large", title: "A task is too large; nothing was stored", detail: detail,
-      faults: [Problem.Fault(pointer: "/\(key.string)", detail: detail)])
+      errors: [Problem.ErrorDetail(pointer: "/\(key.string)", detail: detail)])
   }
 
   private static func names(_ value: JSONValue) throws(Problem) -> [String] {

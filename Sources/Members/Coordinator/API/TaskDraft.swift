@@ -11,7 +11,7 @@ final class TaskDraft: LineDraft {
   /// Including duplicates.
   private(set) var count = 0
   private(set) var hasIDs = false
-  private(set) var faults: [Problem.Fault] = []
+  private(set) var faults: [Problem.ErrorDetail] = []
   private(set) var isTooLarge = false
   /// What counts where a task says nothing.
   var defaults: TaskFields?
@@ -51,7 +51,7 @@ final class TaskDraft: LineDraft {
   func add(_ error: TaskSpecError, line: Int?) {
     if error.code == .tooLarge { isTooLarge = true }
     guard !isHopeless else { return }
-    faults.append(Problem.Fault(line: line, pointer: error.pointer.description, detail: error.detail))
+    faults.append(Problem.ErrorDetail(line: line, pointer: error.pointer.description, detail: error.detail))
   }
 
   private func add(_ spec: TaskSpec) throws(TaskSpecError) {
@@ -77,13 +77,13 @@ final class TaskDraft: LineDraft {
 
 extension Problem {
   /// What of a body is wrong.
-  static func faults(_ faults: [Fault], _ first: Fault, isTooLarge: Bool, one: String) -> Problem {
+  static func faults(_ faults: [ErrorDetail], _ first: ErrorDetail, isTooLarge: Bool, one: String) -> Problem {
     let place = first.line.map { "line \($0)" } ?? first.pointer.flatMap { $0.isEmpty ? nil : $0 } ?? "the body"
     let more = faults.count == 1 ? "" : " (and \(faults.count - 1) more, see errors)"
     return Problem(
       status: isTooLarge ? 413 : 400, code: isTooLarge ? "too_large" : one == "A task" ? "bad_tasks" : "bad_items",
       title: isTooLarge ? "\(one) is too large; nothing was stored" : "The submission is invalid; nothing was stored",
-      detail: "\(place): \(first.detail)\(more)", faults: faults)
+      detail: "\(place): \(first.detail)\(more)", errors: faults)
   }
 }
 

@@ -214,7 +214,9 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   // MARK: A file
 
   private func read(file bytes: [UInt8], named name: String) {
-    do throws(HTTPError) { try exchange.hold(FileTasks.heldBytes(for: bytes)) } catch { return refuse(Problem(error)) }
+    do throws(HTTPError) { try exchange.setBufferedBytes(FileTasks.heldBytes(for: bytes)) } catch {
+      return refuse(Problem(error))
+    }
     let hash: @Sendable () -> BodyDigest? = { [digest] in
       var digest = digest
       digest?.update(bytes[...])

@@ -59,7 +59,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   init(dispatcher: Dispatcher, rules: CallbackRules, targets: TargetGuard? = nil, log: Log) {
     (self.dispatcher, self.rules, self.log) = (dispatcher, rules, log)
     var configuration = HTTPClientConfiguration()
-    configuration.targets = targets
+    configuration.targetGuard = targets
     client = HTTPClient(loop: dispatcher.loop, configuration: configuration)
   }
 

@@ -21,7 +21,7 @@ final class ShardLines: @unchecked Sendable {
 
   /// Whether these bytes end a line so long that others would have to wait until it is read.
   func endsLongLine(with bytes: [UInt8]) -> Bool {
-    lines.heldBytes + bytes.count > CoordinatorLimits.resultLineAtOnce
+    lines.bufferedBytes + bytes.count > CoordinatorLimits.resultLineAtOnce
       && LineSplitter.lineBreak(in: bytes[...], from: 0) != nil
   }
 
@@ -30,7 +30,7 @@ final class ShardLines: @unchecked Sendable {
     var start = 0
     for _ in 0...bytes.count / Self.longLineBytes + 1 {
       guard let end = LineSplitter.lineBreak(in: bytes[...], from: start) else {
-        return (bytes.count + (start > 0 ? lines.heldBytes : 0)) / Self.longLineDiscount
+        return (bytes.count + (start > 0 ? lines.bufferedBytes : 0)) / Self.longLineDiscount
       }
       start = end + 1
     }
@@ -41,7 +41,7 @@ final class ShardLines: @unchecked Sendable {
   func take(_ bytes: [UInt8]) -> [Found] {
     var found: [Found] = []
     found.reserveCapacity(cost(of: bytes) / Self.usualLineBytes)
-    do throws(LineSplitter.TooLong) { try lines.take(bytes) { line, _ in found.append(Self.read(line)) } } catch {
+    do throws(LineSplitter.TooLong) { try lines.feed(bytes) { line, _ in found.append(Self.read(line)) } } catch {
       let why = "it responded with a line of more than \(lines.limit) bytes"
       found.append(.senseless(index: ShardLine.index(atBeginningOf: error.beginning), why: why, isCut: true))
     }

@@ -94,7 +94,7 @@ final class CoordinatorService: @unchecked Sendable {
   /// Opens the API's port for the holders of these tokens only, without TLS.
   func listen(_ address: SocketAddress, tokens: TokenList) throws(LoopError) -> SocketAddress {
     let bound = try listen(address)
-    server?.lock = ServerLock(door: Doorkeeper(tokens: tokens, log: log))
+    server?.security = ServerSecurity(authenticator: RequestAuthenticator(tokens: tokens, log: log))
     dispatcher.authenticatesClients = true
     return bound
   }
@@ -173,7 +173,7 @@ final class CoordinatorService: @unchecked Sendable {
   /// What has been written is sent, and what has come is in the journal.
   private func finishWriting(within wait: Duration) async {
     let deadline = loop.now + wait
-    while server?.hasUnsentAnswers == true || dispatcher.keeper.isWriting, loop.now < deadline {
+    while server?.hasUnsentResponses == true || dispatcher.keeper.isWriting, loop.now < deadline {
       do { try await loop.sleep(for: .milliseconds(10)) } catch { return }
     }
   }

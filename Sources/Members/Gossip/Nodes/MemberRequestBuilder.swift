@@ -33,9 +33,9 @@ package final class MemberRequestBuilder: @unchecked Sendable {
   ) -> HTTPClientRequest {
     var request = HTTPClientRequest("\(tlsCredentials == nil ? "http" : "https")://\(http)\(path)", method: method)
     // Cluster requests bypass the target rules, so following a redirect could reach any address (SSRF).
-    (request.isOfCluster, request.followsRedirects) = (true, false)
+    (request.isClusterInternal, request.followsRedirects) = (true, false)
     guard let tlsCredentials else { return request }
-    (request.authorities, request.clientCertificate) = (tlsCredentials.caBundle, tlsCredentials.certificate)
+    (request.caBundle, request.clientCertificate) = (tlsCredentials.caBundle, tlsCredentials.certificate)
     request.member = member
     return request
   }

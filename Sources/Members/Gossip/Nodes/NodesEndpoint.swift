@@ -56,7 +56,7 @@ package final class NodesEndpoint: @unchecked Sendable {
         return exchange.respond(json: report.json(filter, paging))
       }
       exchange.respond(
-        status: 200, headers: HTMLText.headers(allowsOwnStyle: true), body: NodesPage(report: report).html(filter)
+        status: 200, headers: HTMLText.headers(allowsInlineStyle: true), body: NodesPage(report: report).html(filter)
       )
     }
   }

@@ -53,7 +53,7 @@ final class LineStream {
 
   /// - Parameter mayRest: the sender may say nothing for as long as he likes.
   func read(mayRest: Bool = false) {
-    exchange.readBody(mayRest: mayRest) { [self] event in
+    exchange.readBody(mayIdle: mayRest) { [self] event in
       if case .over = state { return }
       switch event {
       case .chunk(let bytes):
@@ -90,7 +90,7 @@ final class LineStream {
       if case .next = verdict { return true } else { return false }
     }
     do throws(LineSplitter.TooLong) {
-      rest = try lines.take(rest, while: note)
+      rest = try lines.feed(rest, while: note)
       if case .next = verdict, bodyHasEnded, !lastLineIsTaken {
         lastLineIsTaken = true
         try lines.finish { _ = note($0, $1) }
@@ -104,7 +104,7 @@ final class LineStream {
   }
 
   private func settle(_ verdict: Verdict, _ lineBytes: Int) {
-    var held = lines.heldBytes
+    var held = lines.bufferedBytes
     if case .pause = verdict {
       state = .paused(lineBytes: lineBytes)
       // The piece may be much larger than what is left of it.
@@ -114,14 +114,14 @@ final class LineStream {
     } else if lastLineIsTaken {
       return finish(nil)
     }
-    do throws(HTTPError) { try exchange.hold(held) } catch { finish(Problem(error)) }
+    do throws(HTTPError) { try exchange.setBufferedBytes(held) } catch { finish(Problem(error)) }
   }
 
   private func finish(_ problem: Problem?) {
     state = .over
     rest = []
     lines = LineSplitter(limit: lines.limit)
-    try? exchange.hold(0)
+    try? exchange.setBufferedBytes(0)
     let taker = self.taker
     self.taker = nil
     taker?.ended(problem)

@@ -139,7 +139,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     case (.ready, _): answerReady(exchange, surroundings.unready())
     case (.metrics, _): exchange.respondMetrics(surroundings.metrics)
     case (.openAPI, _): exchange.respond(json: description)
-    case (.login, _): LoginPage.answer(exchange)
+    case (.login, _): LoginPage.handle(exchange)
     case (.drain, _):
       pool.log.audit(.drain, "self", by: exchange)
       surroundings.drain()

@@ -109,6 +109,6 @@ final class ShardReader: LineTaker {
       status: failure.code == .tooLarge ? 413 : 400, code: failure.code.rawValue,
       title: "Invalid line in the shard; nothing was accepted",
       detail: failure.message,
-      faults: [Problem.Fault(line: line, pointer: failure.pointer, detail: failure.message)])
+      errors: [Problem.ErrorDetail(line: line, pointer: failure.pointer, detail: failure.message)])
   }
 }

@@ -45,7 +45,7 @@ final class ShardRun: @unchecked Sendable {
   /// So many of its lines are durable on the coordinator.
   private var durableLines = 0
   /// What its results take of the node's memory for bodies, until they are sent.
-  private lazy var share = pool.bodies.map { BodyShare(of: $0) }
+  private lazy var share = pool.bodies.map { BodyReservation(of: $0) }
   /// Runs from the break of its exchange.
   private var graceTimer: LoopTimer?
   /// Runs while it has ended and nobody reads it.

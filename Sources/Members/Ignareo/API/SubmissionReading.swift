@@ -66,7 +66,7 @@ final class SubmissionReading: @unchecked Sendable {
     let detail = "\(flaw.error.cause), at \(flaw.place)"
     let problem = Problem(
       status: 400, code: "invalid_json", title: "The body is not valid JSON", detail: detail,
-      faults: [Problem.Fault(line: flaw.place.line, detail: detail)])
+      errors: [Problem.ErrorDetail(line: flaw.place.line, detail: detail)])
     finish(.failure(problem))
   }
 }

@@ -46,9 +46,9 @@ final class TaskEndpoints {
       case .failure(let error): exchange.respond(error)
       case .success(let bytes):
         // It was counted while it was collected, and is while it is checked.
-        try? exchange.hold(bytes.count)
+        try? exchange.setBufferedBytes(bytes.count)
         let document = SubmissionReading(bytes, pool, isWanted: { exchange.isOpen }) { [self] result in
-          try? exchange.hold(0)
+          try? exchange.setBufferedBytes(0)
           switch result {
           case .failure(let problem): exchange.respond(problem)
           case .success(let submission): register(submission, exchange, wait)

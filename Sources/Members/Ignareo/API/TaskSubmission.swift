@@ -7,7 +7,7 @@ internal import Net
 struct TaskSubmission {
   private let types: TaskTypes
   private(set) var drafts: [CheckedTask] = []
-  private(set) var faults: [Problem.Fault] = []
+  private(set) var faults: [Problem.ErrorDetail] = []
   private(set) var bytes = 0
   private var codes: Set<TaskFailure.Code> = []
 
@@ -20,7 +20,7 @@ struct TaskSubmission {
     var fields = TaskFields(for: .node)
     let value: JSONValue
     do throws(JSONError) { value = try JSONValue.parse(bytes) { fields.take($0, $1) } } catch {
-      faults.append(Problem.Fault(line: line, pointer: "", detail: "not JSON: \(error)"))
+      faults.append(Problem.ErrorDetail(line: line, pointer: "", detail: "not JSON: \(error)"))
       return nil
     }
     do throws(TaskFailure) {
@@ -64,7 +64,7 @@ struct TaskSubmission {
     let failure = failure.bounded
     codes.insert(failure.code)
     let pointer = prefix + (failure.pointer ?? "")
-    faults.append(Problem.Fault(line: line, pointer: pointer, detail: failure.message))
+    faults.append(Problem.ErrorDetail(line: line, pointer: pointer, detail: failure.message))
   }
 
   /// Why nothing of it is registered; nil when all is well.
@@ -76,6 +76,6 @@ struct TaskSubmission {
     return Problem(
       status: isTooLarge ? 413 : 400, code: isTooLarge ? TaskFailure.Code.tooLarge.rawValue : code ?? "bad_request",
       title: "Invalid task; nothing was registered",
-      detail: first.detail + others, faults: faults)
+      detail: first.detail + others, errors: faults)
   }
 }

@@ -103,7 +103,7 @@ struct CacheLayer: FetchLayer {
     let share = try await context.reserveBody(stored.storedBytes)
     guard let body = try await fetch.loadStoredBody() else { return nil }
     var response = HTTPClientResponse(stored, to: model, body: body)
-    response.share = share
+    response.reservation = share
     if let confirmation { response.update(by: confirmation) }
     fetch.didReplay(body, after: confirmation)
     if let choice = stored.choice.flatMap(ChoiceMark.init(text:)) { cookies?.restore(choice) }

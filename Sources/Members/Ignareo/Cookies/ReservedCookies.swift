@@ -53,7 +53,7 @@ final class ReservedCookies: Sendable {
 
   func take(_ headers: HTTPHeaders, from place: CookiePlace) {
     state.withLock {
-      $0.jar.take(headers, from: place)
+      $0.jar.storeCookies(headers, from: place)
       $0.isEmpty = false
     }
   }

@@ -42,18 +42,18 @@ final class SharedCookieJar: CookieSource {
   /// Whether a response has set a cookie since the last call.
   func takeChange() -> Bool { state.withLock { exchange(&$0.isChanged, with: false) } }
 
-  func take(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace) {
+  func storeCookies(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace) {
     guard headers.contains("set-cookie") else { return }
     let place = place()
     state.withLock {
-      $0.jar.take(headers, from: place)
+      $0.jar.storeCookies(headers, from: place)
       ($0.hasReceived, $0.isChanged) = (true, true)
     }
   }
 
   /// Leaves out what does not fit: among cookies of one path, the newest.
-  func field(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
-    guard let field = state.withLock({ $0.jar.field(for: place()) }) else { return nil }
+  func cookieHeader(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
+    guard let field = state.withLock({ $0.jar.cookieHeader(for: place()) }) else { return nil }
     guard field.count > fieldBytes, let end = field[...fieldBytes].lastIndex(of: UInt8(ascii: ";")) else {
       return field
     }

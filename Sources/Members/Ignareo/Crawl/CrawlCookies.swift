@@ -66,7 +66,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     let missing = mark.choices.filter { $0.applies(to: url) && !names.contains($0.name) }
     guard !missing.isEmpty else { return nil }
     let place = CookiePlace(url: url.text, host: url.cookieHost, isTLS: url.text.hasPrefix("https:"))
-    let sent = String(decoding: jar.field(for: place) ?? [], as: UTF8.self).split(separator: "; ")
+    let sent = String(decoding: jar.cookieHeader(for: place) ?? [], as: UTF8.self).split(separator: "; ")
     return ChoiceMark(missing.filter { !sent.contains($0.pair[...]) })
   }
 
@@ -113,24 +113,24 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     return next
   }
 
-  func take(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace) {
+  func storeCookies(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace) {
     guard headers.contains("set-cookie"), !isWithheld else { return }
     hasReceived = true
     let (locale, shared) = CookieField.partition(headers) { name, value in
       overrides.names.contains(name) || isChoice(name: name, value: value)
     }
-    jar.take(shared, from: place())
+    jar.storeCookies(shared, from: place())
     guard !locale.isEmpty else { return }
     overrides.jar = overrides.jar ?? CookieJar()
-    overrides.jar?.take(locale, from: place())
+    overrides.jar?.storeCookies(locale, from: place())
     jar.reserved.take(locale, from: place())
     if case .unmarked = role { recordChoices(in: locale, from: place()) }
   }
 
-  func field(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
-    var field = jar.field(for: place())
+  func cookieHeader(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
+    var field = jar.cookieHeader(for: place())
     if let mark = overrides.mark { field = CookieField.value(Array(mark.header.utf8), jar: field) }
-    if let locale = overrides.jar?.field(for: place()) { field = CookieField.value(locale, jar: field) }
+    if let locale = overrides.jar?.cookieHeader(for: place()) { field = CookieField.value(locale, jar: field) }
     return field.flatMap { isWithheld ? nil : $0 }
   }
 
@@ -141,7 +141,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
   private func recordChoices(in headers: HTTPHeaders, from place: CookiePlace) {
     // A jar drops the cookies that have expired, or that are for another domain.
     let accepted = CookieJar()
-    accepted.take(headers, from: place)
+    accepted.storeCookies(headers, from: place)
     for cookie in accepted.cookies where isChoice(name: cookie.name, value: cookie.value) {
       guard let choice = LocaleChoice(name: cookie.name, value: cookie.value, path: cookie.path[...]) else { continue }
       jar.reserved.recordOffer(of: choice, domain: cookie.domain)

@@ -105,7 +105,7 @@ public final class Session: @unchecked Sendable {
     do throws(HTTPClientError) {
       var answer = try transfer.takeResponse()
       // For how long a program keeps its answers is its own affair.
-      answer.share = nil
+      answer.reservation = nil
       let response = Response(answer)
       if RetryAdvice.mayHaveExecuted(status: response.status) || response.wasRedirected { noteEffect(of: method) }
       return response

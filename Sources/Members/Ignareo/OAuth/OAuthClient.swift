@@ -55,7 +55,7 @@ struct OAuthClient: Hashable, Sendable {
     }
     var request = HTTPClientRequest(url, method: "POST", headers: headers, body: .bytes(FormBody.bytes(form)))
     (request.proxy, request.verifiesTLS) = (model.proxy, model.verifiesTLS)
-    (request.authorities, request.clientCertificate) = (model.authorities, model.clientCertificate)
+    (request.caBundle, request.clientCertificate) = (model.caBundle, model.clientCertificate)
     (request.timeout, request.maxBodyBytes, request.followsRedirects) = (Self.timeout, 1 << 20, false)
     request.isIdempotent = true
     return request

@@ -57,7 +57,7 @@ package final class PermitServer {
   private func take(_ bytes: Span<UInt8>) {
     let piece = bytes.withUnsafeBufferPointer { Array($0) }
     do throws(LineSplitter.TooLong) {
-      try lines.take(piece) { line, number in
+      try lines.feed(piece) { line, number in
         guard let message = (try? JSONValue.parse(line)).flatMap({ PermitMessage($0, now: WallClock.now) }) else {
           return end(Failure(description: "line \(number) is not a JSON object with a permit or an outcome"))
         }

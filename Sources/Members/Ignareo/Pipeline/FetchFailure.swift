@@ -49,8 +49,8 @@ enum FetchFailure {
 
   private static func fix(for error: HTTPClientError) -> String? {
     switch error.code {
-    case .tls where error.certificate == .servers: "to trust it, pass its CA as ca, or set verify_tls to false"
-    case .tls where error.certificate == .own: "set client_cert"
+    case .tls where error.certificate == .server: "to trust it, pass its CA as ca, or set verify_tls to false"
+    case .tls where error.certificate == .client: "set client_cert"
     case .tooLarge: "raise max_body_bytes"
     case .tooManyRedirects: "raise max_redirects"
     case .badURL where !error.surelyNoEffect: "with follow_redirects false, the redirect response is the result"

@@ -70,7 +70,7 @@ final class FetchPipeline {
   /// Nil unless the response is short, and needs no decoding.
   @inline(never)
   private func valueWithoutSteps(_ response: HTTPClientResponse) -> JSONValue? {
-    guard response.share == nil, steps.isEmpty, Page.isSmall(response),
+    guard response.reservation == nil, steps.isEmpty, Page.isSmall(response),
       let value = ResponseValue.withoutDecoding(response, plan.wants, fields: nil)
     else { return nil }
     if isWrite, let warning = ErrorInBody.warning(response, to: plan.request) {
@@ -82,7 +82,7 @@ final class FetchPipeline {
   @inline(never)
   private func processedValue(_ response: HTTPClientResponse) async throws -> JSONValue {
     // JSON writes a control character as six, and the body is still in memory.
-    if let share = response.share { try await context.reserve(7 * response.body.count, in: share) }
+    if let share = response.reservation { try await context.reserve(7 * response.body.count, in: share) }
     return try await retaining(finish(response, store: nil))
   }
 
@@ -180,7 +180,7 @@ final class FetchPipeline {
   }
 
   private func retaining(_ fetched: Fetched) -> JSONValue {
-    if let share = fetched.response.share {
+    if let share = fetched.response.reservation {
       share.hold(fetched.value.bytes.count)
       context.run.shared.share = share
     }

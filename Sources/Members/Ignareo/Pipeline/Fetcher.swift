@@ -100,7 +100,7 @@ struct Fetcher {
 
   @inline(never)
   private func checkRedirects(of write: FetchRequest, in outgoing: inout HTTPClientRequest) {
-    outgoing.objectionToGet = { [attempt = context.run.shared] status, source, target in
+    outgoing.redirectToGetVeto = { [attempt = context.run.shared] status, source, target in
       switch WriteRedirect(write, status: status, from: source, to: target) {
       case .performed: break
       case .doubtful(let warning): attempt.warn(.check(.redirectedWrite), warning)
@@ -121,7 +121,7 @@ extension HTTPClientRequest {
     (proxy, verifiesTLS, hasStrictScope) = (request.proxy, request.verifiesTLS, request.hasStrictScope)
     forbidsPrivateAddresses = request.forbidsPrivateAddresses
     staysPublic = request.staysPublic
-    (authorities, clientCertificate) = (request.authorities, request.clientCertificate)
+    (caBundle, clientCertificate) = (request.authorities, request.clientCertificate)
     if let wanted = request.version { version = wanted == .http1 ? .http1 : .http2 }
     let scheme = request.authorization
     if case .digest(let user, let password) = scheme {

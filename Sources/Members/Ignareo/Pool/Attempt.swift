@@ -97,7 +97,7 @@ final class Attempt: @unchecked Sendable {
   }
 
   /// What its value takes of the node's memory for bodies, until whoever sends that counts it.
-  var share: BodyShare?
+  var share: BodyReservation?
   var remarks = AttemptRemarks()
 
   /// Whether the pool was told that it waits.

@@ -66,7 +66,7 @@ package final class LoopRunner: @unchecked Sendable {
   }
 
   /// What its tasks have to do with other hosts.
-  var clientFigures: HTTPClientFigures { openClient?.figures ?? HTTPClientFigures() }
+  var clientFigures: HTTPClientStatistics { openClient?.statistics ?? HTTPClientStatistics() }
 
   /// Any thread.
   func close() {

@@ -9,7 +9,7 @@ internal import Net
 package final class LoopWatch: @unchecked Sendable {
   private struct Report: Sendable {
     var lag = Duration.zero
-    var client = HTTPClientFigures()
+    var client = HTTPClientStatistics()
     /// When it was asked for the next report, while it owes that.
     var askedAt: Instant?
   }
@@ -35,7 +35,7 @@ package final class LoopWatch: @unchecked Sendable {
   }
 
   /// Of all loops' clients together.
-  var client: HTTPClientFigures {
+  var client: HTTPClientStatistics {
     reports.dropFirst().reduce(into: runners[0].clientFigures) { $0 += $1.client }
   }
 

@@ -78,7 +78,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
     var additions: AdditionBuffer?
 
     /// What its value takes of the node's memory for bodies.
-    var share: BodyShare?
+    var share: BodyReservation?
 
     /// What its submitter said. Of a task that must not run twice, no request is sent twice either, whatever HTTP says
     /// of its method.

@@ -56,8 +56,8 @@ package final class NodeService: @unchecked Sendable {
     // What has no descriptor yet waits as for any other place, and does not fail.
     http.maxConnections = min(
       http.maxConnections, max(1, Limits.connections(within: ProcessSetup.openFileLimit) / loops.count))
-    (http.targets, http.prefersReuse) = (targets, true)
-    http.bodies = BodyBudget(total: min(Limits.unfinishedBodies, memory / 4))
+    (http.targetGuard, http.prefersReuse) = (targets, true)
+    http.bodyBudget = BodyBudget(total: min(Limits.unfinishedBodies, memory / 4))
     let window = ResultWindow(limit: Limits.resultWindowBytes * max(2, loops.count))
     http.isCongested = { window.isFull }
     var shards = shards
@@ -72,7 +72,7 @@ package final class NodeService: @unchecked Sendable {
     }
     let watch = LoopWatch(runners)
     let pool = TaskPool(runners: runners, capacity: capacity, types: types, memory: memory, log: log)
-    pool.bodies = http.bodies
+    pool.bodies = http.bodyBudget
     pool.room.byteBudget = memory / 4
     if capacity > Limits.capacity(within: memory) {
       log.warning(
@@ -184,7 +184,7 @@ package final class NodeService: @unchecked Sendable {
       }
     }
     // The last results are written by now, though perhaps to a queue that a slow reader empties.
-    while server?.hasUnsentAnswers == true || api.awaitsCoordinators {
+    while server?.hasUnsentResponses == true || api.awaitsCoordinators {
       do { try await loop.sleep(for: Limits.drainPoll) } catch { return }
     }
   }

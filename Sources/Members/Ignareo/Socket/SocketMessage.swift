@@ -32,7 +32,7 @@ enum SocketMessage {
     let detail = "\(cause); send {\"register\":{a task}}, {\"register\":[tasks]} or {\"cancel\":\"a task's id\"}"
     return Problem(
       status: 400, code: "bad_message", title: "Invalid message", detail: detail,
-      faults: [Problem.Fault(pointer: pointer, detail: cause)])
+      errors: [Problem.ErrorDetail(pointer: pointer, detail: cause)])
   }
 
   /// The name that the submitter gave the task that a problem is about.

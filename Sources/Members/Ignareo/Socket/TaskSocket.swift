@@ -78,7 +78,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   }
 
   private func refuse(_ problem: Problem, _ message: JSONValue = .null) {
-    let id = SocketMessage.submittedID(in: message, at: problem.faults.first?.pointer ?? "")
+    let id = SocketMessage.submittedID(in: message, at: problem.errors.first?.pointer ?? "")
     socket.send(text: SocketAnswer.refused(problem, submittedID: id))
   }
 
@@ -161,7 +161,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
 
   // MARK: Ending
 
-  func socketMustEnd(_ socket: WebSocketConnection) { mustEndSoon() }
+  func socketShouldClose(_ socket: WebSocketConnection) { mustEndSoon() }
 
   /// Closes as soon as every message is answered and every result is out.
   func mustEndSoon() {
@@ -205,8 +205,8 @@ extension Problem {
   /// The same of a part of a message.
   fileprivate func about(_ part: String) -> Problem {
     var problem = self
-    if problem.faults.isEmpty { problem.faults = [Fault(pointer: "", detail: detail)] }
-    for place in problem.faults.indices { problem.faults[place].pointer = part + (problem.faults[place].pointer ?? "") }
+    if problem.errors.isEmpty { problem.errors = [ErrorDetail(pointer: "", detail: detail)] }
+    for place in problem.errors.indices { problem.errors[place].pointer = part + (problem.errors[place].pointer ?? "") }
     return problem
   }
 
@@ -218,6 +218,6 @@ extension Problem {
     let place = error.position(in: bytes)
     return Problem(
       status: 400, code: "invalid_json", title: "The message is not valid JSON", detail: "\(error.cause), at \(place)",
-      faults: [Fault(line: place.line, detail: "\(error.cause), at \(place)")])
+      errors: [ErrorDetail(line: place.line, detail: "\(error.cause), at \(place)")])
   }
 }

@@ -9,7 +9,7 @@ extension WorkerProcess {
     guard stream == .output else { return speech.hear(bytes) }
     guard state.isUnderstood else { return }
     let piece = bytes.withUnsafeBufferPointer { Array($0) }
-    do throws(LineSplitter.TooLong) { try lines.take(piece) { line, _ in take(line) } } catch {
+    do throws(LineSplitter.TooLong) { try lines.feed(piece) { line, _ in take(line) } } catch {
       speech.ignore(error.beginning, because: "the line has more than \(lines.limit) bytes")
       end(.misbehaviour("wrote a line of more than \(lines.limit) bytes on its standard output"))
     }

@@ -157,7 +157,7 @@ package struct CADirectory: Sendable {
     let file = try readRequired(Name.tokens)
     let list = try Self.parseTokens(file)
     if let given {
-      guard TokenList.isName(given) else {
+      guard TokenList.isValidName(given) else {
         throw UsageError(
           origin: "flag --name", why: "'\(given)' is not a valid name: 1 to 64 characters, no whitespace")
       }
@@ -190,7 +190,9 @@ package struct CADirectory: Sendable {
   package func tokens() throws(UsageError) -> [Caller] { try Self.parseTokens(try readRequired(Name.tokens)).callers }
 
   private static func parseTokens(_ text: String) throws(UsageError) -> TokenList {
-    do throws(TokenList.Flaw) { return try TokenList(text) } catch { throw UsageError("\(Name.tokens): \(error.text)") }
+    do throws(TokenList.TokenFileError) { return try TokenList(text) } catch {
+      throw UsageError("\(Name.tokens): \(error.text)")
+    }
   }
 
   private func writeTokens(_ text: String) throws(UsageError) {

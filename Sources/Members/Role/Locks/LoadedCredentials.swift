@@ -66,7 +66,7 @@ struct LoadedCredentials: Sendable {
 
   private static func tokens(_ path: String) throws(UsageError) -> TokenList {
     let text = try text(path)
-    do throws(TokenList.Flaw) { return try TokenList(text) } catch {
+    do throws(TokenList.TokenFileError) { return try TokenList(text) } catch {
       throw UsageError("the tokens in \(path) cannot be used: \(error.text)")
     }
   }

@@ -17,7 +17,7 @@ package final class MemberCredentials: @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
   package let requestBuilder: MemberRequestBuilder
-  private let authenticator: Doorkeeper?
+  private let authenticator: RequestAuthenticator?
   private var loaded: LoadedCredentials
   private weak var server: HTTPServer?
   private var isReloading = false
@@ -39,7 +39,7 @@ package final class MemberCredentials: @unchecked Sendable {
     authenticator =
       !hasMutualTLS && !hasTokens
       ? nil
-      : Doorkeeper(tokens: loaded.tokens ?? TokenList(), log: log) { names in
+      : RequestAuthenticator(tokens: loaded.tokens ?? TokenList(), log: log) { names in
         guard hasMutualTLS else { return nil }
         return (role == .coordinator ? !hasTokens : coordinators.names.contains(where: names.covers)) ? .operate : .read
       }
@@ -60,7 +60,7 @@ package final class MemberCredentials: @unchecked Sendable {
   /// Enables TLS and authentication on `server`. Must be called before it accepts its first connection.
   package func secure(_ server: HTTPServer) {
     self.server = server
-    server.lock = ServerLock(tls: loaded.tls, hosts: loaded.hosts, door: authenticator)
+    server.security = ServerSecurity(tls: loaded.tls, hosts: loaded.hosts, authenticator: authenticator)
     monitorExpiry()
   }
 
@@ -107,7 +107,7 @@ package final class MemberCredentials: @unchecked Sendable {
       membership?.updateMeta { $0.expiries = new.expiries }
       requestBuilder.tlsCredentials = new.tlsCredentials
       authenticator?.tokens = new.tokens ?? TokenList()
-      server?.lock = ServerLock(tls: new.tls, hosts: new.hosts, door: authenticator)
+      server?.security = ServerSecurity(tls: new.tls, hosts: new.hosts, authenticator: authenticator)
       log.info("locks_read", ["tokens": "\(new.tokens?.count ?? 0)", "certificate_for": new.names?.text ?? "none"])
       monitorExpiry()
     }

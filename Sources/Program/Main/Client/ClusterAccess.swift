@@ -56,6 +56,6 @@ struct ClusterAccess: Sendable {
     } else if let token {
       request.headers["Authorization"] = "Bearer \(token)"
     }
-    request.authorities = authorities
+    request.caBundle = authorities
   }
 }

@@ -21,7 +21,7 @@ final class LivenessProbe: @unchecked Sendable {
   /// Does nothing if there is no other coordinator to turn to.
   init(_ url: CoordinatorURL, _ client: ClusterClient, onFailure: @escaping () -> Void) {
     (http, request, self.onFailure) = (client.http, HTTPClientRequest("\(url)/healthz"), onFailure)
-    (request.authorities, request.timeout, request.followsRedirects) = (client.access.authorities, Self.timeout, false)
+    (request.caBundle, request.timeout, request.followsRedirects) = (client.access.authorities, Self.timeout, false)
     // Otherwise the proxy itself responds, with 401.
     if let basicAuth = url.basicAuth { request.headers["Authorization"] = basicAuth }
     if client.group.listed != [url] { schedule() }

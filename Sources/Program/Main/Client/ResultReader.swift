@@ -94,7 +94,7 @@ final class ResultReader: @unchecked Sendable {
     do throws(Failure) {
       try await client.follow("/batches/\(id)/results?\(query)&heartbeat=true", silence: silenceLimit) { [self] chunk in
         (isEmpty, silenceLimit) = (false, ClusterClient.silenceLimit)
-        try? lines.take(chunk) { line, _ in
+        try? lines.feed(chunk) { line, _ in
           // A line without a number is no result: a heartbeat, or a summary at the end.
           guard let seq = seq(of: line), seq > after else { return }
           after = seq
@@ -108,6 +108,6 @@ final class ResultReader: @unchecked Sendable {
       throw error
     }
     // A proxy that ends a response by closing the connection hides that it was cut off.
-    guard lines.heldBytes == 0 else { throw Failure("the result stream ended in mid-line", status: .unreachable) }
+    guard lines.bufferedBytes == 0 else { throw Failure("the result stream ended in mid-line", status: .unreachable) }
   }
 }

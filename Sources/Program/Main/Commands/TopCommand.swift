@@ -58,7 +58,7 @@ extension ClusterClient {
       "/events",
       while: { bytes in
         var isOver = false
-        try? lines.take(bytes) { line, _ in
+        try? lines.feed(bytes) { line, _ in
           let label = Array("data: ".utf8)
           guard !isOver, line.starts(with: label), let frame = try? JSONValue.parse(line.dropFirst(label.count)) else {
             return

@@ -50,7 +50,7 @@ enum ClusterHealth {
       return (ready(url.description, readiness.status, readiness.body), readiness)
     } catch {
       let fix =
-        error.certificate == .servers
+        error.certificate == .server
         ? "renew its certificate with `ignareo certs issue NAME`, or pass its CA: --ca FILE"
         : "start one with `ignareo up`, or set its address: --coordinator URL"
       return (.ill("coordinator", "\(url) cannot be reached: \(error.message)", fix), nil)

@@ -88,7 +88,7 @@ struct FollowedBatch: Sendable {
     // Some results, such as a crawl's redirects, count for neither.
     var (lines, budget) = (LineSplitter(), FieldWatch.enough * 2)
     try await client.follow("/batches/\(id)/results?follow=true&status=ok", silence: nil) { chunk in
-      try? lines.take(chunk) { line, _ in
+      try? lines.feed(chunk) { line, _ in
         guard !choice.isCrawl || CrawlSetup(line) == nil, let result = try? JSONValue.parse(line) else { return }
         budget -= 1
         (columns.take(Self.withParsedBody(result)) + selectors.observe(result)).forEach(view.alert)

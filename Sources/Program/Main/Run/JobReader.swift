@@ -78,7 +78,7 @@ struct JobReader {
   private mutating func add(lines piece: [UInt8], from source: TaskSource? = nil) throws(Failure) {
     if Task.isCancelled { throw Failure("interrupted; nothing was sent", status: .interrupted) }
     var lines: [(text: ArraySlice<UInt8>, number: Int)] = []
-    try? splitter.take(piece) { lines.append(($0, $1)) }
+    try? splitter.feed(piece) { lines.append(($0, $1)) }
     var contents = (source?.rowDigests ?? []).makeIterator()
     var normalized = (source?.normalizedRows ?? []).makeIterator()
     var former = (source?.formerRows ?? []).makeIterator()

@@ -58,9 +58,9 @@ final class DryRun: @unchecked Sendable {
       {
         try submission.checkFlags(against: task)
       }
-      try lines.take(piece) { line, number in check(line, at: "line \(source.lineNumber ?? number)") }
+      try lines.feed(piece) { line, number in check(line, at: "line \(source.lineNumber ?? number)") }
     }
-    try lines.take([0x0a]) { line, number in check(line, at: "line \(number)") }
+    try lines.feed([0x0a]) { line, number in check(line, at: "line \(number)") }
   }
 
   private func check(document body: [UInt8]) throws(Failure) {

@@ -25,7 +25,7 @@ enum PagingAdvice {
   private static func firstResult(of batch: BatchStatus, _ client: ClusterClient) async -> JSONValue? {
     var (lines, first) = (LineSplitter(), JSONValue?.none)
     try? await client.follow("/batches/\(batch.id)/results?status=ok") { chunk in
-      try? lines.take(chunk) { line, _ in first = first ?? (try? JSONValue.parse(line)) }
+      try? lines.feed(chunk) { line, _ in first = first ?? (try? JSONValue.parse(line)) }
       return first == nil
     }
     return first

@@ -48,7 +48,7 @@ final class MemberProcess: ChildProcessDelegate, @unchecked Sendable {
   func child(_ child: ChildProcess, wrote bytes: Span<UInt8>, to stream: ChildProcess.Stream) {
     guard case .starting = state else { return }
     let piece = bytes.withUnsafeBufferPointer { Array($0) }
-    try? lines.take(piece) { line, _ in
+    try? lines.feed(piece) { line, _ in
       guard case .starting = state, let member = ReadyMember(line) else { return }
       state = .ready(member)
       changed()

@@ -7,14 +7,14 @@ import Testing
 @Suite("Target rules for tasks (SSRF protection)") struct TargetRulesTests {
   private func rules(allow: [String] = [], deny: [String] = [], guardsInner: Bool = false) throws -> TargetRules {
     var rules = TargetRules()
-    rules.allowed = try allow.flatMap { try #require(TargetRules.Pattern.all($0), "\($0)") }
-    rules.denied = try deny.flatMap { try #require(TargetRules.Pattern.all($0), "\($0)") }
-    rules.guardsInner = guardsInner
+    rules.allowed = try allow.flatMap { try #require(TargetRules.Pattern.parse($0), "\($0)") }
+    rules.denied = try deny.flatMap { try #require(TargetRules.Pattern.parse($0), "\($0)") }
+    rules.deniesLocalTargets = guardsInner
     return rules
   }
 
   private func isDenied(_ rules: TargetRules, _ host: String, _ ip: String, isMembers: Bool = false) -> Bool {
-    rules.denial(of: host, at: SocketAddress(ip: ip, port: 80)!, isMembers: isMembers) != nil
+    rules.denial(of: host, at: SocketAddress(ip: ip, port: 80)!, isMemberAddress: isMembers) != nil
   }
 
   @Test("a secured member's tasks cannot reach loopback, link-local, cloud metadata or cluster addresses")
@@ -59,7 +59,7 @@ import Testing
   @Test(
     "a malformed rule is rejected",
     arguments: ["", "10.0.0.0/33", "a b", "http://x", "10.0.0.0/", "*.", "a/b", "10.77.16.300"])
-  func malformed(_ text: String) { #expect(TargetRules.Pattern.all(text) == nil) }
+  func malformed(_ text: String) { #expect(TargetRules.Pattern.parse(text) == nil) }
 
   @Test(
     "both engines refuse a denied target, also after a redirect, and the error names the flag",
@@ -71,10 +71,10 @@ import Testing
     } _: { (server, loop) async throws in
       let port = server.localAddress.port
       var guarded = TargetRules()
-      guarded.denied = TargetRules.Pattern.all("localhost")!
-      guarded.allowed = TargetRules.Pattern.all("127.0.0.1")!
+      guarded.denied = TargetRules.Pattern.parse("localhost")!
+      guarded.allowed = TargetRules.Pattern.parse("127.0.0.1")!
       var configuration = HTTPClientConfiguration()
-      (configuration.engines, configuration.targets) = (engines, TargetGuard(guarded))
+      (configuration.engines, configuration.targetGuard) = (engines, TargetGuard(guarded))
       let client = HTTPClient(loop: loop, configuration: configuration)
       defer { client.close() }
       #expect(try await client.fetch(HTTPClientRequest("http://127.0.0.1:\(port)/")).status == 200)
@@ -84,7 +84,7 @@ import Testing
       }
       // The target rules do not apply to the cluster's internal requests.
       var own = HTTPClientRequest("http://localhost:\(port)/")
-      own.isOfCluster = true
+      own.isClusterInternal = true
       #expect(try await client.fetch(own).status == 200)
     }
   }

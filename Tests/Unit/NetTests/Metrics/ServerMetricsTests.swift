@@ -76,7 +76,7 @@ import Testing
   func connections() async throws {
     var limits = HTTPServerLimits()
     limits.connections = 2
-    limits.patience = .zero
+    limits.acceptTimeout = .zero
     try await withSite(limits: limits) { site, client in
       let second = try await RawClient.connect(site.server.localAddress, site.server.loop)
       for busy in [client, second] {
@@ -136,21 +136,21 @@ import Testing
       await #expect(throws: HTTPClientError.self) { try await client.fetch(HTTPClientRequest("odd://x")) }
       while held.exchanges.count < 2 { await loop.yield() }
 
-      let busy = client.figures
-      #expect(busy.running == 2 && busy.waiting == 1 && busy.begun == 5)
-      #expect(busy.own.open == 2 && busy.own.opened == 2 && busy.libcurl.open == 0)
+      let busy = client.statistics
+      #expect(busy.running == 2 && busy.waiting == 1 && busy.started == 5)
+      #expect(busy.builtIn.open == 2 && busy.builtIn.opened == 2 && busy.libcurl.open == 0)
       #expect(busy.errors == [.connect: 1, .badURL: 1])
       transfers[2].cancel()
       for exchange in held.exchanges { exchange.respond(status: 200) }
       while notes.left < 3 { await loop.yield() }
-      let idle = client.figures
-      #expect(idle.running == 0 && idle.waiting == 0 && idle.own.open == 2)
+      let idle = client.statistics
+      #expect(idle.running == 0 && idle.waiting == 0 && idle.builtIn.open == 2)
       #expect(idle.errors == [.connect: 1, .badURL: 1, .cancelled: 1])
 
-      var sum = HTTPClientFigures()
+      var sum = HTTPClientStatistics()
       sum += idle
       sum += busy
-      #expect(sum.begun == 10 && sum.own.opened == 4 && sum.errors[.connect] == 2 && sum.openConnections == 4)
+      #expect(sum.started == 10 && sum.builtIn.opened == 4 && sum.errors[.connect] == 2 && sum.openConnections == 4)
     }
   }
 }

@@ -122,7 +122,7 @@ import Testing
   @Test("buffered bodies share one memory limit across connections, and one over it gets 503 with Retry-After")
   func collectedBytes() async throws {
     var limits = HTTPServerLimits()
-    limits.collectedBytes = 1000
+    limits.bufferedBytes = 1000
     try await withServer(limits: limits, echo) { server, loop in
       let first = try await RawClient.connect(server.localAddress, loop)
       first.send("POST /1 HTTP/1.1\r\nHost: a\r\nContent-Length: 900\r\n\r\n" + String(repeating: "x", count: 800))
@@ -182,13 +182,13 @@ import Testing
   func closingCounts() async throws {
     var limits = HTTPServerLimits()
     limits.connections = 1
-    limits.patience = .zero
+    limits.acceptTimeout = .zero
     let body = Array(repeating: UInt8(98), count: 32_000_000)
     try await withServer(limits: limits, { $0.respond(status: 200, body: body) }) { server, loop in
       let slow = try await RawClient.connect(server.localAddress, loop)
       slow.stopReading()
       slow.send("GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
-      while !server.hasUnsentAnswers { await loop.yield() }
+      while !server.hasUnsentResponses { await loop.yield() }
       let second = try await RawClient.connect(server.localAddress, loop)
       #expect(await second.takeAll().hasPrefix("HTTP/1.1 503 "))
       slow.close()
@@ -201,7 +201,7 @@ import Testing
     limits.bodyTimeout = .milliseconds(20)
     let notes = Notes()
     let stream: @Sendable (HTTPExchange) -> Void = { exchange in
-      exchange.readBody(mayRest: exchange.request.path == "/stream") { event in
+      exchange.readBody(mayIdle: exchange.request.path == "/stream") { event in
         switch event {
         case .chunk(let bytes): notes.events.append(String(decoding: bytes, as: UTF8.self))
         case .end: exchange.respond(status: 200, body: Array("whole".utf8))
@@ -224,7 +224,7 @@ import Testing
   @Test("responding before the end of a body that may be idle closes the connection without waiting for the rest")
   func answeredEarly() async throws {
     let early: @Sendable (HTTPExchange) -> Void = { exchange in
-      exchange.readBody(mayRest: true) { _ in exchange.respond(status: 400, body: Array("bad".utf8)) }
+      exchange.readBody(mayIdle: true) { _ in exchange.respond(status: 400, body: Array("bad".utf8)) }
     }
     try await withServer(early) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
@@ -238,7 +238,7 @@ import Testing
   @Test("memory reserved for a request counts toward the limit until the response is sent or the client leaves")
   func heldBytes() async throws {
     var limits = HTTPServerLimits()
-    limits.collectedBytes = 1_000
+    limits.bufferedBytes = 1_000
     let notes = Notes()
     try await withServer(limits: limits, { notes.exchanges.append($0) }) { server, loop in
       let clients = [
@@ -248,19 +248,19 @@ import Testing
       for client in clients { client.send("GET / HTTP/1.1\r\nHost: a\r\n\r\n") }
       while notes.exchanges.count < 3 { await loop.yield() }
       let (first, second, third) = (notes.exchanges[0], notes.exchanges[1], notes.exchanges[2])
-      try first.hold(600)
-      #expect(throws: HTTPError.self) { try second.hold(600) }
-      try first.hold(300)
-      try second.hold(600)
+      try first.setBufferedBytes(600)
+      #expect(throws: HTTPError.self) { try second.setBufferedBytes(600) }
+      try first.setBufferedBytes(300)
+      try second.setBufferedBytes(600)
       second.respond(status: 204)
-      try third.hold(700)
+      try third.setBufferedBytes(700)
       clients.forEach { $0.close() }
       while server.connectionCount > 0 { await loop.yield() }
-      try third.hold(1_000)
+      try third.setBufferedBytes(1_000)
       let last = try await RawClient.connect(server.localAddress, loop)
       last.send("GET / HTTP/1.1\r\nHost: a\r\n\r\n")
       while notes.exchanges.count < 4 { await loop.yield() }
-      try notes.exchanges[3].hold(1_000)
+      try notes.exchanges[3].setBufferedBytes(1_000)
     }
   }
 }

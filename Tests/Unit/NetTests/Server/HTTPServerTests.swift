@@ -221,7 +221,7 @@ import Testing
   func connectionLimit() async throws {
     var limits = HTTPServerLimits()
     limits.connections = 1
-    limits.patience = .zero
+    limits.acceptTimeout = .zero
     try await withServer(limits: limits, echo) { server, loop in
       let first = try await RawClient.connect(server.localAddress, loop)
       first.send("GET /1 HTTP/1.1\r\nHost: a\r\n\r\nGET /2 HTTP/1.1\r\n")
@@ -238,7 +238,7 @@ import Testing
   func patience() async throws {
     var limits = HTTPServerLimits()
     limits.connections = 2
-    limits.patience = .seconds(30)
+    limits.acceptTimeout = .seconds(30)
     let notes = Notes()
     try await withServer(limits: limits, { notes.exchanges.append($0) }) { server, loop in
       var clients: [RawClient] = []

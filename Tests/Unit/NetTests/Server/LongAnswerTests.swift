@@ -22,7 +22,7 @@ import Testing
       let client = try await RawClient.connect(server.localAddress, loop)
       client.stopReading()
       client.send("GET / HTTP/1.1\r\nHost: a\r\n\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\n")
-      while !server.hasUnsentAnswers { await loop.yield() }
+      while !server.hasUnsentResponses { await loop.yield() }
       client.goOnReading()
       await client.wait { $0.isEnded || $0.received.count > 2 * Self.body.count && $0.received.ends(with: Self.body) }
       #expect(client.takeBytes().starts(with: "HTTP/1.1 200 ".utf8))
@@ -46,12 +46,12 @@ import Testing
 
   @Test("a large response is dequeued in order, in chunks of bounded size")
   func pieces() {
-    var backlog = AnswerBacklog()
+    var backlog = ResponseBacklog()
     backlog.append(Self.body[100...])
     backlog.append([1, 2, 3])
     var bytes: [UInt8] = []
     while let piece = backlog.next() {
-      #expect(1...AnswerBacklog.pieceBytes ~= piece.count)
+      #expect(1...ResponseBacklog.maxChunkBytes ~= piece.count)
       bytes += piece
       #expect(backlog.bytes == Self.body.count - 97 - bytes.count)
     }

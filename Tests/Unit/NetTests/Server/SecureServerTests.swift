@@ -29,7 +29,7 @@ struct SecureServerTests {
         var request = HTTPClientRequest(url, method: "PUT", body: .bytes(body))
         // A separate test covers custom CAs with libcurl.
         request.verifiesTLS = engines == .both
-        request.authorities = authority.certificate
+        request.caBundle = authority.certificate
         #expect(try await client.fetch(request).body == body)
       }
     }
@@ -53,7 +53,7 @@ struct SecureServerTests {
       let client = HTTPClient(loop: loop)
       defer { client.close() }
       var request = HTTPClientRequest("https://localhost:\(address.port)/x")
-      request.authorities = authority.certificate
+      request.caBundle = authority.certificate
       #expect(try await client.fetch(request).status == 200)
       let deadline = loop.now + .seconds(10)
       while server.connectionCount > 1, loop.now < deadline { try await loop.sleep(for: .milliseconds(10)) }

@@ -18,7 +18,7 @@ struct KeepAliveTests {
   private func judge(
     _ keepAlive: inout KeepAlive, at number: Int, sent: Int = 0, queued: Int = 0, isReading: Bool = true
   ) -> KeepAlive.Verdict {
-    keepAlive.judge(at: second(number), sentBytes: sent, queuedBytes: queued, isReading: isReading)
+    keepAlive.check(at: second(number), sentBytes: sent, queuedBytes: queued, isReading: isReading)
   }
 
   @Test("a silent peer is pinged, and times out if it does not respond")
@@ -27,16 +27,16 @@ struct KeepAliveTests {
     #expect(judge(&keepAlive, at: 0) == .wait(until: second(30)))
     #expect(judge(&keepAlive, at: 30) == .ping)
     #expect(judge(&keepAlive, at: 30) == .wait(until: second(40)))
-    #expect(judge(&keepAlive, at: 40) == .silent)
+    #expect(judge(&keepAlive, at: 40) == .pongTimedOut)
   }
 
   @Test("any received data resets the ping timer, before or after a ping")
   func heard() {
     var keepAlive = KeepAlive(Self.limits, at: second(0))
-    keepAlive.heard(at: second(20))
+    keepAlive.received(at: second(20))
     #expect(judge(&keepAlive, at: 30) == .wait(until: second(50)))
     #expect(judge(&keepAlive, at: 50) == .ping)
-    keepAlive.heard(at: second(59))
+    keepAlive.received(at: second(59))
     #expect(judge(&keepAlive, at: 60) == .wait(until: second(89)))
   }
 
@@ -48,11 +48,11 @@ struct KeepAliveTests {
     var keepAlive = KeepAlive(limits, at: second(0))
     #expect(judge(&keepAlive, at: 30) == .ping)
     #expect(judge(&keepAlive, at: 30) == .wait(until: second(60)))
-    keepAlive.heard(at: second(31))
+    keepAlive.received(at: second(31))
     #expect(judge(&keepAlive, at: 60) == .wait(until: second(61)))
     #expect(judge(&keepAlive, at: 61) == .ping)
     #expect(judge(&keepAlive, at: 91) == .wait(until: second(121)))
-    #expect(judge(&keepAlive, at: 361) == .silent)
+    #expect(judge(&keepAlive, at: 361) == .pongTimedOut)
   }
 
   @Test("the pong timeout does not expire while reading from the peer is paused")
@@ -78,7 +78,7 @@ struct KeepAliveTests {
   func nothingQueued() {
     var keepAlive = KeepAlive(Self.limits, at: second(0))
     _ = judge(&keepAlive, at: 10, queued: 9)
-    keepAlive.heard(at: second(300))
+    keepAlive.received(at: second(300))
     #expect(judge(&keepAlive, at: 300) == .wait(until: second(330)))
     #expect(judge(&keepAlive, at: 310, queued: 9) == .wait(until: second(330)))
   }

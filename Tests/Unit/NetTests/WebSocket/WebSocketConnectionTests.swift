@@ -85,7 +85,7 @@ struct WebSocketConnectionTests {
   func counted() async throws {
     var limits = HTTPServerLimits()
     limits.connections = 1
-    limits.patience = .zero
+    limits.acceptTimeout = .zero
     try await withEchoes(limits: limits) { server, loop, _ in
       let client = try await WebSocketClient.open(server.localAddress, loop)
       let other = try await RawClient.connect(server.localAddress, loop)

@@ -12,7 +12,7 @@ final class WebSocketEcho: WebSocketDelegate, @unchecked Sendable {
   private(set) weak var socket: WebSocketConnection?
   /// If set, this is called for each message instead of echoing it.
   var whenReceived: ((WebSocketConnection, WebSocketMessage) -> Void)?
-  /// Whether the socket is closed as soon as a draining server calls `socketMustEnd`.
+  /// Whether the socket is closed as soon as a draining server calls `socketShouldClose`.
   var endsWhenTold = true
   var keepsMessages = true
 
@@ -29,7 +29,7 @@ final class WebSocketEcho: WebSocketDelegate, @unchecked Sendable {
 
   func socketDrained(_ socket: WebSocketConnection) { drains += 1 }
 
-  func socketMustEnd(_ socket: WebSocketConnection) {
+  func socketShouldClose(_ socket: WebSocketConnection) {
     mustEnd = true
     if endsWhenTold { socket.close(.goingAway, reason: "the server stops") }
   }

@@ -16,7 +16,7 @@ struct WebSocketEndTests {
       let echo = echoes.all[0]
       #expect(echo.end?.code.rawValue == 4321 && echo.end?.reason == "enough")
       while server.connectionCount > 0 || echo.socket != nil { await loop.yield() }
-      #expect(!server.hasUnsentAnswers)
+      #expect(!server.hasUnsentResponses)
     }
   }
 
@@ -44,7 +44,7 @@ struct WebSocketEndTests {
       client.answers = false
       client.send(frame(.text, "one") + frame(.text, "two"))
       #expect(await client.hear(1) == [.close(.init(rawValue: 3001))])
-      #expect(server.hasUnsentAnswers && echoes.all[0].end == nil)
+      #expect(server.hasUnsentResponses && echoes.all[0].end == nil)
       client.send(frame(.text, "three") + closeFrame(3001))
       await client.end()
       #expect(client.heard.count == 1 && echoes.all[0].messages.count == 1)
@@ -116,7 +116,7 @@ struct WebSocketEndTests {
       server.stopAccepting()
       await client.end()
       #expect(client.heard == [.close(.goingAway)])
-      while server.connectionCount > 0 || server.hasUnsentAnswers { await loop.yield() }
+      while server.connectionCount > 0 || server.hasUnsentResponses { await loop.yield() }
       #expect(echoes.all[0].end?.code == .goingAway)
     }
   }
@@ -130,7 +130,7 @@ struct WebSocketEndTests {
       client.send(text: "more")
       #expect(await client.hear(1) == [.text("more")])
       echoes.all[0].socket?.close(.goingAway)
-      #expect(server.hasUnsentAnswers)
+      #expect(server.hasUnsentResponses)
       await client.end()
       while server.connectionCount > 0 { await loop.yield() }
     }

@@ -9,7 +9,8 @@ package final class BodyBudget: Sendable {
   private let limit: Int
   private let held = Atomic<Int>(0)
   private let overdraft = Atomic<Int>(0)
-  /// Whether a `BodyShare` has been allowed to exceed the limit. One at a time may, so that some task always completes.
+  /// Whether a `BodyReservation` has been allowed to exceed the limit. One at a time may, so that some task always
+  /// completes.
   fileprivate let hasExcess = Atomic<Bool>(false)
 
   package init(limit: Int) { self.limit = limit }
@@ -24,17 +25,17 @@ package final class BodyBudget: Sendable {
   var isOverdrawn: Bool { overdraft.load(ordering: .relaxed) >= limit / Self.overdraftDivisor }
   func changeOverdraft(by bytes: Int) { overdraft.wrappingAdd(bytes, ordering: .relaxed) }
 
-  /// Whether a `BodyShare` has already been allowed to exceed the limit.
+  /// Whether a `BodyReservation` has already been allowed to exceed the limit.
   var isExceeded: Bool { hasExcess.load(ordering: .relaxed) }
 
-  fileprivate func hasRoom(for bytes: Int) -> Bool { heldBytes + bytes <= limit }
+  fileprivate func hasCapacity(for bytes: Int) -> Bool { heldBytes + bytes <= limit }
 
-  func take(_ bytes: Int) { held.wrappingAdd(bytes, ordering: .relaxed) }
-  func giveBack(_ bytes: Int) { held.wrappingSubtract(bytes, ordering: .relaxed) }
+  func charge(_ bytes: Int) { held.wrappingAdd(bytes, ordering: .relaxed) }
+  func release(_ bytes: Int) { held.wrappingSubtract(bytes, ordering: .relaxed) }
 }
 
 /// A reservation of bytes in a `BodyBudget`. The bytes are returned when this object is released.
-package final class BodyShare: Sendable {
+package final class BodyReservation: Sendable {
   private let budget: BodyBudget
   private let held = Atomic<Int>(0)
   private let isExcess = Atomic<Bool>(false)
@@ -49,16 +50,16 @@ package final class BodyShare: Sendable {
   /// Sets the total number of reserved bytes, regardless of the limit.
   package func hold(_ bytes: Int) {
     let before = held.exchange(bytes, ordering: .relaxed)
-    if bytes != before { budget.take(bytes - before) }
+    if bytes != before { budget.charge(bytes - before) }
   }
 
   /// Sets the total number of reserved bytes, if they fit in the budget or this is the one reservation that may exceed
   /// it.
   ///
   /// - Returns: false if the caller has to wait.
-  package func holdIfRoom(_ bytes: Int) -> Bool {
-    let more = bytes - held.load(ordering: .relaxed)
-    if !budget.hasRoom(for: more), !isExcess.load(ordering: .relaxed) {
+  package func tryHold(_ bytes: Int) -> Bool {
+    let additional = bytes - held.load(ordering: .relaxed)
+    if !budget.hasCapacity(for: additional), !isExcess.load(ordering: .relaxed) {
       guard !budget.hasExcess.exchange(true, ordering: .relaxed) else { return false }
       isExcess.store(true, ordering: .relaxed)
     }

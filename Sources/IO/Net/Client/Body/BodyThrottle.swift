@@ -42,13 +42,13 @@ final class BodyThrottle {
     guard timer == nil, !paused.isEmpty else { return }
     timer = loop.schedule(after: delay) { [self] in
       timer = nil
-      if budget.isFull { passExemption() } else { resumeSome() }
+      if budget.isFull { passExemption() } else { resumeBatch() }
       poll(after: budget.isFull ? ClientLimits.budgetPoll : .zero)
     }
   }
 
-  private func resumeSome() {
-    for _ in 0..<ClientLimits.resumedPerTurn { paused.popFirst()?.unblockBody() }
+  private func resumeBatch() {
+    for _ in 0..<ClientLimits.maxResumesPerIteration { paused.popFirst()?.unblockBody() }
   }
 
   private func passExemption() {

@@ -5,7 +5,7 @@ import Loop
 /// collects, streams or discards the bytes.
 ///
 /// Guarded by: the event loop of its client. Every method that receives bytes runs with an engine on the call stack
-/// (see `Nesting`).
+/// (see `ReentrancyGuard`).
 final class ResponseBody {
   /// The transfer, which owns this body and so outlives it. A checked `unowned` reference would force every transfer
   /// onto the runtime's slow deallocation path.
@@ -16,7 +16,7 @@ final class ResponseBody {
   private let decompresses: Bool
   @exclusivity(unchecked) private var collected: [UInt8] = []
   /// The body's reservation in the memory budget; nil until the body is large enough to be charged.
-  @exclusivity(unchecked) private var share: BodyShare?
+  @exclusivity(unchecked) private var share: BodyReservation?
   private var chargedBytes = 0
   @exclusivity(unchecked) private var decoder: ContentDecoder?
   /// Whether the decoder has undelivered output, because the consumer paused or the output was too much for one
@@ -67,7 +67,7 @@ final class ResponseBody {
     case .foreign:
       // This is reached only with libcurl, whose decoding must be enabled before the request. The HTTP/1.1 engine
       // relays such a response to libcurl instead.
-      transfer.hop?.route.target.recordForeignEncoding(at: transfer.client.loop.now)
+      transfer.hop?.route.target.recordCurlOnlyEncoding(at: transfer.client.loop.now)
       failToDecode("the server used a content encoding that was not requested; the next request accepts it")
     }
   }
@@ -105,7 +105,7 @@ final class ResponseBody {
 
   func response(_ head: HTTPClientResponse.Head, _ timing: HTTPClientTiming, redirects: Int) -> HTTPClientResponse {
     HTTPClientResponse(
-      head: head, body: collected, bodyBytes: byteCount, timing: timing, share: share,
+      head: head, body: collected, bodyBytes: byteCount, timing: timing, reservation: share,
       redirects: UInt8(clamping: redirects))
   }
 
@@ -160,7 +160,7 @@ final class ResponseBody {
     let size = collected.count
     guard size - chargedBytes >= ClientLimits.chargedBytes, let throttle = transfer.client.throttle else { return }
     let growth = size - exchange(&chargedBytes, with: size)
-    share = share ?? BodyShare(of: throttle.budget)
+    share = share ?? BodyReservation(of: throttle.budget)
     share?.hold(size)
     throttle.bodyDidGrow(in: transfer, by: growth)
   }

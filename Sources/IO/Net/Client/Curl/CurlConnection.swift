@@ -10,7 +10,7 @@ import Loop
 ///
 /// Guarded by: the event loop of its client.
 final class CurlConnection {
-  struct Ends: Hashable {
+  struct Endpoints: Hashable {
     let peer: String
     let peerPort: Int32
     let localPort: Int32
@@ -20,7 +20,7 @@ final class CurlConnection {
   /// done so by then.
   private static let trial: Duration = .milliseconds(60)
 
-  let ends: Ends
+  let endpoints: Endpoints
   let descriptor: Int32
   private let origin: Origin
   private let loop: EventLoop
@@ -28,65 +28,65 @@ final class CurlConnection {
   private unowned let sockets: CurlSockets
   private(set) var isOpen = true
   /// Whether the connection uses HTTP/2, so that it multiplexes requests and the server may send frames at any time.
-  private var isShared = false
-  private(set) var answers = 0
+  private var isMultiplexed = false
+  private(set) var responseCount = 0
   /// The number of transfers that libcurl has assigned to this connection.
-  private var users = 0
-  private var restingSince = Instant.distantFuture
+  private var activeTransfers = 0
+  private var idleSince = Instant.distantFuture
   /// The time of the last socket event, or the time at which the idle connection got a request, whichever is later.
-  private var heardAt = Instant.distantFuture
+  private var lastActivity = Instant.distantFuture
   /// How long the connection may stay silent: the connect timeout, within which a new connection could be established.
-  private var patience = Duration.zero
+  private var silenceTimeout = Duration.zero
   private var trial: LoopTimer?
   /// The last stream ID that the server will process, according to its GOAWAY frame.
-  private var lastStream = Int.max
+  private var lastStreamID = Int.max
 
-  init(_ ends: Ends, _ descriptor: Int32, to origin: Origin, of sockets: CurlSockets) {
-    (self.ends, self.descriptor, self.origin, self.sockets) = (ends, descriptor, origin, sockets)
+  init(_ endpoints: Endpoints, _ descriptor: Int32, to origin: Origin, of sockets: CurlSockets) {
+    (self.endpoints, self.descriptor, self.origin, self.sockets) = (endpoints, descriptor, origin, sockets)
     loop = sockets.loop
   }
 
   /// Returns whether the connection is safe to use for a request that has not been sent yet.
-  func mayCarry(_ request: HTTPClientRequest) -> Bool {
-    guard isResting else { return !isSilent }
-    guard survives() else { return false }
-    return request.mayBeSentTwice || origin.keepAlive.isSafe(after: loop.now - restingSince)
+  func isUsable(_ request: HTTPClientRequest) -> Bool {
+    guard isIdle else { return !isUnresponsive }
+    guard checkAlive() else { return false }
+    return request.isRetryable || origin.keepAlive.isSafe(after: loop.now - idleSince)
   }
 
   func begin(_ request: HTTPClientRequest) {
     endTrial()
-    if users == 0 { heardAt = loop.now }
-    patience = request.connectTimeout
-    users += 1
+    if activeTransfers == 0 { lastActivity = loop.now }
+    silenceTimeout = request.connectTimeout
+    activeTransfers += 1
   }
 
-  func heard() { heardAt = loop.now }
+  func recordActivity() { lastActivity = loop.now }
 
   /// Whether responses are outstanding and the server has been silent for so long that it may be gone. With HTTP/2, a
   /// transfer that times out leaves the connection open for others, so a dead one must be detected here.
-  private var isSilent: Bool { users > 0 && loop.now - heardAt >= patience }
+  private var isUnresponsive: Bool { activeTransfers > 0 && loop.now - lastActivity >= silenceTimeout }
 
   /// Records that a response head has arrived.
-  func answered(isShared: Bool) {
-    self.isShared = isShared
-    answers += 1
+  func recordResponse(isMultiplexed: Bool) {
+    self.isMultiplexed = isMultiplexed
+    responseCount += 1
   }
 
   /// Records that a transfer has stopped using the connection.
   func end() {
-    if isSilent, users == 1, isOpen { shutdown(descriptor, Int32(SHUT_RDWR)) }
-    users -= 1
-    restingSince = loop.now
+    if isUnresponsive, activeTransfers == 1, isOpen { shutdown(descriptor, Int32(SHUT_RDWR)) }
+    activeTransfers -= 1
+    idleSince = loop.now
     // A trial leaves the connection idle briefly and checks that it is still open. If all requests to the origin are
     // non-idempotent, nothing else would show that the server keeps connections alive.
-    guard isResting, !origin.keepAlive.isSafe(after: .zero), sockets.beginTrial(at: origin) else { return }
+    guard isIdle, !origin.keepAlive.isSafe(after: .zero), sockets.beginTrial(at: origin) else { return }
     trial = loop.schedule(after: Self.trial) { [unowned self] in
       endTrial()
-      _ = survives()
+      _ = checkAlive()
     }
   }
 
-  func closed() {
+  func markClosed() {
     endTrial()
     isOpen = false
   }
@@ -101,34 +101,34 @@ final class CurlConnection {
   // MARK: Idle HTTP/1.1 connections
 
   /// Whether the connection is known to use HTTP/1.x, which requires a first response.
-  var speaksHTTP1: Bool { answers > 0 && !isShared }
+  var speaksHTTP1: Bool { responseCount > 0 && !isMultiplexed }
 
   /// Whether this is an idle HTTP/1.x connection, on which any input is either unsolicited data or EOF.
-  var isResting: Bool { isOpen && users == 0 && speaksHTTP1 }
+  var isIdle: Bool { isOpen && activeTransfers == 0 && speaksHTTP1 }
 
   /// Returns whether the idle connection is still open and has no pending input, which libcurl would mistake for the
   /// next response. If so, records the idle time in the origin's keep-alive history.
-  private func survives() -> Bool {
+  private func checkAlive() -> Bool {
     var byte: UInt8 = 0
     let count = recv(descriptor, &byte, 1, Int32(MSG_PEEK) | Int32(MSG_DONTWAIT))
     guard count < 0, errno == EAGAIN else { return false }
-    origin.keepAlive.survived(loop.now - restingSince)
+    origin.keepAlive.recordStillOpen(loop.now - idleSince)
     return true
   }
 
   /// Handles EOF or unsolicited data on the idle connection. It shuts the socket down, so that both the server and
   /// libcurl see it as closed.
-  func endRest() {
+  func shutDownIdle() {
     endTrial()
-    origin.keepAlive.ended(after: loop.now - restingSince)
+    origin.keepAlive.recordServerClose(after: loop.now - idleSince)
     shutdown(descriptor, Int32(SHUT_RDWR))
   }
 
   // MARK: HTTP/2
 
   /// Records the last stream ID of a GOAWAY frame.
-  func takesNoMore(behind stream: Int) { lastStream = min(lastStream, stream) }
+  func recordGoAway(lastProcessed stream: Int) { lastStreamID = min(lastStreamID, stream) }
 
   /// Returns whether a GOAWAY frame guarantees that the server has not processed the stream.
-  func hasRefused(_ stream: Int) -> Bool { stream > lastStream }
+  func hasRefused(_ stream: Int) -> Bool { stream > lastStreamID }
 }

@@ -8,7 +8,7 @@ import Loop
 ///
 /// Guarded by: the event loop of its client.
 final class CurlExchange {
-  enum Reception { case taken, paused, refused }
+  enum ReceiveResult { case consumed, paused, aborted }
 
   let transfer: HTTPTransfer
   let route: Route
@@ -25,7 +25,7 @@ final class CurlExchange {
   private var isSendingPaused = false
   /// The final timing, held while the response has ended but the decoder still has output to deliver.
   private var endTiming: HTTPClientTiming?
-  private var dialProblem: CurlFailure.DialProblem?
+  private var dialProblem: CurlFailure.DialError?
 
   init(_ transfer: HTTPTransfer, _ hop: Hop, relay: CurlRelay? = nil) {
     (self.transfer, route, self.relay, startedAt) = (transfer, hop.route, relay, hop.startedAt)
@@ -36,21 +36,21 @@ final class CurlExchange {
   var hasSent: Bool { isWritten && handle?.sentBytes ?? 0 > 0 }
   var cookies: [UInt8]? { transfer.hop?.cookies }
 
-  var shape: EasyShape {
+  var options: EasyOptions {
     let request = transfer.request
     // libcurl would prefer HTTP/2, but a proxy must not change the version that a request gets.
-    let keepsHTTP1 = request.version == .automatic && route.proxy != nil && !route.target.speaksOnlyHTTP2
-    return EasyShape(
+    let keepsHTTP1 = request.version == .automatic && route.proxy != nil && !route.target.requiresHTTP2
+    return EasyOptions(
       request, proxy: relay == nil ? route.proxy?.url.text : nil, policy: keepsHTTP1 ? .http1 : request.version,
-      unpacks: CurlEngine.mustDecode(transfer, on: route))
+      decompresses: CurlEngine.mustDecode(transfer, on: route))
   }
 
   // MARK: Calls from the transfer
 
   func send() {
-    let handle = engine.takeHandle()
+    let handle = engine.acquireHandle()
     self.handle = handle
-    handle.load(self, names: relay == nil ? engine.names.takeEntries(for: route.dialled) : [])
+    handle.load(self, resolveEntries: relay == nil ? engine.names.takeEntries(for: route.dialed) : [])
     if let relay { handle.relay(through: relay.address) }
     engine.multi.add(handle)
   }
@@ -84,8 +84,8 @@ final class CurlExchange {
     // declared `sockaddr`.
     let start = UnsafeRawPointer(address) + MemoryLayout<curl_sockaddr>.offset(of: \.addr)!
     let bytes = UnsafeRawBufferPointer(start: start, count: Int(address.pointee.addrlen))
-    guard let dialled = SocketAddress(sockaddrBytes: bytes),
-      let denial = transfer.client.denial(of: route.dialled.host, at: dialled, for: transfer)
+    guard let dialed = SocketAddress(sockaddrBytes: bytes),
+      let denial = transfer.client.denial(of: route.dialed.host, at: dialed, for: transfer)
     else { return true }
     dialProblem = .denied(denial)
     return false
@@ -96,10 +96,10 @@ final class CurlExchange {
   /// Returns whether to restart with HTTP/2, because the client offered only HTTP/1.1 by ALPN, instead of libcurl's
   /// default, and the server rejected it.
   func switchesToHTTP2(after result: CURLcode) -> Bool {
-    guard result == CURLE_SSL_CONNECT_ERROR, transfer.request.version == .automatic, handle?.shape?.version == .http1,
+    guard result == CURLE_SSL_CONNECT_ERROR, transfer.request.version == .automatic, handle?.options?.version == .http1,
       handle?.lacksCommonProtocol == true
     else { return false }
-    route.target.speaksOnlyHTTP2 = true
+    route.target.requiresHTTP2 = true
     return true
   }
 
@@ -110,13 +110,15 @@ final class CurlExchange {
     guard transfer.isActive, let handle else { return false }
     transfer.recordActivity()
     if handle.heldHead != nil {
-      handle.forgetSent()
-      (handle.heldHead, handle.bodyLeft, handle.headReader, isWritten) = (nil, nil, ResponseHeadReader(), false)
-      handle.wantsFreshConnection = stopExpecting()
+      handle.resetSentBytes()
+      (handle.heldHead, handle.remainingBodyBytes, handle.headReader, isWritten) = (
+        nil, nil, ResponseHeadReader(), false
+      )
+      handle.wantsFreshConnection = removeExpectHeader()
       return false
     }
     if mustNotResend { return transfer.fail(.closed, TransferFailure.notResent(transfer.request.method)) }
-    guard connection?.mayCarry(transfer.request) ?? true else {
+    guard connection?.isUsable(transfer.request) ?? true else {
       handle.wantsFreshConnection = true
       return false
     }
@@ -126,14 +128,14 @@ final class CurlExchange {
 
   /// Whether the request has been sent and must not be sent again. Connect errors must check this too: when a
   /// keep-alive connection dies, libcurl reconnects before it calls `maySendNow`.
-  private var mustNotResend: Bool { hasSent && !transfer.request.mayBeSentTwice }
+  private var mustNotResend: Bool { hasSent && !transfer.request.isRetryable }
 
   /// Records that the server refused the request without processing it, so the next transmission counts as the first.
   func requestWasRefused() { isWritten = false }
 
   /// Removes the `Expect` header after a 417 response (RFC 9110, section 15.5.18), because libcurl would resend it
   /// forever. Returns whether the request can be sent again.
-  func stopExpecting() -> Bool {
+  func removeExpectHeader() -> Bool {
     guard rewindBody(to: 0) else {
       return transfer.fail(.protocolError, "the server refuses `Expect`, and the uploaded body cannot be sent again")
     }
@@ -146,34 +148,34 @@ final class CurlExchange {
     (startedAt, isWritten, isReceivingPaused, isSendingPaused) = (MonotonicClock.now, false, false, false)
   }
 
-  /// Fills `space` with the next bytes of the request body; returns 0 at its end.
-  func nextBodyBytes(_ space: UnsafeMutableRawBufferPointer) -> Int {
+  /// Fills `buffer` with the next bytes of the request body; returns 0 at its end.
+  func nextBodyBytes(_ buffer: UnsafeMutableRawBufferPointer) -> Int {
     guard transfer.isActive else { return Int(CURL_READFUNC_ABORT) }
     transfer.recordActivity()
     switch transfer.request.body {
     case .none: return 0
     case .bytes(let bytes):
-      let count = min(space.count, bytes.count - bodyOffset)
+      let count = min(buffer.count, bytes.count - bodyOffset)
       bytes.withUnsafeBytes {
-        space.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[bodyOffset..<bodyOffset + count]))
+        buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[bodyOffset..<bodyOffset + count]))
       }
       bodyOffset += count
       return count
-    case .upload(let upload): return nextBytes(of: upload, into: space)
+    case .upload(let upload): return nextBytes(of: upload, into: buffer)
     }
   }
 
-  private func nextBytes(of upload: HTTPUpload, into space: UnsafeMutableRawBufferPointer) -> Int {
-    switch upload.take(into: space) {
+  private func nextBytes(of upload: HTTPUpload, into buffer: UnsafeMutableRawBufferPointer) -> Int {
+    switch upload.read(into: buffer) {
     case .bytes(let count):
       bodyOffset += count
-      if upload.drainIsDue { transfer.client.nesting.afterwards { upload.onDrain?() } }
+      if upload.drainIsDue { transfer.client.reentrancy.runOrDefer { upload.onDrain?() } }
       return count
     case .end:
       guard let byteCount = upload.byteCount, bodyOffset < byteCount else { return 0 }
       transfer.fail(.badRequest, "the upload ended after \(bodyOffset) of \(byteCount) bytes")
       return Int(CURL_READFUNC_ABORT)
-    case .later:
+    case .wouldBlock:
       isSendingPaused = true
       return Int(CURL_READFUNC_PAUSE)
     }
@@ -201,14 +203,14 @@ final class CurlExchange {
     case .nothing: return transfer.isActive
     case .malformed: return transfer.fail(.protocolError, "its status line cannot be read")
     case .head(let status, let version, let headers):
-      handle.connection?.answered(isShared: version == "2")
-      if let reason = framingFlaw(headers, status, version) { return transfer.fail(.protocolError, reason) }
+      handle.connection?.recordResponse(isMultiplexed: version == "2")
+      if let reason = framingError(headers, status, version) { return transfer.fail(.protocolError, reason) }
       mustFinishBody = transfer.request.mustFinishBody(after: status, headers)
       if status >= 300 {
         // libcurl sends no more of the request body now, but would still wait for a paused upload.
-        transfer.uploadHasMore()
+        transfer.uploadDataAvailable()
         // With HTTP/2, libcurl also waits for the server to accept the end of the request body, which may never happen.
-        if version == "2", handle.shape?.hasBody == true { handle.bodyLeft = deliveredLength(headers) }
+        if version == "2", handle.options?.hasBody == true { handle.remainingBodyBytes = deliveredLength(headers) }
       }
       let head = HTTPClientResponse.Head(
         status: status, url: transfer.request.url, httpVersion: version, headers: headers)
@@ -220,16 +222,16 @@ final class CurlExchange {
   }
 
   func receive(_ head: HTTPClientResponse.Head) -> Bool {
-    transfer.receive(head, length: deliveredLength(head.headers), isDecoded: handle?.shape?.unpacks == true)
+    transfer.receive(head, length: deliveredLength(head.headers), isDecoded: handle?.options?.decompresses == true)
   }
 
-  func receive(body bytes: UnsafeRawBufferPointer) -> Reception {
-    guard transfer.isActive, let body = transfer.body else { return .refused }
+  func receive(body bytes: UnsafeRawBufferPointer) -> ReceiveResult {
+    guard transfer.isActive, let body = transfer.body else { return .aborted }
     guard !transfer.isPaused else {
       isReceivingPaused = true
       return .paused
     }
-    return body.append(bytes) ? .taken : .refused
+    return body.append(bytes) ? .consumed : .aborted
   }
 
   /// Validates the framing of an HTTP/1.x response, and returns the reason if it is invalid. Ambiguous framing disables
@@ -237,16 +239,18 @@ final class CurlExchange {
   ///
   /// libcurl accepts the last of several `Content-Length` values and reuses a connection after ambiguous framing, which
   /// would allow response smuggling.
-  private func framingFlaw(_ headers: HTTPHeaders, _ status: Int, _ version: String) -> String? {
+  private func framingError(_ headers: HTTPHeaders, _ status: Int, _ version: String) -> String? {
     guard version.hasPrefix("1") else { return nil }
     do throws(HTTPError) {
       let isUnambiguous = try HTTPResponseHead.check(
         framing: headers, status: status, version: version == "1.0" ? .http10 : .http11,
         requestMethod: transfer.request.method)
       guard !isUnambiguous else { return nil }
-      handle?.closeConnectionBehind()
+      handle?.closeConnectionAfterTransfer()
       // With a transfer coding other than chunked, libcurl ignores the length and waits for the connection to close.
-      if !headers.contains("Transfer-Encoding", token: "chunked") { handle?.bodyLeft = deliveredLength(headers) }
+      if !headers.contains("Transfer-Encoding", token: "chunked") {
+        handle?.remainingBodyBytes = deliveredLength(headers)
+      }
       return nil
     } catch { return error.reason }
   }
@@ -254,7 +258,7 @@ final class CurlExchange {
   /// Returns the length of the body as libcurl delivers it, or nil if `Content-Length` is missing, invalid or does not
   /// apply.
   private func deliveredLength(_ headers: HTTPHeaders) -> Int? {
-    if handle?.shape?.unpacks == true, headers.contains("content-encoding") { return nil }
+    if handle?.options?.decompresses == true, headers.contains("content-encoding") { return nil }
     guard transfer.request.method != "HEAD", let digits = headers.firstValue("Content-Length"),
       (1...18).contains(digits.count), digits.allSatisfy({ $0 &- UInt8(ascii: "0") < 10 })
     else { return nil }
@@ -265,18 +269,18 @@ final class CurlExchange {
 
   /// Handles libcurl's result for the handle. Does nothing if the transfer has already detached from this exchange.
   func didEnd(_ result: CURLcode) {
-    let nesting = transfer.client.nesting
-    if let handle, handle.heldHead != nil { _ = nesting.inside { handle.passHeldHead() } }
+    let nesting = transfer.client.reentrancy
+    if let handle, handle.heldHead != nil { _ = nesting.withEngineOnStack { handle.deliverHeldHead() } }
     guard let handle, transfer.isActive else { return }
     guard let body = transfer.body,
-      result == CURLE_OK || body.isSatisfied || body.isDropped && CurlFailure.isLoss(result)
+      result == CURLE_OK || body.isSatisfied || body.isDropped && CurlFailure.isConnectionLoss(result)
     else { return fail(result, handle) }
     if mustFinishBody, hasUnsentBody(handle) { return _ = transfer.fail(.closed, TransferFailure.bodyNotDelivered) }
     finishBody(timing(handle))
   }
 
   private func hasUnsentBody(_ handle: EasyHandle) -> Bool {
-    if let relay { return relay.isEarly }
+    if let relay { return relay.isEarlyResponse }
     // An HTTP/2 server that needs no body may end the stream before libcurl writes even a small one.
     if case .bytes(let bytes) = transfer.request.body, bytes.count <= ClientLimits.initialWindowBytes { return false }
     return shim_get_offset(handle.easy, CURLINFO_SIZE_UPLOAD_T) < transfer.request.body.byteCount ?? 0
@@ -286,7 +290,7 @@ final class CurlExchange {
   /// work on the event loop, and to backpressure.
   private func finishBody(_ timing: HTTPClientTiming) {
     guard handle != nil, transfer.isActive, let body = transfer.body else { return }
-    if transfer.client.nesting.inside({ body.finish() }) { return transfer.responseDidEnd(timing) }
+    if transfer.client.reentrancy.withEngineOnStack({ body.finish() }) { return transfer.responseDidEnd(timing) }
     (endTiming, isReceivingPaused, isSendingPaused) = (timing, false, false)
     transfer.recordActivity()
     let loop = transfer.client.loop
@@ -294,8 +298,8 @@ final class CurlExchange {
   }
 
   private func fail(_ result: CURLcode, _ handle: EasyHandle) {
-    if let refusal = handle.certificateRefusal(handle.failureText) { return transfer.certificateWasRejected(refusal) }
-    if !isWritten, handle.lostHandshake(result) { transfer.hop?.didLoseHandshake() }
+    if let refusal = handle.certificateRefusal(handle.errorMessage) { return transfer.certificateWasRejected(refusal) }
+    if !isWritten, handle.lostHandshake(result) { transfer.hop?.didCloseDuringHandshake() }
     let failure = CurlFailure(
       result, handle, transfer.request, bodyBytes: transfer.body?.byteCount, isWritten: isWritten,
       mustNotResend: mustNotResend, dialProblem: dialProblem)

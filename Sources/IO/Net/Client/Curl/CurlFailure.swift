@@ -5,7 +5,7 @@ import Loop
 /// A failed libcurl transfer, translated from its `CURLcode` to an `HTTPClientError` code and message.
 struct CurlFailure {
   /// The reason why the client did not give libcurl a socket to connect with.
-  enum DialProblem {
+  enum DialError {
     case denied(String)
     case noSocket(Int32, isRelay: Bool)
   }
@@ -15,7 +15,7 @@ struct CurlFailure {
   private(set) var certificate: HTTPClientError.Certificate?
 
   /// Returns whether the result means that the connection or stream ended prematurely.
-  static func isLoss(_ result: CURLcode) -> Bool {
+  static func isConnectionLoss(_ result: CURLcode) -> Bool {
     switch result {
     case CURLE_GOT_NOTHING, CURLE_PARTIAL_FILE, CURLE_RECV_ERROR, CURLE_SEND_ERROR, CURLE_HTTP2: true
     default: false
@@ -27,12 +27,12 @@ struct CurlFailure {
   /// - Parameter bodyBytes: the number of body bytes received, or nil if no response head has arrived.
   init(
     _ result: CURLcode, _ handle: EasyHandle, _ request: HTTPClientRequest, bodyBytes: Int?, isWritten: Bool,
-    mustNotResend: Bool, dialProblem: DialProblem?
+    mustNotResend: Bool, dialProblem: DialError?
   ) {
-    let detail = handle.failureText
+    let detail = handle.errorMessage
     let text = detail.isEmpty ? String(cString: curl_easy_strerror(result)) : detail
     let errno = Int32(shim_get_long(handle.easy, CURLINFO_OS_ERRNO))
-    let isTunnelling = !isWritten && request.proxy != nil && request.url.hasPrefix("https:")
+    let isTunneling = !isWritten && request.proxy != nil && request.url.hasPrefix("https:")
     let reason = errno == 0 ? text : LoopError.text(of: errno)
     let closed =
       bodyBytes.map { TransferFailure.closedInBody(after: $0, reason) } ?? TransferFailure.closedBeforeResponse(reason)
@@ -55,13 +55,13 @@ struct CurlFailure {
     case CURLE_SSL_CONNECT_ERROR, CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CERTPROBLEM, CURLE_SSL_CIPHER,
       CURLE_SSL_ISSUER_ERROR, CURLE_SSL_CACERT_BADFILE, CURLE_SSL_ENGINE_INITFAILED, CURLE_SSL_INVALIDCERTSTATUS,
       CURLE_SSL_CLIENTCERT:
-      if let flaw = EasyHandle.flaw(ofTextsIn: request) {
-        self.init(.badRequest, flaw)
+      if let pemError = EasyHandle.pemError(checking: request) {
+        self.init(.badRequest, pemError)
       } else {
         self.init(isWritten ? .protocolError : .tls, handle.tlsFailure(result, text))
-        if handle.refusesCertificate(result) { certificate = .servers }
+        if handle.isCertificateRejected(result) { certificate = .server }
       }
-    case CURLE_GOT_NOTHING where isTunnelling, CURLE_RECV_ERROR where isTunnelling, CURLE_SEND_ERROR where isTunnelling:
+    case CURLE_GOT_NOTHING where isTunneling, CURLE_RECV_ERROR where isTunneling, CURLE_SEND_ERROR where isTunneling:
       self.init(.connect, text)
     case CURLE_GOT_NOTHING: self.init(.closed, TransferFailure.closedBeforeResponse(nil))
     case CURLE_PARTIAL_FILE, CURLE_SEND_ERROR, CURLE_SEND_FAIL_REWIND, CURLE_HTTP2: self.init(.closed, closed)
@@ -71,12 +71,12 @@ struct CurlFailure {
         .closed, "the server reset the stream during the upload, and its response is lost (HTTP/1.1 would report it)")
     // libcurl returns the same code for an invalid chunk as for a broken connection, but without an errno. HTTP/2 has
     // no chunks.
-    case CURLE_RECV_ERROR where errno != 0 || handle.stream > 0: self.init(.closed, closed)
+    case CURLE_RECV_ERROR where errno != 0 || handle.streamID > 0: self.init(.closed, closed)
     default: self.init(.protocolError, text)
     }
   }
 
-  private init(_ problem: DialProblem) {
+  private init(_ problem: DialError) {
     switch problem {
     case .denied(let denial): self.init(.forbidden, denial)
     case .noSocket(let errno, let isRelay):

@@ -17,13 +17,13 @@ enum Curl {
   static func start() { _ = version }
 
   /// Whether this is libcurl 7.88, the only version that mishandles reused cleartext HTTP/2 connections. See
-  /// `EasyShape.wantsFreshConnections`.
-  static let confusesPlainHTTP2 = shim_version() >> 8 == 0x0758
+  /// `EasyOptions.wantsFreshConnections`.
+  static let hasH2CReuseBug = shim_version() >> 8 == 0x0758
 
   /// The status line of SHOUTcast radio servers, for `CURLOPT_HTTP200ALIASES`.
   ///
   /// Guarded by: immutability; the list lives as long as the process.
-  nonisolated(unsafe) static let radioStatus = curl_slist_append(nil, "ICY 200")
+  nonisolated(unsafe) static let icyStatusAliases = curl_slist_append(nil, "ICY 200")
 
   /// The `Accept-Encoding` line that libcurl sends: every content coding that it was built with, in libcurl's order.
   static let acceptEncoding: [UInt8] = {
@@ -49,24 +49,24 @@ final class CurlMulti: @unchecked Sendable {
   // Guarded by: the loop's thread; the client asserts it at each entry.
   private let loop: EventLoop
   /// The `CURLM` pointer, owned by this object; nil once `close()` has freed it.
-  private var owned: UnsafeMutableRawPointer?
+  private var rawHandle: UnsafeMutableRawPointer?
   let sockets: CurlSockets
   private var timer: LoopTimer?
   private var timerDeadline = Instant.distantFuture
   private var deadline = Instant.distantFuture
-  private let nesting: Nesting
+  private let nesting: ReentrancyGuard
   private var queued: [EasyHandle] = []
   private var addTimer: LoopTimer?
   /// HTTP/2 connections on which a transfer has failed, and which must be read again. libcurl reports a closed
   /// connection to only one of its transfers, and to the others at the next socket event, which may never come.
-  private var broken: [CurlConnection] = []
+  private var brokenConnections: [CurlConnection] = []
 
-  init(loop: EventLoop, nesting: Nesting) {
+  init(loop: EventLoop, nesting: ReentrancyGuard) {
     Curl.start()
     guard let multi = curl_multi_init() else { fatalError("libcurl has no memory for a multi handle") }
-    (self.loop, self.nesting, owned) = (loop, nesting, multi)
+    (self.loop, self.nesting, rawHandle) = (loop, nesting, multi)
     sockets = CurlSockets(loop: loop)
-    sockets.ready = { [unowned self] descriptor, readiness in act(on: descriptor, readiness) }
+    sockets.onReady = { [unowned self] descriptor, readiness in act(on: descriptor, readiness) }
     // Both context objects outlive the multi handle, because `close()` frees it before they are released.
     shim_multi_on_socket(multi, socketCallback, Unmanaged.passUnretained(sockets).toOpaque())
     shim_multi_on_timer(multi, timerCallback, Unmanaged.passUnretained(self).toOpaque())
@@ -75,11 +75,11 @@ final class CurlMulti: @unchecked Sendable {
   /// The `CURLM` pointer. Any callback or transfer completion may close the client, so code that continues after one
   /// must check `isClosed` first. Entering libcurl after that would be a use after free, so this traps instead.
   private var multi: UnsafeMutableRawPointer {
-    guard let owned else { preconditionFailure("libcurl is entered after close()") }
-    return owned
+    guard let rawHandle else { preconditionFailure("libcurl is entered after close()") }
+    return rawHandle
   }
 
-  private var isClosed: Bool { owned == nil }
+  private var isClosed: Bool { rawHandle == nil }
 
   /// Sets `CURLMOPT_MAXCONNECTS`. Above this count, libcurl closes its oldest idle connection whenever a transfer ends.
   func limitConnections(to count: Int) { shim_multi_set_long(multi, CURLMOPT_MAXCONNECTS, count) }
@@ -97,7 +97,7 @@ final class CurlMulti: @unchecked Sendable {
     // A handle that was removed after being queued is still in the array, and appears twice if it was added again.
     for handle in due where handle.isQueued {
       handle.isQueued = false
-      let result = nesting.inside { curl_multi_add_handle(multi, handle.easy) }
+      let result = nesting.withEngineOnStack { curl_multi_add_handle(multi, handle.easy) }
       if result != CURLM_OK { handle.exchange?.didEnd(CURLE_FAILED_INIT) }
     }
     guard !isClosed else { return }
@@ -110,54 +110,57 @@ final class CurlMulti: @unchecked Sendable {
       handle.isQueued = false
       return
     }
-    _ = nesting.inside { curl_multi_remove_handle(multi, handle.easy) }
+    _ = nesting.withEngineOnStack { curl_multi_remove_handle(multi, handle.easy) }
   }
 
   /// Resumes a transfer that its callbacks paused, except for the directions in `paused`. A failure during this call is
   /// returned instead of being reported to the exchange.
   func unpause(_ handle: EasyHandle, keeping paused: Int32) -> CURLcode {
-    let result = nesting.inside { curl_easy_pause(handle.easy, paused) }
+    let result = nesting.withEngineOnStack { curl_easy_pause(handle.easy, paused) }
     // The abort after the last byte of the body is not a failure.
-    return handle.bodyLeft == 0 ? CURLE_OK : result
+    return handle.remainingBodyBytes == 0 ? CURLE_OK : result
   }
 
   /// Frees the multi handle and closes the idle connections. Every easy handle must have been removed.
   func close() {
     let closing = multi
-    owned = nil
+    rawHandle = nil
     timer?.cancel()
     addTimer?.cancel()
-    _ = nesting.inside { curl_multi_cleanup(closing) }
+    _ = nesting.withEngineOnStack { curl_multi_cleanup(closing) }
     sockets.close()
   }
 
   private func act(on descriptor: Int32, _ readiness: Int32) {
     enter(descriptor, readiness)
-    // Each transfer that fails here appends its connection to `broken` again, so this repeats until all have ended.
-    while !isClosed, let connection = broken.popLast() {
+    // Each transfer that fails here appends its connection to `brokenConnections` again, so this repeats until all have
+    // ended.
+    while !isClosed, let connection = brokenConnections.popLast() {
       if connection.isOpen { enter(connection.descriptor, Int32(CURL_CSELECT_IN)) }
     }
   }
 
   private func enter(_ descriptor: Int32, _ readiness: Int32) {
     var running: Int32 = 0
-    _ = nesting.inside { curl_multi_socket_action(multi, descriptor, readiness, &running) }
-    sockets.release()
-    takeMessages()
+    _ = nesting.withEngineOnStack { curl_multi_socket_action(multi, descriptor, readiness, &running) }
+    sockets.uncorkAll()
+    processMessages()
   }
 
-  private func takeMessages() {
-    var left: Int32 = 0
-    while !isClosed, let message = curl_multi_info_read(multi, &left) {
+  private func processMessages() {
+    var remaining: Int32 = 0
+    while !isClosed, let message = curl_multi_info_read(multi, &remaining) {
       guard message.pointee.msg == CURLMSG_DONE, let easy = message.pointee.easy_handle else { continue }
       // The message is valid only until its easy handle is removed.
       let handle = EasyHandle.of(easy)
       // Each call below may end the exchange, after which the handle may serve another one.
       guard let exchange = handle.exchange else { continue }
-      let result = handle.hasWholeAnswer(message.pointee.data.result) ? CURLE_OK : message.pointee.data.result
+      let result = handle.hasCompleteResponse(message.pointee.data.result) ? CURLE_OK : message.pointee.data.result
       handle.hasFailed = result != CURLE_OK
-      if handle.hasFailed, handle.stream > 0, let connection = handle.connection { broken.append(connection) }
-      if handle.isToRestart(after: result) {
+      if handle.hasFailed, handle.streamID > 0, let connection = handle.connection {
+        brokenConnections.append(connection)
+      }
+      if handle.shouldRestart(after: result) {
         remove(handle)
         handle.restart()
         add(handle)
@@ -205,6 +208,6 @@ private let timerCallback: shim_timer_callback = { _, milliseconds, context in
 }
 
 private let socketCallback: shim_socket_callback = { easy, descriptor, what, context, _ in
-  Unmanaged<CurlSockets>.fromOpaque(context!).takeUnretainedValue().want(descriptor, what, for: easy!)
+  Unmanaged<CurlSockets>.fromOpaque(context!).takeUnretainedValue().updateInterest(descriptor, what, for: easy!)
   return 0
 }

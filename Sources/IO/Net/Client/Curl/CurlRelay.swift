@@ -30,9 +30,9 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
 
   private enum State {
     /// libcurl has not connected yet.
-    case waiting(InProcessListener, bytes: [UInt8], endsThen: Bool)
+    case waiting(InProcessListener, bytes: [UInt8], closesAfterFlush: Bool)
     case open(TCPConnection)
-    case over
+    case closed
   }
 
   /// The connection to the server; nil once the whole response has been received.
@@ -40,13 +40,13 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   /// The timing that the connection to the server had measured at the handover.
   let timing: HTTPClientTiming
   /// Whether the response began before the server had the whole request body. The rest of that body is not sent.
-  var isEarly = false
-  private var state = State.over
+  var isEarlyResponse = false
+  private var state = State.closed
 
   init(from source: HTTP1Connection, timing: HTTPClientTiming, on loop: EventLoop) throws(LoopError) {
     (self.source, self.timing) = (source, timing)
-    let listener = try InProcessListener(on: loop) { [unowned self] in dialled($0) }
-    state = .waiting(listener, bytes: [], endsThen: false)
+    let listener = try InProcessListener(on: loop) { [unowned self] in didAccept($0) }
+    state = .waiting(listener, bytes: [], closesAfterFlush: false)
   }
 
   /// The local socket address that libcurl must connect to.
@@ -57,31 +57,31 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
 
   func write(_ bytes: Span<UInt8>) {
     switch state {
-    case .waiting(let listener, var held, let endsThen):
+    case .waiting(let listener, var buffered, let closesAfterFlush):
       // Guarded by: the call's scope; the bytes are copied before it returns.
-      bytes.withUnsafeBufferPointer { held.append(contentsOf: $0) }
-      state = .waiting(listener, bytes: held, endsThen: endsThen)
+      bytes.withUnsafeBufferPointer { buffered.append(contentsOf: $0) }
+      state = .waiting(listener, bytes: buffered, closesAfterFlush: closesAfterFlush)
       source?.pauseForRelay()
     case .open(let connection):
       // Guarded by: the call's scope; the bytes are copied before it returns.
       connection.write { output in bytes.withUnsafeBufferPointer { output.append(contentsOf: $0) } }
       if connection.isCongested { source?.pauseForRelay() }
-    case .over: break
+    case .closed: break
     }
   }
 
-  private func dialled(_ result: Result<TCPConnection, LoopError>) {
-    guard case .waiting(_, let held, let endsThen) = state else { return }
+  private func didAccept(_ result: Result<TCPConnection, LoopError>) {
+    guard case .waiting(_, let buffered, let closesAfterFlush) = state else { return }
     guard case .success(let connection) = result else {
       // The kernel closes libcurl's side of the connection, and libcurl reports the failure.
-      state = .over
+      state = .closed
       return
     }
     state = .open(connection)
     connection.delegate = self
     connection.startReading()
-    connection.write(held)
-    if endsThen { connection.closeAfterFlush() } else { source?.resumeForRelay() }
+    connection.write(buffered)
+    if closesAfterFlush { connection.closeAfterFlush() } else { source?.resumeForRelay() }
   }
 
   /// Handles the end of the server's response. If it ended by closing the connection, libcurl's connection is closed
@@ -90,9 +90,9 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     source = nil
     guard withConnection else { return }
     switch state {
-    case .waiting(let listener, let held, _): state = .waiting(listener, bytes: held, endsThen: true)
+    case .waiting(let listener, let buffered, _): state = .waiting(listener, bytes: buffered, closesAfterFlush: true)
     case .open(let connection): connection.closeAfterFlush()
-    case .over: break
+    case .closed: break
     }
   }
 
@@ -101,9 +101,9 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     switch state {
     case .waiting(let listener, _, _): listener.close()
     case .open(let connection): connection.close()
-    case .over: break
+    case .closed: break
     }
-    state = .over
+    state = .closed
     let source = self.source
     self.source = nil
     source?.release(self)

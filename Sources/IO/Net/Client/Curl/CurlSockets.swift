@@ -10,8 +10,8 @@ import Loop
 /// third of the total.
 ///
 /// That is safe only for the file descriptors opened here, because libcurl either calls the close callback for them or
-/// removes its interest right after closing them (`wasGivenUp`). libcurl closes all others (its resolver's socket
-/// pairs) without notice, so those are unregistered as soon as the interest is removed.
+/// removes its interest right after closing them (`wasClosedWhileConnecting`). libcurl closes all others (its
+/// resolver's socket pairs) without notice, so those are unregistered as soon as the interest is removed.
 ///
 /// Guarded by: the event loop's thread; libcurl is entered nowhere else.
 final class CurlSockets: @unchecked Sendable {
@@ -37,23 +37,23 @@ final class CurlSockets: @unchecked Sendable {
   let loop: EventLoop
   /// The sockets, indexed by file descriptor.
   private var sockets: [Socket] = []
-  private var byEnds: [CurlConnection.Ends: CurlConnection] = [:]
+  private var byEndpoints: [CurlConnection.Endpoints: CurlConnection] = [:]
   /// The origins with a keep-alive trial in progress, in which a connection is left idle to see whether the server
   /// closes it.
-  private var onTrial: Set<ObjectIdentifier> = []
+  private var originsOnTrial: Set<ObjectIdentifier> = []
   /// The file descriptors that are corked (`TCP_CORK`) until libcurl returns.
-  private var held: [Int32] = []
+  private var corked: [Int32] = []
   /// The number of open connections, idle ones included.
   private(set) var connections = 0
   /// The total number of connections ever opened.
   private(set) var opened = 0
   /// The callback for a ready socket. It receives the file descriptor and the `CURL_CSELECT_*` bits; if no bit is set,
   /// libcurl polls the socket itself.
-  var ready: (Int32, Int32) -> Void = { _, _ in }
+  var onReady: (Int32, Int32) -> Void = { _, _ in }
   /// The callback for a socket that the kernel lacks the resources to watch. Its transfer would never get an event.
-  var failed: (EasyHandle, LoopError) -> Void = { _, _ in }
+  var onWatchFailure: (EasyHandle, LoopError) -> Void = { _, _ in }
   /// The callback for when the process is out of file descriptors. It returns whether it freed one.
-  var exhausted: () -> Bool = { false }
+  var reclaimDescriptors: () -> Bool = { false }
 
   init(loop: EventLoop) { self.loop = loop }
 
@@ -62,14 +62,14 @@ final class CurlSockets: @unchecked Sendable {
   func open(_ address: curl_sockaddr) -> Int32 {
     let flags = Int32(SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
     var descriptor = socket(address.family, address.socktype | flags, address.`protocol`)
-    if descriptor < 0, errno == EMFILE, exhausted() {
+    if descriptor < 0, errno == EMFILE, reclaimDescriptors() {
       descriptor = socket(address.family, address.socktype | flags, address.`protocol`)
     }
     guard descriptor >= 0 else { return descriptor }
     reserve(descriptor)
     // The previous socket with this descriptor number is closed, whether or not libcurl reported it.
     if sockets[Int(descriptor)].kind == .connection { connections -= 1 }
-    forget(descriptor)
+    unregister(descriptor)
     sockets[Int(descriptor)].kind = .connection
     connections += 1
     opened += 1
@@ -78,51 +78,53 @@ final class CurlSockets: @unchecked Sendable {
 
   /// Returns the connection that libcurl has chosen for a transfer, or nil for a relay. A connection that has not been
   /// used yet is searched for in `fresh`, the file descriptors opened for this transfer.
-  func connection(_ ends: CurlConnection.Ends, among fresh: [Int32], to origin: Origin) -> CurlConnection? {
-    if let known = byEnds[ends] { return known }
+  func connection(_ endpoints: CurlConnection.Endpoints, among fresh: [Int32], to origin: Origin) -> CurlConnection? {
+    if let known = byEndpoints[endpoints] { return known }
     for descriptor in fresh where sockets[Int(descriptor)].kind == .connection {
-      guard sockets[Int(descriptor)].connection == nil, Self.port(of: descriptor) == ends.localPort else { continue }
-      let connection = CurlConnection(ends, descriptor, to: origin, of: self)
+      guard sockets[Int(descriptor)].connection == nil, Self.localPort(of: descriptor) == endpoints.localPort else {
+        continue
+      }
+      let connection = CurlConnection(endpoints, descriptor, to: origin, of: self)
       sockets[Int(descriptor)].connection = connection
-      byEnds[ends] = connection
+      byEndpoints[endpoints] = connection
       return connection
     }
     return nil
   }
 
   /// Starts a keep-alive trial for the origin. Returns false if one is already in progress.
-  func beginTrial(at origin: Origin) -> Bool { onTrial.insert(ObjectIdentifier(origin)).inserted }
-  func endTrial(at origin: Origin) { onTrial.remove(ObjectIdentifier(origin)) }
+  func beginTrial(at origin: Origin) -> Bool { originsOnTrial.insert(ObjectIdentifier(origin)).inserted }
+  func endTrial(at origin: Origin) { originsOnTrial.remove(ObjectIdentifier(origin)) }
   /// Returns whether non-idempotent requests must avoid the origin's idle connections, because its keep-alive trial is
   /// in progress.
   func isOnTrial(_ origin: Origin) -> Bool {
-    onTrial.contains(ObjectIdentifier(origin)) && !origin.keepAlive.isSafe(after: .zero)
+    originsOnTrial.contains(ObjectIdentifier(origin)) && !origin.keepAlive.isSafe(after: .zero)
   }
 
-  /// Corks the socket (`TCP_CORK`) until `release`, so that a request's head is sent together with its body.
+  /// Corks the socket (`TCP_CORK`) until `uncorkAll`, so that a request's head is sent together with its body.
   ///
   /// With HTTP/2, libcurl reads from the socket between sending the two. A server that does not need the body may have
   /// responded and reset the stream by then, and libcurl 7.88 loses such a response.
-  func hold(_ descriptor: Int32) {
-    guard held.last != descriptor else { return }
-    held.append(descriptor)
-    Self.set(isHeld: true, descriptor)
+  func cork(_ descriptor: Int32) {
+    guard corked.last != descriptor else { return }
+    corked.append(descriptor)
+    Self.set(isCorked: true, descriptor)
   }
 
   /// Uncorks the sockets after libcurl has returned. This is harmless if a descriptor has been closed and reused since.
-  func release() {
-    guard !held.isEmpty else { return }
-    for descriptor in held { Self.set(isHeld: false, descriptor) }
-    held.removeAll(keepingCapacity: held.count <= 1024)
+  func uncorkAll() {
+    guard !corked.isEmpty else { return }
+    for descriptor in corked { Self.set(isCorked: false, descriptor) }
+    corked.removeAll(keepingCapacity: corked.count <= 1024)
   }
 
-  private static func set(isHeld: Bool, _ descriptor: Int32) {
-    var value: Int32 = isHeld ? 1 : 0
+  private static func set(isCorked: Bool, _ descriptor: Int32) {
+    var value: Int32 = isCorked ? 1 : 0
     setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_CORK, &value, socklen_t(MemoryLayout<Int32>.size))
   }
 
   /// Returns the socket's local port.
-  private static func port(of descriptor: Int32) -> Int32 {
+  private static func localPort(of descriptor: Int32) -> Int32 {
     // The port is at the same offset in `sockaddr_in` and `sockaddr_in6`.
     var address = sockaddr_in6()
     var length = socklen_t(MemoryLayout<sockaddr_in6>.size)
@@ -140,7 +142,7 @@ final class CurlSockets: @unchecked Sendable {
   func close(_ descriptor: Int32) -> Int32 {
     if Int(descriptor) < sockets.count {
       if sockets[Int(descriptor)].kind == .connection { connections -= 1 }
-      forget(descriptor)
+      unregister(descriptor)
     }
     return Glibc.close(descriptor)
   }
@@ -148,21 +150,21 @@ final class CurlSockets: @unchecked Sendable {
   func close() {
     for index in sockets.indices {
       sockets[index].watch?.cancel()
-      sockets[index].connection?.closed()
+      sockets[index].connection?.markClosed()
     }
-    (sockets, byEnds) = ([], [:])
+    (sockets, byEndpoints) = ([], [:])
   }
 
   /// Updates libcurl's interest in a socket (`CURLMOPT_SOCKETFUNCTION`). `what` is one of the `CURL_POLL_*` values.
-  func want(_ descriptor: Int32, _ what: Int32, for easy: UnsafeMutableRawPointer) {
+  func updateInterest(_ descriptor: Int32, _ what: Int32, for easy: UnsafeMutableRawPointer) {
     reserve(descriptor)
     let index = Int(descriptor)
     guard what != CURL_POLL_REMOVE, what != CURL_POLL_NONE else {
-      if wasGivenUp(descriptor) {
+      if wasClosedWhileConnecting(descriptor) {
         connections -= 1
-        return forget(descriptor)
+        return unregister(descriptor)
       }
-      if sockets[index].kind != .foreign { sockets[index].wanted = 0 } else { forget(descriptor) }
+      if sockets[index].kind != .foreign { sockets[index].wanted = 0 } else { unregister(descriptor) }
       return
     }
     sockets[index].wanted = what
@@ -180,7 +182,7 @@ final class CurlSockets: @unchecked Sendable {
 
   /// Returns whether libcurl has closed a socket that was still connecting, which it does without calling the close
   /// callback.
-  private func wasGivenUp(_ descriptor: Int32) -> Bool {
+  private func wasClosedWhileConnecting(_ descriptor: Int32) -> Bool {
     let socket = sockets[Int(descriptor)]
     return socket.kind == .connection && socket.wanted & CURL_POLL_OUT != 0 && fcntl(descriptor, F_GETFD) < 0
   }
@@ -188,15 +190,15 @@ final class CurlSockets: @unchecked Sendable {
   private func register(_ descriptor: Int32, _ readiness: Readiness, _ easy: UnsafeMutableRawPointer) {
     do throws(LoopError) {
       sockets[Int(descriptor)].watch = try loop.watch(descriptor, readiness) { [unowned self] in
-        event(descriptor, $0)
+        handleEvent(descriptor, $0)
       }
     } catch {
       sockets[Int(descriptor)].registered = 0
-      failed(EasyHandle.of(easy), error)
+      onWatchFailure(EasyHandle.of(easy), error)
     }
   }
 
-  private func event(_ descriptor: Int32, _ readiness: Readiness) {
+  private func handleEvent(_ descriptor: Int32, _ readiness: Readiness) {
     let index = Int(descriptor)
     let raw = readiness.rawValue
     guard sockets[index].wanted != 0 else {
@@ -211,27 +213,27 @@ final class CurlSockets: @unchecked Sendable {
       sockets[index].registered = 0
       // The peer has closed an idle connection or sent unsolicited data. libcurl checks the connection before reusing
       // it.
-      if let connection = sockets[index].connection, connection.isResting { connection.endRest() }
+      if let connection = sockets[index].connection, connection.isIdle { connection.shutDownIdle() }
       return
     }
     // The first request on a new connection is sent during this event, so no bits are passed. libcurl would treat them
     // as the only possible operations and delay the body. Other transfers on the connection would read the response in
-    // the meantime, and it would be lost (see `hold`).
-    guard sockets[index].connection != nil || sockets[index].kind != .connection else { return ready(descriptor, 0) }
-    sockets[index].connection?.heard()
+    // the meantime, and it would be lost (see `cork`).
+    guard sockets[index].connection != nil || sockets[index].kind != .connection else { return onReady(descriptor, 0) }
+    sockets[index].connection?.recordActivity()
     var bits: Int32 = 0
     // Raw bits are used because this runs for every socket event, and `OptionSet` operations are not specialized here.
     if raw & (Readiness.read.rawValue | Readiness.failed.rawValue) != 0 { bits |= CURL_CSELECT_IN }
     if raw & Readiness.write.rawValue != 0 { bits |= CURL_CSELECT_OUT }
     if raw & UInt32(EPOLLERR.rawValue) != 0 { bits |= CURL_CSELECT_ERR }
-    ready(descriptor, bits)
+    onReady(descriptor, bits)
   }
 
-  private func forget(_ descriptor: Int32) {
+  private func unregister(_ descriptor: Int32) {
     sockets[Int(descriptor)].watch?.cancel()
     if let connection = sockets[Int(descriptor)].connection {
-      connection.closed()
-      byEnds[connection.ends] = nil
+      connection.markClosed()
+      byEndpoints[connection.endpoints] = nil
     }
     sockets[Int(descriptor)] = Socket()
   }

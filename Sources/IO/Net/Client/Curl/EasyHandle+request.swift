@@ -2,36 +2,36 @@ import CCurl
 import HTTP
 
 extension EasyHandle {
-  /// Prepares the handle for a transfer. It sets the per-request options, and the `EasyShape` options if they have
+  /// Prepares the handle for a transfer. It sets the per-request options, and the `EasyOptions` options if they have
   /// changed.
   ///
-  /// - Parameter names: `CURLOPT_RESOLVE` entries for libcurl's DNS cache. `host:port:address,…` adds an entry, and
-  ///   `-host:port` removes one.
-  func load(_ exchange: CurlExchange, names: [String]) {
+  /// - Parameter resolveEntries: `CURLOPT_RESOLVE` entries for libcurl's DNS cache. `host:port:address,…` adds an
+  ///   entry, and `-host:port` removes one.
+  func load(_ exchange: CurlExchange, resolveEntries: [String]) {
     loadRequest(of: exchange)
-    forgetConnections()
-    listen(isOn: false)
-    takeFreshConnection(
-      wantsFreshConnection || shape?.wantsFreshConnections == true
-        || !exchange.transfer.request.mayBeSentTwice && sockets.isOnTrial(exchange.route.dialled))
+    resetConnectionState()
+    setVerbose(isOn: false)
+    forceFreshConnection(
+      wantsFreshConnection || options?.wantsFreshConnections == true
+        || !exchange.transfer.request.isRetryable && sockets.isOnTrial(exchange.route.dialed))
     self.exchange = exchange
-    self.names = names
-    if !names.isEmpty {
-      addressList = Self.list(names.map { Array($0.utf8) })
-      shim_set_list(easy, CURLOPT_RESOLVE, addressList)
+    self.resolveEntries = resolveEntries
+    if !resolveEntries.isEmpty {
+      resolveList = Self.list(resolveEntries.map { Array($0.utf8) })
+      shim_set_list(easy, CURLOPT_RESOLVE, resolveList)
     }
   }
 
   private func loadRequest(of exchange: CurlExchange) {
     let request = exchange.transfer.request
-    let wanted = exchange.shape
-    if shape != wanted {
+    let wanted = exchange.options
+    if options != wanted {
       wanted.apply(to: self, exchange.transfer.client.configuration)
       (headerLines, url) = ([], "")
       curl_slist_free_all(headerList)
       headerList = nil
     }
-    clearFailureText()
+    clearErrorMessage()
     headReader = ResponseHeadReader()
     if url != request.url {
       url = request.url
@@ -53,23 +53,23 @@ extension EasyHandle {
   }
 
   /// Releases all per-transfer state. Call it after removing the handle from the multi handle.
-  func letGo() {
-    if shape?.hasBody == true { shim_set_pointer(easy, CURLOPT_POSTFIELDS, nil) }
-    if addressList != nil {
+  func releaseTransferState() {
+    if options?.hasBody == true { shim_set_pointer(easy, CURLOPT_POSTFIELDS, nil) }
+    if resolveList != nil {
       shim_set_list(easy, CURLOPT_RESOLVE, nil)
-      curl_slist_free_all(addressList)
-      addressList = nil
+      curl_slist_free_all(resolveList)
+      resolveList = nil
     }
     if proxyHeaderList != nil {
       shim_set_list(easy, CURLOPT_PROXYHEADER, nil)
       curl_slist_free_all(proxyHeaderList)
       proxyHeaderList = nil
     }
-    names = []
+    resolveEntries = []
     endRelay()
     // libcurl remembers a refused stream that it has not retried, and would act on that in a later transfer.
-    if stream > 0, hasFailed { renew() }
-    forgetConnections()
+    if streamID > 0, hasFailed { recreate() }
+    resetConnectionState()
     (restarts, wantsFreshConnection, hasFailed) = (0, false, false)
     exchange = nil
   }
@@ -100,8 +100,8 @@ extension EasyHandle {
   }
 
   /// Returns the lines for `CURLOPT_HTTPHEADER`. They are bytes, because header values need not be UTF-8.
-  private func wireHeaders(of request: HTTPClientRequest, cookies: [UInt8]?, _ shape: EasyShape) -> [[UInt8]] {
-    let clientDecodes = request.acceptsCompression && !shape.unpacks
+  private func wireHeaders(of request: HTTPClientRequest, cookies: [UInt8]?, _ options: EasyOptions) -> [[UInt8]] {
+    let clientDecodes = request.acceptsCompression && !options.decompresses
     var lines = clientDecodes ? [Array("Accept-Encoding: \(AcceptedCodings.asked(by: request.headers))".utf8)] : []
     if let cookies { lines.append("Cookie: ".utf8 + cookies) }
     request.headers.forEach { name, value in
@@ -115,7 +115,7 @@ extension EasyHandle {
       default: lines.append(Array(name) + (value.isEmpty ? ";" : ": ").utf8 + value)
       }
     }
-    guard shape.hasBody else { return lines }
+    guard options.hasBody else { return lines }
     // By default, libcurl adds a form `Content-Type` to any body, and sends `Expect: 100-continue` and waits a second
     // before a large one. An empty header suppresses each.
     if !request.headers.contains("Content-Type") { lines.append(Array("Content-Type:".utf8)) }

@@ -5,8 +5,8 @@ import TLS
 extension EasyHandle {
   func tlsFailure(_ result: CURLcode, _ text: String) -> String {
     // 0 means no verification error, and 1 means that there was no certificate to verify.
-    let verdict = shim_get_long(easy, CURLINFO_SSL_VERIFYRESULT)
-    if verdict > 1 { return TLSCause.certificate(verdict, or: text) }
+    let verifyResult = shim_get_long(easy, CURLINFO_SSL_VERIFYRESULT)
+    if verifyResult > 1 { return TLSCause.certificate(verifyResult, or: text) }
     // libcurl verifies the host name itself, after OpenSSL has accepted the chain. 62 is
     // `X509_V_ERR_HOSTNAME_MISMATCH`.
     if result == CURLE_PEER_FAILED_VERIFICATION, text.contains(" match") {
@@ -15,21 +15,21 @@ extension EasyHandle {
     return Self.failure(in: text)?.text ?? text
   }
 
-  func refusesCertificate(_ result: CURLcode) -> Bool {
+  func isCertificateRejected(_ result: CURLcode) -> Bool {
     result == CURLE_PEER_FAILED_VERIFICATION || shim_get_long(easy, CURLINFO_SSL_VERIFYRESULT) > 1
   }
 
   /// Returns whether the server closed or reset the connection during the TLS handshake. libcurl has no dedicated error
   /// code for that.
   func lostHandshake(_ result: CURLcode) -> Bool {
-    let signs = ["SSL_ERROR_SYSCALL", "Connection reset", "Broken pipe", "unexpected eof"]
-    return result == CURLE_SSL_CONNECT_ERROR && signs.contains { failureText.contains($0) }
+    let markers = ["SSL_ERROR_SYSCALL", "Connection reset", "Broken pipe", "unexpected eof"]
+    return result == CURLE_SSL_CONNECT_ERROR && markers.contains { errorMessage.contains($0) }
   }
 
   /// Returns the reason why the request's CA certificates or client certificate are not valid PEM, or nil if they are.
-  static func flaw(ofTextsIn request: HTTPClientRequest) -> String? {
+  static func pemError(checking request: HTTPClientRequest) -> String? {
     do throws(TLSFailure) {
-      if let text = request.authorities { _ = try TLSTrustStore(pem: text) }
+      if let text = request.caBundle { _ = try TLSTrustStore(pem: text) }
       if let text = request.clientCertificate { _ = try TLSIdentity(pem: text) }
       return nil
     } catch { return error.text }
@@ -42,7 +42,7 @@ extension EasyHandle {
   }
 
   /// Whether the server rejected every protocol that was offered by ALPN.
-  var lacksCommonProtocol: Bool { Self.failure(in: failureText)?.isALPNMismatch == true }
+  var lacksCommonProtocol: Bool { Self.failure(in: errorMessage)?.isALPNMismatch == true }
 
   /// Extracts the OpenSSL error code from a message such as `… error:0A00010B:SSL routines::…`.
   private static func failure(in text: String) -> TLSFailure? {
@@ -70,9 +70,9 @@ extension EasyHandle {
     let chain = shim_get_certificates(easy)
     guard let chain, chain.pointee.num_of_certs > 0 else { return lines }
     var line = chain.pointee.certinfo[0]
-    while let here = line {
-      lines.append(String(cString: here.pointee.data))
-      line = here.pointee.next
+    while let node = line {
+      lines.append(String(cString: node.pointee.data))
+      line = node.pointee.next
     }
     return lines
   }

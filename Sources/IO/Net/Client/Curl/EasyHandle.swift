@@ -13,10 +13,10 @@ final class EasyHandle: @unchecked Sendable {
   enum RelayAddress {
     case none
     case toDial([UInt8])
-    case dialled
+    case dialed
   }
 
-  /// The `CURL` pointer, owned by this object and valid until `deinit` or `renew()`.
+  /// The `CURL` pointer, owned by this object and valid until `deinit` or `recreate()`.
   private(set) var easy: UnsafeMutableRawPointer
   let sockets: CurlSockets
   /// The exchange that receives the callbacks; nil while the handle is in the pool.
@@ -26,46 +26,46 @@ final class EasyHandle: @unchecked Sendable {
   /// The current value of `CURLOPT_URL`.
   var url = ""
   /// The options that the handle is configured with; nil if it is not configured yet.
-  var shape: EasyShape?
+  var options: EasyOptions?
   /// The `CURLOPT_HTTPHEADER` list, which libcurl reads during the transfer. It is owned here and freed when replaced.
   var headerList: UnsafeMutablePointer<curl_slist>?
   /// The `CURLOPT_PROXYHEADER` list, sent only to the proxy. It is owned here and freed when the transfer ends.
   var proxyHeaderList: UnsafeMutablePointer<curl_slist>?
   /// The `CURLOPT_RESOLVE` list for libcurl's DNS cache. It is owned here and freed when the transfer ends.
-  var addressList: UnsafeMutablePointer<curl_slist>?
-  /// The entries of `addressList`, kept so that they can be returned to `CurlNameCache` if libcurl never saw them.
-  var names: [String] = []
+  var resolveList: UnsafeMutablePointer<curl_slist>?
+  /// The entries of `resolveList`, kept so that they can be returned to `CurlDNSCache` if libcurl never saw them.
+  var resolveEntries: [String] = []
   var headerLines: [[UInt8]] = []
   var headReader = ResponseHeadReader()
   /// The head of a 417 response, which is withheld because libcurl may resend the request and get another response.
   var heldHead: HTTPClientResponse.Head?
   private(set) var relayAddress = RelayAddress.none
-  private var takesFreshConnection = false
+  private var forcesFreshConnection = false
   private var forbidsReuse = false
-  private var isListening = false
+  private var isVerbose = false
   /// The connection that the current request was sent on; nil until libcurl has chosen one.
   private(set) var connection: CurlConnection?
   /// The HTTP/2 stream ID of the current request; 0 if it has none.
-  var stream = 0
+  var streamID = 0
   /// The file descriptors opened for this transfer, kept until libcurl has chosen a connection.
-  private var opened: [Int32] = []
+  private var openedDescriptors: [Int32] = []
   /// The number of bytes sent in attempts that the server is known not to have processed.
-  private var harmlessBytes = 0
+  private var unprocessedBytes = 0
   /// The number of times that the transfer has been restarted.
   var restarts = 0
   /// Whether the next attempt must use a new connection, because the one that libcurl chose was unsuitable.
   var wantsFreshConnection = false
   /// The remaining bytes of the response body, if libcurl would not detect its end. At zero, the callbacks abort the
   /// transfer.
-  var bodyLeft: Int?
+  var remainingBodyBytes: Int?
   /// Whether libcurl ended the transfer with an error.
   var hasFailed = false
   /// The `CURLOPT_ERRORBUFFER`, owned by this object.
-  private let words = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
+  private let errorBuffer = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
 
   init(sockets: CurlSockets) {
     (easy, self.sockets) = (Self.makeEasy(), sockets)
-    words[0] = 0
+    errorBuffer[0] = 0
   }
 
   private static func makeEasy() -> UnsafeMutableRawPointer {
@@ -76,16 +76,16 @@ final class EasyHandle: @unchecked Sendable {
   deinit {
     curl_easy_cleanup(easy)
     curl_slist_free_all(headerList)
-    curl_slist_free_all(addressList)
+    curl_slist_free_all(resolveList)
     curl_slist_free_all(proxyHeaderList)
-    words.deallocate()
+    errorBuffer.deallocate()
   }
 
   /// Replaces the libcurl handle with a new one, because `curl_easy_reset` does not clear all of its state.
-  func renew() {
+  func recreate() {
     curl_easy_cleanup(easy)
     easy = Self.makeEasy()
-    shape = nil
+    options = nil
   }
 
   /// Returns the `EasyHandle` that owns a `CURL` pointer.
@@ -96,24 +96,24 @@ final class EasyHandle: @unchecked Sendable {
   /// The number of bytes of the current request, head included, that were sent and may have had an effect.
   var sentBytes: Int {
     // With HTTP/2, libcurl reports zero bytes for a request that it sent only in part.
-    max(shim_get_long(easy, CURLINFO_REQUEST_SIZE) - harmlessBytes, stream > 0 ? 1 : 0)
+    max(shim_get_long(easy, CURLINFO_REQUEST_SIZE) - unprocessedBytes, streamID > 0 ? 1 : 0)
   }
 
   /// Records that the server did not process what has been sent so far, which resets `sentBytes`.
-  func forgetSent() {
-    harmlessBytes = shim_get_long(easy, CURLINFO_REQUEST_SIZE)
-    stream = 0
+  func resetSentBytes() {
+    unprocessedBytes = shim_get_long(easy, CURLINFO_REQUEST_SIZE)
+    streamID = 0
   }
 
   /// libcurl's error message, without a trailing period; empty if there is none.
-  var failureText: String { String(cString: words) }
+  var errorMessage: String { String(cString: errorBuffer) }
 
   /// Installs the callbacks, which are the same for every transfer. Call it after `curl_easy_reset`.
   func setUpCallbacks() {
-    (takesFreshConnection, forbidsReuse, isListening) = (false, false, false)
+    (forcesFreshConnection, forbidsReuse, isVerbose) = (false, false, false)
     let context = Unmanaged.passUnretained(self).toOpaque()
     shim_set_pointer(easy, CURLOPT_PRIVATE, context)
-    shim_set_pointer(easy, CURLOPT_ERRORBUFFER, words)
+    shim_set_pointer(easy, CURLOPT_ERRORBUFFER, errorBuffer)
     shim_on_header(easy, headerCallback, context)
     shim_on_body(easy, bodyCallback, context)
     shim_on_read(easy, readCallback, context)
@@ -126,18 +126,18 @@ final class EasyHandle: @unchecked Sendable {
     shim_on_close(easy, closeCallback, Unmanaged.passUnretained(sockets).toOpaque())
   }
 
-  func clearFailureText() { words[0] = 0 }
+  func clearErrorMessage() { errorBuffer[0] = 0 }
 
   /// Returns whether the response is complete even though libcurl may report an error. Either the callbacks aborted the
   /// transfer at the end of the body, or an HTTP/2 server reset the stream after its response to stop an unwanted
   /// request body, in which case libcurl has no error message.
-  func hasWholeAnswer(_ result: CURLcode) -> Bool {
-    bodyLeft == 0 || result == CURLE_HTTP2_STREAM && headReader.isComplete && failureText.isEmpty
+  func hasCompleteResponse(_ result: CURLcode) -> Bool {
+    remainingBodyBytes == 0 || result == CURLE_HTTP2_STREAM && headReader.isComplete && errorMessage.isEmpty
   }
 
   /// Delivers `heldHead` as the final response, since libcurl did not resend the request. Returns whether the transfer
   /// should continue.
-  func passHeldHead() -> Bool {
+  func deliverHeldHead() -> Bool {
     guard let head = heldHead else { return true }
     heldHead = nil
     return exchange?.receive(head) ?? false
@@ -147,16 +147,16 @@ final class EasyHandle: @unchecked Sendable {
 
   /// Handles libcurl's choice of a connection (`CURLOPT_PREREQFUNCTION`). Returns whether the request may be sent on
   /// it.
-  fileprivate func choose(_ ends: CurlConnection.Ends) -> Bool {
+  fileprivate func didChooseConnection(_ endpoints: CurlConnection.Endpoints) -> Bool {
     guard let exchange else { return false }
-    let connection = sockets.connection(ends, among: opened, to: exchange.route.dialled)
+    let connection = sockets.connection(endpoints, among: openedDescriptors, to: exchange.route.dialed)
     guard exchange.maySendNow(on: connection) else { return false }
-    listen(isOn: shape?.version == .http2 || shape?.mayShareConnection == true && connection?.speaksHTTP1 != true)
+    setVerbose(isOn: options?.version == .http2 || options?.mayMultiplex == true && connection?.speaksHTTP1 != true)
     // The previous connection is left only now, because a follow-up request may use the same one.
     leaveConnection()
     connection?.begin(exchange.transfer.request)
-    if isListening, shape?.hasBody == true, let connection { sockets.hold(connection.descriptor) }
-    (self.connection, opened) = (connection, [])
+    if isVerbose, options?.hasBody == true, let connection { sockets.cork(connection.descriptor) }
+    (self.connection, openedDescriptors) = (connection, [])
     return true
   }
 
@@ -166,7 +166,7 @@ final class EasyHandle: @unchecked Sendable {
   }
 
   /// Makes libcurl close the connection after this transfer instead of reusing it.
-  func closeConnectionBehind() { forbidReuse(true) }
+  func closeConnectionAfterTransfer() { forbidReuse(true) }
 
   private func forbidReuse(_ isForbidden: Bool) {
     guard isForbidden != forbidsReuse else { return }
@@ -176,23 +176,23 @@ final class EasyHandle: @unchecked Sendable {
 
   /// Turns libcurl's debug log on or off. The log reports the fate of HTTP/2 streams. It must be off while connecting,
   /// or libcurl would log every TLS record from then on.
-  func listen(isOn: Bool) {
-    guard isOn != isListening else { return }
-    isListening = isOn
+  func setVerbose(isOn: Bool) {
+    guard isOn != isVerbose else { return }
+    isVerbose = isOn
     shim_set_long(easy, CURLOPT_VERBOSE, isOn ? 1 : 0)
   }
 
-  func takeFreshConnection(_ isFresh: Bool) {
-    guard isFresh != takesFreshConnection else { return }
-    takesFreshConnection = isFresh
+  func forceFreshConnection(_ isFresh: Bool) {
+    guard isFresh != forcesFreshConnection else { return }
+    forcesFreshConnection = isFresh
     shim_set_long(easy, CURLOPT_FRESH_CONNECT, isFresh ? 1 : 0)
   }
 
   /// Resets the connection state before each attempt.
-  func forgetConnections() {
+  func resetConnectionState() {
     leaveConnection()
-    forbidReuse(shape?.wantsFreshConnections == true)
-    (stream, opened, harmlessBytes, heldHead, bodyLeft) = (0, [], 0, nil, nil)
+    forbidReuse(options?.wantsFreshConnections == true)
+    (streamID, openedDescriptors, unprocessedBytes, heldHead, remainingBodyBytes) = (0, [], 0, nil, nil)
   }
 
   // MARK: Relays
@@ -204,14 +204,14 @@ final class EasyHandle: @unchecked Sendable {
     // The relayed bytes are already decrypted, and a literal address needs no lookup.
     url = ""
     shim_set_string(easy, CURLOPT_URL, "http://127.0.0.1/")
-    takeFreshConnection(true)
+    forceFreshConnection(true)
     forbidReuse(true)
   }
 
   func endRelay() {
     if case .none = relayAddress { return }
     relayAddress = .none
-    takeFreshConnection(false)
+    forceFreshConnection(false)
     forbidReuse(false)
   }
 
@@ -224,15 +224,15 @@ final class EasyHandle: @unchecked Sendable {
         return -1
       }
       let descriptor = sockets.open(address.pointee)
-      if descriptor >= 0 { opened.append(descriptor) }
+      if descriptor >= 0 { openedDescriptors.append(descriptor) }
       return descriptor
-    case .dialled:
+    case .dialed:
       errno = ENOTCONN
       return -1
     case .toDial(let local):
       let descriptor = InProcessListener.openClientSocket()
       guard descriptor >= 0 else { return -1 }
-      relayAddress = .dialled
+      relayAddress = .dialed
       // Guarded by: libcurl, which keeps `address` valid until this callback returns.
       local.withUnsafeBytes { shim_set_local_address(address, $0.baseAddress, UInt32($0.count)) }
       sockets.adopt(descriptor)
@@ -251,32 +251,33 @@ private let headerCallback: shim_bytes_callback = { bytes, size, count, context 
   let line = UnsafeRawBufferPointer(start: bytes, count: size * count)
   let handle = handle(context)
   guard ResponseHeadReader.isBlank(line) else {
-    if handle.headReader.take(line) { return size * count }
+    if handle.headReader.append(line) { return size * count }
     handle.exchange?.transfer.fail(.headTooLarge, TransferFailure.headTooLarge)
     return 0
   }
-  let goesOn = handle.exchange?.receive(handle.headReader.blankLine()) == true && handle.bodyLeft != 0
-  return goesOn ? size * count : 0
+  let shouldContinue =
+    handle.exchange?.receive(handle.headReader.finishBlock()) == true && handle.remainingBodyBytes != 0
+  return shouldContinue ? size * count : 0
 }
 
 private let bodyCallback: shim_bytes_callback = { bytes, size, count, context in
   let handle = handle(context)
-  guard handle.passHeldHead() else { return 0 }
+  guard handle.deliverHeldHead() else { return 0 }
   // The bytes are valid only during this call.
-  let body = UnsafeRawBufferPointer(start: bytes, count: min(size * count, handle.bodyLeft ?? .max))
+  let body = UnsafeRawBufferPointer(start: bytes, count: min(size * count, handle.remainingBodyBytes ?? .max))
   switch handle.exchange?.receive(body: body) {
-  case .taken:
-    handle.bodyLeft? -= body.count
-    return handle.bodyLeft == 0 ? 0 : size * count
+  case .consumed:
+    handle.remainingBodyBytes? -= body.count
+    return handle.remainingBodyBytes == 0 ? 0 : size * count
   case .paused: return Int(CURL_WRITEFUNC_PAUSE)
-  case .refused, nil: return 0
+  case .aborted, nil: return 0
   }
 }
 
 private let readCallback: shim_bytes_callback = { bytes, size, count, context in
   // The buffer is valid only during this call.
-  let space = UnsafeMutableRawBufferPointer(start: bytes, count: size * count)
-  return handle(context).exchange?.nextBodyBytes(space) ?? Int(CURL_READFUNC_ABORT)
+  let buffer = UnsafeMutableRawBufferPointer(start: bytes, count: size * count)
+  return handle(context).exchange?.nextBodyBytes(buffer) ?? Int(CURL_READFUNC_ABORT)
 }
 
 private let seekCallback: shim_seek_callback = { context, offset, origin in
@@ -287,9 +288,9 @@ private let seekCallback: shim_seek_callback = { context, offset, origin in
 }
 
 private let prerequestCallback: shim_prerequest_callback = { context, peer, _, peerPort, localPort in
-  let ends = CurlConnection.Ends(
+  let endpoints = CurlConnection.Endpoints(
     peer: peer.map { String(cString: $0) } ?? "", peerPort: peerPort, localPort: localPort)
-  return handle(context).choose(ends) ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT
+  return handle(context).didChooseConnection(endpoints) ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT
 }
 
 private let logCallback: shim_log_callback = { _, kind, text, size, context in

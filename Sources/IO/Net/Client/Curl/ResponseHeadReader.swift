@@ -15,10 +15,10 @@ struct ResponseHeadReader {
   private var total = 0
   private(set) var isComplete = false
 
-  var isUntouched: Bool { total == 0 }
+  var isEmpty: Bool { total == 0 }
 
   /// Appends a line, including its line terminator. Returns false if the head has become too large.
-  mutating func take(_ line: UnsafeRawBufferPointer) -> Bool {
+  mutating func append(_ line: UnsafeRawBufferPointer) -> Bool {
     total += line.count
     if isComplete { return total <= ClientLimits.headBytes }
     if bytes.isEmpty { bytes.reserveCapacity(512) }
@@ -31,7 +31,7 @@ struct ResponseHeadReader {
   }
 
   /// Parses the buffered header block when the empty line that ends it arrives.
-  mutating func blankLine() -> Event {
+  mutating func finishBlock() -> Event {
     guard !isComplete else { return .nothing }
     defer { bytes = [] }
     var fields: [HTTPHeaders.Field] = []
@@ -49,20 +49,20 @@ struct ResponseHeadReader {
     _ text: UnsafeMutableBufferPointer<UInt8>, _ fields: inout [HTTPHeaders.Field]
   ) -> Range<Int> {
     var first = 0..<0
-    var (start, place, colon) = (0, 0, -1)
-    while place < text.count {
-      let byte = text[place]
-      if byte == UInt8(ascii: ":"), colon < 0 { colon = place }
+    var (start, index, colon) = (0, 0, -1)
+    while index < text.count {
+      let byte = text[index]
+      if byte == UInt8(ascii: ":"), colon < 0 { colon = index }
       if byte == UInt8(ascii: "\n") {
-        var end = place
+        var end = index
         while end > start, text[end - 1] <= 0x20 { end -= 1 }
         if start == 0 { first = 0..<end } else { add(start..<end, colon, text, &fields) }
-        (start, colon) = (place + 1, -1)
-      } else if byte < 0x20, byte != UInt8(ascii: "\t") || place == start {
+        (start, colon) = (index + 1, -1)
+      } else if byte < 0x20, byte != UInt8(ascii: "\t") || index == start {
         // A control character, especially a bare CR, would allow header injection if the headers are serialized again.
-        text[place] = UInt8(ascii: " ")
+        text[index] = UInt8(ascii: " ")
       }
-      place += 1
+      index += 1
     }
     return first
   }
@@ -91,20 +91,20 @@ struct ResponseHeadReader {
     _ text: UnsafeMutableBufferPointer<UInt8>, _ line: Range<Int>
   ) -> (version: String, status: Int)? {
     let space = line.first { text[$0] == UInt8(ascii: " ") } ?? line.upperBound
-    var place = space
-    while place < line.upperBound, text[place] == UInt8(ascii: " ") { place += 1 }
-    let digits = place
+    var index = space
+    while index < line.upperBound, text[index] == UInt8(ascii: " ") { index += 1 }
+    let digits = index
     var status = 0
-    while place < line.upperBound, text[place] &- UInt8(ascii: "0") < 10, place - digits < 4 {
-      status = status * 10 + Int(text[place] - UInt8(ascii: "0"))
-      place += 1
+    while index < line.upperBound, text[index] &- UInt8(ascii: "0") < 10, index - digits < 4 {
+      status = status * 10 + Int(text[index] - UInt8(ascii: "0"))
+      index += 1
     }
-    guard space >= 3, place == digits + 3, place == line.upperBound || text[place] == UInt8(ascii: " ") else {
+    guard space >= 3, index == digits + 3, index == line.upperBound || text[index] == UInt8(ascii: " ") else {
       return nil
     }
     // SHOUTcast radio servers send "ICY" in place of "HTTP/1.0".
     guard space > 5 else { return space == 3 ? ("1.0", status) : nil }
-    let isPlain = space == 8 && text[5] == UInt8(ascii: "1") && text[7] == UInt8(ascii: "1")
-    return (isPlain ? "1.1" : String(decoding: text[5..<space], as: UTF8.self), status)
+    let isHTTP11 = space == 8 && text[5] == UInt8(ascii: "1") && text[7] == UInt8(ascii: "1")
+    return (isHTTP11 ? "1.1" : String(decoding: text[5..<space], as: UTF8.self), status)
   }
 }

@@ -20,12 +20,12 @@ final class Backpressure {
     (self.loop, self.isCongested) = (loop, isCongested)
   }
 
-  var isHoldingBack: Bool { timer != nil }
-  var hasHeldBackRecently: Bool { lastPoll.map { loop.now - $0 < ClientLimits.congestionMemory } ?? false }
+  var isThrottling: Bool { timer != nil }
+  var hasThrottledRecently: Bool { lastPoll.map { loop.now - $0 < ClientLimits.congestionCooldown } ?? false }
 
   /// Returns whether `pool` may start one request now. If not, the pool is queued, and its `serve()` is called when its
   /// turn comes.
-  func admits(_ pool: HostPool) -> Bool {
+  func admits(_ pool: HTTP1ConnectionPool) -> Bool {
     if pools.admits(pool, isAvailable: allowance > 0 && !isCongested()) {
       allowance -= 1
       return true

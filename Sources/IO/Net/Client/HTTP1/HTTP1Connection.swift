@@ -19,10 +19,10 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     case closed
   }
 
-  private enum Response {
-    case awaited, inHead, inBody, complete
+  private enum ResponseState {
+    case awaitingHead, inHead, inBody, complete
     /// The response is complete, but the request body is still being sent.
-    case aheadOfRequest
+    case awaitingRequestDelivery
   }
 
   /// The result of parsing the available bytes of a response.
@@ -39,45 +39,47 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   private let tcp: TCPConnection
   private let context: TLSContext?
-  private let dialled: Origin
-  private let pool: HostPool
+  private let dialed: Origin
+  private let pool: HTTP1ConnectionPool
   private let openedAt: Instant
   @exclusivity(unchecked) private var state = State.idle
   // Exclusivity checks are unnecessary because the parser makes no callbacks.
   @exclusivity(unchecked) private var parser = HTTPResponseParser(limits: ClientLimits.message)
-  @exclusivity(unchecked) private var response = Response.awaited
+  @exclusivity(unchecked) private var responseState = ResponseState.awaitingHead
   /// The bytes that arrived while the response body was paused; nil if it is not paused.
   @exclusivity(unchecked) private var backlog: [UInt8]?
   private var interimBytes = 0
   private var keepsAlive = false
   /// Whether the response head arrived before the whole request body was delivered, and the rest must still be sent
   /// (see `HTTPClientRequest.mustFinishBody`).
-  @exclusivity(unchecked) private var isEarly = false
+  @exclusivity(unchecked) private var isEarlyResponse = false
   @exclusivity(unchecked) private var upload: UploadSender?
   /// The value of `tcp.sentBytes` at the start of the current request; nil until that request is written.
-  @exclusivity(unchecked) private var sentAtStart: Int?
+  @exclusivity(unchecked) private var sentBytesAtRequestStart: Int?
   /// The times at which the TCP and TLS handshakes completed; nil once the connection has been idle, which marks it as
   /// reused.
-  @exclusivity(unchecked) private var establishment: (tcp: Instant, tls: Instant?)?
+  @exclusivity(unchecked) private var handshakeTimes: (tcp: Instant, tls: Instant?)?
   private var requestedAt = Instant.zero
   private var firstByteAt = Instant.zero
 
-  /// - Parameter dialled: the origin that `tcp` is connected to: the server or its proxy.
-  init(_ tcp: TCPConnection, context: TLSContext?, to dialled: Origin, connectedAt: Instant, in pool: HostPool) {
-    (self.tcp, self.context, self.dialled, self.pool, openedAt) = (tcp, context, dialled, pool, connectedAt)
-    establishment = (connectedAt, context == nil ? nil : MonotonicClock.now)
+  /// - Parameter dialed: the origin that `tcp` is connected to: the server or its proxy.
+  init(
+    _ tcp: TCPConnection, context: TLSContext?, to dialed: Origin, connectedAt: Instant, in pool: HTTP1ConnectionPool
+  ) {
+    (self.tcp, self.context, self.dialed, self.pool, openedAt) = (tcp, context, dialed, pool, connectedAt)
+    handshakeTimes = (connectedAt, context == nil ? nil : MonotonicClock.now)
     tcp.delegate = self
     tcp.startReading()
   }
 
   /// Whether any bytes of the current request have been passed to the kernel.
-  var hasSent: Bool { sentAtStart.map { tcp.sentBytes > $0 } ?? false }
+  var hasSent: Bool { sentBytesAtRequestStart.map { tcp.sentBytes > $0 } ?? false }
 
-  var awaitsDelivery: Bool { response == .aheadOfRequest }
+  var awaitsDelivery: Bool { responseState == .awaitingRequestDelivery }
 
   private var isRequestDelivered: Bool {
-    guard tcp.isOpen, tcp.queuedBytes == 0, upload?.isOver ?? true else { return false }
-    let isSmall = tcp.sentBytes - (sentAtStart ?? 0) <= ClientLimits.initialWindowBytes
+    guard tcp.isOpen, tcp.queuedBytes == 0, upload?.isFinished ?? true else { return false }
+    let isSmall = tcp.sentBytes - (sentBytesAtRequestStart ?? 0) <= ClientLimits.initialWindowBytes
     return isSmall && !awaitsDelivery || tcp.isAcknowledged
   }
 
@@ -85,19 +87,19 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// resolves to the peer's address.
   func isObsolete(at now: Instant) -> Bool {
     if context !== pool.tickets.context { return true }
-    return dialled.addresses.generation > 1 && now - openedAt >= ClientLimits.addressGrace
-      && !dialled.addresses.all.contains(tcp.peer)
+    return dialed.addresses.generation > 1 && now - openedAt >= ClientLimits.addressGrace
+      && !dialed.addresses.all.contains(tcp.peer)
   }
 
   // MARK: Sending the request
 
   func assign(to transfer: HTTPTransfer) {
-    (state, sentAtStart, response) = (.reserved(transfer), nil, .awaited)
+    (state, sentBytesAtRequestStart, responseState) = (.reserved(transfer), nil, .awaitingHead)
     transfer.didReceive(self)
   }
 
   func send(_ transfer: HTTPTransfer, _ hop: Hop) {
-    (state, sentAtStart, interimBytes, requestedAt) = (.busy(transfer), tcp.sentBytes, 0, tcp.loop.now)
+    (state, sentBytesAtRequestStart, interimBytes, requestedAt) = (.busy(transfer), tcp.sentBytes, 0, tcp.loop.now)
     pool.requestDidStart()
     parser.requestMethod = transfer.request.method
     guard case .upload(let source) = transfer.request.body else {
@@ -116,11 +118,11 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   /// Sends more of the upload. Called when the upload has new data or the connection's write buffer has drained.
   func sendUpload(of transfer: HTTPTransfer) {
-    guard carries(transfer), let progress = upload?.send(on: tcp) else { return }
+    guard isRunning(transfer), let progress = upload?.send(on: tcp) else { return }
     transfer.recordActivity()
     if case .upload(let source) = transfer.request.body, source.drainIsDue { source.onDrain?() }
-    if case .tooShort(let sent, let whole) = progress, carries(transfer) {
-      transfer.fail(.badRequest, "the upload ended after \(sent) of \(whole) bytes")
+    if case .tooShort(let sent, let expected) = progress, isRunning(transfer) {
+      transfer.fail(.badRequest, "the upload ended after \(sent) of \(expected) bytes")
     }
   }
 
@@ -133,12 +135,12 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     }
   }
 
-  private func carries(_ transfer: HTTPTransfer) -> Bool {
+  private func isRunning(_ transfer: HTTPTransfer) -> Bool {
     if case .busy(let current) = state { current === transfer } else { false }
   }
 
   func becomeIdle() {
-    (state, upload, establishment, idleSince) = (.idle, nil, nil, tcp.loop.now)
+    (state, upload, handshakeTimes, idleSince) = (.idle, nil, nil, tcp.loop.now)
     storeTickets()
     // A relay may have paused reading, and an idle connection must read to detect that the server has closed it.
     tcp.startReading()
@@ -166,33 +168,33 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     switch state {
     case .idle: close()
     // Unsolicited bytes, such as a 408, must not be mistaken for the response to a request that has not been sent yet.
-    case .reserved(let transfer): lose(transfer, nil)
-    case .busy(let transfer) where upload?.hasBegun == false: lose(transfer, nil)
+    case .reserved(let transfer): handleCloseBeforeResponse(transfer, nil)
+    case .busy(let transfer) where upload?.hasBegun == false: handleCloseBeforeResponse(transfer, nil)
     case .busy where awaitsDelivery: keepsAlive = false
     case .busy(let transfer):
-      if response == .awaited { (response, firstByteAt) = (.inHead, tcp.loop.now) }
-      if backlog == nil { read(bytes, transfer) } else { keep(bytes, from: 0) }
-    case .relaying(let relay, let isFramed): pass(bytes, from: 0, to: relay, isFramed: isFramed)
+      if responseState == .awaitingHead { (responseState, firstByteAt) = (.inHead, tcp.loop.now) }
+      if backlog == nil { read(bytes, transfer) } else { appendToBacklog(bytes, from: 0) }
+    case .relaying(let relay, let isFramed): forward(bytes, from: 0, to: relay, isFramed: isFramed)
     case .closed: break
     }
   }
 
   /// Resumes reading a paused response body, starting with the buffered bytes.
   func resume(_ transfer: HTTPTransfer) {
-    guard carries(transfer), let bytes = backlog.take() else { return }
+    guard isRunning(transfer), let bytes = backlog.take() else { return }
     read(bytes.span, transfer)
-    if carries(transfer), backlog == nil { tcp.startReading() }
+    if isRunning(transfer), backlog == nil { tcp.startReading() }
   }
 
   private func read(_ bytes: Span<UInt8>, _ transfer: HTTPTransfer) {
     var offset = 0
-    let progress = transfer.client.nesting.inside { advance(bytes, &offset, transfer) }
-    guard carries(transfer) else { return }
+    let progress = transfer.client.reentrancy.withEngineOnStack { advance(bytes, &offset, transfer) }
+    guard isRunning(transfer) else { return }
     switch progress {
     case .needsMore, .failed: break
     case .paused:
       backlog = []
-      keep(bytes, from: offset)
+      appendToBacklog(bytes, from: offset)
       tcp.stopReading()
       // If the transfer itself is not paused, a highly compressed body is only yielding to other work on the event
       // loop.
@@ -203,7 +205,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     }
   }
 
-  private func keep(_ bytes: Span<UInt8>, from offset: Int) {
+  private func appendToBacklog(_ bytes: Span<UInt8>, from offset: Int) {
     // Guarded by: the closure's scope; the bytes are copied before it returns.
     bytes.extracting(offset..<bytes.count).withUnsafeBufferPointer { backlog?.append(contentsOf: $0) }
   }
@@ -215,7 +217,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
         if let body {
           guard !body.isSatisfied else { return .satisfied }
           guard !transfer.isPaused, body.drain() else { return .paused }
-          if response == .complete { return body.finish() ? .ended : .paused }
+          if responseState == .complete { return body.finish() ? .ended : .paused }
         }
         switch try parser.next(in: bytes, at: &offset) {
         case nil: return .needsMore
@@ -227,7 +229,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
           deliver(head, to: transfer)
         // Guarded by: the event loop's receive buffer, which stays valid until this call returns.
         case .body(let range): _ = bytes.extracting(range).withUnsafeBytes { body?.append($0) }
-        case .end: response = .complete
+        case .end: responseState = .complete
         }
       }
       return .failed
@@ -235,8 +237,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   }
 
   private func deliver(_ head: HTTPResponseHead, to transfer: HTTPTransfer) {
-    (response, keepsAlive) = (.inBody, head.keepsAlive)
-    isEarly = transfer.request.mustFinishBody(after: head.status, head.headers) && !isRequestDelivered
+    (responseState, keepsAlive) = (.inBody, head.keepsAlive)
+    isEarlyResponse = transfer.request.mustFinishBody(after: head.status, head.headers) && !isRequestDelivered
     let length: Int? = if case .length(let length) = head.framing { length } else { nil }
     let version = head.version == .http11 ? "1.1" : "1.0"
     _ = transfer.receive(
@@ -248,7 +250,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// whose head parser is more lenient. A complete head with ambiguous framing is not relayed, because libcurl would
   /// reject it too.
   private func recover(from error: HTTPError, _ transfer: HTTPTransfer) -> Progress {
-    let head = response == .inHead ? parser.unfinishedHead : []
+    let head = responseState == .inHead ? parser.unfinishedHead : []
     // An HTTP/2 server starts with its SETTINGS frame (RFC 9113, section 3.4).
     if head.count >= 4, head[0] == 0, head[3] == 4 {
       transfer.fail(.protocolError, "the server supports only cleartext HTTP/2; set http_version to \"2\"")
@@ -263,8 +265,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// Completes the exchange. The connection returns to the pool before the transfer ends, so that the request that gets
   /// the transfer's slot next can reuse it.
   private func finish(_ transfer: HTTPTransfer, isReusable: Bool) {
-    guard !isEarly else {
-      (response, keepsAlive, isEarly) = (.aheadOfRequest, keepsAlive && isReusable, false)
+    guard !isEarlyResponse else {
+      (responseState, keepsAlive, isEarlyResponse) = (.awaitingRequestDelivery, keepsAlive && isReusable, false)
       // Reading may have been paused, and a server that is blocked on writing may stop reading the request body.
       tcp.startReading()
       return awaitDelivery(of: transfer, pollingAfter: ClientLimits.deliveryPolls.lowerBound)
@@ -279,7 +281,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// Polls, with exponential backoff, until the server has acknowledged the whole request. The transfer's timeouts
   /// bound the wait.
   private func awaitDelivery(of transfer: HTTPTransfer, pollingAfter delay: Duration) {
-    guard carries(transfer) else { return }
+    guard isRunning(transfer) else { return }
     if isRequestDelivered { return finish(transfer, isReusable: true) }
     guard tcp.isOpen else { return _ = transfer.fail(.closed, TransferFailure.bodyNotDelivered) }
     tcp.loop.schedule(after: delay) { [self] in
@@ -290,7 +292,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   private func recycle() {
     // If the response came before the request was fully sent, the server would misread the rest of that request and the
     // next one, so the connection cannot be reused.
-    let isClean = tcp.queuedBytes == 0 && upload?.isOver ?? true
+    let isClean = tcp.queuedBytes == 0 && upload?.isFinished ?? true
     if isClean, tcp.isOpen, tcp.tls?.receivedCloseNotify != true { becomeIdle() } else { close() }
   }
 
@@ -298,8 +300,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     let start = transfer.startedAt
     let resolved = (transfer.hop?.startedAt ?? start) - start
     return HTTPClientTiming(
-      dns: resolved, connect: max(resolved, establishment.map { $0.tcp - start } ?? .zero),
-      tls: establishment?.tls.map { max(resolved, $0 - start) } ?? .zero,
+      dns: resolved, connect: max(resolved, handshakeTimes.map { $0.tcp - start } ?? .zero),
+      tls: handshakeTimes?.tls.map { max(resolved, $0 - start) } ?? .zero,
       firstByte: max(resolved, firstByteAt - start), total: MonotonicClock.now - start)
   }
 
@@ -308,20 +310,20 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   private func relay(
     _ transfer: HTTPTransfer, _ reason: CurlRelay.Reason, _ head: [UInt8], _ bytes: Span<UInt8>, from offset: Int
   ) {
-    if reason == .encoding { transfer.hop?.route.target.recordForeignEncoding(at: tcp.loop.now) }
+    if reason == .encoding { transfer.hop?.route.target.recordCurlOnlyEncoding(at: tcp.loop.now) }
     let relay: CurlRelay
     do throws(LoopError) { relay = try CurlRelay(from: self, timing: timing(of: transfer), on: tcp.loop) } catch {
       transfer.fail(.closed, "its response cannot be passed to libcurl: \(LoopError.text(of: error.errno))")
       return
     }
-    relay.isEarly = !isRequestDelivered
+    relay.isEarlyResponse = !isRequestDelivered
     state = .relaying(relay, isFramed: reason != .malformed)
     transfer.relayResponse(through: relay)
     relay.write(head.span)
-    pass(bytes, from: offset, to: relay, isFramed: reason != .malformed)
+    forward(bytes, from: offset, to: relay, isFramed: reason != .malformed)
   }
 
-  private func pass(_ bytes: Span<UInt8>, from start: Int, to relay: CurlRelay, isFramed: Bool) {
+  private func forward(_ bytes: Span<UInt8>, from start: Int, to relay: CurlRelay, isFramed: Bool) {
     var (offset, hasEnded) = (isFramed ? start : bytes.count, false)
     do throws(HTTPError) {
       while isFramed, !hasEnded, let event = try parser.next(in: bytes, at: &offset) {
@@ -355,12 +357,17 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
     switch state {
     case .idle:
-      pool.origin.keepAlive.ended(after: tcp.loop.now - idleSince)
+      pool.origin.keepAlive.recordServerClose(after: tcp.loop.now - idleSince)
       close()
-    case .reserved(let transfer): lose(transfer, error)
+    case .reserved(let transfer): handleCloseBeforeResponse(transfer, error)
     // A server that has only half-closed the connection may still be reading the request.
     case .busy where awaitsDelivery: keepsAlive = false
-    case .busy(let transfer): if response == .awaited { lose(transfer, error) } else { cutOff(transfer, error) }
+    case .busy(let transfer):
+      if responseState == .awaitingHead {
+        handleCloseBeforeResponse(transfer, error)
+      } else {
+        handleCloseDuringResponse(transfer, error)
+      }
     case .relaying(let relay, _):
       relay.responseDidEnd(withConnection: true)
       close()
@@ -368,16 +375,16 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     }
   }
 
-  private func lose(_ transfer: HTTPTransfer, _ error: LoopError?) {
+  private func handleCloseBeforeResponse(_ transfer: HTTPTransfer, _ error: LoopError?) {
     close()
     if let refusal = error?.tls, refusal.isLocalCertificateRejected {
       return transfer.certificateWasRejected(refusal.text)
     }
-    transfer.connectionWasLost(wasReused: establishment == nil, reason: error.map(Self.reason))
+    transfer.connectionWasLost(wasReused: handshakeTimes == nil, reason: error.map(Self.reason))
   }
 
-  private func cutOff(_ transfer: HTTPTransfer, _ error: LoopError?) {
-    if !isEarly {
+  private func handleCloseDuringResponse(_ transfer: HTTPTransfer, _ error: LoopError?) {
+    if !isEarlyResponse {
       pool.responseDidEnd(of: transfer, latency: tcp.loop.now - requestedAt, keepsAlive: false)
       close()
     }
@@ -392,8 +399,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       transfer.fail(.closed, TransferFailure.closedInBody(after: body.byteCount, reason))
       return
     }
-    transfer.client.nesting.inside { body.finishNow(atConnectionEnd: true) }
-    if isEarly { finish(transfer, isReusable: false) } else { transfer.responseDidEnd(timing(of: transfer)) }
+    transfer.client.reentrancy.withEngineOnStack { body.finishNow(atConnectionEnd: true) }
+    if isEarlyResponse { finish(transfer, isReusable: false) } else { transfer.responseDidEnd(timing(of: transfer)) }
   }
 
   private static func reason(_ error: LoopError) -> String { error.tls?.text ?? LoopError.text(of: error.errno) }

@@ -26,17 +26,17 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     case connecting(HappyEyeballsConnector)
     /// The process has run out of file descriptors or local ports, and the dial is waiting to retry.
     case awaitingSocket
-    case tunnelling(TCPConnection, TunnelHandshake)
-    case securing(TCPConnection)
+    case tunneling(TCPConnection, TunnelHandshake)
+    case handshaking(TCPConnection)
     case finished
   }
 
-  let pool: HostPool
+  let pool: HTTP1ConnectionPool
   /// The transfer that the dial was started for; nil once that transfer has been given another connection.
   private(set) var transfer: HTTPTransfer?
   var link = ListLink<HTTP1Dial>()
 
-  private let dialled: Origin
+  private let dialed: Origin
   private let addresses: [SocketAddress]
   private let timeout: Duration
   private let deadline: Instant
@@ -48,10 +48,10 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   private var timer: LoopTimer?
   private var slowTimer: LoopTimer?
 
-  init(for transfer: HTTPTransfer, in pool: HostPool, handshakes: HandshakeQueue?) {
+  init(for transfer: HTTPTransfer, in pool: HTTP1ConnectionPool, handshakes: HandshakeQueue?) {
     (self.transfer, self.pool, permit) = (transfer, pool, Permit(handshakes: handshakes))
-    dialled = transfer.hop?.route.dialled ?? pool.origin
-    addresses = pool.engine.addresses(of: dialled, for: transfer)
+    dialed = transfer.hop?.route.dialed ?? pool.origin
+    addresses = pool.engine.addresses(of: dialed, for: transfer)
     timeout = transfer.request.connectTimeout
     deadline = MonotonicClock.now + timeout
   }
@@ -63,8 +63,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     // The target rules may deny every address, because the DNS records may have changed since the hop was checked.
     guard !addresses.isEmpty else { return timer = loop.schedule(after: .zero) { self.fail(.forbidden) } }
     slowTimer = loop.schedule(after: ClientLimits.slowDial) { self.pool.dialIsSlow(self) }
-    guard case .tls(let demand, _, _) = pool.key else { return connect() }
-    pool.engine.contexts.get(demand) { [self] result in
+    guard case .tls(let settings, _, _) = pool.key else { return connect() }
+    pool.engine.contexts.get(settings) { [self] result in
       guard case .loadingContext = state else { return }
       switch result {
       case .success(let context):
@@ -75,14 +75,14 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     }
   }
 
-  func disown() { transfer = nil }
+  func detachTransfer() { transfer = nil }
   func takePermit() -> Permit? { permit.take() }
 
   /// Stops the dial and closes its socket. No outcome is reported to the pool afterward.
   func cancel() {
     switch finish() {
     case .connecting(let dial): dial.cancel()
-    case .tunnelling(let tcp, _), .securing(let tcp): tcp.close()
+    case .tunneling(let tcp, _), .handshaking(let tcp): tcp.close()
     case .loadingContext, .awaitingSocket, .finished: break
     }
   }
@@ -117,26 +117,26 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     tcp.delegate = self
     tcp.startReading()
     timer = loop.schedule(at: deadline) { [self] in
-      guard case .tunnelling = state else { return fail(.handshakeTimeout) }
+      guard case .tunneling = state else { return fail(.handshakeTimeout) }
       fail(.tunnel("the proxy did not respond to CONNECT within \(timeout.inSeconds) s"))
     }
-    guard let tunnel else { return secure(tcp) }
-    state = .tunnelling(tcp, TunnelHandshake())
+    guard let tunnel else { return startTLS(tcp) }
+    state = .tunneling(tcp, TunnelHandshake())
     tcp.write(
       TunnelHandshake.request(
         to: pool.origin.name, authorization: tunnel.authorization, userAgent: pool.engine.userAgent))
   }
 
-  private func secure(_ tcp: TCPConnection) {
+  private func startTLS(_ tcp: TCPConnection) {
     guard let context, case .tls(_, let member, _) = pool.key else { preconditionFailure("TLS without a context") }
-    state = .securing(tcp)
+    state = .handshaking(tcp)
     let stream = TLSStream(to: pool.origin.host, context, member: member, resuming: pool.tickets.take(for: context))
     tcp.startTLS(with: stream) { self.succeed(tcp) }
   }
 
   private func succeed(_ tcp: TCPConnection) {
     _ = finish()
-    let connection = HTTP1Connection(tcp, context: context, to: dialled, connectedAt: connectedAt, in: pool)
+    let connection = HTTP1Connection(tcp, context: context, to: dialed, connectedAt: connectedAt, in: pool)
     pool.dial(self, didConnect: connection)
   }
 
@@ -154,10 +154,10 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   // MARK: TCPConnectionDelegate
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
-    guard case .tunnelling(let tcp, var handshake) = state else { return }
+    guard case .tunneling(let tcp, var handshake) = state else { return }
     switch handshake.receive(bytes) {
-    case .needsMore: state = .tunnelling(tcp, handshake)
-    case .established: secure(tcp)
+    case .needsMore: state = .tunneling(tcp, handshake)
+    case .established: startTLS(tcp)
     case .failed(let reason): fail(.tunnel(reason))
     }
   }
@@ -165,7 +165,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   func connectionDrained(_ connection: TCPConnection) {}
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
-    if case .tunnelling = state { return fail(.tunnel("the proxy closed the connection in response to CONNECT")) }
+    if case .tunneling = state { return fail(.tunnel("the proxy closed the connection in response to CONNECT")) }
     fail(error?.tls.map { .tls($0) } ?? .closedInHandshake(error))
   }
 
@@ -184,12 +184,12 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
       transfer.protocolWasRefused()
     case .tls(let failure):
       let code: HTTPClientError.Code = failure.cause == .localCertificate ? .badRequest : .tls
-      transfer.fail(code, failure.sentence, certificate: failure.certificate)
+      transfer.fail(code, failure.userMessage, certificate: failure.certificate)
     case .handshakeTimeout:
       transfer.fail(.connect, "connected, but the TLS handshake did not finish within \(timeout.inSeconds) s")
     case .closedInHandshake(let error):
       let reason = error.map { ": \(LoopError.text(of: $0.errno))" } ?? ""
-      transfer.hop?.didLoseHandshake()
+      transfer.hop?.didCloseDuringHandshake()
       transfer.fail(.tls, "the server closed the connection during the TLS handshake\(reason)")
     }
   }

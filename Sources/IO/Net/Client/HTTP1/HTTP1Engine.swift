@@ -8,12 +8,12 @@ import Loop
 /// Guarded by: the client's event loop.
 final class HTTP1Engine {
   let loop: EventLoop
-  let contexts: ClientContexts
+  let contexts: TLSContextCache
   /// The serialized `User-Agent` header line.
   let userAgent: [UInt8]?
   let handshakes = HandshakeQueue(limit: ClientLimits.handshakes)
   let backpressure: Backpressure?
-  private(set) var connections = HTTPClientFigures.Connections()
+  private(set) var connections = HTTPClientStatistics.Connections()
 
   private let configuration: HTTPClientConfiguration
   private let slots: ConnectionSlots
@@ -24,16 +24,16 @@ final class HTTP1Engine {
 
   init(_ configuration: HTTPClientConfiguration, slots: ConnectionSlots, on loop: EventLoop) {
     (self.configuration, self.slots, self.loop) = (configuration, slots, loop)
-    contexts = ClientContexts(loop: loop)
+    contexts = TLSContextCache(loop: loop)
     userAgent = configuration.userAgent.map { Array("User-Agent: \($0)\r\n".utf8) }
     backpressure = configuration.isCongested.map { Backpressure(on: loop, isCongested: $0) }
   }
 
   /// Returns whether this engine can run `transfer`. libcurl is needed for HTTP/2, `CONNECT` requests, SOCKS and HTTPS
   /// proxies, content codings other than `gzip` and `deflate`, and IPv6 zone IDs.
-  static func canCarry(_ transfer: HTTPTransfer, on route: Route) -> Bool {
-    guard route.proxy?.isPlainHTTP ?? true, !route.dialled.addresses.all.isEmpty else { return false }
-    guard transfer.request.version != .http2, !route.target.speaksOnlyHTTP2, transfer.request.method != "CONNECT" else {
+  static func canHandle(_ transfer: HTTPTransfer, on route: Route) -> Bool {
+    guard route.proxy?.isPlainHTTP ?? true, !route.dialed.addresses.all.isEmpty else { return false }
+    guard transfer.request.version != .http2, !route.target.requiresHTTP2, transfer.request.method != "CONNECT" else {
       return false
     }
     return !CurlEngine.mustDecode(transfer, on: route)
@@ -41,12 +41,12 @@ final class HTTP1Engine {
 
   /// Returns the connection pool for `transfer`. Plain HTTP requests through a proxy share the proxy's pool, whatever
   /// their target. A tunnel leads to a single target, so it belongs to a pool of that target.
-  func pool(for transfer: HTTPTransfer, on route: Route) -> HostPool {
-    guard route.endpoint.isTLS else { return route.dialled.pool(for: .plain, in: self) }
+  func pool(for transfer: HTTPTransfer, on route: Route) -> HTTP1ConnectionPool {
+    guard route.endpoint.isTLS else { return route.dialed.pool(for: .plain, in: self) }
     let tunnel = route.proxy.map {
       PoolKey.Tunnel(proxy: $0.origin.name, authorization: $0.authorization(for: transfer.request.headers))
     }
-    let key = PoolKey.tls(TLSDemand(transfer.request, configuration), member: transfer.request.member, tunnel)
+    let key = PoolKey.tls(TLSClientSettings(transfer.request, configuration), member: transfer.request.member, tunnel)
     return route.target.pool(for: key, in: self)
   }
 
@@ -55,24 +55,24 @@ final class HTTP1Engine {
   ///
   /// The limit grows with the number of requests in flight: the more work the event loop has, the less one wait delays
   /// the workload as a whole.
-  func patience(of transfer: HTTPTransfer, isTLS: Bool) -> Duration? {
+  func maxReuseWait(of transfer: HTTPTransfer, isTLS: Bool) -> Duration? {
     // The `RequestGate` has already paced a rate-limited request, and a further delay would lower its rate.
     guard configuration.prefersReuse, transfer.hop?.isGated != true, transfer.request.notBefore == nil else {
       return nil
     }
-    if backpressure?.isHoldingBack == true { return ClientLimits.longestReuseWait }
+    if backpressure?.isThrottling == true { return ClientLimits.maxReuseWait }
     // The recent peak load is used instead of the current load, because connections that are dialed near the end of a
     // burst would serve only one request each.
-    if slots.inUse >= peakLoad.requests || loop.now - peakLoad.at > ClientLimits.longestReuseWait {
+    if slots.inUse >= peakLoad.requests || loop.now - peakLoad.at > ClientLimits.maxReuseWait {
       peakLoad = (slots.inUse, loop.now)
     }
     let perRequest = isTLS ? ClientLimits.reuseWaitPerRequest.tls : ClientLimits.reuseWaitPerRequest.plain
-    return min(perRequest * peakLoad.requests, ClientLimits.longestReuseWait)
+    return min(perRequest * peakLoad.requests, ClientLimits.maxReuseWait)
   }
 
   var load: PoolGrowth.Load {
     if handshakes.isBusy { return .handshaking }
-    return backpressure?.hasHeldBackRecently == true ? .congested : .light
+    return backpressure?.hasThrottledRecently == true ? .congested : .light
   }
 
   /// Returns the addresses of `origin` that the target rules allow `transfer` to connect to.
@@ -109,7 +109,7 @@ final class HTTP1Engine {
   /// connections get only the remainder. Called before this engine or libcurl dials.
   func closeSurplusIdleConnections() {
     let surplus = idle.count + slots.inUse - configuration.maxConnections
-    for _ in 0..<min(max(0, surplus), ClientLimits.closedPerTurn) { idle.first?.close() }
+    for _ in 0..<min(max(0, surplus), ClientLimits.maxClosesPerIteration) { idle.first?.close() }
   }
 
   /// Resets some idle connections when the process has run out of file descriptors or local ports. Returns false if
@@ -118,7 +118,7 @@ final class HTTP1Engine {
   func reclaimSockets() -> Bool {
     guard !idle.isEmpty else { return false }
     // A reset frees the port at once, whereas a normal close leaves it in TIME_WAIT.
-    for _ in 0..<min(idle.count / 4 + 1, ClientLimits.closedPerTurn) { idle.first?.close(resetting: true) }
+    for _ in 0..<min(idle.count / 4 + 1, ClientLimits.maxClosesPerIteration) { idle.first?.close(resetting: true) }
     return true
   }
 
@@ -126,7 +126,7 @@ final class HTTP1Engine {
     guard let oldest = idle.first else { return }
     idleTimer = loop.schedule(at: oldest.idleSince + ClientLimits.idleTimeout) { [self] in
       idleTimer = nil
-      for _ in 0..<ClientLimits.closedPerTurn {
+      for _ in 0..<ClientLimits.maxClosesPerIteration {
         guard let oldest = idle.first, loop.now - oldest.idleSince >= ClientLimits.idleTimeout else { break }
         oldest.close()
       }

@@ -14,7 +14,7 @@ enum HTTP1RequestHead {
     appendTarget(transfer.request.url, from: endpoint.prefix.utf8.count, to: &bytes)
     let hasCredentials = isForwarded && hop.route.proxy?.url.authorization != nil
     if transfer.request.headers.isEmpty, hop.cookies == nil, !hasCredentials, case .none = Framing(transfer) {
-      bytes += plainTail(of: transfer, hop, userAgent)
+      bytes += cachedSuffix(of: transfer, hop, userAgent)
     } else {
       appendFields(of: transfer, hop, userAgent, to: &bytes)
     }
@@ -22,19 +22,21 @@ enum HTTP1RequestHead {
 
   /// Returns the bytes after the request target for a request without custom headers or a body. Most requests to a host
   /// are like that, so the result is cached in the `Endpoint`.
-  private static func plainTail(of transfer: HTTPTransfer, _ hop: Hop, _ userAgent: [UInt8]?) -> [UInt8] {
+  private static func cachedSuffix(of transfer: HTTPTransfer, _ hop: Hop, _ userAgent: [UInt8]?) -> [UInt8] {
     let endpoint = hop.route.endpoint
-    let known = transfer.request.acceptsCompression ? endpoint.plainTails.compressed : endpoint.plainTails.identity
-    if let known { return known }
-    var tail: [UInt8] = []
-    tail.reserveCapacity(128)
-    appendFields(of: transfer, hop, userAgent, to: &tail)
+    let cached =
+      transfer.request.acceptsCompression
+      ? endpoint.cachedHeadSuffixes.compressed : endpoint.cachedHeadSuffixes.identity
+    if let cached { return cached }
+    var suffix: [UInt8] = []
+    suffix.reserveCapacity(128)
+    appendFields(of: transfer, hop, userAgent, to: &suffix)
     if transfer.request.acceptsCompression {
-      endpoint.plainTails.compressed = tail
+      endpoint.cachedHeadSuffixes.compressed = suffix
     } else {
-      endpoint.plainTails.identity = tail
+      endpoint.cachedHeadSuffixes.identity = suffix
     }
-    return tail
+    return suffix
   }
 
   private static func appendFields(
@@ -49,7 +51,7 @@ enum HTTP1RequestHead {
     } else {
       bytes += hop.route.endpoint.hostLine
     }
-    if !hop.route.isTunnelled, let credentials = hop.route.proxy?.authorization(for: headers) {
+    if !hop.route.isTunneled, let credentials = hop.route.proxy?.authorization(for: headers) {
       append("Proxy-Authorization: ", to: &bytes)
       bytes += credentials
       append("\r\n", to: &bytes)
@@ -121,19 +123,19 @@ enum HTTP1RequestHead {
   private static func append(_ headers: HTTPHeaders, decodes: Bool, isProxied: Bool, to bytes: inout [UInt8]) {
     headers.forEach { name, value in
       switch name.count {
-      case 4 where name.elementsEqual("host".utf8, by: same): return
+      case 4 where name.elementsEqual("host".utf8, by: equalsIgnoringCase): return
       // `Expect` is dropped because the body is always sent immediately. A server that would send 100 (Continue) still
       // gets the body, and no server can keep rejecting the expectation with 417.
-      case 6 where name.elementsEqual("expect".utf8, by: same): return
+      case 6 where name.elementsEqual("expect".utf8, by: equalsIgnoringCase): return
       // The cookie jar's cookies and the request's own have already been written as one field.
-      case 6 where name.elementsEqual("cookie".utf8, by: same): return
+      case 6 where name.elementsEqual("cookie".utf8, by: equalsIgnoringCase): return
       // The client sets the framing fields itself.
-      case 14 where name.elementsEqual("content-length".utf8, by: same): return
-      case 15 where decodes && name.elementsEqual("accept-encoding".utf8, by: same): return
-      case 17 where name.elementsEqual("transfer-encoding".utf8, by: same): return
+      case 14 where name.elementsEqual("content-length".utf8, by: equalsIgnoringCase): return
+      case 15 where decodes && name.elementsEqual("accept-encoding".utf8, by: equalsIgnoringCase): return
+      case 17 where name.elementsEqual("transfer-encoding".utf8, by: equalsIgnoringCase): return
       // This field has already been sent to the proxy, and the origin server at the end of a tunnel must not receive
       // it.
-      case 19 where isProxied && name.elementsEqual("proxy-authorization".utf8, by: same): return
+      case 19 where isProxied && name.elementsEqual("proxy-authorization".utf8, by: equalsIgnoringCase): return
       default: break
       }
       bytes += name
@@ -143,7 +145,7 @@ enum HTTP1RequestHead {
     }
   }
 
-  private static func same(_ left: UInt8, _ right: UInt8) -> Bool {
+  private static func equalsIgnoringCase(_ left: UInt8, _ right: UInt8) -> Bool {
     left == right || (left | 0x20 == right && right >= UInt8(ascii: "a") && right <= UInt8(ascii: "z"))
   }
 

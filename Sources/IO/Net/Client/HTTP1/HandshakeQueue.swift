@@ -13,7 +13,7 @@ final class HandshakeQueue {
 
   /// Acquires a handshake slot for `pool`. If this returns false, the pool is queued, and its `serve()` is called when
   /// its turn comes.
-  func acquire(for pool: HostPool) -> Bool {
+  func acquire(for pool: HTTP1ConnectionPool) -> Bool {
     guard pools.admits(pool, isAvailable: active < limit) else { return false }
     active += 1
     return true

@@ -28,7 +28,7 @@ struct PoolGrowth {
     responsesPerDial = isTLS ? ClientLimits.responsesPerDial.tls : ClientLimits.responsesPerDial.plain
   }
 
-  mutating func requestDidStart(isOnlyOne: Bool, at now: Instant) { if isOnlyOne { lastProgress = now } }
+  mutating func requestDidStart(isOnlyRequest: Bool, at now: Instant) { if isOnlyRequest { lastProgress = now } }
 
   mutating func responseDidEnd(latency sample: Duration, isForwarded: Bool = false, at now: Instant) {
     let previous = latency ?? sample
@@ -40,12 +40,12 @@ struct PoolGrowth {
   ///
   /// - Parameters:
   ///   - connections: the number of connections in the pool, including dials in progress; at least one.
-  ///   - patience: the maximum time that a transfer should wait for a busy connection.
-  func nextDial(queued: Int, connections: Int, patience: Duration, load: Load = .light) -> Instant {
+  ///   - maxWait: the maximum time that a transfer should wait for a busy connection.
+  func nextDial(queued: Int, connections: Int, maxWait: Duration, load: Load = .light) -> Instant {
     guard responses < connections * responsesPerDial else { return .zero }
-    // At this latency, the last transfer in the queue would wait for exactly `patience`.
-    let tolerable = queued > connections ? patience * connections / queued : patience
-    if load != .handshaking, latency ?? .zero > tolerable { return .zero }
-    return lastProgress + (load == .light ? tolerable : patience)
+    // At this latency, the last transfer in the queue would wait for exactly `maxWait`.
+    let maxLatency = queued > connections ? maxWait * connections / queued : maxWait
+    if load != .handshaking, latency ?? .zero > maxLatency { return .zero }
+    return lastProgress + (load == .light ? maxLatency : maxWait)
   }
 }

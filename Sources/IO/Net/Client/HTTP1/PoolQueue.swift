@@ -5,15 +5,15 @@ import Loop
 ///
 /// Guarded by: the client's event loop.
 final class PoolQueue {
-  @exclusivity(unchecked) private var waiting = FIFO<HostPool>()
+  @exclusivity(unchecked) private var waiting = FIFO<HTTP1ConnectionPool>()
   private var members: Set<ObjectIdentifier> = []
   /// The pool whose turn it is; nil once it has used that turn.
-  private var current: HostPool?
+  private var current: HTTP1ConnectionPool?
 
   var isEmpty: Bool { waiting.isEmpty }
 
   /// Returns whether `pool` may use the resource now. If not, the pool is queued.
-  func admits(_ pool: HostPool, isAvailable: Bool) -> Bool {
+  func admits(_ pool: HTTP1ConnectionPool, isAvailable: Bool) -> Bool {
     if isAvailable, waiting.isEmpty || current === pool {
       current = nil
       return true

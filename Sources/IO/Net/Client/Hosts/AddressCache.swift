@@ -28,7 +28,7 @@ struct AddressCache {
 
   mutating func store(_ addresses: [SocketAddress], ttl: Duration, at now: Instant) {
     if addresses != all { (all, generation) = (addresses, generation + 1) }
-    (refreshAt, usableUntil) = (now + ttl, now + ttl + ClientLimits.staleAddresses)
+    (refreshAt, usableUntil) = (now + ttl, now + ttl + ClientLimits.staleAddressLifetime)
   }
 
   mutating func refreshDidFail(at now: Instant) { refreshAt = now + ClientLimits.refreshRetry }

@@ -89,7 +89,7 @@ final class ConnectionSlots: @unchecked Sendable {
 
   private func borrow(for host: Host) {
     guard let shared, !exchange(&host.isBorrowing, with: true) else { return }
-    shared.ask(for: host.name, by: loop) { [self] in
+    shared.acquire(for: host.name, by: loop) { [self] in
       host.isBorrowing = false
       host.borrowed += 1
       serve(host)
@@ -104,7 +104,7 @@ final class ConnectionSlots: @unchecked Sendable {
   private func returnBorrowed(_ host: Host) {
     while host.borrowed > 0, hasFreeSlot(host) {
       host.borrowed -= 1
-      shared?.giveBack(host.name)
+      shared?.release(host.name)
     }
   }
 }

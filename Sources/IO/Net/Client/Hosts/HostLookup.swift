@@ -16,7 +16,7 @@ final class HostLookup {
 
   /// Returns whether the origin's cached addresses can be used immediately. Starts a background refresh if they are
   /// stale.
-  static func isUnnecessary(for origin: Origin, group: Int, in client: HTTPClient) -> Bool {
+  static func canUseCachedAddresses(for origin: Origin, group: Int, in client: HTTPClient) -> Bool {
     let status = origin.addresses.status(at: client.loop.now)
     if status == .needsRefresh {
       _ = HostLookup(origin, group: group, in: client) { [loop = client.loop] failure in

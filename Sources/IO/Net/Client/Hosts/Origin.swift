@@ -13,17 +13,17 @@ final class Origin {
   let slots: ConnectionSlots.Host
   @exclusivity(unchecked) var addresses: AddressCache
   @exclusivity(unchecked) var keepAlive = KeepAliveHistory()
-  @exclusivity(unchecked) var speaksOnlyHTTP2 = false
+  @exclusivity(unchecked) var requiresHTTP2 = false
   /// The URL prefixes under which the `OriginTable` stores this origin's endpoints.
   var prefixes: [String] = []
   /// The generation of `addresses` that was last loaded into libcurl's DNS cache.
   var curlGeneration = 0
 
   /// The only connection pool of nearly every origin. `otherPools` holds those for additional TLS settings and proxies.
-  @exclusivity(unchecked) private var mainPool: HostPool?
-  private var otherPools: [PoolKey: HostPool] = [:]
-  private var foreignEncodingUntil = Instant.zero
-  private var hops = 0
+  @exclusivity(unchecked) private var mainPool: HTTP1ConnectionPool?
+  private var otherPools: [PoolKey: HTTP1ConnectionPool] = [:]
+  private var curlOnlyEncodingUntil = Instant.zero
+  private var activeHops = 0
   private var wasUsed = false
 
   init(_ parts: URLParts, name: String) {
@@ -33,21 +33,21 @@ final class Origin {
   }
 
   /// Returns whether the server recently sent a content coding that was not requested and that only libcurl can decode.
-  func usesForeignEncoding(at now: Instant) -> Bool { now < foreignEncodingUntil }
-  func recordForeignEncoding(at now: Instant) { foreignEncodingUntil = now + ClientLimits.foreignEncodingTTL }
+  func usesCurlOnlyEncoding(at now: Instant) -> Bool { now < curlOnlyEncodingUntil }
+  func recordCurlOnlyEncoding(at now: Instant) { curlOnlyEncodingUntil = now + ClientLimits.unsupportedEncodingTTL }
 
   // MARK: Pools
 
-  func pool(for key: PoolKey, in engine: HTTP1Engine) -> HostPool {
+  func pool(for key: PoolKey, in engine: HTTP1Engine) -> HTTP1ConnectionPool {
     if let mainPool, mainPool.key == key { return mainPool }
     if let pool = otherPools[key] { return pool }
-    let pool = HostPool(key, at: self, in: engine)
+    let pool = HTTP1ConnectionPool(key, at: self, in: engine)
     if mainPool?.isEmpty ?? true { mainPool = pool } else { otherPools[key] = pool }
     return pool
   }
 
   /// Removes a pool that has become empty. The main pool is kept, to preserve its TLS session tickets.
-  func poolDidEmpty(_ pool: HostPool) {
+  func poolDidEmpty(_ pool: HTTP1ConnectionPool) {
     guard pool !== mainPool else { return }
     // Removal is deferred, because the pool may be about to dial.
     pool.engine.loop.schedule(after: .zero) { [self] in
@@ -63,10 +63,10 @@ final class Origin {
 
   // MARK: Eviction
 
-  func retain() { (hops, wasUsed) = (hops + 1, true) }
-  func release() { hops -= 1 }
+  func retain() { (activeHops, wasUsed) = (activeHops + 1, true) }
+  func release() { activeHops -= 1 }
 
   /// Clears the CLOCK reference bit, and returns whether the origin can be evicted: no `Hop` retains it now, and none
   /// has started using it since the previous call.
-  func sweep() -> Bool { !exchange(&wasUsed, with: false) && hops == 0 }
+  func sweep() -> Bool { !exchange(&wasUsed, with: false) && activeHops == 0 }
 }

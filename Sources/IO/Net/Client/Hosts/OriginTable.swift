@@ -27,7 +27,7 @@ final class OriginTable {
   func route(for request: inout HTTPClientRequest) throws(URLFlaw) -> Route {
     // Eviction runs first, so that neither the target nor the proxy of this route is evicted before the hop retains it.
     if origins.count >= ClientLimits.origins { evict() }
-    let endpoint = if let known = knownEndpoint(of: request.url) { known } else { try parse(&request) }
+    let endpoint = if let cached = cachedEndpoint(of: request.url) { cached } else { try parse(&request) }
     guard let text = request.proxy else { return Route(endpoint: endpoint, proxy: nil) }
     return Route(endpoint: endpoint, proxy: try proxy(text))
   }
@@ -37,7 +37,7 @@ final class OriginTable {
     (origins, endpoints, latest, latestProxy) = ([:], [:], nil, nil)
   }
 
-  private func knownEndpoint(of url: String) -> Endpoint? {
+  private func cachedEndpoint(of url: String) -> Endpoint? {
     if let latest, Self.isNormalized(url, after: latest.prefix) { return latest.endpoint }
     guard let prefix = Self.prefix(of: url), let endpoint = endpoints[prefix] else { return nil }
     latest = (Array(prefix.utf8), endpoint)
@@ -46,8 +46,8 @@ final class OriginTable {
 
   private func parse(_ request: inout HTTPClientRequest) throws(URLFlaw) -> Endpoint {
     let url = try WebURL(request.url)
-    if url.address != request.url { request.ask(for: url) }
-    let prefix = url.parts.urlStart
+    if url.textWithoutCredentials != request.url { request.setURL(for: url) }
+    let prefix = url.parts.serializedOrigin
     if let endpoint = endpoints[prefix] { return endpoint }
     let endpoint = Endpoint(url.parts, prefix: prefix, at: origin(url.parts))
     endpoints[prefix] = endpoint
@@ -67,7 +67,7 @@ final class OriginTable {
   }
 
   private func origin(_ parts: URLParts) -> Origin {
-    let name = parts.name
+    let name = parts.authority
     if let origin = origins[name] { return origin }
     let origin = Origin(parts, name: name)
     origins[name] = origin

@@ -8,9 +8,9 @@ struct Route: CustomStringConvertible {
   /// The origin in the request's URL. Connection slots and limits apply to this origin, even if a proxy is used.
   var target: Origin { endpoint.origin }
   /// The origin that the client resolves and connects to: the proxy if there is one, otherwise the target.
-  var dialled: Origin { proxy?.origin ?? endpoint.origin }
+  var dialed: Origin { proxy?.origin ?? endpoint.origin }
   /// Whether the proxy relays bytes (`CONNECT`) instead of forwarding the request.
-  var isTunnelled: Bool { proxy != nil && endpoint.isTLS }
+  var isTunneled: Bool { proxy != nil && endpoint.isTLS }
 
   var description: String { proxy.map { "\(target.name) through the proxy \($0.origin.name)" } ?? target.name }
 
@@ -37,11 +37,11 @@ final class Endpoint {
   let hostLine: [UInt8]
   /// The serialized request head after the request target, for requests without custom headers or a body, with and
   /// without `Accept-Encoding`. Built on first use.
-  @exclusivity(unchecked) var plainTails: (compressed: [UInt8]?, identity: [UInt8]?)
+  @exclusivity(unchecked) var cachedHeadSuffixes: (compressed: [UInt8]?, identity: [UInt8]?)
 
   init(_ parts: URLParts, prefix: String, at origin: Origin) {
     (self.origin, self.prefix, isTLS) = (origin, prefix, parts.scheme == "https")
-    hostLine = Array("Host: \(parts.hostField)\r\n".utf8)
+    hostLine = Array("Host: \(parts.hostHeader)\r\n".utf8)
   }
 }
 

@@ -27,15 +27,15 @@ package final class SharedSlots: @unchecked Sendable {
   ///
   /// - Parameter loop: the event loop that manages the remainder.
   package static func divide(_ limit: Int, among clients: Int, on loop: EventLoop) -> (own: Int, shared: SharedSlots?) {
-    let rest = limit % clients
-    return (limit / clients, rest == 0 ? nil : SharedSlots(rest, on: loop))
+    let remainder = limit % clients
+    return (limit / clients, remainder == 0 ? nil : SharedSlots(remainder, on: loop))
   }
 
   init(_ perHost: Int, on loop: EventLoop) { (self.perHost, self.loop) = (perHost, loop) }
 
   /// Requests a slot for `host`. Calls `granted` once on the `borrower` loop, with no timeout. The borrower must return
-  /// the slot with `giveBack`.
-  func ask(for host: String, by borrower: EventLoop, granted: @escaping @Sendable () -> Void) {
+  /// the slot with `release`.
+  func acquire(for host: String, by borrower: EventLoop, granted: @escaping @Sendable () -> Void) {
     loop.execute { [self] in
       if hosts[host, default: Host()].lent < perHost {
         hosts[host, default: Host()].lent += 1
@@ -46,7 +46,7 @@ package final class SharedSlots: @unchecked Sendable {
     }
   }
 
-  func giveBack(_ host: String) {
+  func release(_ host: String) {
     loop.execute { [self] in
       if let next = hosts[host]?.waiting.popFirst() { return next.loop.execute(next.granted) }
       hosts[host]?.lent -= 1

@@ -9,7 +9,7 @@ import TLS
 /// If they were given the directory itself, OpenSSL would search it on the event loop during handshakes, and libcurl
 /// would parse the whole bundle again for each connection.
 final class MergedCABundle: Sendable {
-  private static let fileBytes = 16 << 20
+  private static let maxFileBytes = 16 << 20
   private static let refreshSeconds: UInt32 = 60
 
   private let bundle: String?
@@ -53,7 +53,7 @@ final class MergedCABundle: Sendable {
 
   /// Refreshes the bundle now, and then periodically on a background thread, because libcurl may reopen `path` at any
   /// time.
-  func keepFresh() {
+  func startRefreshing() {
     refresh()
     try? BackgroundThread("ca-bundle").run { [self] in
       while true {
@@ -65,10 +65,10 @@ final class MergedCABundle: Sendable {
 
   private func merge() -> [UInt8] {
     var merged = bundle.flatMap(Self.read) ?? []
-    var known = Set(Self.certificates(in: merged))
+    var seen = Set(Self.certificates(in: merged))
     for directory in directories {
       for name in ((try? Directory.names(in: directory)) ?? []).sorted() {
-        for text in Self.certificates(in: Self.read("\(directory)/\(name)") ?? []) where known.insert(text).inserted {
+        for text in Self.certificates(in: Self.read("\(directory)/\(name)") ?? []) where seen.insert(text).inserted {
           // Each certificate is validated first, because OpenSSL rejects a whole bundle if one certificate is corrupt.
           if (try? TLSTrustStore(pem: text)) != nil { merged += "\n\(text)\n".utf8 }
         }
@@ -81,7 +81,7 @@ final class MergedCABundle: Sendable {
   /// forever.
   private static func read(_ path: String) -> [UInt8]? {
     guard (try? FileStatus(at: path).isRegular) == true else { return nil }
-    return try? File.contents(at: path, limit: fileBytes)
+    return try? File.contents(at: path, limit: maxFileBytes)
   }
 
   private static func certificates(in bytes: [UInt8]) -> [String] {

@@ -10,21 +10,21 @@ package struct AddressRange: Sendable, Equatable, CustomStringConvertible {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false)
     guard parts.count <= 2, let address = SocketAddress(ip: String(parts[0]), port: 0) else { return nil }
     bytes = address.ipBytes
-    let most = bytes.count * 8
+    let maxBits = bytes.count * 8
     guard parts.count == 2 else {
-      bits = most
+      bits = maxBits
       return
     }
-    guard let bits = Int(parts[1]), 0...most ~= bits else { return nil }
+    guard let bits = Int(parts[1]), 0...maxBits ~= bits else { return nil }
     self.bits = bits
   }
 
   package func contains(_ address: SocketAddress) -> Bool {
     guard address.ipBytes.count == bytes.count else { return false }
-    let whole = bits / 8
-    guard address.ipBytes[..<whole].elementsEqual(bytes[..<whole]) else { return false }
-    let rest = bits % 8
-    return rest == 0 || (address.ipBytes[whole] ^ bytes[whole]) >> (8 - rest) == 0
+    let wholeBytes = bits / 8
+    guard address.ipBytes[..<wholeBytes].elementsEqual(bytes[..<wholeBytes]) else { return false }
+    let remainingBits = bits % 8
+    return remainingBits == 0 || (address.ipBytes[wholeBytes] ^ bytes[wholeBytes]) >> (8 - remainingBits) == 0
   }
 
   package var description: String {

@@ -3,7 +3,7 @@ import Loop
 /// The addresses that are not routed on the public internet. A public site must not be able to direct the client to
 /// them (SSRF).
 enum PrivateAddresses {
-  enum Reach { case `public`, mixed, `private` }
+  enum AddressScope { case `public`, mixed, `private` }
 
   static let denial = "a public site may not send requests to a private address"
 
@@ -13,16 +13,16 @@ enum PrivateAddresses {
     .compactMap(AddressRange.init)
 
   static func contain(_ address: SocketAddress) -> Bool {
-    TargetRules.isInner(address) || networks.contains { $0.contains(address.meant) }
+    TargetRules.isLocal(address) || networks.contains { $0.contains(address.effectiveAddress) }
   }
 
   /// Returns whether the addresses of the route's target are public, private or mixed. A proxy resolves names itself,
   /// so through a proxy only IP literals and well-known local names can be recognized as private.
-  static func reach(of route: Route) -> Reach {
+  static func scope(of route: Route) -> AddressScope {
     let target = route.target
     guard route.proxy == nil else {
       let literal = SocketAddress(ip: String(target.host.prefix { $0 != "%" }), port: target.port)
-      return literal.map(contain) ?? TargetRules.isInner(host: target.host) ? .private : .public
+      return literal.map(contain) ?? TargetRules.isLocal(host: target.host) ? .private : .public
     }
     let count = target.addresses.all.count(where: contain)
     return count == 0 ? .public : count == target.addresses.all.count ? .private : .mixed
@@ -45,7 +45,7 @@ package final class AddressLog: @unchecked Sendable {
   package func recordRefusal() { hasRefusal = true }
 
   func record(_ route: Route) {
-    hasPublicHop = hasPublicHop || PrivateAddresses.reach(of: route) != .private
+    hasPublicHop = hasPublicHop || PrivateAddresses.scope(of: route) != .private
     isPrivate = !hasPublicHop
   }
 }
@@ -54,6 +54,6 @@ extension HTTPClientRequest {
   /// Updates `addressLog` and applies `staysPublic`. Call it for each hop that is allowed.
   mutating func recordAddresses(of route: Route) {
     addressLog?.record(route)
-    if staysPublic, PrivateAddresses.reach(of: route) == .public { forbidsPrivateAddresses = true }
+    if staysPublic, PrivateAddresses.scope(of: route) == .public { forbidsPrivateAddresses = true }
   }
 }

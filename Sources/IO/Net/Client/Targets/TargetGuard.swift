@@ -11,18 +11,18 @@ package final class TargetGuard: Sendable {
 
   package init(_ rules: TargetRules) { self.rules = rules }
 
-  package func note(members addresses: Set<SocketAddress>) { members.withLock { $0 = addresses } }
+  package func update(members addresses: Set<SocketAddress>) { members.withLock { $0 = addresses } }
 
   /// Returns the reason why `host` must not be reached at `address`, or nil if it may.
   func denial(of host: String, at address: SocketAddress) -> String? {
-    let isMembers = rules.guardsInner && members.withLock { $0.contains(address) }
-    return rules.denial(of: host, at: address, isMembers: isMembers)
+    let isMemberAddress = rules.deniesLocalTargets && members.withLock { $0.contains(address) }
+    return rules.denial(of: host, at: address, isMemberAddress: isMemberAddress)
   }
 
   /// Returns the reason why the route is denied, or nil if at least one of its addresses is allowed.
   func denial(of route: Route) -> String? {
     if route.proxy != nil, let denial = denial(behindProxy: route.target) { return denial }
-    let denials = route.dialled.addresses.all.map { denial(of: route.dialled.host, at: $0) }
+    let denials = route.dialed.addresses.all.map { denial(of: route.dialed.host, at: $0) }
     return denials.allSatisfy { $0 != nil } ? denials.first ?? nil : nil
   }
 

@@ -5,7 +5,7 @@ import Loop
 package struct TargetRules: Sendable, Equatable {
   /// The loopback, link-local and cloud metadata ranges, which are meant only for this machine. A secured cluster
   /// denies them unless an address rule allows them.
-  private static let inner: [(range: AddressRange, what: String)] = [
+  private static let localRanges: [(range: AddressRange, what: String)] = [
     ("127.0.0.0/8", "a loopback address"), ("::1/128", "a loopback address"),
     ("0.0.0.0/8", "an address of this machine"), ("::/128", "an address of this machine"),
     ("169.254.0.0/16", "in the link-local range of cloud metadata endpoints"),
@@ -15,7 +15,7 @@ package struct TargetRules: Sendable, Equatable {
     ("168.63.129.16/32", "a cloud metadata endpoint"),
   ].map { (AddressRange($0.0)!, $0.1) }
   /// The host names of loopback and cloud metadata endpoints, checked when a proxy resolves the name.
-  private static let innerHosts = ["localhost", "*.localhost", "metadata.google.internal", "instance-data"]
+  private static let localHosts = ["localhost", "*.localhost", "metadata.google.internal", "instance-data"]
 
   package enum Pattern: Sendable, Equatable {
     case addresses(AddressRange)
@@ -26,46 +26,50 @@ package struct TargetRules: Sendable, Equatable {
   package var allowed: [Pattern] = []
   package var denied: [Pattern] = []
   /// Whether loopback, link-local and cloud metadata addresses and the cluster's own members are denied.
-  package var guardsInner = false
+  package var deniesLocalTargets = false
 
   package init() {}
 
-  package var isEmpty: Bool { denied.isEmpty && !guardsInner }
+  package var isEmpty: Bool { denied.isEmpty && !deniesLocalTargets }
 
   /// Returns whether the address is loopback, unspecified, link-local or a cloud metadata endpoint.
-  static func isInner(_ address: SocketAddress) -> Bool { inner.contains { $0.range.contains(address.meant) } }
+  static func isLocal(_ address: SocketAddress) -> Bool {
+    localRanges.contains { $0.range.contains(address.effectiveAddress) }
+  }
 
-  static func isInner(host: String) -> Bool { innerHosts.contains { Pattern.host($0).covers(host.withoutLastDot) } }
+  static func isLocal(host: String) -> Bool {
+    localHosts.contains { Pattern.host($0).matches(host.withoutTrailingDot) }
+  }
 
   /// Returns the reason why `host` must not be reached at `address`, or nil if it may.
   ///
   /// - Parameters:
   ///   - host: the lowercase host name.
-  ///   - isMembers: whether a cluster member listens at the address.
-  func denial(of host: String, at address: SocketAddress, isMembers: Bool) -> String? {
-    let (host, written, address) = (host.withoutLastDot, address, address.meant)
-    if allowed.contains(where: { $0.covers(address) }) { return nil }
-    if !allowed.contains(where: { $0.covers(host) }) {
-      let rule = denied.first { $0.covers(address) || $0.covers(written) || $0.covers(host) }
+  ///   - isMemberAddress: whether a cluster member listens at the address.
+  func denial(of host: String, at address: SocketAddress, isMemberAddress: Bool) -> String? {
+    let (host, original, address) = (host.withoutTrailingDot, address, address.effectiveAddress)
+    if allowed.contains(where: { $0.matches(address) }) { return nil }
+    if !allowed.contains(where: { $0.matches(host) }) {
+      let rule = denied.first { $0.matches(address) || $0.matches(original) || $0.matches(host) }
       if let rule { return Self.text(rule) }
     }
-    guard guardsInner else { return nil }
-    if let (_, what) = Self.inner.first(where: { $0.range.contains(address) }) {
+    guard deniesLocalTargets else { return nil }
+    if let (_, what) = Self.localRanges.first(where: { $0.range.contains(address) }) {
       return
         "tasks may not reach \(address.ip), which is \(what): start the member with --allow-target "
         + "\(address.ip) to allow it"
     }
-    guard isMembers else { return nil }
+    guard isMemberAddress else { return nil }
     return
       "tasks may not reach the cluster's own members: start the member with --allow-target \(address.ip) to allow it"
   }
 
   /// Returns the reason why a host name that a proxy resolves is denied, or nil if it is allowed.
   func denial(ofUnresolved host: String) -> String? {
-    let host = host.withoutLastDot
-    if allowed.contains(where: { $0.covers(host) }) { return nil }
-    if let rule = denied.first(where: { $0.covers(host) }) { return Self.text(rule) }
-    guard guardsInner, Self.isInner(host: host) else { return nil }
+    let host = host.withoutTrailingDot
+    if allowed.contains(where: { $0.matches(host) }) { return nil }
+    if let rule = denied.first(where: { $0.matches(host) }) { return Self.text(rule) }
+    guard deniesLocalTargets, Self.isLocal(host: host) else { return nil }
     return
       "tasks may not reach \(host), which is local to the proxy: start the member with --allow-target \(host) "
       + "to allow it"
@@ -79,9 +83,9 @@ package struct TargetRules: Sendable, Equatable {
 extension TargetRules.Pattern: CustomStringConvertible {
   /// Parses a rule such as `10.0.0.0/8`, `::1`, `shop.example`, `*.example.com` or `*` into its patterns. Returns nil
   /// if the text is invalid.
-  package static func all(_ text: String) -> [TargetRules.Pattern]? {
+  package static func parse(_ text: String) -> [TargetRules.Pattern]? {
     if let range = AddressRange(text) { return [.addresses(range)] }
-    let host = text.lowercased().withoutLastDot
+    let host = text.lowercased().withoutTrailingDot
     // A rule for `localhost` also covers the loopback addresses.
     if host == "localhost" { return [.host(host)] + ["127.0.0.0/8", "::1"].map { .addresses(AddressRange($0)!) } }
     let name = host.hasPrefix("*.") ? host.dropFirst(2) : host[...]
@@ -105,11 +109,11 @@ extension TargetRules.Pattern: CustomStringConvertible {
     }
   }
 
-  fileprivate func covers(_ address: SocketAddress) -> Bool {
+  fileprivate func matches(_ address: SocketAddress) -> Bool {
     if case .addresses(let range) = self { range.contains(address) } else { false }
   }
 
-  fileprivate func covers(_ host: String) -> Bool {
+  fileprivate func matches(_ host: String) -> Bool {
     guard case .host(let pattern) = self else { return false }
     if pattern == "*" { return true }
     return pattern.hasPrefix("*.") ? host.hasSuffix(pattern.dropFirst()) : host == pattern
@@ -118,13 +122,13 @@ extension TargetRules.Pattern: CustomStringConvertible {
 
 extension String {
   /// The name without a trailing dot, which does not change its meaning (RFC 1034, section 3.1).
-  fileprivate var withoutLastDot: String { hasSuffix(".") ? String(dropLast()) : self }
+  fileprivate var withoutTrailingDot: String { hasSuffix(".") ? String(dropLast()) : self }
 }
 
 extension SocketAddress {
   /// The effective destination: the IPv4 address embedded in a NAT64 (RFC 6052) or IPv4-compatible (`::a.b.c.d`) IPv6
   /// address, or else the address itself.
-  var meant: SocketAddress {
+  var effectiveAddress: SocketAddress {
     guard isIPv6, ipBytes[12] != 0 else { return self }
     let isTranslated = ipBytes.starts(with: [0, 0x64, 0xff, 0x9b, 0, 0, 0, 0, 0, 0, 0, 0])
     let isCompatible = ipBytes.prefix(12).allSatisfy { $0 == 0 }

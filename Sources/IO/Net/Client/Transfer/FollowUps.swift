@@ -11,7 +11,7 @@ struct FollowUps {
   }
 
   private indirect enum Pending {
-    case redirect(Redirect.Answer)
+    case redirect(Redirect.Response)
     case challenge(DigestChallenge)
   }
 
@@ -25,11 +25,11 @@ struct FollowUps {
   var isRedirect: Bool { if case .redirect = pending { true } else { false } }
 
   mutating func inspect(_ head: HTTPClientResponse.Head, of request: HTTPClientRequest) {
-    if request.followsRedirects, let redirect = Redirect.Answer(head) {
+    if request.followsRedirects, let redirect = Redirect.Response(head) {
       pending = .redirect(redirect)
     } else if head.status == 401, request.digest != nil, let challenge = DigestChallenge(head.headers) {
       // A second challenge means that the credentials were rejected, unless it says that only the nonce was stale.
-      let isFirst = challenges == 0 || challenge.isStale && challenges < ClientLimits.digestChallenges
+      let isFirst = challenges == 0 || challenge.isStale && challenges < ClientLimits.maxDigestChallenges
       pending = isFirst ? .challenge(challenge) : nil
     }
   }
@@ -44,11 +44,12 @@ struct FollowUps {
   }
 
   private mutating func follow(
-    _ redirect: Redirect.Answer, _ request: HTTPClientRequest, _ masks: [SecretMask]
+    _ redirect: Redirect.Response, _ request: HTTPClientRequest, _ masks: [SecretMask]
   ) throws(Failure) -> HTTPClientRequest {
     guard redirects < request.maxRedirects else {
       throw Failure(
-        code: .tooManyRedirects, cause: "more than \(request.maxRedirects) redirects, the last to \"\(redirect.place)\""
+        code: .tooManyRedirects,
+        cause: "more than \(request.maxRedirects) redirects, the last to \"\(redirect.redactedLocation)\""
       )
     }
     let url: WebURL
@@ -56,19 +57,20 @@ struct FollowUps {
       url = try WebURL(redirect.location, from: request.url)
     } catch {
       throw Failure(
-        code: .badURL, cause: "the server redirects to \"\(redirect.place)\", which is not a valid URL: \(error.text)")
+        code: .badURL,
+        cause: "the server redirects to \"\(redirect.redactedLocation)\", which is not a valid URL: \(error.text)")
     }
     switch Redirect.follow(request, status: redirect.status, to: url, masks: masks) {
-    case .objection(let cause): throw Failure(code: .badRequest, cause: cause)
-    case .bodyIsGone:
+    case .methodChangeRefused(let cause): throw Failure(code: .badRequest, cause: cause)
+    case .bodyNotReplayable:
       throw Failure(
         code: .protocolError,
         cause: "the server redirects with status \(redirect.status), and the uploaded body cannot be sent again")
-    case .bodyIsConfined:
+    case .bodyContainsCredentials:
       throw Failure(
         code: .badRequest,
         cause: "the server redirects with status \(redirect.status) to another origin, which must not receive the "
-          + "credentials in the body; if you trust \"\(redirect.place)\", use that URL")
+          + "credentials in the body; if you trust \"\(redirect.redactedLocation)\", use that URL")
     case .request(var next):
       if next.cookies != nil { CookieField.yield(&next.headers, to: redirect.headers) }
       (redirects, challenges) = (redirects + 1, 0)

@@ -92,16 +92,18 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// Whether the request may be sent on a connection that has already carried another request.
   var mayReuseConnection: Bool { !machine.needsNewConnection }
 
-  /// Whether the request is safe to resend. Equivalent to `request.mayBeSentTwice`, which would copy the request.
-  var mayBeSentTwice: Bool {
-    HTTPClientRequest.mayBeSentTwice(request.method, request.body, isIdempotent: request.isIdempotent)
+  /// Whether the request is safe to resend. Equivalent to `request.isRetryable`, which would copy the request.
+  var isRetryable: Bool {
+    HTTPClientRequest.isRetryable(request.method, request.body, isIdempotent: request.isIdempotent)
   }
 
   /// Starts the transfer. The owner's callbacks are never called from within this call.
   func start(for owner: TransferOwner) {
     self.owner = owner
     guard failure == nil else { return failSoon(.cancelled, "cancelled") }
-    if request.method != "GET", let flaw = request.flaw { return failSoon(.badRequest, flaw) }
+    if request.method != "GET", let validationError = request.validationError {
+      return failSoon(.badRequest, validationError)
+    }
     if !client.deferredTimers.add(self, deadline: machine.clock.deadline) { armTimer() }
     handle(.start)
   }
@@ -137,9 +139,9 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     resumeBody()
   }
 
-  func uploadHasMore() {
+  func uploadDataAvailable() {
     client.loop.assertCurrent()
-    client.nesting.afterwards { [self] in
+    client.reentrancy.runOrDefer { [self] in
       if case .connection(let connection) = hop?.holder { connection.sendUpload(of: self) }
       if case .curl(let exchange) = hop?.holder { exchange.resumeSending() }
     }
@@ -160,7 +162,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     recordActivity()
     hop.didReceive(head)
     // Cookies are stored from redirect responses too, which is how login pages usually set them.
-    request.cookies?.take(head.headers, from: hop.route.cookiePlace(request.url))
+    request.cookies?.storeCookies(head.headers, from: hop.route.cookiePlace(request.url))
     if head.status >= 300 { followUps.inspect(head, of: request) }
     let callbacks: TransferOwner.Callbacks? = if case .streaming(let callbacks) = owner { callbacks } else { nil }
     if !followUps.isPending { self.head = head }
@@ -202,7 +204,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     let wasSent = hop?.isSent == true
     hop?.holder = .none
     let input = TransferStateMachine.Input.connectionLost(
-      wasReused: wasReused, wasSent: wasSent, isIdempotent: request.mayBeSentTwice)
+      wasReused: wasReused, wasSent: wasSent, isIdempotent: request.isRetryable)
     handle(input, lossReason: reason)
   }
 
@@ -210,7 +212,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// request.
   func certificateWasRejected(_ cause: String) {
     hop?.detach(self)
-    fail(.tls, cause, certificate: .own)
+    fail(.tls, cause, certificate: .client)
   }
 
   func dialDidFail() { hop?.holder = .none }
@@ -225,7 +227,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   /// Handles a server that supports only HTTP/2. This request and later ones to the origin go through libcurl.
   func protocolWasRefused() {
-    hop?.route.target.speaksOnlyHTTP2 = true
+    hop?.route.target.requiresHTTP2 = true
     handle(.protocolRefused)
   }
 
@@ -268,8 +270,10 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     }
     let hop = Hop(route, at: followUps.redirects == 0 ? startedAt : MonotonicClock.now)
     self.hop = hop
-    if HostLookup.isUnnecessary(for: route.dialled, group: request.lookupGroup, in: client) { return handle(.resolved) }
-    let lookup = HostLookup(route.dialled, group: request.lookupGroup, in: client) { [self] failure in
+    if HostLookup.canUseCachedAddresses(for: route.dialed, group: request.lookupGroup, in: client) {
+      return handle(.resolved)
+    }
+    let lookup = HostLookup(route.dialed, group: request.lookupGroup, in: client) { [self] failure in
       hop.holder = .none
       if let failure { fail(.dns, failure) } else { handle(.resolved) }
     }
@@ -292,7 +296,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   private func requestConnection(_ hop: Hop) {
     if case .upload(let upload) = request.body { upload.transfer = self }
-    guard client.configuration.engines == .both, HTTP1Engine.canCarry(self, on: hop.route) else {
+    guard client.configuration.engines == .both, HTTP1Engine.canHandle(self, on: hop.route) else {
       guard mayStart() else { return }
       client.http1.closeSurplusIdleConnections()
       hop.holder = .curl(CurlExchange(self, hop))
@@ -328,7 +332,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   }
 
   private func resumeBody() {
-    client.nesting.afterwards { [self] in
+    client.reentrancy.runOrDefer { [self] in
       guard !isPaused else { return }
       if case .connection(let connection) = hop?.holder { connection.resume(self) }
       if case .curl(let exchange) = hop?.holder { exchange.resumeReceiving() }
@@ -364,7 +368,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// - Returns: false, for engine callbacks that return whether to continue.
   @discardableResult
   func fail(_ code: HTTPClientError.Code, _ cause: String, certificate: HTTPClientError.Certificate? = nil) -> Bool {
-    if let error = abort(code, cause, certificate) { client.nesting.afterwards { self.end(.failure(error)) } }
+    if let error = abort(code, cause, certificate) { client.reentrancy.runOrDefer { self.end(.failure(error)) } }
     return false
   }
 

@@ -12,7 +12,7 @@ final class Hop {
     case none
     case lookup(HostLookup)
     case slotQueue
-    case poolQueue(HostPool)
+    case poolQueue(HTTP1ConnectionPool)
     case dial(HTTP1Dial)
     case connection(HTTP1Connection)
     case curl(CurlExchange)
@@ -50,7 +50,7 @@ final class Hop {
 
   /// Builds the `Cookie` header. Called after all queueing, so that the cookie jar is read as late as possible.
   func loadCookies(from jar: (any CookieSource)?, for url: String, adding headers: HTTPHeaders) {
-    let stored = jar?.field(for: route.cookiePlace(url))
+    let stored = jar?.cookieHeader(for: route.cookiePlace(url))
     cookies = stored == nil && headers.isEmpty ? nil : CookieField.value(headers, jar: stored)
   }
 
@@ -76,7 +76,7 @@ final class Hop {
   /// Records that the server closed the connection during the TLS handshake, as a killed server does, or a TCP load
   /// balancer without a backend. This counts as a connection failure; other TLS failures say nothing about the host's
   /// health.
-  func didLoseHandshake() { outcome = .connectionFailed }
+  func didCloseDuringHandshake() { outcome = .connectionFailed }
 
   // MARK: Ending
 

@@ -7,7 +7,7 @@ import Messages
 /// and waits for a connection slot like any other request, and callers never see the head of an intermediate response.
 enum Redirect {
   /// A redirect response: status 301, 302, 303, 307 or 308, with a `Location`.
-  struct Answer {
+  struct Response {
     let status: Int
     /// The raw bytes of the `Location` field, because a path may be in any character encoding.
     let location: [UInt8]
@@ -27,7 +27,7 @@ enum Redirect {
 
     /// The location for use in error messages, truncated and without the parts that may be secret: the userinfo, the
     /// query and the fragment.
-    var place: String {
+    var redactedLocation: String {
       let shown = location.prefix { $0 != UInt8(ascii: "?") && $0 != UInt8(ascii: "#") }.prefix(200)
       let host = shown.firstRange(of: Array("//".utf8)).map { shown[$0.upperBound...] } ?? []
       guard let at = host.prefix(while: { $0 != UInt8(ascii: "/") }).lastIndex(of: UInt8(ascii: "@")) else {
@@ -41,38 +41,42 @@ enum Redirect {
     case request(HTTPClientRequest)
     /// The redirect requires resending the body, as 307 and 308 do, but the body was a streamed upload that cannot be
     /// replayed.
-    case bodyIsGone
+    case bodyNotReplayable
     /// The redirect would resend a body that contains credentials to another origin.
-    case bodyIsConfined
-    /// The caller refused to let the redirect change the method to GET. See `HTTPClientRequest.objectionToGet`.
-    case objection(String)
+    case bodyContainsCredentials
+    /// The caller refused to let the redirect change the method to GET. See `HTTPClientRequest.redirectToGetVeto`.
+    case methodChangeRefused(String)
   }
 
   static func follow(_ request: HTTPClientRequest, status: Int, to url: WebURL, masks: [SecretMask]) -> Outcome {
     var next = request
     let becomesGet = (status == 303 && request.method != "HEAD") || (status <= 302 && request.method == "POST")
     if becomesGet {
-      if let cause = next.objectionToGet.take()?(status, request.url, url.address) { return .objection(cause) }
+      if let cause = next.redirectToGetVeto.take()?(status, request.url, url.textWithoutCredentials) {
+        return .methodChangeRefused(cause)
+      }
       next.method = "GET"
       next.body = .none
       for name in ["Content-Type", "Content-Encoding", "Content-Language", "Content-Location", "Expect"] {
         next.headers.remove(name)
       }
     } else if !request.body.isReplayable {
-      return .bodyIsGone
+      return .bodyNotReplayable
     }
     // A Digest `Authorization` header is valid only for the previous URL.
     if next.digest != nil { next.headers.remove("Authorization") }
-    if !keepsCredentials(from: request.url, to: url.address) {
+    if !keepsCredentials(from: request.url, to: url.textWithoutCredentials) {
       let scope = CredentialScope(masks: masks, isStrict: request.hasStrictScope)
-      if let body = next.body.inlineBytes, scope.confines(body: body) { return .bodyIsConfined }
+      if let body = next.body.inlineBytes, scope.confines(body: body) { return .bodyContainsCredentials }
       scope.removeCredentials(from: &next.headers, hasProxy: next.proxy != nil)
       (next.digest, next.clientCertificate, next.authorization) = (nil, nil, nil)
     }
     if next.hasAutomaticReferrer, let source = next.headers[Referrer.field].flatMap({ ParsedURL($0) }) {
-      next.headers[Referrer.field] = ParsedURL(url.address).flatMap { Referrer.value(from: source, to: $0) }
+      next.headers[Referrer.field] = ParsedURL(url.textWithoutCredentials).flatMap {
+        Referrer.value(from: source, to: $0)
+      }
     }
-    next.ask(for: url, isSentOn: true)
+    next.setURL(for: url, isRedirect: true)
     return .request(next)
   }
 

@@ -37,10 +37,10 @@ struct TransferStateMachine {
 
   enum Action: Equatable {
     case none, resolve, requestAdmission, requestSlot, requestConnection, requestStart, send
-    case fail(Loss)
+    case fail(ConnectionLoss)
   }
 
-  enum Loss { case newConnectionClosed, notIdempotent }
+  enum ConnectionLoss { case newConnectionClosed, notIdempotent }
 
   private(set) var phase = Phase.created
   /// The queue that the transfer is waiting in, if any.
@@ -51,7 +51,7 @@ struct TransferStateMachine {
   /// crashes its server is resent only once.
   private(set) var needsNewConnection = false
   /// Whether the `RequestGate` has granted permission to send, and no transmission has consumed it yet.
-  private var hasStart = false
+  private var isClearedToSend = false
   private var excludesWaits = false
   var clock: TransferClock
 
@@ -81,9 +81,9 @@ struct TransferStateMachine {
       return enter(.awaitingConnection, .requestConnection, at: now)
     case (.awaitingConnection, .dialStarted), (.connecting, .dialStarted): return enter(.connecting, .none, at: now)
     case (.awaitingConnection, .connectionAssigned), (.connecting, .connectionAssigned):
-      return hasStart ? enter(.exchanging, .send, at: now) : enter(.awaitingStart, .requestStart, at: now)
+      return isClearedToSend ? enter(.exchanging, .send, at: now) : enter(.awaitingStart, .requestStart, at: now)
     case (.awaitingStart, .startGranted):
-      hasStart = true
+      isClearedToSend = true
       return enter(.exchanging, .send, at: now)
     // Servers routinely close a connection on which no request arrives. The transfer redials only once it is cleared to
     // send, because redialing now could repeat forever.
@@ -91,17 +91,17 @@ struct TransferStateMachine {
       phase = .awaitingStartUnconnected
       return .none
     case (.awaitingStartUnconnected, .startGranted):
-      hasStart = true
+      isClearedToSend = true
       return enter(.awaitingConnection, .requestConnection, at: now)
     case (.exchanging, .unblocked): return enter(.exchanging, .none, at: now)
     case (.exchanging, .connectionLost(let wasReused, let wasSent, let isIdempotent)):
       mayHaveActed = mayHaveActed || wasSent
       guard wasReused else { return .fail(.newConnectionClosed) }
       guard isIdempotent || !wasSent else { return .fail(.notIdempotent) }
-      (needsNewConnection, hasStart) = (true, !wasSent)
+      (needsNewConnection, isClearedToSend) = (true, !wasSent)
       return enter(.awaitingConnection, .requestConnection, at: now)
     case (.exchanging, .nextHop(let hopMayHaveActed)):
-      (mayHaveActed, needsNewConnection, hasStart) = (mayHaveActed || hopMayHaveActed, false, false)
+      (mayHaveActed, needsNewConnection, isClearedToSend) = (mayHaveActed || hopMayHaveActed, false, false)
       return enter(.resolving, .resolve, at: now)
     default: preconditionFailure("a transfer in the phase \(phase) got the input \(input)")
     }

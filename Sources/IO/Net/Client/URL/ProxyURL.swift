@@ -9,8 +9,8 @@ package struct ProxyURL: Sendable, Equatable {
   let authorization: String?
 
   package init(_ text: String) throws(URLFlaw) {
-    let whole = text.contains("://") ? text : "http://\(text)"
-    let url = try ParsedURL(request: Array(whole.utf8), schemes: URLParts.Schemes.proxy.names)
+    let absolute = text.contains("://") ? text : "http://\(text)"
+    let url = try ParsedURL(request: Array(absolute.utf8), schemes: URLParts.Schemes.proxy.names)
     // An unescaped delimiter in the password ends the authority early, so part of the credentials would be resolved as
     // the host.
     guard !url.pathQueryAndFragment.contains(UInt8(ascii: "@")) else {
@@ -19,9 +19,9 @@ package struct ProxyURL: Sendable, Equatable {
     parts = try URLParts(url, schemes: .proxy)
     authorization = url.userInfo.map { BasicCredentials.field(userInfo: Array($0)) }
     let userInfo = url.userInfo.map { "\(String(decoding: $0, as: UTF8.self))@" } ?? ""
-    self.text = "\(parts.scheme)://\(userInfo)\(parts.name)"
+    self.text = "\(parts.scheme)://\(userInfo)\(parts.authority)"
   }
 
   /// The proxy's `host:port`.
-  package var authority: String { parts.name }
+  package var authority: String { parts.authority }
 }

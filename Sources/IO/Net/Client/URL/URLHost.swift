@@ -8,7 +8,7 @@ import Loop
 /// an IP address that the SSRF checks treated as a name.
 enum URLHost {
   /// Returns the host in lowercase ASCII. An IPv6 address has no brackets and keeps its zone ID: `fe80::1%eth0`.
-  static func dialled(for url: ParsedURL) throws(URLFlaw) -> String {
+  static func normalized(for url: ParsedURL) throws(URLFlaw) -> String {
     let host = url.hostBytes
     if host.first == UInt8(ascii: "[") {
       return String(decoding: PercentEncoding.decoded(host.dropFirst().dropLast(), plusIsSpace: false), as: UTF8.self)

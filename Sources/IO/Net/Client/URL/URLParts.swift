@@ -16,7 +16,7 @@ struct URLParts: Sendable, Equatable {
       }
     }
 
-    func port(_ scheme: String) -> UInt16 {
+    func defaultPort(_ scheme: String) -> UInt16 {
       switch self {
       case _ where scheme == "https": 443
       case .web: 80
@@ -33,21 +33,21 @@ struct URLParts: Sendable, Equatable {
 
   init(_ url: ParsedURL, schemes: Schemes = .web) throws(URLFlaw) {
     scheme = url.scheme
-    host = try URLHost.dialled(for: url)
-    port = url.port ?? schemes.port(scheme)
+    host = try URLHost.normalized(for: url)
+    port = url.port ?? schemes.defaultPort(scheme)
   }
 
   init(_ text: String) throws(URLFlaw) { self = try WebURL(text).parts }
 
   /// The authority as `host:port`, with an IPv6 address in brackets.
-  var name: String { "\(bracketedHost):\(port)" }
+  var authority: String { "\(bracketedHost):\(port)" }
 
   /// The serialized origin: `http://host`, or `http://host:port` if the port is not the default.
-  var urlStart: String { "\(scheme)://\(hostField)" }
+  var serializedOrigin: String { "\(scheme)://\(hostHeader)" }
 
   /// The value of the `Host` header.
-  var hostField: String {
-    port == Schemes.web.port(scheme) ? bracketedHost : name
+  var hostHeader: String {
+    port == Schemes.web.defaultPort(scheme) ? bracketedHost : authority
   }
 
   private var bracketedHost: String { host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]" : host }

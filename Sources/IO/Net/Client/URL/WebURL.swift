@@ -7,7 +7,7 @@ package struct WebURL: Sendable, Equatable {
   package let text: String
   let parts: URLParts
   /// The normalized URL without its user name and password.
-  let address: String
+  let textWithoutCredentials: String
   /// The URL's user name and password as a Basic `Authorization` value; nil if it has none.
   let authorization: String?
 
@@ -21,15 +21,15 @@ package struct WebURL: Sendable, Equatable {
   private init(_ url: ParsedURL) throws(URLFlaw) {
     parts = try URLParts(url)
     let rest = String(decoding: url.pathQueryAndFragment, as: UTF8.self)
-    address = parts.urlStart + rest
+    textWithoutCredentials = parts.serializedOrigin + rest
     guard let userInfo = url.userInfo else {
-      (text, authorization) = (address, nil)
+      (text, authorization) = (textWithoutCredentials, nil)
       return
     }
-    text = "\(parts.scheme)://\(String(decoding: userInfo, as: UTF8.self))@\(parts.hostField)\(rest)"
+    text = "\(parts.scheme)://\(String(decoding: userInfo, as: UTF8.self))@\(parts.hostHeader)\(rest)"
     authorization = BasicCredentials.field(userInfo: Array(userInfo))
   }
 
   /// The `host:port`, which identifies the server.
-  package var authority: String { parts.name }
+  package var authority: String { parts.authority }
 }

@@ -78,7 +78,9 @@ final class ForwardedRequest {
     switch event {
     case .chunk(let bytes):
       received += bytes.count
-      do throws(HTTPError) { try exchange.hold(min(received, Self.bufferBytes)) } catch { return fail(error) }
+      do throws(HTTPError) { try exchange.setBufferedBytes(min(received, Self.bufferBytes)) } catch {
+        return fail(error)
+      }
       hasWholeBody = received == length
       upload.write(bytes)
       if upload.isCongested { exchange.pauseBody() }

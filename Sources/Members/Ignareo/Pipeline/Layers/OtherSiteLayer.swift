@@ -65,6 +65,6 @@ struct OtherSiteLayer: FetchLayer {
 
   /// Whether a browser would fail too. Unlike this client, it downloads a missing intermediate certificate.
   private static func showsDeadLink(_ error: HTTPClientError) -> Bool {
-    error.isRefused || error.isUnknownHost || error.certificate == .servers && !error.lacksIssuer
+    error.isRefused || error.isUnknownHost || error.certificate == .server && !error.isUnknownIssuer
   }
 }

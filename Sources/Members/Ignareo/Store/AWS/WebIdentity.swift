@@ -49,7 +49,7 @@ struct WebIdentity: Sendable {
     var request = HTTPClientRequest(
       url, method: "POST", headers: ["Content-Type": "application/x-www-form-urlencoded"],
       body: .bytes(FormBody.bytes(form)))
-    (request.isOfCluster, request.followsRedirects, request.authorities) = (true, false, authorities)
+    (request.isClusterInternal, request.followsRedirects, request.caBundle) = (true, false, authorities)
     (request.timeout, request.maxBodyBytes, request.isIdempotent) = (Self.timeout, 64 << 10, true)
     return request
   }

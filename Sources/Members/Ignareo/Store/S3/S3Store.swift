@@ -81,7 +81,7 @@ final class S3Store: Store {
       request.method, path: path, query: request.query, headers: request.headers.merging(["host": host]) { $1 },
       payloadHash: payloadHash, at: WallClock.now)
     for (name, value) in headers { result.headers.add(name, value) }
-    (result.isOfCluster, result.followsRedirects, result.authorities) = (true, false, settings.authorities)
+    (result.isClusterInternal, result.followsRedirects, result.caBundle) = (true, false, settings.authorities)
     (result.timeout, result.idleTimeout) = (StoreLimits.s3Timeout, StoreLimits.idleTimeout)
     return (result, region)
   }

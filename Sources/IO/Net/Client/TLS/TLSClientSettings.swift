@@ -1,28 +1,28 @@
 /// The TLS settings of a request: its trust roots and client certificate. Requests with equal settings share TLS
 /// contexts, connections and session tickets.
-struct TLSDemand: Hashable, Sendable {
+struct TLSClientSettings: Hashable, Sendable {
   /// The source of the CA certificates that the server's certificate is verified against.
-  enum Believed: Hashable, Sendable {
+  enum TrustRoots: Hashable, Sendable {
     /// Certificate verification is disabled.
-    case anybody
+    case noVerification
     case file(String)
     case text(String)
     /// Verification is required, but no CA certificates are available.
-    case nobody
+    case unavailable
   }
 
-  var believed: Believed
+  var trustRoots: TrustRoots
   /// The client certificate and its private key, in PEM format.
   var certificate: String?
 
   init(_ request: HTTPClientRequest, _ configuration: HTTPClientConfiguration) {
     certificate = request.clientCertificate
     if !request.verifiesTLS {
-      believed = .anybody
-    } else if let text = request.authorities {
-      believed = .text(text)
+      trustRoots = .noVerification
+    } else if let text = request.caBundle {
+      trustRoots = .text(text)
     } else {
-      believed = configuration.authoritiesFile.map { .file($0) } ?? .nobody
+      trustRoots = configuration.caFile.map { .file($0) } ?? .unavailable
     }
   }
 }

@@ -24,7 +24,7 @@ import Testing
     try await withServer { exchange in
       exchange.respond(status: 200, body: Array((exchange.caller?.name ?? "nobody").utf8))
     } _: { (server, loop) async throws in
-      server.lock.door = Doorkeeper(tokens: try Self.list(), log: .silent)
+      server.security.authenticator = RequestAuthenticator(tokens: try Self.list(), log: .silent)
       let client = HTTPClient(loop: loop)
       defer { client.close() }
       try await body("http://127.0.0.1:\(server.localAddress.port)", client, server)
@@ -80,17 +80,17 @@ import Testing
 
   @Test("repeated authentication failures from one address are delayed with capped backoff, and others are not")
   func guesses() {
-    var failures = FailedCalls()
+    var failures = AuthenticationThrottle()
     let address = SocketAddress(ip: "192.0.2.1", port: 1)!
     let now = Instant.zero + .seconds(1000)
-    let pauses = (0..<12).map { _ in failures.note(address, at: now).pause }
+    let pauses = (0..<12).map { _ in failures.recordFailure(address, at: now).delay }
     #expect(pauses[..<3].allSatisfy { $0 == .zero } && pauses[3] == .milliseconds(100))
     #expect(zip(pauses, pauses.dropFirst()).allSatisfy { $0 <= $1 } && pauses.last == .seconds(5))
-    #expect(failures.note(SocketAddress(ip: "192.0.2.2", port: 1)!, at: now).pause == .zero)
-    #expect(failures.note(address, at: now + .seconds(601)).pause == .zero)
+    #expect(failures.recordFailure(SocketAddress(ip: "192.0.2.2", port: 1)!, at: now).delay == .zero)
+    #expect(failures.recordFailure(address, at: now + .seconds(601)).delay == .zero)
     // IPv6 failures are counted per network prefix, because a client usually controls its whole prefix.
-    for host in 1...4 { _ = failures.note(SocketAddress(ip: "2001:db8::\(host)", port: 1)!, at: now) }
-    #expect(failures.note(SocketAddress(ip: "2001:db8::99", port: 1)!, at: now).pause > .zero)
+    for host in 1...4 { _ = failures.recordFailure(SocketAddress(ip: "2001:db8::\(host)", port: 1)!, at: now) }
+    #expect(failures.recordFailure(SocketAddress(ip: "2001:db8::99", port: 1)!, at: now).delay > .zero)
   }
 
   @Test("an error in a tokens file reports the line number and does not reveal a secret on that line")
@@ -101,7 +101,7 @@ import Testing
       ("", "no token"), ("sumbit ci \(String(repeating: "a", count: 64))", "line 1"),
       (good + "read x ign_secret", "line 2"), (good + good, "line 2"), ("read x", "line 1"),
     ] {
-      let flaw = #expect(throws: TokenList.Flaw.self) { try TokenList(text) }
+      let flaw = #expect(throws: TokenList.TokenFileError.self) { try TokenList(text) }
       #expect(flaw?.text.contains(words) == true && flaw?.text.contains("secret") == false, "\(flaw?.text ?? "")")
     }
   }
@@ -116,16 +116,16 @@ import Testing
       exchange.respond(status: 200, body: Array((exchange.caller?.name ?? "nobody").utf8))
     } _: { (server, loop) async throws in
       let identity = try TLSIdentity(pem: node.certificate + node.key)
-      server.lock = ServerLock(
+      server.security = ServerSecurity(
         tls: try TLSContext.server(
           as: identity, trusting: believed, requiresClientCertificate: false,
           plaintextResponse: Array("HTTP/1.1 400 No\r\n\r\n".utf8)),
-        door: Doorkeeper(tokens: try Self.list(), log: .silent) { _ in .operate })
+        authenticator: RequestAuthenticator(tokens: try Self.list(), log: .silent) { _ in .operate })
       let client = HTTPClient(loop: loop)
       defer { client.close() }
       let port = server.localAddress.port
       var request = HTTPClientRequest("https://127.0.0.1:\(port)/")
-      (request.authorities, request.member) = (authority.certificate, "node-7")
+      (request.caBundle, request.member) = (authority.certificate, "node-7")
       #expect(try await client.fetch(request).status == 401)
       request.clientCertificate = boss.certificate + boss.key
       for _ in 0..<2 {

@@ -2,7 +2,7 @@ import Loop
 
 /// The number of open connections per client address (per /64 for IPv6). Loopback addresses are not counted, because
 /// reverse proxies connect from there and a local user has other ways to overload the server.
-struct ServedAddresses {
+struct ConnectionsPerAddress {
   private var counts: [[UInt8]: Int] = [:]
 
   func count(of address: SocketAddress) -> Int { counts[address.network] ?? 0 }

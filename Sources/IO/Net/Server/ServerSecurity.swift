@@ -1,15 +1,15 @@
 package import TLS
 
 /// The TLS and authentication settings of an `HTTPServer`.
-package struct ServerLock {
+package struct ServerSecurity {
   /// The TLS context for new connections, or nil for plaintext.
   package var tls: TLSContext?
   /// The host names in the server's certificate. Browsers are allowed to use them to reach the server.
   package var hosts: [String]
   /// The request authenticator. If nil, every request is allowed without credentials.
-  package var door: Doorkeeper?
+  package var authenticator: RequestAuthenticator?
 
-  package init(tls: TLSContext? = nil, hosts: [String] = [], door: Doorkeeper? = nil) {
-    (self.tls, self.hosts, self.door) = (tls, hosts, door)
+  package init(tls: TLSContext? = nil, hosts: [String] = [], authenticator: RequestAuthenticator? = nil) {
+    (self.tls, self.hosts, self.authenticator) = (tls, hosts, authenticator)
   }
 }

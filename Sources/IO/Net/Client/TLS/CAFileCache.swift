@@ -6,22 +6,22 @@ import TLS
 
 /// A process-wide cache of CA bundles loaded from files. A file is parsed once, and again only if it has changed.
 /// Parsing the system bundle takes 30 to 60 ms, so it runs off the event loop.
-enum AuthorityFiles {
+enum CAFileCache {
   private struct File {
     var authorities: TLSTrustStore?
-    var stamp: FileStatus?
-    var readers: [@Sendable (Result<TLSTrustStore, TLSFailure>) -> Void] = []
+    var fileStatus: FileStatus?
+    var waiters: [@Sendable (Result<TLSTrustStore, TLSFailure>) -> Void] = []
   }
 
   private static let files = Lock<[String: File]>([:])
 
-  /// Loads the CA certificates that the file at `path` currently contains, and calls `done` once on `loop`.
+  /// Loads the CA certificates that the file at `path` currently contains, and calls `completion` once on `loop`.
   static func read(
-    _ path: String, on loop: EventLoop, _ done: @escaping @Sendable (Result<TLSTrustStore, TLSFailure>) -> Void
+    _ path: String, on loop: EventLoop, _ completion: @escaping @Sendable (Result<TLSTrustStore, TLSFailure>) -> Void
   ) {
     let isFirst = files.withLock { files in
-      files[path, default: File()].readers.append { result in loop.execute { done(result) } }
-      return files[path]!.readers.count == 1
+      files[path, default: File()].waiters.append { result in loop.execute { completion(result) } }
+      return files[path]!.waiters.count == 1
     }
     guard isFirst else { return }
     loop.spawn {
@@ -33,26 +33,26 @@ enum AuthorityFiles {
 
   private static func readNow(_ path: String) {
     if let merged, path == merged.path { merged.refresh() }
-    let stamp = try? FileStatus(at: path)
-    let known = files.withLock { files in files[path].flatMap { $0.stamp == stamp ? $0.authorities : nil } }
-    if let known { return finish(path, .success(known)) }
+    let fileStatus = try? FileStatus(at: path)
+    let cached = files.withLock { files in files[path].flatMap { $0.fileStatus == fileStatus ? $0.authorities : nil } }
+    if let cached { return finish(path, .success(cached)) }
     do throws(TLSFailure) {
       let authorities = try TLSTrustStore(file: path)
       files.withLock { files in
         files[path]?.authorities = authorities
-        files[path]?.stamp = stamp
+        files[path]?.fileStatus = fileStatus
       }
       finish(path, .success(authorities))
     } catch { finish(path, .failure(error)) }
   }
 
   private static func finish(_ path: String, _ result: Result<TLSTrustStore, TLSFailure>) {
-    let readers = files.withLock { files in
-      let readers = files[path]?.readers ?? []
-      files[path]?.readers = []
-      return readers
+    let waiters = files.withLock { files in
+      let waiters = files[path]?.waiters ?? []
+      files[path]?.waiters = []
+      return waiters
     }
-    for reader in readers { reader(result) }
+    for waiter in waiters { waiter(result) }
   }
 
   // MARK: The system CA bundle
@@ -65,7 +65,7 @@ enum AuthorityFiles {
   /// first call may block for a few milliseconds.
   static func prepareSystem() { _ = firstMerge }
 
-  private static let firstMerge: Void? = merged?.keepFresh()
+  private static let firstMerge: Void? = merged?.startRefreshing()
   private static let merged = getenv("SSL_CERT_DIR").flatMap {
     MergedCABundle(bundle: bundle, directories: String(cString: $0))
   }
@@ -74,11 +74,11 @@ enum AuthorityFiles {
   /// if there is none.
   private static let bundle: String? = {
     // This is the default CA bundle path that the system's libcurl was built with.
-    let libcurls = curl_version_info(CURLVERSION_SEVENTH)?.pointee.cainfo.map { String(cString: $0) }
-    let places = [
-      getenv("SSL_CERT_FILE").map { String(cString: $0) }, libcurls, "/etc/ssl/certs/ca-certificates.crt",
+    let curlDefault = curl_version_info(CURLVERSION_SEVENTH)?.pointee.cainfo.map { String(cString: $0) }
+    let candidates = [
+      getenv("SSL_CERT_FILE").map { String(cString: $0) }, curlDefault, "/etc/ssl/certs/ca-certificates.crt",
       "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem",
     ]
-    return places.compactMap(\.self).first { access($0, R_OK) == 0 }
+    return candidates.compactMap(\.self).first { access($0, R_OK) == 0 }
   }()
 }

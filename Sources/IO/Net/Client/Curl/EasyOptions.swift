@@ -3,7 +3,7 @@ import Clockwork
 
 /// The libcurl options that rarely differ between requests. A pooled easy handle that already has the same options is
 /// not reconfigured.
-struct EasyShape: Equatable {
+struct EasyOptions: Equatable {
   enum Method: Equatable {
     case get, head, post
     /// Any other method, sent with or without a body.
@@ -16,19 +16,19 @@ struct EasyShape: Equatable {
   var connectMilliseconds: Int
   var verifiesTLS: Bool
   /// Whether libcurl decompresses response bodies. Otherwise the client does.
-  var unpacks: Bool
-  var authorities: String?
+  var decompresses: Bool
+  var caBundle: String?
   var clientCertificate: String?
   /// Whether to wait for a connection that another request is opening, in case it supports multiplexing, instead of
   /// opening a new one (`CURLOPT_PIPEWAIT`). This is set only if ALPN can negotiate HTTP/2; otherwise the wait is
   /// useless.
-  var mayShareConnection: Bool
+  var mayMultiplex: Bool
   /// Whether every request needs its own connection. When libcurl 7.88 reuses an HTTP/2 connection made with prior
   /// knowledge, it layers a second HTTP/2 session on top of the first.
   let wantsFreshConnections: Bool
 
   /// - Parameter policy: the HTTP version policy, which overrides the request's own.
-  init(_ request: HTTPClientRequest, proxy: String?, policy: HTTPClientRequest.VersionPolicy, unpacks: Bool) {
+  init(_ request: HTTPClientRequest, proxy: String?, policy: HTTPClientRequest.VersionPolicy, decompresses: Bool) {
     let hasBody = if case .none = request.body { false } else { true }
     let isOverTLS = request.url.hasPrefix("https:")
     method =
@@ -43,12 +43,12 @@ struct EasyShape: Equatable {
     self.proxy = proxy
     connectMilliseconds = max(1, Int(clamping: request.connectTimeout.inNanoseconds / 1_000_000))
     verifiesTLS = request.verifiesTLS
-    self.unpacks = unpacks
-    (authorities, clientCertificate) = (request.authorities, request.clientCertificate)
+    self.decompresses = decompresses
+    (caBundle, clientCertificate) = (request.caBundle, request.clientCertificate)
     // Over TLS, HTTP/2 is negotiated by ALPN. Without TLS, it requires prior knowledge.
     version = policy == .http2 && isOverTLS ? .automatic : policy
-    mayShareConnection = version == .automatic && isOverTLS
-    wantsFreshConnections = version == .http2 && Curl.confusesPlainHTTP2
+    mayMultiplex = version == .automatic && isOverTLS
+    wantsFreshConnections = version == .http2 && Curl.hasH2CReuseBug
   }
 
   var hasBody: Bool {
@@ -66,7 +66,7 @@ struct EasyShape: Equatable {
     handle.setUpCallbacks()
     shim_set_long(easy, CURLOPT_NOSIGNAL, 1)
     shim_set_string(easy, CURLOPT_PROTOCOLS_STR, "http,https")
-    shim_set_list(easy, CURLOPT_HTTP200ALIASES, Curl.radioStatus)
+    shim_set_list(easy, CURLOPT_HTTP200ALIASES, Curl.icyStatusAliases)
     shim_set_long(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1)
     // The client resolves names and expires the entries itself. With any other value, libcurl scans its whole DNS cache
     // after every transfer.
@@ -81,29 +81,29 @@ struct EasyShape: Equatable {
     if let userAgent = configuration.userAgent { shim_set_string(easy, CURLOPT_USERAGENT, userAgent) }
     applyTLS(to: easy, configuration)
     // An empty string enables every content coding that this libcurl was built with.
-    if unpacks { shim_set_string(easy, CURLOPT_ACCEPT_ENCODING, "") }
+    if decompresses { shim_set_string(easy, CURLOPT_ACCEPT_ENCODING, "") }
     shim_set_long(easy, CURLOPT_HTTP_VERSION, Int(versionOption))
-    if mayShareConnection { shim_set_long(easy, CURLOPT_PIPEWAIT, 1) }
-    if EasyHandle.repeatsOnlyRefused { shim_set_long(easy, CURLOPT_RTSP_REQUEST, CURL_RTSPREQ_RECEIVE) }
+    if mayMultiplex { shim_set_long(easy, CURLOPT_PIPEWAIT, 1) }
+    if EasyHandle.retriesOnlyRefusedStreams { shim_set_long(easy, CURLOPT_RTSP_REQUEST, CURL_RTSPREQ_RECEIVE) }
     applyMethod(to: easy)
-    handle.shape = self
+    handle.options = self
   }
 
   private func applyTLS(to easy: UnsafeMutableRawPointer, _ configuration: HTTPClientConfiguration) {
     // If a CA directory is set in addition to the CA file, libcurl reloads both for each connection.
-    if authorities != nil || configuration.authoritiesFile != nil {
+    if caBundle != nil || configuration.caFile != nil {
       shim_set_string(easy, CURLOPT_CAPATH, nil)
-      shim_set_long(easy, CURLOPT_CA_CACHE_TIMEOUT, Self.authoritiesFresh)
+      shim_set_long(easy, CURLOPT_CA_CACHE_TIMEOUT, Self.caCacheSeconds)
     }
-    if let file = configuration.authoritiesFile {
-      AuthorityFiles.prepareSystem()
+    if let file = configuration.caFile {
+      CAFileCache.prepareSystem()
       shim_set_string(easy, CURLOPT_CAINFO, file)
       shim_set_string(easy, CURLOPT_PROXY_CAINFO, file)
     }
-    if let authorities {
-      Self.set(authorities, CURLOPT_CAINFO_BLOB, easy)
+    if let caBundle {
+      Self.set(caBundle, CURLOPT_CAINFO_BLOB, easy)
       // An HTTPS proxy's certificate may be signed by the same CAs, or by one of the system's.
-      Self.set(authorities, CURLOPT_PROXY_CAINFO_BLOB, easy)
+      Self.set(caBundle, CURLOPT_PROXY_CAINFO_BLOB, easy)
     }
     if let clientCertificate {
       Self.set(clientCertificate, CURLOPT_SSLCERT_BLOB, easy)
@@ -120,7 +120,7 @@ struct EasyShape: Equatable {
   }
 
   /// How long libcurl caches the CA bundle, in seconds. Changes to the file may go unnoticed for that long.
-  private static let authoritiesFresh = 600
+  private static let caCacheSeconds = 600
 
   private static func set(_ text: String, _ option: CURLoption, _ easy: UnsafeMutableRawPointer) {
     var text = text

@@ -2,7 +2,7 @@ import Loop
 
 /// The pending updates that mirror the client's resolved addresses into libcurl's DNS cache, without which libcurl
 /// would start a thread for each lookup. They are passed with the next transfer, as `CURLOPT_RESOLVE` entries.
-struct CurlNameCache {
+struct CurlDNSCache {
   private var pending: [String] = []
 
   mutating func takeEntries(for origin: Origin) -> [String] {
@@ -17,7 +17,7 @@ struct CurlNameCache {
   /// Requeues the entries of a transfer that ended before it was added to libcurl.
   mutating func restore(_ entries: [String]) { pending.insert(contentsOf: entries, at: 0) }
 
-  mutating func forget(_ origin: Origin) {
+  mutating func evict(_ origin: Origin) {
     if origin.curlGeneration > 0 { pending.append("-\(origin.host):\(origin.port)") }
   }
 }

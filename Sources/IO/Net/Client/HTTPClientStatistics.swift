@@ -1,5 +1,5 @@
 /// Request and connection statistics of one `HTTPClient`, or the sum over several clients.
-package struct HTTPClientFigures: Sendable, Equatable {
+package struct HTTPClientStatistics: Sendable, Equatable {
   /// The connection counts of one engine.
   package struct Connections: Sendable, Equatable {
     /// The number of open connections, idle ones included.
@@ -12,23 +12,23 @@ package struct HTTPClientFigures: Sendable, Equatable {
   package var running = 0
   package var waiting = 0
   /// The total number of requests ever started.
-  package var begun = 0
+  package var started = 0
   /// The connections of the built-in HTTP/1.1 engine.
-  package var own = Connections()
+  package var builtIn = Connections()
   package var libcurl = Connections()
   /// The number of failed requests, by error code.
   package var errors: [HTTPClientError.Code: Int] = [:]
 
   package init() {}
 
-  package var openConnections: Int { own.open + libcurl.open }
+  package var openConnections: Int { builtIn.open + libcurl.open }
 
-  package static func += (sum: inout HTTPClientFigures, part: HTTPClientFigures) {
+  package static func += (sum: inout HTTPClientStatistics, part: HTTPClientStatistics) {
     sum.running += part.running
     sum.waiting += part.waiting
-    sum.begun += part.begun
-    sum.own.open += part.own.open
-    sum.own.opened += part.own.opened
+    sum.started += part.started
+    sum.builtIn.open += part.builtIn.open
+    sum.builtIn.opened += part.builtIn.opened
     sum.libcurl.open += part.libcurl.open
     sum.libcurl.opened += part.libcurl.opened
     sum.errors.merge(part.errors, uniquingKeysWith: +)

@@ -11,7 +11,7 @@ enum PoolKey: Hashable {
 
   case plain
   /// - Parameter member: the name of the cluster member that the server's certificate must identify.
-  case tls(TLSDemand, member: String?, Tunnel?)
+  case tls(TLSClientSettings, member: String?, Tunnel?)
 }
 
 /// A connection pool: the interchangeable HTTP/1.1 connections to one origin, and the transfers waiting for one.
@@ -19,7 +19,7 @@ enum PoolKey: Hashable {
 /// A transfer takes an idle connection if there is one. Otherwise it is queued, and gets whichever comes first: a
 /// connection that another request releases, or permission to dial.
 /// Guarded by: the client's event loop.
-final class HostPool {
+final class HTTP1ConnectionPool {
   let key: PoolKey
   let origin: Origin
   let engine: HTTP1Engine
@@ -106,7 +106,7 @@ final class HostPool {
     engine.connectionDidBecomeIdle(connection)
   }
 
-  func requestDidStart() { growth.requestDidStart(isOnlyOne: openCount - idle.count == 1, at: engine.loop.now) }
+  func requestDidStart() { growth.requestDidStart(isOnlyRequest: openCount - idle.count == 1, at: engine.loop.now) }
 
   func responseDidEnd(of transfer: HTTPTransfer, latency: Duration, keepsAlive: Bool) {
     serverKeepsAlive = keepsAlive
@@ -131,8 +131,8 @@ final class HostPool {
     let now = engine.loop.now
     while let newest = idle.last, newest.isObsolete(at: now) { newest.close() }
     guard let newest = idle.last, transfer.mayReuseConnection else { return false }
-    guard !transfer.mayBeSentTwice else { return true }
-    origin.keepAlive.survived(now - idle[0].idleSince)
+    guard !transfer.isRetryable else { return true }
+    origin.keepAlive.recordStillOpen(now - idle[0].idleSince)
     return origin.keepAlive.isSafe(after: now - newest.idleSince)
   }
 
@@ -146,7 +146,7 @@ final class HostPool {
 
   private func mayDial(for transfer: HTTPTransfer) -> Bool {
     guard dialCredit > 0, queue.count > spareDials.count else { return false }
-    guard let patience = engine.patience(of: transfer, isTLS: key != .plain) else { return true }
+    guard let maxWait = engine.maxReuseWait(of: transfer, isTLS: key != .plain) else { return true }
     guard openCount > 0 else {
       // While the CPU is busy with handshakes, a second one for this host delays all hosts more than it speeds up this
       // one.
@@ -154,21 +154,21 @@ final class HostPool {
       return !(awaitsFirstHandshake && engine.handshakes.isBusy)
     }
     guard serverKeepsAlive, transfer.mayReuseConnection,
-      transfer.request.mayBeSentTwice || origin.keepAlive.isSafe(after: .zero)
+      transfer.request.isRetryable || origin.keepAlive.isSafe(after: .zero)
     else { return true }
     let connections = openCount + claimedDials.count + spareDials.count
     let due = growth.nextDial(
-      queued: queue.count, connections: connections, patience: patience, load: engine.load)
+      queued: queue.count, connections: connections, maxWait: maxWait, load: engine.load)
     guard due > engine.loop.now else { return true }
     // The pool is not notified when the load changes, so it may reevaluate the decision before `due`.
-    let review = min(due, engine.loop.now + ClientLimits.slowDial)
-    if review < growthTimer?.due ?? .distantFuture {
+    let recheckAt = min(due, engine.loop.now + ClientLimits.slowDial)
+    if recheckAt < growthTimer?.due ?? .distantFuture {
       growthTimer?.handle.cancel()
-      let handle = engine.loop.schedule(at: review) { [self] in
+      let handle = engine.loop.schedule(at: recheckAt) { [self] in
         growthTimer = nil
         serve()
       }
-      growthTimer = (review, handle)
+      growthTimer = (recheckAt, handle)
     }
     return false
   }
@@ -184,7 +184,7 @@ final class HostPool {
 
   private func makeSpare(_ dial: HTTP1Dial) {
     claimedDials.remove(dial)
-    dial.disown()
+    dial.detachTransfer()
     spareDials.append(dial)
   }
 

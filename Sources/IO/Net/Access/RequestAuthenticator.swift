@@ -7,75 +7,78 @@ package import TLS
 /// contains a token, or a member's TLS client certificate.
 ///
 /// Guarded by: the thread of the server's event loop.
-package final class Doorkeeper: @unchecked Sendable {
+package final class RequestAuthenticator: @unchecked Sendable {
   package var tokens: TokenList
   /// Maps the names in a client certificate to a role, or to nil if the certificate grants no access.
-  private let holderMay: (CertifiedNames) -> AccessRole?
+  private let certificateRole: (CertifiedNames) -> AccessRole?
   private let log: Log
-  private var failures = FailedCalls()
+  private var failures = AuthenticationThrottle()
   private static let bearer = "bearer"
 
-  package init(tokens: TokenList, log: Log, holderMay: @escaping (CertifiedNames) -> AccessRole? = { _ in nil }) {
-    (self.tokens, self.log, self.holderMay) = (tokens, log, holderMay)
+  package init(tokens: TokenList, log: Log, certificateRole: @escaping (CertifiedNames) -> AccessRole? = { _ in nil }) {
+    (self.tokens, self.log, self.certificateRole) = (tokens, log, certificateRole)
   }
 
   /// Returns whether the caller's credentials are still valid. Only tokens are rechecked, not certificates.
-  func knows(_ caller: Caller) -> Bool { caller.digest == nil || tokens.callers.contains(caller) }
+  func isStillValid(_ caller: Caller) -> Bool { caller.digest == nil || tokens.callers.contains(caller) }
 
-  /// Calls `pass` if the request is authorized, and otherwise responds with 401 or 403. Requests for the login page are
+  /// Calls `next` if the request is authorized, and otherwise responds with 401 or 403. Requests for the login page are
   /// handled here.
   ///
   /// - Parameters:
   ///   - role: the required role, or nil if the route is public.
   ///   - names: the names in the client certificate, if the client presented one.
-  func receive(
-    _ exchange: HTTPExchange, needing role: AccessRole?, from names: CertifiedNames?, _ pass: () -> Void
+  func authorize(
+    _ exchange: HTTPExchange, requiring role: AccessRole?, from names: CertifiedNames?, _ next: () -> Void
   ) {
-    guard exchange.request.path != LoginPage.path else { return LoginPage.answer(exchange, self) }
-    guard let role else { return pass() }
-    let shown = Self.token(of: exchange.request.headers)
+    guard exchange.request.path != LoginPage.path else { return LoginPage.handle(exchange, self) }
+    guard let role else { return next() }
+    let presentedToken = Self.token(of: exchange.request.headers)
     let caller: Caller? =
-      if let shown {
-        tokens.caller(with: shown)
-      } else if let names, let role = holderMay(names) {
+      if let presentedToken {
+        tokens.caller(with: presentedToken)
+      } else if let names, let role = certificateRole(names) {
         Caller(name: names.text, role: role)
       } else {
         nil
       }
-    guard let caller else { return refuse(exchange, isWrong: shown != nil) }
-    guard caller.role >= role else { return exchange.respond(.forbidden(caller, needing: role)) }
+    guard let caller else { return reject(exchange, isTokenInvalid: presentedToken != nil) }
+    guard caller.role >= role else { return exchange.respond(.forbidden(caller, requiring: role)) }
     exchange.caller = caller
-    pass()
+    next()
   }
 
   func caller(with token: AccessToken) -> Caller? { tokens.caller(with: token) }
 
   /// Rejects an unauthenticated request.
   ///
-  /// - Parameter isWrong: whether the client presented an invalid token, rather than none.
-  private func refuse(_ exchange: HTTPExchange, isWrong: Bool) {
-    guard isWrong else { return Self.answer(exchange, isWrong: false) }
-    punish(exchange) { Self.answer(exchange, isWrong: true) }
+  /// - Parameter isTokenInvalid: whether the client presented an invalid token, rather than none.
+  private func reject(_ exchange: HTTPExchange, isTokenInvalid: Bool) {
+    guard isTokenInvalid else { return Self.respondUnauthorized(exchange, isTokenInvalid: false) }
+    throttle(exchange) { Self.respondUnauthorized(exchange, isTokenInvalid: true) }
   }
 
-  /// Records a failed authentication attempt and calls `answer`, after a delay if the client's address has failed
+  /// Records a failed authentication attempt and calls `respond`, after a delay if the client's address has failed
   /// repeatedly.
-  func punish(_ exchange: HTTPExchange, _ answer: @escaping () -> Void) {
-    let (pause, told) = failures.note(exchange.peer, at: exchange.loop.now)
-    if let told {
+  func throttle(_ exchange: HTTPExchange, _ respond: @escaping () -> Void) {
+    let (delay, countToLog) = failures.recordFailure(exchange.peer, at: exchange.loop.now)
+    if let countToLog {
       log.warning(
         "token_refused",
-        ["address": exchange.peer.ip, "times": "\(told)", "effect": "further responses to it are increasingly delayed"])
+        [
+          "address": exchange.peer.ip, "times": "\(countToLog)",
+          "effect": "further responses to it are increasingly delayed",
+        ])
     }
-    guard pause > .zero else { return answer() }
-    exchange.loop.schedule(after: pause) { answer() }
+    guard delay > .zero else { return respond() }
+    exchange.loop.schedule(after: delay) { respond() }
   }
 
-  private static func answer(_ exchange: HTTPExchange, isWrong: Bool) {
+  private static func respondUnauthorized(_ exchange: HTTPExchange, isTokenInvalid: Bool) {
     let isPage = exchange.request.methodIs("GET") && exchange.request.headers.accept.best(of: [.json, .html]) == .html
-    guard !isPage else { return LoginPage.refuse(exchange, isWrong: isWrong) }
+    guard !isPage else { return LoginPage.reject(exchange, isTokenInvalid: isTokenInvalid) }
     let isProxied = hasProxyCredentials(exchange.request.headers)
-    var problem: Problem = isWrong ? .wrongToken : isProxied ? .noCookie : .noToken
+    var problem: Problem = isTokenInvalid ? .invalidToken : isProxied ? .noCookie : .noToken
     // After a 401, a browser discards the proxy's password and asks for it again.
     if isProxied, exchange.request.headers["Sec-Fetch-Site"] != nil { problem.status = 403 }
     exchange.respond(problem)
@@ -91,8 +94,8 @@ package final class Doorkeeper: @unchecked Sendable {
       return AccessToken(field.dropFirst(bearer.count + 1).trimmed)
     }
     let pairs = headers.values("Cookie").flatMap { $0.split(separator: ";") }.map(\.trimmed)
-    let own = pairs.first { $0.hasPrefix(LoginPage.cookie + "=") }
-    return own.map { AccessToken(String($0.dropFirst(LoginPage.cookie.count + 1))) }
+    let loginCookie = pairs.first { $0.hasPrefix(LoginPage.cookie + "=") }
+    return loginCookie.map { AccessToken(String($0.dropFirst(LoginPage.cookie.count + 1))) }
   }
 }
 
@@ -114,7 +117,7 @@ extension Problem {
     "This member requires a token, and Authorization has no Bearer token. If a proxy needs that header, send "
       + "'Cookie: \(LoginPage.cookie)=TOKEN'. Commands read the token from IGNAREO_TOKEN.", "Bearer realm=\"ignareo\"")
 
-  fileprivate static let wrongToken = unauthorized(
+  fileprivate static let invalidToken = unauthorized(
     "The token is not valid for this member: it may have been revoked or belong to another cluster.",
     "Bearer realm=\"ignareo\", error=\"invalid_token\"")
 
@@ -125,7 +128,7 @@ extension Problem {
   }
 
   /// Returns the 403 for a caller whose role is lower than the required `role`.
-  package static func forbidden(_ caller: Caller, needing role: AccessRole) -> Problem {
+  package static func forbidden(_ caller: Caller, requiring role: AccessRole) -> Problem {
     Problem(
       status: 403, code: "forbidden", title: "Your role does not allow that",
       detail: "This requires the role '\(role.rawValue)', but '\(caller.name)' has '\(caller.role.rawValue)'.")

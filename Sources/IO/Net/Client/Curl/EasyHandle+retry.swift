@@ -9,44 +9,45 @@ import CCurl
 /// ID in a GOAWAY frame.
 extension EasyHandle {
   /// The maximum number of restarts, so that a request fails eventually if the server refuses every attempt.
-  private static let mostRestarts = 5
+  private static let maxRestarts = 5
 
   /// Whether libcurl's own retries can be limited to refused HTTP/2 streams. Setting `CURLOPT_RTSP_REQUEST` to
   /// `CURL_RTSPREQ_RECEIVE` has that effect for every protocol, but a libcurl built without RTSP rejects the option.
-  static let repeatsOnlyRefused: Bool = {
+  static let retriesOnlyRefusedStreams: Bool = {
     guard let easy = curl_easy_init() else { return false }
     defer { curl_easy_cleanup(easy) }
     return shim_set_long(easy, CURLOPT_RTSP_REQUEST, CURL_RTSPREQ_RECEIVE) == CURLE_OK
   }()
 
   /// Returns whether to restart a transfer that libcurl has finished with `result`.
-  func isToRestart(after result: CURLcode) -> Bool {
+  func shouldRestart(after result: CURLcode) -> Bool {
     guard let exchange, exchange.transfer.isActive, case .none = relayAddress else { return false }
     let transfer = exchange.transfer
     // libcurl does not retry a 417 that arrives after the whole request body was sent.
     if heldHead?.status == 417 {
-      forgetSent()
-      return exchange.stopExpecting()
+      resetSentBytes()
+      return exchange.removeExpectHeader()
     }
-    guard headReader.isUntouched else { return false }
+    guard headReader.isEmpty else { return false }
     if wantsFreshConnection, result == CURLE_ABORTED_BY_CALLBACK {
-      return restarts < Self.mostRestarts
+      return restarts < Self.maxRestarts
         || transfer.fail(.closed, "every connection to it closed before the request could be sent")
     }
     if exchange.switchesToHTTP2(after: result) { return true }
-    guard result == CURLE_OK || CurlFailure.isLoss(result) else { return false }
+    guard result == CURLE_OK || CurlFailure.isConnectionLoss(result) else { return false }
     return wasRefused ? mayRestart(refused: exchange) : mayRestart(lost: exchange)
   }
 
   /// Whether the server did not process the request: either its GOAWAY frame excludes the stream, or libcurl gave up
   /// after the stream was refused repeatedly.
   private var wasRefused: Bool {
-    connection?.hasRefused(stream) == true || Self.repeatsOnlyRefused && failureText.hasPrefix("Connection died")
+    connection?.hasRefused(streamID) == true
+      || Self.retriesOnlyRefusedStreams && errorMessage.hasPrefix("Connection died")
   }
 
   private func mayRestart(refused exchange: CurlExchange) -> Bool {
-    forgetSent()
-    guard restarts < Self.mostRestarts, exchange.rewindBody(to: 0) else {
+    resetSentBytes()
+    guard restarts < Self.maxRestarts, exchange.rewindBody(to: 0) else {
       return exchange.transfer.fail(
         .closed, "the server refused the request \(restarts + 1) times without processing it")
     }
@@ -58,14 +59,14 @@ extension EasyHandle {
 
   private func mayRestart(lost exchange: CurlExchange) -> Bool {
     // If the connection never delivered a response, it was not stale: the server or the request caused the failure.
-    guard let connection, connection.answers > 0 else { return false }
-    guard sentBytes == 0 || exchange.transfer.request.mayBeSentTwice else {
+    guard let connection, connection.responseCount > 0 else { return false }
+    guard sentBytes == 0 || exchange.transfer.request.isRetryable else {
       return exchange.transfer.fail(.closed, TransferFailure.notResent(exchange.transfer.request.method))
     }
     // Other idle HTTP/1.1 connections may be dead too. With HTTP/2, forcing a new connection would open one for each
     // request that was in flight.
     wantsFreshConnection = connection.speaksHTTP1
-    return restarts < Self.mostRestarts && exchange.rewindBody(to: 0)
+    return restarts < Self.maxRestarts && exchange.rewindBody(to: 0)
   }
 
   /// Resets the handle for another attempt. Call it after removing the handle from the multi handle, and before adding
@@ -74,9 +75,9 @@ extension EasyHandle {
     guard let exchange else { preconditionFailure("a handle without a transfer begins anew") }
     let (count, isFresh) = (restarts + 1, wantsFreshConnection)
     exchange.willRestart()
-    letGo()
+    releaseTransferState()
     (restarts, wantsFreshConnection) = (count, isFresh)
-    load(exchange, names: [])
+    load(exchange, resolveEntries: [])
   }
 
   // MARK: Parsing libcurl's debug log
@@ -84,25 +85,25 @@ extension EasyHandle {
   /// Parses one line of the log. An unrecognized message is harmless: it only leaves unknown whether the server
   /// processed the request.
   func read(log line: UnsafeRawBufferPointer) {
-    if let number = Self.number(behind: "Using Stream ID: ", in: line) ?? Self.number(behind: "[HTTP/2] [", in: line) {
-      stream = number
+    if let number = Self.number(after: "Using Stream ID: ", in: line) ?? Self.number(after: "[HTTP/2] [", in: line) {
+      streamID = number
     } else if line.starts(with: "recveived GOAWAY".utf8) || line.starts(with: "received GOAWAY".utf8) {
       guard let equals = line.lastIndex(of: UInt8(ascii: "=")) else { return }
-      connection?.takesNoMore(behind: Self.number(line[(equals + 1)...]))
-    } else if line.starts(with: "Connection died".utf8) && Self.repeatsOnlyRefused
+      connection?.recordGoAway(lastProcessed: Self.number(line[(equals + 1)...]))
+    } else if line.starts(with: "Connection died".utf8) && Self.retriesOnlyRefusedStreams
       || line.starts(with: "Downgrades to HTTP/1.1".utf8)
     {
       // The server did not process the request, so the next transmission counts as the first.
-      forgetSent()
+      resetSentBytes()
       leaveConnection()
       exchange?.requestWasRefused()
     }
   }
 
-  private static func number(behind words: StaticString, in line: UnsafeRawBufferPointer) -> Int? {
+  private static func number(after prefix: StaticString, in line: UnsafeRawBufferPointer) -> Int? {
     // The bytes of a `StaticString` live as long as the program.
-    let words = UnsafeBufferPointer(start: words.utf8Start, count: words.utf8CodeUnitCount)
-    return line.starts(with: words) ? number(line[words.count...]) : nil
+    let prefix = UnsafeBufferPointer(start: prefix.utf8Start, count: prefix.utf8CodeUnitCount)
+    return line.starts(with: prefix) ? number(line[prefix.count...]) : nil
   }
 
   private static func number(_ text: Slice<UnsafeRawBufferPointer>) -> Int {

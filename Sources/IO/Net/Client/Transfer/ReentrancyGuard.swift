@@ -5,19 +5,19 @@
 /// callbacks, and a connection must not be closed while the parser is reading from it.
 ///
 /// Guarded by: the client's event loop.
-final class Nesting {
+final class ReentrancyGuard {
   private var depth = 0
   private var deferred: [() -> Void] = []
 
-  var isInside: Bool { depth > 0 }
+  var isEngineOnStack: Bool { depth > 0 }
 
   /// Runs `work` immediately if no engine is on the stack, and otherwise when the outermost engine call returns.
-  func afterwards(_ work: @escaping () -> Void) {
-    if isInside { deferred.append(work) } else { work() }
+  func runOrDefer(_ work: @escaping () -> Void) {
+    if isEngineOnStack { deferred.append(work) } else { work() }
   }
 
   /// Runs `call` as an engine call. The deferred work runs when the outermost such call returns.
-  func inside<Result>(_ call: () -> Result) -> Result {
+  func withEngineOnStack<Result>(_ call: () -> Result) -> Result {
     depth += 1
     defer {
       depth -= 1

@@ -1,6 +1,6 @@
 /// A buffer of received bytes that have not been parsed yet. It is compacted only when more than half has been
 /// consumed, so many small messages received together cost no more than the same messages received one by one.
-struct HeldInput {
+struct WebSocketInputBuffer {
   private(set) var bytes: [UInt8] = []
   private var start = 0
 

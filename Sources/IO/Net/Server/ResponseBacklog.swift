@@ -3,9 +3,9 @@ import Loop
 
 /// Response body bytes that have been written but do not yet fit in the connection's write queue. Copying a 60 MiB
 /// value into the queue in one step would block every other connection on the event loop.
-struct AnswerBacklog {
+struct ResponseBacklog {
   /// The maximum size of a chunk. A write of at most this size bypasses an empty backlog.
-  static let pieceBytes = 128 << 10
+  static let maxChunkBytes = 128 << 10
 
   private var parts = FIFO<ArraySlice<UInt8>>()
   /// The number of bytes of the first part that have already been dequeued.
@@ -22,13 +22,13 @@ struct AnswerBacklog {
   /// Removes and returns the next chunk, or nil if the backlog is empty.
   mutating func next() -> ArraySlice<UInt8>? {
     guard let first = parts.first else { return nil }
-    let piece = first.dropFirst(start).prefix(Self.pieceBytes)
-    start += piece.count
-    bytes -= piece.count
+    let chunk = first.dropFirst(start).prefix(Self.maxChunkBytes)
+    start += chunk.count
+    bytes -= chunk.count
     if start == first.count {
       _ = parts.popFirst()
       start = 0
     }
-    return piece
+    return chunk
   }
 }

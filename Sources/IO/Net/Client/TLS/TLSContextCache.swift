@@ -1,0 +1,132 @@
+import Clockwork
+import Loop
+import TLS
+
+/// A client's cache of TLS contexts, one for each combination of trusted CAs and client certificate. Each context is
+/// created on first use.
+///
+/// Guarded by: the client's event loop.
+final class TLSContextCache: @unchecked Sendable {
+  typealias Completion = (Result<TLSContext, TLSFailure>) -> Void
+
+  private struct Entry {
+    var context: TLSContext?
+    var authorities: TLSTrustStore?
+    /// The time at which the CA file was last checked for changes.
+    var checkedAt = Instant.zero
+    var lastUsed = Instant.zero
+    var isLoading = false
+    var waiting: [Completion] = []
+  }
+
+  private let loop: EventLoop
+  private var entries: [TLSClientSettings: Entry] = [:]
+  /// The result of the latest lookup, which the next lookup is likely to repeat.
+  private var latest: (demand: TLSClientSettings, context: TLSContext)?
+
+  init(loop: EventLoop) { self.loop = loop }
+
+  /// Returns the cached context for `settings`, or nil if it has not been created yet.
+  func cached(_ settings: TLSClientSettings) -> TLSContext? {
+    if let latest, latest.demand == settings { return latest.context }
+    guard let context = entries[settings]?.context else { return nil }
+    latest = (settings, context)
+    return context
+  }
+
+  private static let noCACertificates = TLSFailure(
+    .other,
+    "this machine has no CA certificates to verify it with: install Debian's ca-certificates, or set "
+      + "SSL_CERT_FILE or SSL_CERT_DIR")
+
+  /// Gets the context for a new connection, creating it or rechecking its CA file as needed. Calls `completion` once,
+  /// synchronously if the context is cached.
+  func get(_ settings: TLSClientSettings, _ completion: @escaping Completion) {
+    if entries[settings] == nil, entries.count >= ClientLimits.tlsContexts { evictLeastRecentlyUsed() }
+    var entry = entries[settings] ?? Entry()
+    entry.lastUsed = loop.now
+    if entry.context == nil { entry.waiting.append(completion) }
+    let isStale = entry.context == nil || loop.now - entry.checkedAt >= ClientLimits.caFileTTL
+    let shouldLoad = isStale && !entry.isLoading
+    entry.isLoading = entry.isLoading || shouldLoad
+    entries[settings] = entry
+    if shouldLoad { load(settings) }
+    if let context = entry.context { completion(.success(context)) }
+  }
+
+  private func load(_ settings: TLSClientSettings) {
+    switch settings.trustRoots {
+    case .noVerification: make(settings, trusting: nil)
+    case .unavailable:
+      // The failure is reported asynchronously, because the caller is still initializing.
+      loop.execute { [self] in finish(settings, .failure(Self.noCACertificates), nil) }
+    case .file(let path):
+      CAFileCache.read(path, on: loop) { [self] result in
+        switch result {
+        case .success(let authorities): make(settings, trusting: authorities)
+        case .failure(let failure): finish(settings, .failure(failure), nil)
+        }
+      }
+    case .text(let text):
+      offLoop(settings) { () throws(TLSFailure) in
+        let authorities = try TLSTrustStore(pem: text)
+        return (try Self.context(settings, authorities), authorities)
+      }
+    }
+  }
+
+  private func make(_ settings: TLSClientSettings, trusting authorities: TLSTrustStore?) {
+    if let entry = entries[settings], entry.context != nil, entry.authorities === authorities {
+      return finish(settings, .success(entry.context!), authorities)
+    }
+    offLoop(settings) { () throws(TLSFailure) in (try Self.context(settings, authorities), authorities) }
+  }
+
+  /// Creates a context off the event loop, because the time to parse PEM certificates and keys grows with their size.
+  private func offLoop(
+    _ settings: TLSClientSettings, _ make: @escaping @Sendable () throws(TLSFailure) -> (TLSContext, TLSTrustStore?)
+  ) {
+    loop.spawn { [self] in
+      let result: Result<(TLSContext, TLSTrustStore?), TLSFailure>
+      do throws(LoopError) {
+        result = try await BlockingCall.run("tls-context", on: loop) {
+          do throws(TLSFailure) { return .success(try make()) } catch { return .failure(error) }
+        }
+      } catch { result = .failure(TLSFailure(.other, "TLS cannot be set up: \(error)")) }
+      switch result {
+      case .success(let (context, authorities)): finish(settings, .success(context), authorities)
+      case .failure(let failure): finish(settings, .failure(failure), nil)
+      }
+    }
+  }
+
+  private static func context(
+    _ settings: TLSClientSettings, _ authorities: TLSTrustStore?
+  ) throws(TLSFailure) -> TLSContext {
+    let identity = try settings.certificate.map { text throws(TLSFailure) in try TLSIdentity(pem: text) }
+    return try TLSContext.client(trusting: authorities, as: identity)
+  }
+
+  private func finish(
+    _ settings: TLSClientSettings, _ result: Result<TLSContext, TLSFailure>, _ authorities: TLSTrustStore?
+  ) {
+    guard var entry = entries[settings] else { return }
+    let waiting = entry.waiting
+    (entry.waiting, entry.isLoading, entry.checkedAt) = ([], false, loop.now)
+    if case .success(let context) = result {
+      (entry.context, entry.authorities) = (context, authorities)
+      latest = nil
+    }
+    // If a reload fails, the previous context stays in use. If the first load fails, the next request tries again.
+    entries[settings] = entry.context == nil ? nil : entry
+    for completion in waiting { completion(result) }
+  }
+
+  /// Evicts the least recently used half of the entries that are not being loaded, so that the cache stays bounded even
+  /// if every task has its own client certificate.
+  private func evictLeastRecentlyUsed() {
+    let idle = entries.filter { !$0.value.isLoading }.sorted { $0.value.lastUsed < $1.value.lastUsed }
+    for (settings, _) in idle.prefix((idle.count + 1) / 2) { entries[settings] = nil }
+    latest = nil
+  }
+}
