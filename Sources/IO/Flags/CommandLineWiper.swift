@@ -2,13 +2,13 @@ import Glibc
 
 /// Hides a secret command-line argument from process listings such as `ps`, by overwriting it in `argv`.
 package enum CommandLineWiper {
-  /// Overwrites `word` with `x` characters wherever it is a whole argument or the value in `--flag=value`.
-  package static func wipe(_ word: String) {
+  /// Overwrites `secret` with `x` characters wherever it is a whole argument or the value in `--flag=value`.
+  package static func wipe(_ secret: String) {
     for index in 1..<max(1, Int(CommandLine.argc)) {
       guard let argument = CommandLine.unsafeArgv[index], case let text = String(cString: argument),
-        text == word || text.hasSuffix("=\(word)")
+        text == secret || text.hasSuffix("=\(secret)")
       else { continue }
-      let count = min(word.utf8.count, strlen(argument))
+      let count = min(secret.utf8.count, strlen(argument))
       memset(argument + strlen(argument) - count, Int32(UInt8(ascii: "x")), count)
     }
   }

@@ -18,7 +18,7 @@ package struct Flag: Sendable {
   package let summary: String
   /// Whether the flag can also be set by its environment variable. False if a variable that is meant for another
   /// command's flag of the same name must not affect it.
-  package let isFromEnvironment: Bool
+  package let readsEnvironment: Bool
 
   /// The short option, such as `o` for `-o`. Only flags that take a value may have one.
   package let short: Character?
@@ -28,12 +28,12 @@ package struct Flag: Sendable {
   let pairFlag: String?
 
   package init(
-    _ name: String, _ form: Form, _ summary: String, short: Character? = nil, isFromEnvironment: Bool = true,
+    _ name: String, _ form: Form, _ summary: String, short: Character? = nil, readsEnvironment: Bool = true,
     pairOf pairFlag: String? = nil
   ) {
     self.pairFlag = pairFlag
     (self.name, self.form, self.summary) = (name, form, summary)
-    (self.short, self.isFromEnvironment) = (short, isFromEnvironment)
+    (self.short, self.readsEnvironment) = (short, readsEnvironment)
   }
 
   /// The name of the flag's environment variable, such as `IGNAREO_DRAIN_TIMEOUT`.
@@ -52,8 +52,8 @@ package struct Flag: Sendable {
   }
 
   /// Formats the flags as a two-column table for a help page.
-  package static func table(_ flags: [Flag], width: Int = Explained.helpColumns) -> String {
-    var table = Explained()
+  package static func table(_ flags: [Flag], width: Int = HelpTable.helpColumns) -> String {
+    var table = HelpTable()
     for flag in flags { table.add(flag.usage, flag.summary) }
     return table.text(indent: 2, width: width)
   }

@@ -30,11 +30,11 @@ package struct FlagScanner {
         result.operands.append(argument)
         continue
       }
-      try take(longForm(of: argument), &rest, into: &result)
+      try parseFlag(longForm(of: argument), &rest, into: &result)
     }
     for flag in flags.values where !result.has(flag.name) {
-      guard flag.isFromEnvironment, let text = environment(flag.variable), !text.isEmpty else { continue }
-      try take(text, of: flag, from: .environment, into: &result)
+      guard flag.readsEnvironment, let text = environment(flag.variable), !text.isEmpty else { continue }
+      try addValue(text, of: flag, from: .environment, into: &result)
     }
     return result
   }
@@ -52,30 +52,30 @@ package struct FlagScanner {
     return "--\(flag.name)" + (value.isEmpty || value.first == "=" ? value : "=" + value)
   }
 
-  private func take(
+  private func parseFlag(
     _ argument: String, _ rest: inout ArraySlice<String>, into result: inout ScannedFlags
   ) throws(UsageError) {
     let parts = argument.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
     guard argument.hasPrefix("--"), let flag = flags[String(parts[0].dropFirst(2))] else {
-      throw unknown(String(parts[0]))
+      throw unknownFlagError(String(parts[0]))
     }
     switch flag.form {
     case .toggle:
-      guard parts.count == 1 else { throw UsageError(origin: "flag --\(flag.name)", why: "takes no value") }
+      guard parts.count == 1 else { throw UsageError(origin: "flag --\(flag.name)", reason: "takes no value") }
       result.add("true", of: flag, from: .commandLine)
     case .value, .list, .repeated:
       if parts.count == 2 {
-        try take(String(parts[1]), of: flag, from: .commandLine, into: &result)
+        try addValue(String(parts[1]), of: flag, from: .commandLine, into: &result)
       } else if let value = rest.first, !value.hasPrefix("--") {
         rest.removeFirst()
-        try take(value, of: flag, from: .commandLine, into: &result)
+        try addValue(value, of: flag, from: .commandLine, into: &result)
       } else {
-        throw UsageError(origin: "flag --\(flag.name)", why: "needs a value: \(flag.usage)")
+        throw UsageError(origin: "flag --\(flag.name)", reason: "needs a value: \(flag.usage)")
       }
     }
   }
 
-  private func take(
+  private func addValue(
     _ text: String, of flag: Flag, from origin: ScannedFlags.Origin, into result: inout ScannedFlags
   ) throws(UsageError) {
     switch flag.form {
@@ -83,7 +83,7 @@ package struct FlagScanner {
       switch text.lowercased() {
       case "1", "true", "yes", "on": result.add("true", of: flag, from: origin)
       case "0", "false", "no", "off": break
-      default: throw UsageError(origin: flag.variable, why: "'\(text)' is neither true nor false")
+      default: throw UsageError(origin: flag.variable, reason: "'\(text)' is neither true nor false")
       }
     case .value:
       result.add(text, of: flag, from: origin)
@@ -98,15 +98,15 @@ package struct FlagScanner {
     }
   }
 
-  package func unknown(_ argument: String) -> UsageError {
+  package func unknownFlagError(_ argument: String) -> UsageError {
     let name = String(argument.drop { $0 == "-" })
     let nearest = flags.keys
       .map { (distance: Self.editDistance($0, name), name: $0) }
       .min { ($0.distance, $0.name) < ($1.distance, $1.name) }
     guard let nearest, name.count > 1, nearest.distance <= max(1, name.count / 3) else {
-      return UsageError(origin: "flag \(argument)", why: "unknown; --help lists them")
+      return UsageError(origin: "flag \(argument)", reason: "unknown; --help lists them")
     }
-    return UsageError(origin: "flag \(argument)", why: "unknown; did you mean --\(nearest.name)?")
+    return UsageError(origin: "flag \(argument)", reason: "unknown; did you mean --\(nearest.name)?")
   }
 
   /// Returns the Levenshtein distance, computed one row at a time. If `right` is a proper prefix of `left`, the

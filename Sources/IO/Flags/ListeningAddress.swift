@@ -24,7 +24,7 @@ package enum ListeningAddress {
     let first = addresses[0]
     guard LoopbackName.isUnexpected(authority.host, first) else { return first }
     let cause = "\(authority.host) resolves to the loopback address \(first.ip) here; see /etc/hosts"
-    guard isSecured, LoopbackName.isOwn(authority.host, addresses) else {
+    guard isSecured, LoopbackName.isOwnHostName(authority.host, addresses) else {
       log.warning(
         "listening_on_loopback",
         [
@@ -40,8 +40,8 @@ package enum ListeningAddress {
   }
 
   /// The maximum time to wait for an outgoing connection to release the port.
-  private static let patience = Duration.seconds(300)
-  private static let pause = Duration.milliseconds(200)
+  private static let bindTimeout = Duration.seconds(300)
+  private static let retryInterval = Duration.milliseconds(200)
 
   /// Calls `bind`, and retries while an outgoing connection occupies the port, which can happen if the port is in
   /// Linux's ephemeral port range. Fails immediately if another socket is listening on the port, since waiting would
@@ -52,15 +52,15 @@ package enum ListeningAddress {
     _ authority: Authority, flag: String, datagrams: Bool = false, on loop: EventLoop, log: Log,
     _ bind: () throws(LoopError) -> Bound
   ) async throws(StartError) -> Bound {
-    let deadline = loop.now + patience
-    var isTold = false
+    let deadline = loop.now + bindTimeout
+    var isLogged = false
     while true {
       let failure: LoopError
       do throws(LoopError) { return try bind() } catch { failure = error }
       guard failure.code == .addressInUse, authority.port != 0, loop.now < deadline,
-        await isTakenInPassing(authority.port, datagrams, on: loop)
+        await isHeldByOutgoingConnection(authority.port, datagrams, on: loop)
       else { throw StartError(flag: flag, authority: authority, because: failure) }
-      if !isTold {
+      if !isLogged {
         log.warning(
           "port_taken",
           [
@@ -69,16 +69,16 @@ package enum ListeningAddress {
             "way_out": PortUsage.reservationCommand(of: [Int(authority.port)], keeping: PortUsage.reserved)
               + " keeps such connections away",
           ])
-        isTold = true
+        isLogged = true
       }
       // The sleep throws if the task is canceled because the process is shutting down.
-      guard (try? await loop.sleep(for: pause)) != nil else {
+      guard (try? await loop.sleep(for: retryInterval)) != nil else {
         throw StartError(flag: flag, authority: authority, because: failure)
       }
     }
   }
 
-  private static func isTakenInPassing(_ port: UInt16, _ datagrams: Bool, on loop: EventLoop) async -> Bool {
+  private static func isHeldByOutgoingConnection(_ port: UInt16, _ datagrams: Bool, on loop: EventLoop) async -> Bool {
     let hasListener = try? await BlockingCall.run("port-use", on: loop) {
       PortUsage.hasListener(port, datagrams: datagrams)
     }

@@ -15,7 +15,7 @@ package enum LoopbackName {
   /// defined for local use.
   ///
   /// - Parameter addresses: the addresses of `host`, in the resolver's order.
-  package static func isOwn(_ host: String, _ addresses: [SocketAddress]) -> Bool {
+  package static func isOwnHostName(_ host: String, _ addresses: [SocketAddress]) -> Bool {
     guard let first = addresses.first, isUnexpected(host, first) else { return false }
     return addresses.contains { $0.ipBytes == [127, 0, 1, 1] } || HostName.current.map(firstLabel) == firstLabel(host)
   }

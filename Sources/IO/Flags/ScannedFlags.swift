@@ -7,20 +7,20 @@ package import HTTP
 package struct ScannedFlags {
   package enum Origin: Sendable { case commandLine, environment }
 
-  private struct Found {
-    var texts: [String]
+  private struct Entry {
+    var values: [String]
     var origin: Origin
   }
 
   private var declared: [String: Flag]
-  private var found: [String: Found] = [:]
+  private var entries: [String: Entry] = [:]
   /// The positional arguments, in order.
   package var operands: [String] = []
 
   init(declared: [String: Flag]) { self.declared = declared }
 
   mutating func add(_ text: String, of flag: Flag, from origin: Origin) {
-    found[flag.name, default: Found(texts: [], origin: origin)].texts.append(text)
+    entries[flag.name, default: Entry(values: [], origin: origin)].values.append(text)
   }
 
   /// Declares flags that this command does not accept, so that code shared with another command can read them as unset
@@ -30,28 +30,28 @@ package struct ScannedFlags {
   }
 
   /// Replaces a flag's values.
-  package mutating func set(_ name: String, _ texts: [String]) {
-    found[name] = Found(texts: texts, origin: .commandLine)
+  package mutating func set(_ name: String, _ values: [String]) {
+    entries[name] = Entry(values: values, origin: .commandLine)
   }
 
   package func isDeclared(_ name: String) -> Bool { declared[name] != nil }
 
-  package func has(_ name: String) -> Bool { !texts(name).isEmpty }
+  package func has(_ name: String) -> Bool { !values(name).isEmpty }
 
-  package func isOnCommandLine(_ name: String) -> Bool { has(name) && found[name]?.origin == .commandLine }
+  package func isOnCommandLine(_ name: String) -> Bool { has(name) && entries[name]?.origin == .commandLine }
 
-  package func texts(_ name: String) -> [String] {
+  package func values(_ name: String) -> [String] {
     precondition(declared[name] != nil, "the flag --\(name) is read but not declared")
-    return found[name]?.texts ?? []
+    return entries[name]?.values ?? []
   }
 
-  package func text(_ name: String) -> String? { texts(name).last }
+  package func text(_ name: String) -> String? { values(name).last }
 
   /// Returns an error of the form `flag --x: why`, or `IGNAREO_X: why` if the value came from the environment.
-  package func error(_ name: String, _ why: String) -> UsageError {
-    let isFromEnvironment = found[name]?.origin == .environment
+  package func error(_ name: String, _ reason: String) -> UsageError {
+    let isFromEnvironment = entries[name]?.origin == .environment
     let origin = isFromEnvironment ? declared[name]?.variable : nil
-    return UsageError(origin: origin ?? "flag --\(name)", why: why)
+    return UsageError(origin: origin ?? "flag --\(name)", reason: reason)
   }
 
   package func integer(_ name: String, in range: ClosedRange<Int>) throws(UsageError) -> Int? {
@@ -113,7 +113,7 @@ package struct ScannedFlags {
   /// Parses the flag's values as `K=V` pairs, in order. For a duplicate key, the last value wins.
   package func pairs(_ name: String) throws(UsageError) -> [(key: String, value: String)] {
     var pairs: [(key: String, value: String)] = []
-    for text in texts(name) {
+    for text in values(name) {
       let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
       guard parts.count == 2, !parts[0].isEmpty else { throw error(name, "'\(text)' is not of the form KEY=VALUE") }
       pairs.removeAll { $0.key == parts[0] }
@@ -134,7 +134,7 @@ package struct ScannedFlags {
   /// Parses the flag's values as `HOST:PORT` addresses to connect to.
   package func remoteAuthorities(_ name: String) throws(UsageError) -> [Authority] {
     var authorities: [Authority] = []
-    for text in texts(name) {
+    for text in values(name) {
       guard let authority = Authority(text), authority.port != 0 else {
         throw error(name, "'\(text)' is not HOST:PORT with a port from 1 to 65535, such as node-1.example:7946")
       }

@@ -16,7 +16,7 @@ package struct StartError: Error, Equatable, CustomStringConvertible {
   /// - Parameter flag: the flag that gave the address, such as `--http` or `--gossip`.
   package init(flag: String, authority: Authority, because error: LoopError) {
     let cause = error.errno == 0 ? "\(error)" : LoopError.text(of: error.errno)
-    let wayOut =
+    let remedy =
       switch error.code {
       case .addressInUse:
         "`ss -ltnp 'sport = :\(authority.port)'` shows which process holds it; "
@@ -28,7 +28,7 @@ package struct StartError: Error, Equatable, CustomStringConvertible {
       case .exhausted: "raise the limit of open files (`ulimit -n`)"
       default: "choose another address with \(flag)"
       }
-    self.init("cannot listen on \(authority): \(cause); \(wayOut)")
+    self.init("cannot listen on \(authority): \(cause); \(remedy)")
   }
 
   package var description: String { text }

@@ -8,7 +8,7 @@ package struct UsageError: Error, Equatable, CustomStringConvertible {
   package init(_ text: String) { self.text = text }
 
   /// Creates a message such as `flag --join: why`, or `IGNAREO_JOIN: why` for a value from the environment.
-  package init(origin: String, why: String) { text = "\(origin): \(why)" }
+  package init(origin: String, reason: String) { text = "\(origin): \(reason)" }
 
   package var description: String { text }
 }

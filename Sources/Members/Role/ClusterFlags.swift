@@ -132,7 +132,7 @@ package enum ClusterFlags {
   private static func targets(_ flags: ScannedFlags) throws(UsageError) -> TargetRules {
     func patterns(_ name: String) throws(UsageError) -> [TargetRules.Pattern] {
       var all: [TargetRules.Pattern] = []
-      for text in flags.texts(name) {
+      for text in flags.values(name) {
         guard let patterns = TargetRules.Pattern.parse(text) else {
           throw flags.error(
             name,
@@ -148,12 +148,12 @@ package enum ClusterFlags {
   }
 
   private static func allowedHosts(_ flags: ScannedFlags) throws(UsageError) -> [String] {
-    for name in flags.texts("allow-host") {
+    for name in flags.values("allow-host") {
       guard Authority(name, defaultPort: 0)?.port == 0 else {
         throw flags.error("allow-host", "'\(name)' is not a host name (without a port)")
       }
     }
-    return flags.texts("allow-host")
+    return flags.values("allow-host")
   }
 
   /// Parses an advertised `HOST[:PORT]`. The port is 0 if the flag omits it.

@@ -65,7 +65,7 @@ struct Command: Sendable {
 
   /// - Parameter width: the columns that there are.
   func page(width: Int) -> String {
-    let width = min(width, Explained.helpColumns)
+    let width = min(width, HelpTable.helpColumns)
     let head = "ignareo \(name)\(operands.isEmpty ? "" : " " + operands)\(flags.isEmpty ? "" : " [flags]")"
     var sections = [head, "\(summary.prefix(1).uppercased())\(summary.dropFirst())."]
     if !examples.isEmpty { sections.append("Examples:\n  " + examples.joined(separator: "\n  ")) }
@@ -73,7 +73,7 @@ struct Command: Sendable {
       sections.append("\(heading):\n" + String(Flag.table(flags, width: width).dropLast()))
     }
     if !details.isEmpty { sections.append(details) }
-    return Explained.folded(sections.joined(separator: "\n\n"), to: width) + "\n"
+    return HelpTable.folded(sections.joined(separator: "\n\n"), to: width) + "\n"
   }
 }
 
@@ -81,7 +81,7 @@ extension ScannedFlags {
   /// The first so many operands, which all must be there.
   func operands(_ names: String...) throws(UsageError) -> [String] {
     for (place, name) in names.enumerated() where operands.count <= place || operands[place].isEmpty {
-      throw UsageError(origin: name, why: "is missing")
+      throw UsageError(origin: name, reason: "is missing")
     }
     try expectOperands(atMost: names.count)
     return operands
@@ -89,13 +89,13 @@ extension ScannedFlags {
 
   /// The one operand that a command takes.
   func operand(_ name: String) throws(UsageError) -> String {
-    guard let first = operands.first, !first.isEmpty else { throw UsageError(origin: name, why: "is missing") }
+    guard let first = operands.first, !first.isEmpty else { throw UsageError(origin: name, reason: "is missing") }
     try expectOperands(atMost: 1)
     return first
   }
 
   func expectOperands(atMost count: Int) throws(UsageError) {
     guard operands.count > count else { return }
-    throw UsageError(origin: "'\(Table.printable(operands[count]))'", why: "one operand too many")
+    throw UsageError(origin: "'\(Table.printable(operands[count]))'", reason: "one operand too many")
   }
 }

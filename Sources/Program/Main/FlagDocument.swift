@@ -7,7 +7,7 @@ import JSON
 struct FlagDocument {
   static let flag = Flag(
     "flags-from", .value("FILE"), "read flags from a JSON object, which keeps secrets off the command line",
-    isFromEnvironment: false)
+    readsEnvironment: false)
   static let byteLimit = 16 << 20
   private static let operandsName = "--"
 
@@ -29,7 +29,7 @@ struct FlagDocument {
       let name = key.string.replacing("_", with: "-")
       let plural = declared.first { $0.name + "s" == name && Self.isRepeatable($0) }
       guard let flag = declared.first(where: { $0.name == name }) ?? plural, flag.name != Self.flag.name else {
-        throw scanner.unknown("--" + name)
+        throw scanner.unknownFlagError("--" + name)
       }
       arguments += try Self.arguments(for: value, of: flag, named: name)
     }
@@ -73,6 +73,6 @@ struct FlagDocument {
 
   private static func text(_ value: JSONValue) -> String { value.string ?? value.text }
   private static func error(_ name: String, _ why: String) -> UsageError {
-    UsageError(origin: "flag --" + name, why: why)
+    UsageError(origin: "flag --" + name, reason: why)
   }
 }

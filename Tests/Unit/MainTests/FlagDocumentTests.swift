@@ -16,7 +16,7 @@ import Testing
       (#"{"headers":{"A":"b, c","D":null}}"#, "header", ["A: b, c"]), (#"{"arg":{"a":[1]}}"#, "arg", ["a=[1]"]),
       (#"{"template":{"task":"echo"}}"#, "template", [#"{"task":"echo"}"#]),
     ])
-  func values(json: String, flag: String, texts: [String]) throws { #expect(try scan(json).texts(flag) == texts) }
+  func values(json: String, flag: String, texts: [String]) throws { #expect(try scan(json).values(flag) == texts) }
 
   @Test("the command line wins, and an operand is never a flag")
   func commandLine() throws {

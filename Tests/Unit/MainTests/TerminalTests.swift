@@ -48,7 +48,7 @@ import Testing
 
   @Test("explanations are wrapped beside their names, and a long name has a line of its own")
   func explained() {
-    var words = Explained()
+    var words = HelpTable()
     words.add("--a", "one two three four five six seven eight nine")
     words.add("--a-very-long-name VALUE", "ten")
     #expect(words.text(indent: 2).hasPrefix("  --a                       one two"))
@@ -64,10 +64,10 @@ import Testing
 
   @Test("a paragraph's long lines are broken between words, and what is lined up stays so")
   func folded() {
-    #expect(Explained.folded("a  b\n\none two three", to: 9) == "a  b\n\none two\nthree")
-    #expect(Explained.folded("unbreakable as it is", to: 5) == "unbreakable\nas it\nis")
-    #expect(Explained.folded("  name  one two three", to: 16) == "  name  one two\n        three")
-    #expect(Explained.folded("  one two", to: .max) == "  one two")
+    #expect(HelpTable.folded("a  b\n\none two three", to: 9) == "a  b\n\none two\nthree")
+    #expect(HelpTable.folded("unbreakable as it is", to: 5) == "unbreakable\nas it\nis")
+    #expect(HelpTable.folded("  name  one two three", to: 16) == "  name  one two\n        three")
+    #expect(HelpTable.folded("  one two", to: .max) == "  one two")
   }
 
   @Test("a cell cannot break its row or move the cursor")

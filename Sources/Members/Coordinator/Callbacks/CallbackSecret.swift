@@ -18,7 +18,7 @@ package struct CallbackSecret: Sendable, Equatable {
   ///
   /// - Throws: a usage error, which never holds the secret.
   static func reading(file path: String, flag: String) throws(UsageError) -> CallbackSecret {
-    func complaint(_ why: String) -> UsageError { UsageError(origin: "flag --\(flag)", why: "\(path) \(why)") }
+    func complaint(_ why: String) -> UsageError { UsageError(origin: "flag --\(flag)", reason: "\(path) \(why)") }
     let bytes: [UInt8]
     do { bytes = try File.contents(at: path, limit: fileBytes) } catch {
       throw complaint("cannot be read: \(error.systemMessage)")

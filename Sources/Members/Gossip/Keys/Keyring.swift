@@ -44,7 +44,7 @@ package struct Keyring: Sendable {
   private static func reading(
     named path: String, origin: String, open: () throws(FileError) -> File
   ) throws(UsageError) -> Keyring {
-    func usageError(_ why: String) -> UsageError { UsageError(origin: origin, why: why) }
+    func usageError(_ why: String) -> UsageError { UsageError(origin: origin, reason: why) }
     let bytes: [UInt8]
     do { bytes = try open().readToEnd(limit: fileLimit) } catch {
       throw usageError("\(path) cannot be read: \(error.systemMessage)")

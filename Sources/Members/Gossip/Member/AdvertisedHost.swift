@@ -40,7 +40,7 @@ struct AdvertisedHost {
     } catch {
       throw StartError("flag --advertise: \(error); give a name that resolves here, or an address", exitStatus: 2)
     }
-    if !listening.isLoopback, LoopbackName.isOwn(advertise, resolved) {
+    if !listening.isLoopback, LoopbackName.isOwnHostName(advertise, resolved) {
       (host, candidates) = (nil, await Self.addresses(forOwnName: advertise, options, on: loop))
     } else {
       (host, candidates) = (advertise, resolved)

@@ -114,6 +114,6 @@ package struct MemberMeta: Hashable, Sendable {
     guard excess > 0 else { return }
     throw UsageError(
       origin: "flag --tag",
-      why: "the tags are \(excess) bytes too long for gossip, which carries \(Self.limitBytes) bytes in all")
+      reason: "the tags are \(excess) bytes too long for gossip, which carries \(Self.limitBytes) bytes in all")
   }
 }

@@ -36,7 +36,8 @@ package struct PythonSettings: Sendable {
     self.isLocal = isLocal
     let name = flags.text("python-interpreter") ?? Self.ownInterpreter ?? "python3"
     guard let path = Self.executable(name) else {
-      throw UsageError(origin: "flag --python-interpreter", why: "'\(name)' is not an executable; name a Python 3.9+")
+      throw UsageError(
+        origin: "flag --python-interpreter", reason: "'\(name)' is not an executable; name a Python 3.9+")
     }
     interpreter = path
     processes = try flags.integer("python-processes", in: Limits.workerProcesses) ?? NodeConfiguration.cores

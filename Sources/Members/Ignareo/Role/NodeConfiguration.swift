@@ -92,7 +92,7 @@ package struct NodeConfiguration: Sendable {
     // One core is left to the embedded coordinator and the command itself.
     let arguments =
       ["--loops=\(min(max(1, Self.cores - 1), 4))"]
-      + Self.tuningDeclarations.flatMap { flag in flags.texts(flag.name).map { "--\(flag.name)=\($0)" } }
+      + Self.tuningDeclarations.flatMap { flag in flags.values(flag.name).map { "--\(flag.name)=\($0)" } }
     try self.init(flags: try FlagScanner(Self.declarations).scan(arguments) { _ in nil })
   }
 

@@ -22,7 +22,7 @@ package struct Stores: Sendable {
     self.readable = readable
     for (name, location) in locations {
       do throws(StoreSetupError) { stores[name] = try Self.open(location, as: name) } catch {
-        throw UsageError(origin: "store \(name)", why: error.message)
+        throw UsageError(origin: "store \(name)", reason: error.message)
       }
     }
   }

@@ -19,7 +19,7 @@ enum WorkerFlags {
     from flags: ScannedFlags, besides types: TaskTypes
   ) throws(UsageError) -> [WorkerSpecification] {
     var workers: [WorkerSpecification] = []
-    for text in flags.texts("worker") {
+    for text in flags.values("worker") {
       let (name, command) = try split(text, "worker", flags, form: "NAME=COMMAND")
       guard TaskTypes.isName(name) else {
         throw flags.error("worker", "'\(name)' is not a valid task type name: \(TaskTypes.nameRule)")
@@ -52,7 +52,7 @@ enum WorkerFlags {
     bounds.memoryBytes = try flags.bytes("worker-memory")
     bounds.processorTime = try flags.seconds("worker-cpu")
     bounds.openFiles = try flags.integer("worker-files", in: 16...1_048_576)
-    if flags.has("worker-env") { bounds.environment = flags.texts("worker-env") }
+    if flags.has("worker-env") { bounds.environment = flags.values("worker-env") }
     return bounds
   }
 
@@ -60,7 +60,7 @@ enum WorkerFlags {
     _ flag: String, of workers: [WorkerSpecification], in range: ClosedRange<Int>, _ flags: ScannedFlags
   ) throws(UsageError) -> [Int: Int] {
     var counts: [Int: Int] = [:]
-    for text in flags.texts(flag) {
+    for text in flags.values(flag) {
       let (name, number) = try split(text, flag, flags, form: "NAME=N")
       guard let place = workers.firstIndex(where: { $0.name == name }) else {
         throw flags.error(flag, "no --worker is named '\(name)'")

@@ -23,7 +23,7 @@ package struct CADirectory: Sendable {
   package init(creatingAt path: String) throws(UsageError) {
     self.path = path
     guard !Directory.exists("\(path)/\(Name.caKey)") else {
-      throw UsageError(origin: "DIR", why: "\(path) already contains a CA; `ignareo certs rotate` replaces it")
+      throw UsageError(origin: "DIR", reason: "\(path) already contains a CA; `ignareo certs rotate` replaces it")
     }
     try Self.createDirectory(path)
     let authority = try Self.generateCA()
@@ -49,7 +49,7 @@ package struct CADirectory: Sendable {
     if let given {
       guard containsCA(given) else {
         throw UsageError(
-          origin: "flag --secure", why: "\(given) contains no CA: `ignareo certs init \(given)` creates one")
+          origin: "flag --secure", reason: "\(given) contains no CA: `ignareo certs init \(given)` creates one")
       }
       path = given
       return
@@ -78,12 +78,12 @@ package struct CADirectory: Sendable {
     else {
       throw UsageError(
         origin: "NAME",
-        why: "'\(member)' is not a valid member name: 1 to 128 bytes, no whitespace or '/', at most one '*'")
+        reason: "'\(member)' is not a valid member name: 1 to 128 bytes, no whitespace or '/', at most one '*'")
     }
     var all = ["localhost", "127.0.0.1", "::1"] + hosts
     if Self.isHost(member) { all.insert(member, at: 0) }
     for host in hosts where !Self.isHost(host) && SocketAddress(ip: host, port: 0) == nil {
-      throw UsageError(origin: "flag --host", why: "'\(host)' is not a host name or an address (without a port)")
+      throw UsageError(origin: "flag --host", reason: "'\(host)' is not a host name or an address (without a port)")
     }
     return try issue(member, all, try loadCA())
   }
@@ -95,7 +95,7 @@ package struct CADirectory: Sendable {
     let directory = "\(path)/\(name)"
     let earlier = readIfPresent("\(name)/\(Name.certificate)").flatMap { try? TLSIdentity.names(in: $0) }
     if let known = earlier?.members.patterns.first, known != member {
-      throw UsageError(origin: "NAME", why: "the directory \(directory) belongs to '\(known)'; move it first")
+      throw UsageError(origin: "NAME", reason: "the directory \(directory) belongs to '\(known)'; move it first")
     }
     // Keep the previous certificate's hosts, so that a renewal does not have to repeat them.
     let all = hosts + (earlier?.hosts ?? []).filter { !hosts.contains($0) }
@@ -159,10 +159,10 @@ package struct CADirectory: Sendable {
     if let given {
       guard TokenList.isValidName(given) else {
         throw UsageError(
-          origin: "flag --name", why: "'\(given)' is not a valid name: 1 to 64 characters, no whitespace")
+          origin: "flag --name", reason: "'\(given)' is not a valid name: 1 to 64 characters, no whitespace")
       }
       guard !list.has(given) else {
-        throw UsageError(origin: "flag --name", why: "a token named '\(given)' already exists")
+        throw UsageError(origin: "flag --name", reason: "a token named '\(given)' already exists")
       }
     }
     let free = (1...).lazy.map { "\(role.rawValue)-\($0)" }.first { !list.has($0) }
@@ -176,12 +176,12 @@ package struct CADirectory: Sendable {
   package func removeToken(named name: String) throws(UsageError) {
     let file = try readRequired(Name.tokens)
     guard try Self.parseTokens(file).has(name) else {
-      throw UsageError(origin: "NAME", why: "no token is named '\(name)'")
+      throw UsageError(origin: "NAME", reason: "no token is named '\(name)'")
     }
     let lines = file.split(separator: "\n", omittingEmptySubsequences: false)
     let remaining = lines.filter { $0.split(whereSeparator: \.isWhitespace).dropFirst().first.map(String.init) != name }
     guard (try? Self.parseTokens(remaining.joined(separator: "\n"))) != nil else {
-      throw UsageError(origin: "NAME", why: "'\(name)' is the last token: create another one first")
+      throw UsageError(origin: "NAME", reason: "'\(name)' is the last token: create another one first")
     }
     try writeTokens(remaining.joined(separator: "\n"))
   }

@@ -25,7 +25,7 @@ package struct CredentialFiles: Sendable, Equatable {
 
   /// - Throws: a usage error if `directory` is not a member's credentials directory.
   init(secure directory: String) throws(UsageError) {
-    func usageError(_ why: String) -> UsageError { UsageError(origin: "flag --secure", why: "\(directory) \(why)") }
+    func usageError(_ why: String) -> UsageError { UsageError(origin: "flag --secure", reason: "\(directory) \(why)") }
     func has(_ name: String) -> Bool { Directory.exists("\(directory)/\(name)") }
     guard has(Name.certificate) else {
       guard has(Name.caKey) else {

@@ -34,7 +34,7 @@ struct LoadedCredentials: Sendable {
     guard !names.covers(name) else { return }
     throw UsageError(
       origin: "flag --name",
-      why: "'\(name)' does not match its certificate (\(names.text)): the other members would reject it; "
+      reason: "'\(name)' does not match its certificate (\(names.text)): the other members would reject it; "
         + "`ignareo certs issue '\(name)'` creates one")
   }
 

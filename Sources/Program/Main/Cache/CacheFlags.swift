@@ -10,10 +10,10 @@ struct CacheFlags: Sendable {
   static let flags = [
     Flag(
       "cache", .value("DIR"), "keep responses here, revalidate them in later runs, and report value.change",
-      isFromEnvironment: false),
+      readsEnvironment: false),
     Flag(
       "offline", .toggle, "with --cache: send nothing, and read the stored responses, as when trying selectors",
-      isFromEnvironment: false),
+      readsEnvironment: false),
   ]
 
   /// The cache of an embedded job.

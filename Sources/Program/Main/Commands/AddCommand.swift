@@ -10,7 +10,7 @@ extension Command {
       """,
     flags: ClusterClient.flags + AddPlan.flags
   ) { flags in
-    guard let first = flags.operands.first, !first.isEmpty else { throw UsageError(origin: "ID", why: "is missing") }
+    guard let first = flags.operands.first, !first.isEmpty else { throw UsageError(origin: "ID", reason: "is missing") }
     try flags.expectOperands(atMost: 2)
     let id = try BatchID(first)
     let (plan, wantsJSON) = (try AddPlan(flags, file: flags.operands.dropFirst().first), flags.has("json"))

@@ -86,7 +86,8 @@ struct BatchID: CustomStringConvertible, Sendable {
 
   init(_ text: String) throws(UsageError) {
     guard text.utf8.allSatisfy({ (0x30...0x39).contains($0) || (0x61...0x7a).contains($0 | 0x20) || $0 == 0x2d }) else {
-      throw UsageError(origin: "ID", why: "'\(Table.printable(text))' is not a batch id; `ignareo batches` lists them")
+      throw UsageError(
+        origin: "ID", reason: "'\(Table.printable(text))' is not a batch id; `ignareo batches` lists them")
     }
     description = text
   }

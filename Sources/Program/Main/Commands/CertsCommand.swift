@@ -28,7 +28,9 @@ private func runCerts(_ flags: ScannedFlags) throws -> ExitCode {
   switch flags.operands.first {
   case "init":
     try flags.expectOperands(atMost: 2)
-    guard flags.operands.count == 2 else { throw UsageError(origin: "DIR", why: "is missing: the directory to create") }
+    guard flags.operands.count == 2 else {
+      throw UsageError(origin: "DIR", reason: "is missing: the directory to create")
+    }
     let folder = try CADirectory(creatingAt: flags.operands[1])
     Terminal.write("\(folder.path)\n")
     Terminal.say(
@@ -36,9 +38,9 @@ private func runCerts(_ flags: ScannedFlags) throws -> ExitCode {
     )
   case "issue":
     let names = flags.operands.dropFirst()
-    guard !names.isEmpty else { throw UsageError(origin: "NAME", why: "is missing: a member's name, or 'node-*'") }
+    guard !names.isEmpty else { throw UsageError(origin: "NAME", reason: "is missing: a member's name, or 'node-*'") }
     let folder = try CADirectory(finding: flags.text("secure"))
-    for name in names { Terminal.write(try folder.issue(to: name, hosts: flags.texts("host")) + "\n") }
+    for name in names { Terminal.write(try folder.issue(to: name, hosts: flags.values("host")) + "\n") }
     Terminal.say("Copy each directory to its member's host, and start the member with --secure DIR.")
   case "rotate":
     try flags.expectOperands(atMost: 1)
@@ -47,7 +49,7 @@ private func runCerts(_ flags: ScannedFlags) throws -> ExitCode {
     Terminal.say("Give clients and Prometheus the new authorities.pem: their old copy fails after the next rotation.")
   case nil: throw UsageError("missing subcommand: init DIR, issue NAME or rotate")
   case let other?:
-    throw UsageError(origin: "'\(Table.printable(other))'", why: "must be init, issue or rotate")
+    throw UsageError(origin: "'\(Table.printable(other))'", reason: "must be init, issue or rotate")
   }
   return .well
 }

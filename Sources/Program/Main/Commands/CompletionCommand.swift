@@ -14,7 +14,7 @@ extension Command {
   ) { flags in
     let name = try flags.operand("SHELL")
     guard let shell = CompletionShell(rawValue: name) else {
-      throw UsageError(origin: "SHELL", why: "'\(Table.printable(name))' is not one of bash, zsh, fish")
+      throw UsageError(origin: "SHELL", reason: "'\(Table.printable(name))' is not one of bash, zsh, fish")
     }
     Terminal.write(shell.script)
     return .well

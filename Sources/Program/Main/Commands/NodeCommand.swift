@@ -28,7 +28,7 @@ extension Command {
 enum NodeCommand {
   /// What the log says of a node that was told to join nobody.
   static func remark(_ flags: ScannedFlags) -> String? {
-    guard flags.texts("join").isEmpty else { return nil }
+    guard flags.values("join").isEmpty else { return nil }
     return "without --join this node is a cluster of its own until another member joins it: start a coordinator "
       + "or node with --join and the gossip address on the next line, or start this node with --join and theirs"
   }

@@ -73,7 +73,7 @@ enum NodesCommand {
   /// The member's side checks the values: it may know more than this program.
   static func query(_ flags: ScannedFlags) -> String {
     let items = ["state", "role", "tag"].flatMap { name in
-      flags.texts(name).map { Query.Item(name: name, value: $0) }
+      flags.values(name).map { Query.Item(name: name, value: $0) }
     }
     return items.isEmpty ? "" : "?" + Query(items: items).encoded
   }

@@ -31,7 +31,7 @@ extension Command {
 enum PauseCommand {
   static let resendFlag = Flag(
     "resend", .toggle, "for a batch from a backup: send its unfinished non-repeatable tasks, which may have run",
-    isFromEnvironment: false)
+    readsEnvironment: false)
 
   /// The body of a `PATCH`.
   static func body(isPaused: Bool, secrets: Secrets = Secrets(), resends: Bool = false) -> JSONValue {

@@ -55,7 +55,7 @@ struct PoolPlan: Sendable {
   let wantsJSON: Bool
 
   init(_ flags: ScannedFlags) throws(UsageError) {
-    guard let name = flags.operands.first, !name.isEmpty else { throw UsageError(origin: "NAME", why: "is missing") }
+    guard let name = flags.operands.first, !name.isEmpty else { throw UsageError(origin: "NAME", reason: "is missing") }
     try Self.check(name, of: "pool")
     (self.name, wantsJSON) = (name, flags.has("json"))
     let word = flags.operands.dropFirst().first
@@ -67,7 +67,7 @@ struct PoolPlan: Sendable {
       let operands = try flags.operands("NAME", "add", "FILE")
       work = .add(try AddPlan(flags, file: operands[2], makesItems: true), reuse: try Self.reuse(flags))
     case let other?:
-      throw UsageError(origin: "'\(Table.printable(other))'", why: "must be add, close or drop")
+      throw UsageError(origin: "'\(Table.printable(other))'", reason: "must be add, close or drop")
     }
     if word != "add" {
       try flags.expectOperands(atMost: 2)
@@ -81,7 +81,7 @@ struct PoolPlan: Sendable {
   static func check(_ name: String, of kind: String) throws(UsageError) {
     guard name.utf8.allSatisfy({ ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == 0x5f || $0 == 0x2d }) else {
       throw UsageError(
-        origin: "NAME", why: "'\(Table.printable(name))' is not a valid \(kind) name; use letters, digits, _ and -")
+        origin: "NAME", reason: "'\(Table.printable(name))' is not a valid \(kind) name; use letters, digits, _ and -")
     }
   }
 

@@ -45,7 +45,7 @@ enum QueueCommand {
       """,
     flags: ClusterClient.flags + QueueAction.flags
   ) { flags in
-    guard let name = flags.operands.first, !name.isEmpty else { throw UsageError(origin: "NAME", why: "is missing") }
+    guard let name = flags.operands.first, !name.isEmpty else { throw UsageError(origin: "NAME", reason: "is missing") }
     try PoolPlan.check(name, of: "queue")
     let action = try QueueAction(on: name, flags)
     let wantsJSON = flags.has("json")

@@ -23,13 +23,13 @@ extension Command {
       Flag("after", .value("N"), "only results whose seq is above N (default 0)"),
       Flag("follow", .toggle, "stream results until the batch finishes"),
       Flag("status", .list("S"), "only results with this status: ok, error, cancelled, unknown"),
-      Flag("items", .toggle, "one row for each item of a batch with --each", isFromEnvironment: false),
+      Flag("items", .toggle, "one row for each item of a batch with --each", readsEnvironment: false),
       Flag("in-order", .toggle, "in input order instead of completion order"),
     ] + FailConditions.flags + [
       // A coordinator's IGNAREO_DATA does not say that none is to be asked.
       Flag(
         "data", .value("DIR"), "read results offline from a coordinator's data directory",
-        isFromEnvironment: false)
+        readsEnvironment: false)
     ]
   ) { flags in
     let plan = try ResultsPlan(flags)
@@ -58,7 +58,7 @@ struct ResultsPlan {
     id = try BatchID(flags)
     after = try flags.integer("after", in: 0...Int.max) ?? 0
     (follow, folder) = (flags.has("follow"), flags.text("data"))
-    (statuses, choice) = (flags.texts("status"), try OutputChoice(flags))
+    (statuses, choice) = (flags.values("status"), try OutputChoice(flags))
     isInOrder = flags.has("in-order") || choice.needsInputOrder && !flags.has("after")
     conditions = try FailConditions(flags)
     mayBeTable = !flags.has("json") && choice.path == nil && choice.format == .lines && choice.split == nil
@@ -125,7 +125,7 @@ struct ResultsPlan {
   /// Prints what a coordinator's folder holds of the batch.
   func print(from folder: String, to output: OutputFile) throws -> ExitCode {
     guard let uuid = UUIDv7(id.description) else {
-      throw UsageError(origin: "ID", why: "'\(id)' is not a batch id; `ls \(folder)/batches` lists them")
+      throw UsageError(origin: "ID", reason: "'\(id)' is not a batch id; `ls \(folder)/batches` lists them")
     }
     let writer = writer(output)
     let damage: String?

@@ -15,17 +15,17 @@ struct RetryFilter: Sendable {
   init(_ flags: ScannedFlags, statuses allowed: [String]) throws(UsageError) {
     try Self.check(flags, "status", allowed)
     try Self.check(flags, "code", ErrorCode.allCases.map(\.rawValue))
-    codes = Set(flags.texts("code"))
+    codes = Set(flags.values("code"))
     let usual = codes.contains(ErrorCode.deadline.rawValue) ? ["error", "cancelled"] : ["error"]
-    statuses = Set(flags.has("status") ? flags.texts("status") : usual)
-    hosts = Set(flags.texts("host").map { $0.lowercased() })
+    statuses = Set(flags.has("status") ? flags.values("status") : usual)
+    hosts = Set(flags.values("host").map { $0.lowercased() })
     parameters = ["status", "code", "host"].flatMap { name in
-      flags.texts(name).map { "\(name)=\(PercentEncoding.encoded($0))" }
+      flags.values(name).map { "\(name)=\(PercentEncoding.encoded($0))" }
     }
   }
 
   private static func check(_ flags: ScannedFlags, _ flag: String, _ known: [String]) throws(UsageError) {
-    for word in flags.texts(flag) where !known.contains(word) {
+    for word in flags.values(flag) where !known.contains(word) {
       let hint = NearestName.of(word, among: known).map { "; did you mean \($0)?" }
       throw flags.error(
         flag, "'\(Table.printable(word))' is not valid\(hint ?? "; use one of \(known.joined(separator: ", "))")")

@@ -61,7 +61,7 @@ extension Command {
       }
     default:
       throw UsageError(
-        origin: "'\(Table.printable(machine))'", why: "unknown simulation; use membership, batch or failover")
+        origin: "'\(Table.printable(machine))'", reason: "unknown simulation; use membership, batch or failover")
     }
   }
 }

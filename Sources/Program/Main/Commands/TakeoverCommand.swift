@@ -4,7 +4,7 @@ import JSON
 extension Command {
   private static let reuseItems = Flag(
     "reuse-items", .toggle, "let new batches take from its pools, whose items may have been used",
-    isFromEnvironment: false)
+    readsEnvironment: false)
 
   static let takeover = Command(
     "takeover", "", "activates a coordinator that has stale or restored data",

@@ -37,7 +37,7 @@ struct TaskTypePage {
     let (name, schema) = (type["name"]?.string ?? "?", type["arguments"])
     var lines = ["\(Table.printable(name)): \(Table.printable(type["summary"]?.string ?? ""))", ""]
     let required = Set(schema?["required"]?.elements?.compactMap(\.string) ?? [])
-    var arguments = Explained()
+    var arguments = HelpTable()
     for (key, argument) in schema?["properties"]?.members ?? [] {
       arguments.add(key.string, Self.words(argument, isRequired: required.contains(key.string)), example(key, argument))
     }
@@ -47,7 +47,7 @@ struct TaskTypePage {
       "", "As a task:  {\"task\":\"\(name)\",\"args\":\(sample(schema, required))}",
       "`ignareo help submit` describes a task's other fields: attempts, timeout_s, key and limit, and more.",
     ]
-    return lines.map { Explained.folded($0, to: width) + "\n" }.joined()
+    return lines.map { HelpTable.folded($0, to: width) + "\n" }.joined()
   }
 
   private static func words(_ argument: JSONValue, isRequired: Bool) -> String {

@@ -30,7 +30,7 @@ enum TasksCommand {
   static func text(_ answer: JSONValue, width: Int) -> String {
     let table = table(answer)
     guard table.split(separator: "\n").contains(where: { TextWidth.of(String($0)) > width }) else { return table }
-    var types = Explained()
+    var types = HelpTable()
     answer["task_types"]?.forEachElement { type in
       types.add(
         Table.printable(type["name"]?.string ?? "-"), Table.printable(type["summary"]?.string ?? ""),

@@ -17,7 +17,7 @@ extension Command {
       """,
     flags: [
       Flag("role", .value("read|submit|operate"), "the new token's role"),
-      Flag("name", .value("NAME"), "the token's name in logs and batches", isFromEnvironment: false),
+      Flag("name", .value("NAME"), "the token's name in logs and batches", readsEnvironment: false),
       Flag("secure", .value("DIR"), "the CA directory (default: found in the working directory)"),
     ],
     run: runToken)
@@ -42,11 +42,11 @@ private func runToken(_ flags: ScannedFlags) throws -> ExitCode {
     }
     Terminal.write(table.text())
   case "remove":
-    guard flags.operands.count == 2 else { throw UsageError(origin: "NAME", why: "is missing: the token to remove") }
+    guard flags.operands.count == 2 else { throw UsageError(origin: "NAME", reason: "is missing: the token to remove") }
     try CADirectory(finding: flags.text("secure")).removeToken(named: flags.operands[1])
     Terminal.say("Copy the tokens file to the members and send them SIGHUP.")
   case nil: throw UsageError("missing subcommand: new, list or remove NAME")
-  case let other?: throw UsageError(origin: "'\(Table.printable(other))'", why: "must be new, list or remove")
+  case let other?: throw UsageError(origin: "'\(Table.printable(other))'", reason: "must be new, list or remove")
   }
   return .well
 }

@@ -42,7 +42,7 @@ private func runUp(_ flags: ScannedFlags) throws -> ExitCode {
   ]
   let memory = try flags.bytes("memory") ?? MachineMemory.bytes / 2
   plan.shared += ["--memory", "\(max(1, (memory >> 20) / (plan.nodes + 1)))MiB"]
-  plan.shared += flags.texts("allow-host").flatMap { ["--allow-host", $0] }
+  plan.shared += flags.values("allow-host").flatMap { ["--allow-host", $0] }
   Signals.block([SIGINT, SIGTERM])
   return try runOnLoop { [plan] loop in await LocalCluster(plan, on: loop).run() }
 }

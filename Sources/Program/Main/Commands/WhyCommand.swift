@@ -8,7 +8,7 @@ extension Command {
     examples: ["ignareo why ID", "ignareo why ID 42"],
     flags: ClusterClient.flags
   ) { flags in
-    guard let first = flags.operands.first else { throw UsageError(origin: "ID", why: "is missing") }
+    guard let first = flags.operands.first else { throw UsageError(origin: "ID", reason: "is missing") }
     let id = try BatchID(first)
     try flags.expectOperands(atMost: 2)
     let task = flags.operands.dropFirst().first
@@ -40,7 +40,7 @@ extension Command {
         text.insert(contentsOf: storage?.sentences ?? [], at: 0)
         // The explanation of the batch stands even if the nodes cannot be listed.
         if let nodes = try? await client.poll("/nodes?role=node") { text += WhyCommand.problems(nodes) }
-        let lines = text.map { Explained.folded(Table.printable($0), to: Terminal.outputColumns) + "\n" }
+        let lines = text.map { HelpTable.folded(Table.printable($0), to: Terminal.outputColumns) + "\n" }
         Terminal.write(lines.joined() + WhyCommand.diagnostics(answer))
       }
       return .well

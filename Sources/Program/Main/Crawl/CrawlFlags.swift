@@ -13,14 +13,14 @@ enum CrawlFlags {
       "follow only URLs with this prefix: https://host/docs/ or /docs/ (default: each start URL's origin)"),
     Flag(
       "follow", .repeated("SELECTOR"), "follow only the links that this CSS selector matches or contains: 'a.next'",
-      isFromEnvironment: false),
+      readsEnvironment: false),
     Flag("exclude", .repeated("REGEX"), "skip URLs that match this regular expression, with or without their escapes"),
     Flag(
       "include", .repeated("REGEX"),
       "crawl matching URLs even if they look like a trap or a duplicate; the scope and robots.txt still apply"),
     Flag(
       "skipped", .value("FILE"), "list each skipped or merged URL with its reason and referrer, as .csv or .ndjson",
-      isFromEnvironment: false),
+      readsEnvironment: false),
     Flag("depth", .value("N"), "follow at most N links from a start URL"),
     Flag("max-pages", .value("N"), "request at most N URLs (default \(Quantity.count(CrawlLimits.defaultPages)))"),
     Flag("max-pages-per-site", .value("N"), "request at most N URLs of each site; --max-pages then has no default"),
@@ -29,10 +29,10 @@ enum CrawlFlags {
     Flag("ignore-robots", .toggle, "for your own site: ignore robots.txt, Crawl-delay and nofollow"),
     Flag(
       "follow-actions", .toggle, "with credentials: also follow links that may log out or DELETE DATA",
-      isFromEnvironment: false),
+      readsEnvironment: false),
     Flag("arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false"),
     SourcePlan.urlFlag("with a FILE: each site's start URL, such as '{{Website}}'"),
-    Flag("keep-columns", .toggle, "with a FILE: put the cells of each page's row first", isFromEnvironment: false),
+    Flag("keep-columns", .toggle, "with a FILE: put the cells of each page's row first", readsEnvironment: false),
   ]
 
   /// The flags of `run` that concern templates, or requests other than a page's.
@@ -107,11 +107,11 @@ enum CrawlFlags {
     return .object { args in
       for (key, text) in others { args.member(key, SourcePlan.httpArgument(key, text)) }
       if let credentials { args.object("auth") { $0.member("basic", credentials) } }
-      if flags.has("follow") { args.member("follow", flags.texts("follow")) }
+      if flags.has("follow") { args.member("follow", flags.values("follow")) }
       args.object("crawl") { crawl in
         if start.isFile { crawl.member("separate_sites", true) }
         if urls.count > 1 { crawl.member("more_urls", Array(urls.dropFirst())) }
-        for name in ["within", "exclude", "include"] where flags.has(name) { crawl.member(name, flags.texts(name)) }
+        for name in ["within", "exclude", "include"] where flags.has(name) { crawl.member(name, flags.values(name)) }
         if flags.has("skipped") { crawl.member("list_links", true) }
         crawl.member("depth", ifPresent: depth)
         crawl.member("max_pages", ifPresent: maxPages)
@@ -153,7 +153,7 @@ enum CrawlFlags {
       guard case let pointer = name == "follow" ? "/args/follow/" : "/args/crawl/\(name)/", fault.hasPrefix(pointer)
       else { continue }
       let rest = fault.trimmingPrefix(pointer)
-      let text = flags.texts(name)[Int(rest.prefix(while: \.isNumber)) ?? 0]
+      let text = flags.values(name)[Int(rest.prefix(while: \.isNumber)) ?? 0]
       throw flags.error(name, "'\(Table.printable(text))'\(rest.drop(while: \.isNumber))")
     }
     if fault.hasPrefix("/args/crawl") { throw UsageError("the \(fault.trimmingPrefix("/args/"))") }
@@ -164,7 +164,7 @@ enum CrawlFlags {
 
   /// Of a table. They are named, because the first results may all lack some.
   private static func columns(_ flags: ScannedFlags, _ arguments: JSONValue, hasSites: Bool) -> [String] {
-    let extracted = flags.texts("extract") + (arguments["extract"]?.members ?? []).map(\.key.string)
+    let extracted = flags.values("extract") + (arguments["extract"]?.members ?? []).map(\.key.string)
     let fields = extracted.map { String($0.prefix { $0 != "=" && $0 != "[" }) }
     // A saved page's text is in its file, and would make the table hard to open.
     let hasMarkdown = ExtractFlag.wantsMarkdown(flags) || MarkdownArgument.isRequested(in: arguments)

@@ -14,7 +14,7 @@ enum CrawlStart {
     SourcePlan.fileFlags.map(\.name).filter { $0 != "dry-run" } + ["skip-invalid", "keep-columns", "url"]
 
   init(_ flags: ScannedFlags) throws(UsageError) {
-    guard let first = flags.operands.first else { throw UsageError(origin: "URL", why: "is missing") }
+    guard let first = flags.operands.first else { throw UsageError(origin: "URL", reason: "is missing") }
     // `docs.example` may be a mistyped URL, or the directory of an earlier `--save`.
     if !first.contains("://"), first == "-" || (try? FileStatus(at: first).isDirectory) == false {
       try Self.checkForFile(flags)
@@ -31,13 +31,13 @@ enum CrawlStart {
 
   private static func checkForFile(_ flags: ScannedFlags) throws(UsageError) {
     guard flags.operands.count == 1 else {
-      throw UsageError(origin: "FILE", why: "must be the only operand; put all sites into one file")
+      throw UsageError(origin: "FILE", reason: "must be the only operand; put all sites into one file")
     }
     for flag in ["login", "check-links"] where flags.has(flag) {
       throw flags.error(flag, "cannot be used with a FILE of sites; crawl each site by its URL")
     }
     if flags.text("format") == "tasks" { throw flags.error("format", "a FILE of sites has URLs or rows, not tasks") }
-    for flag in ["within", "exclude", "include"] where flags.texts(flag).contains(where: { $0.contains("{{") }) {
+    for flag in ["within", "exclude", "include"] where flags.values(flag).contains(where: { $0.contains("{{") }) {
       throw flags.error(flag, "applies to all sites, so it cannot have a {{placeholder}}")
     }
   }
@@ -48,14 +48,14 @@ enum CrawlStart {
         let shown = text.lastIndex(of: "@").map { "…" + text[$0...] } ?? text
         let file = operands.count == 1 && !text.contains("://") ? ", nor a file of sites" : ""
         throw UsageError(
-          origin: "'\(Table.printable(shown))'", why: "is not a URL such as https://docs.example/\(file)")
+          origin: "'\(Table.printable(shown))'", reason: "is not a URL such as https://docs.example/\(file)")
       }
       return url
     }
     let texts = urls.map(\.withoutCredentials.text)
     guard let user = urls.lazy.compactMap(\.userInfo).first else { return .urls(texts, credentials: nil) }
     guard urls.allSatisfy({ $0.hasSameOrigin(as: urls[0]) && $0.userInfo ?? user == user }) else {
-      throw UsageError(origin: "URL", why: "with a password, all start URLs must have the same origin and user")
+      throw UsageError(origin: "URL", reason: "with a password, all start URLs must have the same origin and user")
     }
     let name = user.prefix { $0 != UInt8(ascii: ":") }
     let parts = [name, user[name.endIndex...].dropFirst()].map { PercentEncoding.decoded($0, plusIsSpace: false) }

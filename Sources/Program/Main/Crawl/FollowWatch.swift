@@ -19,7 +19,7 @@ struct FollowWatch {
   private(set) var searchedPages = 0
 
   init(_ flags: ScannedFlags) {
-    selectors = flags.texts("follow")
+    selectors = flags.values("follow")
     (unmatched, source) = (Array(selectors.indices), flags.has("sitemap") ? "--follow or of a sitemap" : "--follow")
     if !flags.has("depth") { fixes.append((.depth, "--depth raises the limit")) }
   }

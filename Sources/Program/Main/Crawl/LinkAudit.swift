@@ -25,7 +25,7 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
   init?(_ flags: ScannedFlags) throws(UsageError) {
     guard flags.has("check-links") else { return nil }
     report = try ReportFile("report", in: flags, columns: ["page", "link", "verdict", "reason"])
-    let exclude = flags.texts("exclude").compactMap { try? Pattern($0) }
+    let exclude = flags.values("exclude").compactMap { try? Pattern($0) }
     emptyJudge = LinkJudge(exclude: exclude, checksOtherSites: !flags.has("internal-only"))
     judge = emptyJudge
   }

@@ -6,11 +6,11 @@ enum LinkCheckFlags {
   static let flags = [
     Flag(
       "check-links", .toggle, "check all links, images, scripts, style sheets and anchors; exit with 1 if one is dead",
-      isFromEnvironment: false),
-    Flag("internal-only", .toggle, "with --check-links: check no link to another origin", isFromEnvironment: false),
+      readsEnvironment: false),
+    Flag("internal-only", .toggle, "with --check-links: check no link to another origin", readsEnvironment: false),
     Flag(
       "report", .value("FILE"), "with --check-links: list each page's dead and unchecked links, as .csv or .ndjson",
-      isFromEnvironment: false),
+      readsEnvironment: false),
   ]
 
   /// With any of these, the user wants the results too.

@@ -21,7 +21,7 @@ struct FailConditions: Equatable {
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     var all: [FailCondition] = []
-    for text in flags.texts("fail-if") {
+    for text in flags.values("fail-if") {
       do throws(FailCondition.Misspelling) {
         all.append(try FailCondition(text))
       } catch {

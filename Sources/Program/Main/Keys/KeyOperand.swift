@@ -19,7 +19,7 @@ enum KeyOperand {
     }
     let keyring = operand == "-" ? try Keyring.readingStandardInput(origin: "KEY") : try file(operand)
     guard keyring.keys.count == 1 else {
-      throw UsageError(origin: "KEY", why: "\(keyring.keys.count) keys were given; pass exactly one")
+      throw UsageError(origin: "KEY", reason: "\(keyring.keys.count) keys were given; pass exactly one")
     }
     return keyring.keys[0]
   }
@@ -29,7 +29,7 @@ enum KeyOperand {
       CommandLineWiper.wipe(path)
       throw UsageError(
         origin: "KEY",
-        why: "is not a file, a key (16, 24 or 32 bytes in base64; see `ignareo keygen`) or, for use and remove, "
+        reason: "is not a file, a key (16, 24 or 32 bytes in base64; see `ignareo keygen`) or, for use and remove, "
           + "a fingerprint (16 hex digits; `ignareo keys list` shows them)")
     }
     return try Keyring.reading(file: path, origin: "KEY")

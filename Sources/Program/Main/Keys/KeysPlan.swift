@@ -25,7 +25,7 @@ struct KeysPlan {
     case "install", "use", "remove":
       try flags.expectOperands(atMost: 2)
       guard flags.operands.count == 2 else {
-        throw UsageError(origin: "KEY", why: "is missing: a file with the key, or - for standard input")
+        throw UsageError(origin: "KEY", reason: "is missing: a file with the key, or - for standard input")
       }
       let change = try KeyOperand.change(verb, flags.operands[1])
       let inFolder = flags.text("secure").map { "\($0)/\(CredentialFiles.Name.gossipKey)" }
@@ -35,7 +35,7 @@ struct KeysPlan {
       work = .change(change, held: try Keyring.reading(file: file), file: file)
     case "": throw UsageError("specify list, install KEY, use KEY or remove KEY")
     default:
-      throw UsageError(origin: "'\(Table.printable(verb))'", why: "must be list, install, use or remove")
+      throw UsageError(origin: "'\(Table.printable(verb))'", reason: "must be list, install, use or remove")
     }
   }
 }

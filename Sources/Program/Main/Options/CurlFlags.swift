@@ -8,7 +8,7 @@ struct CurlFlags {
     [
       Flag(
         "curl", .value("COMMAND|@FILE"), "a curl command as the template, such as a browser's Copy as cURL",
-        isFromEnvironment: false)
+        readsEnvironment: false)
     ] + options
   /// Those that give a request a body.
   static let bodyNames = ["data", "data-binary", "form", "upload-file"]
@@ -16,14 +16,14 @@ struct CurlFlags {
   // `IGNAREO_DATA` is the coordinator's directory.
   private static let options = [
     Flag(
-      "data", .repeated("DATA"), "POST a form or JSON: 'id={{id}}', or @FILE", short: "d", isFromEnvironment: false),
-    Flag("data-binary", .repeated("DATA"), "like --data, but @FILE is streamed unchanged", isFromEnvironment: false),
+      "data", .repeated("DATA"), "POST a form or JSON: 'id={{id}}', or @FILE", short: "d", readsEnvironment: false),
+    Flag("data-binary", .repeated("DATA"), "like --data, but @FILE is streamed unchanged", readsEnvironment: false),
     Flag(
       "form", .repeated("NAME=VALUE"), "POST a multipart field, or a file: 'photo=@img/{{name}}'", short: "F",
-      isFromEnvironment: false),
-    Flag("upload-file", .value("FILE"), "PUT a file: 'img/{{name}}'", short: "T", isFromEnvironment: false),
-    Flag("user", .value("USER:PASSWORD"), "basic authentication", short: "u", isFromEnvironment: false),
-    Flag("cookie", .repeated("NAME=VALUE"), "a cookie to send", short: "b", isFromEnvironment: false),
+      readsEnvironment: false),
+    Flag("upload-file", .value("FILE"), "PUT a file: 'img/{{name}}'", short: "T", readsEnvironment: false),
+    Flag("user", .value("USER:PASSWORD"), "basic authentication", short: "u", readsEnvironment: false),
+    Flag("cookie", .repeated("NAME=VALUE"), "a cookie to send", short: "b", readsEnvironment: false),
   ]
 
   /// That of `--curl`.
@@ -47,12 +47,12 @@ struct CurlFlags {
     if command?.implied != nil, let name = Self.bodyNames.first(where: flags.has) {
       throw flags.error(name, "cannot be used with a --curl command that has a body; edit that one")
     }
-    let options = Self.options.flatMap { flag in flags.texts(flag.name).map { CurlOption(flag.name, $0.utf8) } }
+    let options = Self.options.flatMap { flag in flags.values(flag.name).map { CurlOption(flag.name, $0.utf8) } }
     do throws(CurlError) {
       request = try CurlRequest(options, contentType: contentType ?? command?["content-type"]?.last, files: &files)
     } catch { throw UsageError(Table.printable(error.message)) }
     (template, uploads, constantBodies) = (command?.task, files.paths, files.constantBodies)
-    for text in flags.texts("user") { CommandLineWiper.wipe(text) }
+    for text in flags.values("user") { CommandLineWiper.wipe(text) }
   }
 
   private static func contents(of path: String) throws(CurlError) -> [UInt8] {

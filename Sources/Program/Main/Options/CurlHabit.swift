@@ -18,7 +18,7 @@ enum CurlHabit {
     let rate = "unknown; for a rate limit, pass --limit 5/s or --limit 100/m"
     let hints = ["-k": insecure, "--insecure": insecure, "--rate": rate, "--json": has("data") ? jsonHint : nil]
     for case (let flag, let hint?) in hints where error.text.hasPrefix("flag \(flag): ") {
-      return UsageError(origin: "flag \(flag)", why: hint)
+      return UsageError(origin: "flag \(flag)", reason: hint)
     }
     return error
   }

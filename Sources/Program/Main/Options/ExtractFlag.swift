@@ -8,7 +8,7 @@ enum ExtractFlag {
   /// An object with the `extract`, `each` and `markdown` of `http`, as far as the flags are given.
   static func arguments(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     var fields: [(name: String, selector: String)] = []
-    for text in flags.texts("extract") {
+    for text in flags.values("extract") {
       // In `a[rel=next]`, the first `=` belongs to the selector.
       guard let sign = text.firstIndex(of: "="), case let name = text[..<sign],
         !name.contains("[") || name.hasSuffix("[]")

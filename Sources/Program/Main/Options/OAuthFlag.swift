@@ -7,12 +7,12 @@ enum OAuthFlag {
   static let flag = Flag(
     "oauth2", .repeated("NAME=VALUE"),
     "OAuth 2: token_url, client_id, client_secret, and optionally scope, audience or any other parameter",
-    isFromEnvironment: false)
+    readsEnvironment: false)
 
   /// The `auth` of `http`; nil without the flag. Errors do not quote a value, which may be the secret.
   static func argument(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
     var values: [String: [String]] = [:]
-    for text in flags.texts("oauth2") {
+    for text in flags.values("oauth2") {
       guard let sign = text.firstIndex(of: "="), sign != text.startIndex else {
         throw flags.error("oauth2", "must have the form NAME=VALUE, such as client_id=me")
       }

@@ -29,13 +29,13 @@ extension OutputChoice {
     format =
       flags.has("semicolons")
       ? .semicolons : flags.has("csv") ? .csv : path.flatMap(ResultFormat.init(fileName:)) ?? .lines
-    let names = flags.texts("columns").map { String($0.trimmed) }.filter { !$0.isEmpty }
+    let names = flags.values("columns").map { String($0.trimmed) }.filter { !$0.isEmpty }
     split = try Self.split(flags)
     for name in names where split == nil {
       if let problem = ResultField.problem(of: name) { throw flags.error("columns", problem.printable) }
     }
     extracted =
-      flags.isDeclared("extract") ? flags.texts("extract").map { String($0.prefix { !"=[".contains($0) }) } : []
+      flags.isDeclared("extract") ? flags.values("extract").map { String($0.prefix { !"=[".contains($0) }) } : []
     hasMarkdown = flags.isDeclared("markdown") && ExtractFlag.wantsMarkdown(flags)
     columns = names.isEmpty ? nil : names
     isArray = isJob && format == .lines && path?.lowercased().hasSuffix(".json") == true
@@ -56,7 +56,9 @@ extension OutputChoice {
 extension OutputFile {
   /// Opens the file that a flag names.
   convenience init(_ path: String, flag: String = "output", besides input: InputFile? = nil) throws(UsageError) {
-    do { try self.init(path: path, input: input) } catch { throw UsageError(origin: "flag --\(flag)", why: "\(error)") }
+    do { try self.init(path: path, input: input) } catch {
+      throw UsageError(origin: "flag --\(flag)", reason: "\(error)")
+    }
   }
 }
 

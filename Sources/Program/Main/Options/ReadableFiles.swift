@@ -8,7 +8,7 @@ struct ReadableFiles: Sendable {
   static let flag = Flag(
     "read-store", .repeated("NAME[=DIR]"),
     "on a cluster, the store with the files of -T and -F; otherwise a directory that tasks may upload from",
-    isFromEnvironment: false)
+    readsEnvironment: false)
 
   /// The store of the files that options name.
   private static let commandStore = "command"

@@ -19,37 +19,37 @@ struct RequestFlags: Sendable {
       Flag(
         "repeatable", .toggle,
         "the POSTs change nothing, as in a search: retry them like GETs; a finished `run` then starts over",
-        isFromEnvironment: false),
+        readsEnvironment: false),
       Flag("timeout", .value("SECONDS"), "timeout per attempt (default 60)"),
       Flag("proxy", .value("URL"), "send requests through an http, https, socks4a or socks5h proxy"),
       Flag(
-        "at", .value("TIME"), "start no earlier than 12:00:00 (local) or an RFC 3339 time", isFromEnvironment: false),
+        "at", .value("TIME"), "start no earlier than 12:00:00 (local) or an RFC 3339 time", readsEnvironment: false),
       Flag("save", .value("PATH"), "stream each body to a file: DIR/, 'img/{{name}}' or s3://bucket/prefix/"),
       Flag(
-        "sha256", .value("'{{COLUMN}}'"), "with --save: the checksum that each file must have", isFromEnvironment: false
+        "sha256", .value("'{{COLUMN}}'"), "with --save: the checksum that each file must have", readsEnvironment: false
       ),
       Flag(
         "store", .value("NAME"), "with --save or --cache on a cluster: a store that its nodes declare",
-        isFromEnvironment: false),
+        readsEnvironment: false),
       Flag(
         "extract", .repeated("'NAME=SELECTOR'"),
         "a field by CSS selector, instead of the body: 'title=h1::text', or a list: 'links[]=a::attr(href)'"),
       Flag(
         "each", .value("SELECTOR"), "one row for each matching element, with the fields of --extract relative to it",
-        isFromEnvironment: false),
+        readsEnvironment: false),
       Flag(
         "markdown", .toggle, "each page's main content as Markdown; with --save DIR/, as .md files instead of the HTML",
-        isFromEnvironment: false),
+        readsEnvironment: false),
       Flag(
         "markdown-from", .value("SELECTOR"), "like --markdown, but this CSS selector chooses the content",
-        isFromEnvironment: false),
+        readsEnvironment: false),
       Flag(
         "ok-if", .repeated("POINTER[=VALUE]"),
         "a response is a success only if its JSON has this: /data/id, /status=done, or negated, '!/errors'",
-        isFromEnvironment: false),
+        readsEnvironment: false),
       Flag(
         "ignore-check", .repeated("NAME"), "only warn if this check fails: \(Check.names.joined(separator: ", "))",
-        isFromEnvironment: false),
+        readsEnvironment: false),
       OAuthFlag.flag, ReadableFiles.flag,
     ] + CurlFlags.flags + PagingFlags.flags
 
@@ -154,7 +154,7 @@ struct RequestFlags: Sendable {
 
   private static func condition(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
     guard flags.has("ok-if") else { return nil }
-    let list = JSONValue.writing { $0.array { list in for text in flags.texts("ok-if") { list.string(text) } } }
+    let list = JSONValue.writing { $0.array { list in for text in flags.values("ok-if") { list.string(text) } } }
     do { _ = try SuccessCondition(Argument(list, at: "/ok_if")) } catch {
       throw flags.error("ok-if", String(error.message.drop { $0 != " " }.dropFirst()))
     }
@@ -162,7 +162,7 @@ struct RequestFlags: Sendable {
   }
 
   private static func ignoredChecks(_ flags: ScannedFlags) throws(UsageError) -> CheckSet {
-    let names = flags.texts("ignore-check").flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }
+    let names = flags.values("ignore-check").flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }
     return CheckSet(
       of: try names.map(String.init).map { name throws(UsageError) in
         if let check = Check(rawValue: name) { return check }
@@ -173,7 +173,7 @@ struct RequestFlags: Sendable {
 
   /// Errors do not quote a header, which may hold a key.
   private static func headers(_ flags: ScannedFlags) throws(UsageError) -> [(name: String, values: [String])] {
-    try flags.texts("header").map { text throws(UsageError) in
+    try flags.values("header").map { text throws(UsageError) in
       guard let colon = text.firstIndex(of: ":"), case let name = String(text[..<colon]), HTTPHeaders.isName(name)
       else {
         throw flags.error("header", "must have the form 'Name: value', in quotes")

@@ -11,7 +11,7 @@ enum SecretFlag {
 
   static func secrets(_ flags: ScannedFlags) throws(UsageError) -> Secrets {
     var values: [String: String] = [:]
-    for name in flags.texts("secret") {
+    for name in flags.values("secret") {
       guard !name.contains("=") else {
         throw flags.error("secret", "takes only a name; put the value into the environment variable of that name")
       }

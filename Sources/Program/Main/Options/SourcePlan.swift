@@ -39,7 +39,7 @@ struct SourcePlan: Sendable {
 
   /// `IGNAREO_URL` is a likely name for the address of a cluster.
   static func urlFlag(_ summary: String) -> Flag {
-    Flag("url", .value("TEMPLATE"), summary, isFromEnvironment: false, pairOf: "arg")
+    Flag("url", .value("TEMPLATE"), summary, readsEnvironment: false, pairOf: "arg")
   }
 
   /// - Parameters:
@@ -54,7 +54,7 @@ struct SourcePlan: Sendable {
     order.makesItems = makesItems
     order.template = makesItems ? nil : try Self.template(flags, curl: curl)
     guard file != nil || order.template != nil && !flags.has("template") else {
-      throw UsageError(origin: "FILE", why: "is missing")
+      throw UsageError(origin: "FILE", reason: "is missing")
     }
     if file == nil, order.template?.hasPlaces == true {
       let flag = curl != nil ? "curl" : flags.text("url")?.contains("{{") == true ? "url" : "arg"
@@ -77,7 +77,8 @@ struct SourcePlan: Sendable {
     try CurlHabit.checkJSON(flags)
     let areURLs = !flags.operands.isEmpty && flags.operands.allSatisfy(Self.isURL)
     if flags.operands.count == 2, !areURLs, let url = flags.operands.first(where: Self.isURL).map(Table.printable) {
-      throw UsageError(origin: "'\(url)'", why: "one operand too many; to request it for each row, pass --url '\(url)'")
+      throw UsageError(
+        origin: "'\(url)'", reason: "one operand too many; to request it for each row, pass --url '\(url)'")
     }
     if !areURLs { try flags.expectOperands(atMost: 1) }
     try self.init(flags, file: flags.operands.first.flatMap { $0.isEmpty ? nil : $0 }, curl: request.template)
@@ -207,7 +208,8 @@ extension InputFile {
   convenience init(_ path: String, decoder: CharsetStream? = nil) throws(UsageError) {
     do { try self.init(path: path, decoder: decoder) } catch {
       let hint = path.contains("://") ? ". For one URL: --url \(Table.printable(path))" : ""
-      throw UsageError(origin: "FILE", why: "'\(Table.printable(path))' cannot be read: \(error.systemMessage)\(hint)")
+      throw UsageError(
+        origin: "FILE", reason: "'\(Table.printable(path))' cannot be read: \(error.systemMessage)\(hint)")
     }
   }
 }

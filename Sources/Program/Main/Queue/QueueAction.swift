@@ -25,8 +25,8 @@ enum QueueAction: Sendable {
     [
       (Flag("hold", .toggle, "keep results until they are acknowledged, and slow producers down"), ["create"]),
       (Flag("defaults", .value("JSON"), "fields for all tasks, such as {\"attempts\":3}"), ["create", "change"]),
-      (Flag("producer", .repeated("NAME"), "a token that may add tasks", isFromEnvironment: false), ["change"]),
-      (Flag("consumer", .repeated("NAME"), "a token that may acknowledge", isFromEnvironment: false), ["change"]),
+      (Flag("producer", .repeated("NAME"), "a token that may add tasks", readsEnvironment: false), ["change"]),
+      (Flag("consumer", .repeated("NAME"), "a token that may acknowledge", readsEnvironment: false), ["change"]),
       (Flag("stop-after", .value("N"), "pause after N consecutive 401, 402 or 403 responses of a host"), ["create"]),
       (
         Flag(
@@ -37,19 +37,19 @@ enum QueueAction: Sendable {
       (SecretFlag.flag, ["create", "change", "resume"]), (PauseCommand.resendFlag, ["resume"]),
       (Flag("cursor", .value("FILE"), "continue from the position in FILE, save it, and acknowledge"), ["results"]),
       (Flag("follow", .toggle, "wait for more results until interrupted"), ["results"]),
-      (Flag("yes", .toggle, "do not ask first", isFromEnvironment: false), ["retry", "discard", "purge"]),
+      (Flag("yes", .toggle, "do not ask first", readsEnvironment: false), ["retry", "discard", "purge"]),
     ] + AddPlan.flags.map { ($0, ["add"]) } + DeadLetterPlan.flags.map { ($0, ["retry", "discard"]) }
 
   static let flags = scopes.map { flag, subcommands in
     let summary = "\(subcommands.joined(separator: ", ")): \(flag.summary)"
-    return Flag(flag.name, flag.form, summary, isFromEnvironment: flag.isFromEnvironment)
+    return Flag(flag.name, flag.form, summary, readsEnvironment: flag.readsEnvironment)
   }
 
   init(on name: String, _ flags: ScannedFlags) throws(UsageError) {
     let word = flags.operands.dropFirst().first ?? ""
     guard word.isEmpty || Self.subcommands.contains(word) else {
       let choices = Self.subcommands.dropLast().joined(separator: ", ")
-      throw UsageError(origin: "'\(Table.printable(word))'", why: "must be \(choices) or drop")
+      throw UsageError(origin: "'\(Table.printable(word))'", reason: "must be \(choices) or drop")
     }
     try flags.expectOperands(atMost: word == "add" ? 3 : 2)
     for (flag, subcommands) in Self.scopes where !subcommands.contains(word) && flags.isOnCommandLine(flag.name) {
@@ -85,7 +85,7 @@ enum QueueAction: Sendable {
   private static func change(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     var body = try ChangeCommand.body(flags)
     for flag in ["producer", "consumer"] where flags.has(flag) {
-      let names = flags.texts(flag).filter { !$0.isEmpty }
+      let names = flags.values(flag).filter { !$0.isEmpty }
       // The name of a token or a certificate may have a comma.
       if let name = names.first(where: { $0.contains(",") }) {
         Terminal.say("warning: '\(Table.printable(name))' counts as one name; repeat --\(flag) for each")
@@ -102,7 +102,7 @@ enum QueueAction: Sendable {
 
   private static func options(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     var defaults = try defaults(flags)
-    let limits = try LimitText.values(flags.texts("limit"), flags)
+    let limits = try LimitText.values(flags.values("limit"), flags)
     guard limits.count <= 1 else { throw flags.error("limit", "create takes one limit, which applies to each host") }
     if let limit = limits.first, !limit.isNull {
       defaults = defaults.setting("key", to: defaults["key"] ?? .string("@host")).setting("limit", to: limit)

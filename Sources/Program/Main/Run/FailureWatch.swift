@@ -9,7 +9,7 @@ import Loop
 final class FailureWatch: @unchecked Sendable {
   static let flag = Flag(
     "stop-after-failures", .value("N"), "stop after N consecutive failed results; a rerun sends the rest; 0 is off",
-    isFromEnvironment: false)
+    readsEnvironment: false)
 
   private let client: ClusterClient
   private let view: any JobView

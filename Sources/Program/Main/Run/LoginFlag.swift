@@ -16,7 +16,7 @@ import Tables
 struct LoginFlag: Sendable {
   static let flag = Flag(
     "login", .value("FLOW"), "first run the one flow of this file, and send its cookies with every request",
-    isFromEnvironment: false)
+    readsEnvironment: false)
   /// The value of the tasks' `cookies`.
   static let placeholder = "{{$secret.\(secretName)}}"
 

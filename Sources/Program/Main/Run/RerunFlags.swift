@@ -8,24 +8,24 @@ enum RerunFlags {
   private static let idFileBytes = 256 << 20
 
   static let flags = [
-    Flag("first", .value("N"), "run only the first N rows; a later run sends the rest", isFromEnvironment: false),
+    Flag("first", .value("N"), "run only the first N rows; a later run sends the rest", readsEnvironment: false),
     Flag(
       "only-new", .toggle, "skip rows that have succeeded, also if they changed or are repeatable",
-      isFromEnvironment: false),
+      readsEnvironment: false),
     Flag(
-      "id-column", .value("NAME"), "the column that identifies a row (default: all its cells)", isFromEnvironment: false
+      "id-column", .value("NAME"), "the column that identifies a row (default: all its cells)", readsEnvironment: false
     ),
     Flag(
       "retry-failed", .toggle, "rerun the failed tasks that are safe to resend, and merge their results",
-      isFromEnvironment: false),
+      readsEnvironment: false),
     Flag(
       "resend", .repeated("unknown|failed|changed|@FILE"),
       "send these rows, those whose uploaded file has changed, or the ids in FILE again; this may repeat their effects",
-      isFromEnvironment: false),
+      readsEnvironment: false),
     Flag(
       "idempotency-header", .value("NAME"),
-      "send a key for each row, and retry after a crash or a 5xx for up to 23 hours", isFromEnvironment: false),
-    Flag("fresh", .toggle, "discard the state of an earlier run, and send everything again", isFromEnvironment: false),
+      "send a key for each row, and retry after a crash or a 5xx for up to 23 hours", readsEnvironment: false),
+    Flag("fresh", .toggle, "discard the state of an earlier run, and send everything again", readsEnvironment: false),
   ]
 
   static func read(_ flags: ScannedFlags, into job: inout JobDescription) throws(UsageError) {
@@ -39,7 +39,7 @@ enum RerunFlags {
     if job.isRepeatable, job.idempotencyHeader != nil {
       throw flags.error("repeatable", "says that the requests change nothing, so they need no --idempotency-header")
     }
-    for choice in flags.texts("resend") {
+    for choice in flags.values("resend") {
       switch choice {
       case "unknown": job.resend.unknown = true
       case "failed": job.resend.failed = true

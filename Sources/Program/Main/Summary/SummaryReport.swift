@@ -96,7 +96,7 @@ struct SummaryReport {
     guard !kinds.isEmpty else { return "" }
     let widest = kinds.map { Quantity.count($0.count).count }.max() ?? 0
     let codes = kinds.map(\.code.count).max() ?? 0
-    var lines = Explained()
+    var lines = HelpTable()
     for kind in kinds {
       let count = Table.pad(Quantity.count(kind.count), widest, .right)
       let example = CheckFailure.shortened(kind.example, to: Self.longestExample)

@@ -23,7 +23,7 @@ package struct DatabaseOptions: Sendable {
     for variable in PostgresURL.variables { environment[variable] = FlagScanner.environment(variable) }
     do throws(PostgresURL.Invalid) { url = try PostgresURL(text, environment: environment) } catch {
       // Not `flags.error`, which would quote the password.
-      throw UsageError(origin: "flag --journal", why: error.text)
+      throw UsageError(origin: "flag --journal", reason: error.text)
     }
     // It may hold a password.
     CommandLineWiper.wipe(text)

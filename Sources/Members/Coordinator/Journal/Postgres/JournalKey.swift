@@ -18,7 +18,7 @@ struct JournalKey: Sendable {
   init(file path: String, flag: String) throws(UsageError) {
     var material: [UInt8]
     do { material = try File.contents(at: path, limit: 4 << 10) } catch {
-      throw UsageError(origin: "flag --\(flag)", why: "\(path) cannot be read: \(error.reason)")
+      throw UsageError(origin: "flag --\(flag)", reason: "\(path) cannot be read: \(error.reason)")
     }
     let size = material.count
     // An editor or a secret store may add or strip a line break.
@@ -26,7 +26,7 @@ struct JournalKey: Sendable {
     guard size >= Self.shortest, !material.isEmpty else {
       throw UsageError(
         origin: "flag --\(flag)",
-        why: "\(path) has fewer than \(Self.shortest) bytes; `openssl rand -base64 32 > FILE` creates a key")
+        reason: "\(path) has fewer than \(Self.shortest) bytes; `openssl rand -base64 32 > FILE` creates a key")
     }
     self.init(material: material)
   }

@@ -1,13 +1,13 @@
 import Clockwork
 
 /// A two-column table of names and descriptions, wrapped to fit a terminal. Help pages use it for commands and flags.
-package struct Explained {
+package struct HelpTable {
   /// The width to which help text is wrapped when the output is a pipe or a wider terminal.
   package static let helpColumns = 100
 
   private static let gap = 2
   /// The minimum width of the description column. Narrower text is harder to read than lines that the terminal wraps.
-  private static let narrowestText = 30
+  private static let minDescriptionWidth = 30
 
   /// The rows of the table. Each element of `text` is one paragraph.
   package var entries: [(name: String, text: [String])] = []
@@ -22,16 +22,20 @@ package struct Explained {
   package func text(indent: Int = 0, width: Int = .max) -> String {
     let widest = entries.map { TextWidth.of($0.name) }.max() ?? 0
     // Cap the name column, so that a few long names do not squeeze every description. A longer name gets its own line.
-    let names = width == .max ? widest : min(widest, max(0, width / 3 - indent - Self.gap))
-    let start = indent + names + Self.gap
-    let blanks = String(repeating: " ", count: start)
+    let nameWidth = width == .max ? widest : min(widest, max(0, width / 3 - indent - Self.gap))
+    let start = indent + nameWidth + Self.gap
+    let padding = String(repeating: " ", count: start)
     return entries.map { name, text in
-      let lines = text.flatMap { Self.wrapped($0, to: width == .max ? .max : max(Self.narrowestText, width - start)) }
+      let lines = text.flatMap {
+        Self.wrapped($0, to: width == .max ? .max : max(Self.minDescriptionWidth, width - start))
+      }
       let head =
-        String(repeating: " ", count: indent) + name + String(repeating: " ", count: max(0, names - TextWidth.of(name)))
+        String(repeating: " ", count: indent) + name
+        + String(repeating: " ", count: max(0, nameWidth - TextWidth.of(name)))
       guard let first = lines.first else { return head + "\n" }
-      let opening = TextWidth.of(name) > names ? "\(head)\n\(blanks)" : head + String(repeating: " ", count: Self.gap)
-      return opening + ([first] + lines.dropFirst().map { blanks + $0 }).joined(separator: "\n") + "\n"
+      let opening =
+        TextWidth.of(name) > nameWidth ? "\(head)\n\(padding)" : head + String(repeating: " ", count: Self.gap)
+      return opening + ([first] + lines.dropFirst().map { padding + $0 }).joined(separator: "\n") + "\n"
     }.joined()
   }
 
@@ -41,33 +45,33 @@ package struct Explained {
     let width = width == .max ? helpColumns : width
     return text.split(separator: "\n", omittingEmptySubsequences: false).flatMap { line -> [String] in
       guard TextWidth.of(String(line)) > width else { return [String(line)] }
-      let front = line.prefix { $0 == " " }.count
-      var start = front
-      if front > 0, let space = line.dropFirst(front).firstRange(of: "  ") {
+      let leadingSpaces = line.prefix { $0 == " " }.count
+      var start = leadingSpaces
+      if leadingSpaces > 0, let space = line.dropFirst(leadingSpaces).firstRange(of: "  ") {
         start = line.distance(
           from: line.startIndex, to: line[space.lowerBound...].firstIndex { $0 != " " } ?? space.upperBound)
       }
-      let hanging = start <= width / 2 ? start : front
+      let hanging = start <= width / 2 ? start : leadingSpaces
       let lines = wrapped(String(line.dropFirst(hanging)), to: width - hanging)
-      let blanks = String(repeating: " ", count: hanging)
-      return [line.prefix(hanging) + lines[0]] + lines.dropFirst().map { blanks + $0 }
+      let padding = String(repeating: " ", count: hanging)
+      return [line.prefix(hanging) + lines[0]] + lines.dropFirst().map { padding + $0 }
     }.joined(separator: "\n")
   }
 
   /// Splits `text` into lines of at most `width` columns. A word is never split, even if it is longer.
   package static func wrapped(_ text: String, to width: Int) -> [String] {
-    var (lines, room) = ([""], width)
+    var (lines, remainingWidth) = ([""], width)
     for word in text.split(separator: " ") {
       let length = TextWidth.of(String(word))
       if lines[lines.count - 1].isEmpty {
         lines[lines.count - 1] = String(word)
-        room = width - length
-      } else if length < room {
+        remainingWidth = width - length
+      } else if length < remainingWidth {
         lines[lines.count - 1] += " " + word
-        room -= length + 1
+        remainingWidth -= length + 1
       } else {
         lines.append(String(word))
-        room = width - length
+        remainingWidth = width - length
       }
     }
     return lines
