@@ -6,13 +6,13 @@ package enum Charset: Sendable, Equatable {
   /// UTF-32, which is supported only for JSON.
   case utf32(isBigEndian: Bool)
   /// A single-byte encoding, with the code points of the bytes 0x80 to 0xFF.
-  case letters([UInt16])
-  case pairs(PairCharset)
+  case singleByte([UInt16])
+  case multiByte(MultiByteCharset)
 
   /// Whether the encoding is ASCII-compatible, meaning that it encodes ASCII text as the same bytes.
-  package var hasBytesForLetters: Bool {
+  package var isASCIICompatible: Bool {
     switch self {
-    case .utf8, .letters, .pairs: true
+    case .utf8, .singleByte, .multiByte: true
     case .utf16, .utf32: false
     }
   }
@@ -49,14 +49,19 @@ package enum Charset: Sendable, Equatable {
       ("unicode11utf8 unicode20utf8 xunicode20utf8", .utf8),
       ("utf16 utf16le csunicode iso10646ucs2 ucs2 unicode unicodefeff", .utf16(isBigEndian: false)),
       ("utf16be unicodefffe", .utf16(isBigEndian: true)),
-      ("gb18030 gbk gb2312 chinese csgb2312 csiso58gb231280 gb231280 isoir58 xgbk cp936", .pairs(.gb18030)),
-      ("big5 big5hkscs cnbig5 csbig5 xxbig5 cp950", .pairs(.big5)),
-      ("euckr cseuckr csksc56011987 isoir149 korean ksc5601 ksc56011987 ksc56011989 windows949 cp949", .pairs(.korean)),
-      ("shiftjis sjis csshiftjis ms932 mskanji windows31j xsjis cp932", .pairs(.shiftJIS)),
-      ("eucjp cseucpkdfmtjapanese xeucjp", .pairs(.japaneseEUC)),
-      ("iso2022jp csiso2022jp", .pairs(.japaneseMail)),
+      ("gb18030 gbk gb2312 chinese csgb2312 csiso58gb231280 gb231280 isoir58 xgbk cp936", .multiByte(.gb18030)),
+      ("big5 big5hkscs cnbig5 csbig5 xxbig5 cp950", .multiByte(.big5)),
+      (
+        "euckr cseuckr csksc56011987 isoir149 korean ksc5601 ksc56011987 ksc56011989 windows949 cp949",
+        .multiByte(.eucKR)
+      ),
+      ("shiftjis sjis csshiftjis ms932 mskanji windows31j xsjis cp932", .multiByte(.shiftJIS)),
+      ("eucjp cseucpkdfmtjapanese xeucjp", .multiByte(.eucJP)),
+      ("iso2022jp csiso2022jp", .multiByte(.iso2022JP)),
     ]
-    for (labels, charset) in others + LetterTable.all.map({ ($0.labels, .letters(LetterTable.parsed($0.letters))) }) {
+    for (labels, charset) in others
+      + SingleByteTable.all.map({ ($0.labels, .singleByte(SingleByteTable.parsed($0.letters))) })
+    {
       for label in labels.split(separator: " ") { named[String(label)] = charset }
     }
     return named
@@ -64,4 +69,4 @@ package enum Charset: Sendable, Equatable {
 }
 
 /// The legacy multi-byte encodings for Chinese, Japanese and Korean.
-package enum PairCharset: Sendable { case gb18030, big5, korean, shiftJIS, japaneseEUC, japaneseMail }
+package enum MultiByteCharset: Sendable { case gb18030, big5, eucKR, shiftJIS, eucJP, iso2022JP }

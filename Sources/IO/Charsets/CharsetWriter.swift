@@ -6,7 +6,7 @@ internal import Glibc
 /// Guarded by: confinement to the thread that creates it, which may block on disk I/O while the C library loads a
 /// table.
 package final class CharsetWriter {
-  private let letters: [UInt16]
+  private let codePoints: [UInt16]
   /// The `iconv` descriptor for a multi-byte encoding. This object owns it and closes it in `deinit`.
   private let descriptor: iconv_t?
 
@@ -14,12 +14,12 @@ package final class CharsetWriter {
   package init?(_ charset: Charset) {
     switch charset {
     case .utf8, .utf16, .utf32: return nil
-    case .letters(let letters): (self.letters, descriptor) = (letters, nil)
-    case .pairs(let pairs):
-      guard let descriptor = iconv_open(Self.name(of: pairs), "UTF-8"), descriptor != iconv_t(bitPattern: -1) else {
+    case .singleByte(let codePoints): (self.codePoints, descriptor) = (codePoints, nil)
+    case .multiByte(let multiByte):
+      guard let descriptor = iconv_open(Self.name(of: multiByte), "UTF-8"), descriptor != iconv_t(bitPattern: -1) else {
         return nil
       }
-      (letters, self.descriptor) = ([], descriptor)
+      (codePoints, self.descriptor) = ([], descriptor)
     }
   }
 
@@ -32,7 +32,7 @@ package final class CharsetWriter {
     guard let descriptor else {
       return text.unicodeScalars.flatMap { scalar -> [UInt8] in
         if scalar.isASCII { return [UInt8(scalar.value)] }
-        let index = scalar == "\u{fffd}" ? nil : letters.firstIndex { $0 == scalar.value }
+        let index = scalar == "\u{fffd}" ? nil : codePoints.firstIndex { $0 == scalar.value }
         return index.map { [UInt8(0x80 + $0)] } ?? Array(replacement(scalar).utf8)
       }
     }
@@ -62,15 +62,15 @@ package final class CharsetWriter {
     }
   }
 
-  /// Returns the `iconv` name of the variant of `charset` that is consistent with `PairTable`.
-  private static func name(of charset: PairCharset) -> String {
+  /// Returns the `iconv` name of the variant of `charset` that is consistent with `DoubleByteTable`.
+  private static func name(of charset: MultiByteCharset) -> String {
     switch charset {
     case .gb18030: "GB18030"
     case .big5: "CP950"
-    case .korean: "UHC"
+    case .eucKR: "UHC"
     case .shiftJIS: "CP932"
-    case .japaneseEUC: "EUC-JP-MS"
-    case .japaneseMail: "ISO-2022-JP"
+    case .eucJP: "EUC-JP-MS"
+    case .iso2022JP: "ISO-2022-JP"
     }
   }
 }

@@ -5,7 +5,7 @@ struct UTF8Output {
   private let memory: UnsafeMutablePointer<UInt8>
   private(set) var count = 0
   /// The number of replacement characters (U+FFFD) written so far.
-  private(set) var flaws = 0
+  private(set) var replacementCount = 0
 
   init(_ memory: UnsafeMutablePointer<UInt8>) { self.memory = memory }
 
@@ -16,8 +16,8 @@ struct UTF8Output {
   }
 
   /// Records a decoding error and writes U+FFFD.
-  mutating func flaw() {
-    flaws += 1
+  mutating func appendReplacement() {
+    replacementCount += 1
     write(0xfffd)
   }
 
@@ -25,7 +25,7 @@ struct UTF8Output {
   /// zero. The value 0 means unmapped and is written as U+FFFD.
   @inline(__always)
   mutating func append(_ character: UInt32) {
-    if character == 0 || character == 0xfffd { return flaw() }
+    if character == 0 || character == 0xfffd { return appendReplacement() }
     write(character & 0x1f_ffff)
     if character > 0x1f_ffff { write(character >> 21) }
   }

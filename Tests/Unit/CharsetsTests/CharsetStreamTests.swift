@@ -12,7 +12,7 @@ struct CharsetStreamTests {
       text += stream.read(Array(bytes[start...].prefix(piece)))
     }
     text += stream.read([])
-    return (String(decoding: text, as: UTF8.self), stream.flaws)
+    return (String(decoding: text, as: UTF8.self), stream.replacementCount)
   }
 
   @Test(

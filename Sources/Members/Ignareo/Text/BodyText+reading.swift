@@ -6,7 +6,7 @@ extension BodyText {
 
   /// Whether decoding must first build a charset's table, which takes too long for an event loop.
   var needsTable: Bool {
-    if case .coded(.pairs(let pairs), _) = self { !PairTable.isLearned(pairs) } else { false }
+    if case .coded(.multiByte(let pairs), _) = self { !DoubleByteTable.isLoaded(pairs) } else { false }
   }
 
   /// The body in UTF-8; nil if it is not text.
@@ -30,7 +30,7 @@ extension CharsetReader {
   /// Nil for what turned out to be no text.
   fileprivate var result: [UInt8]? {
     // Said to be in another charset, and wrong in it, but without a flaw in UTF-8: that is no chance.
-    if flaws > 0, (try? UTF8Span(validating: bytes.span)) != nil { return bytes }
-    return hasNull || flaws * 3 > bytes.count ? nil : text
+    if replacementCount > 0, (try? UTF8Span(validating: bytes.span)) != nil { return bytes }
+    return hasNull || replacementCount * 3 > bytes.count ? nil : text
   }
 }

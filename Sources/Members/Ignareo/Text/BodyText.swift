@@ -46,7 +46,7 @@ enum BodyText {
       }
     }
     // Some servers name a charset for whatever they send.
-    if kind == .other, named == .utf8 || named?.hasBytesForLetters == true && hasControls(body) { return .none }
+    if kind == .other, named == .utf8 || named?.isASCIICompatible == true && hasControls(body) { return .none }
     let own = named == nil && kind.mayNameCharset ? ownCharset(body) : nil
     return (named ?? own ?? guess(body, kind)).map { .coded($0, from: 0) } ?? .none
   }

@@ -12,7 +12,7 @@ struct QueryCharset: Sendable {
   /// Returns only off the event loop, unless it returns nil.
   init?(of page: Page) throws {
     charset = try page.charset()
-    guard charset != .utf8, charset.hasBytesForLetters else { return nil }
+    guard charset != .utf8, charset.isASCIICompatible else { return nil }
     try page.leaveLoop()
   }
 

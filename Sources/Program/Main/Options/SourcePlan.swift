@@ -119,7 +119,7 @@ struct SourcePlan: Sendable {
       throw flags.error("encoding", "'\(Table.printable(name))' is not a known encoding; use utf-8, \(common)")
     }
     if let stream = CharsetStream(charset) { return stream }
-    guard case .pairs = charset else { return nil }
+    guard case .multiByte = charset else { return nil }
     throw flags.error("encoding", "this system lacks the C library's table for \(name) (libc-gconv-modules-extra)")
   }
 

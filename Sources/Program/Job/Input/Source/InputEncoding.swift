@@ -19,7 +19,7 @@ package enum InputEncoding {
     for name in common {
       guard let charset = Charset(label: Array(name.utf8)[...]), var stream = CharsetStream(charset) else { continue }
       let reading = String(decoding: stream.read(word) + stream.read([]), as: UTF8.self)
-      guard stream.flaws == 0, reading.allSatisfy(\.isLetter), isOneScript(reading) else { continue }
+      guard stream.replacementCount == 0, reading.allSatisfy(\.isLetter), isOneScript(reading) else { continue }
       if !readings.contains(where: { $0.word == reading }) { readings.append((name, reading)) }
     }
     guard !readings.isEmpty else { return ": save it as UTF-8 (in Excel \"CSV UTF-8\"), or pass --encoding" }

@@ -65,7 +65,7 @@ package final class InputFile: InputStage, @unchecked Sendable {
   /// - Parameter bytes: empty at the end of the text.
   func decode(_ bytes: [UInt8]) throws(JobError) -> [UInt8] {
     guard let text = decoder?.read(bytes) else { return bytes }
-    guard decoder?.flaws == 0 else {
+    guard decoder?.replacementCount == 0 else {
       throw JobError("\(name) has bytes that are invalid in this --encoding: specify another one")
     }
     return text

@@ -3,7 +3,7 @@
 /// The tables are built in rather than taken from `iconv` for two reasons. Minimal systems lack the C library's tables,
 /// and for windows-1255 and windows-1258, `iconv` composes combining marks into different characters than browsers
 /// produce.
-enum LetterTable {
+enum SingleByteTable {
   /// Each encoding's labels, reduced to letters and digits, and its characters for the bytes from 0x80, or from 0xA0 if
   /// the bytes before that are the C1 controls.
   ///
@@ -150,22 +150,22 @@ enum LetterTable {
 
   /// Expands the notation used in `all` to the 128 code points for the bytes 0x80 to 0xFF.
   static func parsed(_ text: String) -> [UInt16] {
-    var letters: [UInt16] = []
-    var isRun = false
+    var codePoints: [UInt16] = []
+    var isRange = false
     for scalar in text.unicodeScalars {
       switch scalar {
-      case "‥": isRun = true
-      case "_": letters.append(0xa0)
-      case "-": letters.append(0xad)
+      case "‥": isRange = true
+      case "_": codePoints.append(0xa0)
+      case "-": codePoints.append(0xad)
       default:
-        if isRun, let last = letters.last { letters += last + 1..<UInt16(scalar.value) }
-        isRun = false
-        letters.append(UInt16(scalar.value))
+        if isRange, let last = codePoints.last { codePoints += last + 1..<UInt16(scalar.value) }
+        isRange = false
+        codePoints.append(UInt16(scalar.value))
       }
     }
-    if letters.count == 96 { letters = (0x80...0x9f) + letters }
-    for place in 0..<32 where letters[place] == 0xfffd { letters[place] = 0x80 + UInt16(place) }
-    precondition(letters.count == 128, "a table of letters has \(letters.count)")
-    return letters
+    if codePoints.count == 96 { codePoints = (0x80...0x9f) + codePoints }
+    for index in 0..<32 where codePoints[index] == 0xfffd { codePoints[index] = 0x80 + UInt16(index) }
+    precondition(codePoints.count == 128, "a table of letters has \(codePoints.count)")
+    return codePoints
   }
 }

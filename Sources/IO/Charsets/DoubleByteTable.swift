@@ -6,7 +6,7 @@ internal import Loop
 ///
 /// `iconv` is used only to enumerate all byte pairs, never to decode a body, because its handling of invalid bytes,
 /// chunk boundaries and the end of input varies between encodings and library versions.
-package struct PairTable: Sendable {
+package struct DoubleByteTable: Sendable {
   private static let trails = 0x40...0xfe
   private static let leads = 0x81...0xfe
   /// The code point for each byte pair, or 0 if it is unmapped. If a pair maps to two code points, the second is stored
@@ -14,8 +14,8 @@ package struct PairTable: Sendable {
   private let characters: [UInt32]
 
   func character(_ lead: UInt8, _ trail: UInt8) -> UInt32 {
-    let place = (Int(lead) - Self.leads.lowerBound) * Self.trails.count + Int(trail) - Self.trails.lowerBound
-    return lead < 0x81 || lead == 0xff || trail < 0x40 || trail == 0xff ? 0 : characters[place]
+    let index = (Int(lead) - Self.leads.lowerBound) * Self.trails.count + Int(trail) - Self.trails.lowerBound
+    return lead < 0x81 || lead == 0xff || trail < 0x40 || trail == 0xff ? 0 : characters[index]
   }
 
   /// Builds the table for the `iconv` encoding `charset`. Returns nil if the C library lacks it: small container images
@@ -25,8 +25,8 @@ package struct PairTable: Sendable {
   ///   - prefix: A byte that precedes each pair.
   ///   - symbols: An encoding whose mappings, where it has them, take precedence for the lead bytes 0xA1 to 0xA3.
   private init?(_ charset: String, prefix: UInt8? = nil, symbols: String? = nil) {
-    guard let known = CharacterSource(charset) else { return nil }
-    let better = symbols.flatMap { CharacterSource($0) }
+    guard let decoder = IconvDecoder(charset) else { return nil }
+    let symbolDecoder = symbols.flatMap { IconvDecoder($0) }
     var characters: [UInt32] = []
     characters.reserveCapacity(Self.leads.count * Self.trails.count)
     for lead in Self.leads {
@@ -34,8 +34,8 @@ package struct PairTable: Sendable {
         var sequence = UInt32(lead) | UInt32(trail) << 8
         if let prefix { sequence = sequence << 8 | UInt32(prefix) }
         var character: UInt32 = 0
-        if let better, (0xa1...0xa3).contains(lead) { character = better.character(sequence, count: 2) }
-        if character == 0 { character = known.character(sequence, count: prefix == nil ? 2 : 3) }
+        if let symbolDecoder, (0xa1...0xa3).contains(lead) { character = symbolDecoder.character(sequence, count: 2) }
+        if character == 0 { character = decoder.character(sequence, count: prefix == nil ? 2 : 3) }
         // gb18030 has a second ideographic space (U+3000), which the C library maps to the private use code point
         // U+E5E5.
         characters.append(character == 0xe5e5 ? 0x3000 : character)
@@ -46,53 +46,53 @@ package struct PairTable: Sendable {
 
   // Each table is built once, on first access. That takes a few milliseconds, during which other threads that need it
   // block.
-  private static let gb18030 = PairTable("GB18030")
+  private static let gb18030 = DoubleByteTable("GB18030")
   // Big5 includes the Hong Kong supplement (HKSCS), but maps symbols as Windows does.
-  private static let big5 = PairTable("BIG5-HKSCS", symbols: "CP950")
-  private static let korean = PairTable("UHC")
-  private static let japanese = PairTable("CP932")
+  private static let big5 = DoubleByteTable("BIG5-HKSCS", symbols: "CP950")
+  private static let korean = DoubleByteTable("UHC")
+  private static let japanese = DoubleByteTable("CP932")
   /// The table for JIS X 0212, which EUC-JP encodes as three bytes with the prefix 0x8F.
-  static let japaneseSupplement = PairTable("EUC-JP", prefix: 0x8f)
+  static let jis0212 = DoubleByteTable("EUC-JP", prefix: 0x8f)
 
-  static func of(_ charset: PairCharset) -> PairTable? {
+  static func of(_ charset: MultiByteCharset) -> DoubleByteTable? {
     switch charset {
     case .gb18030: gb18030
     case .big5: big5
-    case .korean: korean
-    case .shiftJIS, .japaneseEUC, .japaneseMail: japanese
+    case .eucKR: korean
+    case .shiftJIS, .eucJP, .iso2022JP: japanese
     }
   }
 
-  private static let learned = Lock<Set<PairCharset>>([])
+  private static let loaded = Lock<Set<MultiByteCharset>>([])
 
-  /// Returns whether `learn` has loaded the tables for `charset`, so that `of` does not block.
-  package static func isLearned(_ charset: PairCharset) -> Bool { learned.withLock { $0.contains(charset) } }
+  /// Returns whether `load` has loaded the tables for `charset`, so that `of` does not block.
+  package static func isLoaded(_ charset: MultiByteCharset) -> Bool { loaded.withLock { $0.contains(charset) } }
 
   /// Loads all tables for `charset`. Call this only on a thread that may block on disk I/O.
-  package static func learn(_ charset: PairCharset) {
+  package static func load(_ charset: MultiByteCharset) {
     _ = of(charset)
     switch charset {
-    case .gb18030: _ = gb18030Rest
-    case .japaneseEUC: _ = japaneseSupplement
-    case .big5, .korean, .shiftJIS, .japaneseMail: break
+    case .gb18030: _ = gb18030FourByte
+    case .eucJP: _ = jis0212
+    case .big5, .eucKR, .shiftJIS, .iso2022JP: break
     }
-    learned.withLock { _ = $0.insert(charset) }
+    loaded.withLock { _ = $0.insert(charset) }
   }
 
   /// The code points of the four-byte gb18030 sequences, in order from 0x81308130. They cover the part of the Basic
   /// Multilingual Plane that has no shorter sequence.
-  static let gb18030Rest: [UInt16] = {
-    guard let known = CharacterSource("GB18030") else { return [] }
+  static let gb18030FourByte: [UInt16] = {
+    guard let decoder = IconvDecoder("GB18030") else { return [] }
     return (0..<39_420).map { (number: UInt32) in
       let leads = 0x81 + number / 12_600 | (0x30 + number / 1_260 % 10) << 8
       let trails = 0x81 + number / 10 % 126 | (0x30 + number % 10) << 8
-      return UInt16(truncatingIfNeeded: known.character(leads | trails << 16, count: 4))
+      return UInt16(truncatingIfNeeded: decoder.character(leads | trails << 16, count: 4))
     }
   }()
 }
 
 /// A wrapper around `iconv` that decodes one byte sequence at a time.
-private final class CharacterSource {
+private final class IconvDecoder {
   /// The `iconv` descriptor. This object owns it and closes it in `deinit`.
   private let descriptor: iconv_t
 
