@@ -22,7 +22,7 @@ package struct RetryAdvice: Equatable, Sendable {
 
   /// - Parameter body: its start, if that is known. Some APIs say only there which kind of 403 or 429 it is.
   package init(status: Int, headers: HTTPHeaders, body: [UInt8] = [], now: Timestamp) {
-    let asked = RetryAfter.pause(headers, now: now)
+    let asked = RetryAfter.delay(headers, now: now)
     let isLimitable = status == 403 || status == 429
     let quotas = isLimitable ? Quota.all(in: headers, now: now, defaultRemaining: status == 429 ? 0 : nil) : []
     let exhausted = quotas.filter { $0.remaining < 1 }

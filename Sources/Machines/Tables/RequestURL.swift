@@ -17,7 +17,7 @@ enum RequestURL {
   }
 
   private static func cause(_ url: [UInt8]) -> String? {
-    do throws(URLFlaw) {
+    do throws(URLParseError) {
       let parsed = try ParsedURL(request: url)
       // `http://{{1}}/` makes this of a cell that has a scheme already, and it parses as the host `http`.
       if ["http", "https"].contains(parsed.host), parsed.pathBytes.starts(with: "//".utf8) {
@@ -25,7 +25,7 @@ enum RequestURL {
       }
     } catch {
       // A host that does not exist fails only its own task, and so does a misspelt one.
-      guard error.isAboutHost else { return error.text }
+      guard error.isInvalidHost else { return error.text }
     }
     guard let host = URLAuthority(ofURL: Blank.trimmed(url[...]))?.host, !host.isEmpty, !URLLine.isHost(host) else {
       return nil

@@ -9,7 +9,7 @@ package struct AcceptedTypes: Sendable {
 
     var specificity: Int { type == "*" ? 0 : subtype == "*" ? 1 : 2 }
 
-    func covers(_ media: MediaType) -> Bool {
+    func matches(_ media: MediaType) -> Bool {
       (type == "*" || type == media.type) && (subtype == "*" || subtype == media.subtype)
     }
   }
@@ -28,7 +28,7 @@ package struct AcceptedTypes: Sendable {
   /// precedence.
   package func quality(of media: MediaType) -> Int {
     if ranges.isEmpty { return 1000 }
-    return ranges.filter { $0.covers(media) }.max { $0.specificity < $1.specificity }?.quality ?? 0
+    return ranges.filter { $0.matches(media) }.max { $0.specificity < $1.specificity }?.quality ?? 0
   }
 
   package func contains(_ media: MediaType) -> Bool { quality(of: media) > 0 }

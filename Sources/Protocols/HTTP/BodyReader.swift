@@ -1,7 +1,7 @@
 /// An incremental reader of an HTTP/1.1 message body in any framing (RFC 9112, sections 6 and 7).
 ///
 /// It is kept small because it is copied in and out of the parser's state enum. The parser owns the line and field
-/// readers and passes them in as `Tools`.
+/// readers and passes them in as `ParsingContext`.
 struct BodyReader: Sendable {
   enum Step {
     /// The range of the input that holds the next body bytes.
@@ -15,7 +15,7 @@ struct BodyReader: Sendable {
     case chunkLine
     case chunkData(remaining: Int)
     /// Expecting the CRLF that follows a chunk's data.
-    case chunkEnd(sawReturn: Bool)
+    case chunkEnd(sawCR: Bool)
     case trailers
     case untilClose
   }
@@ -24,7 +24,7 @@ struct BodyReader: Sendable {
   private var total = 0
 
   /// The line reader, field reader and limits that the parser owns and shares with the body reader.
-  struct Tools: Sendable {
+  struct ParsingContext: Sendable {
     var lines = LineReader()
     var block: FieldBlock
     let limits: HTTPLimits
@@ -49,7 +49,7 @@ struct BodyReader: Sendable {
 
   /// Whether the body is complete if the connection closes now. This also holds after the last chunk of a chunked body,
   /// because some servers omit the final empty line.
-  var endsWithConnection: Bool {
+  var isCompleteAtEOF: Bool {
     switch state {
     case .untilClose, .trailers: true
     case .length, .chunkLine, .chunkData, .chunkEnd: false
@@ -58,70 +58,70 @@ struct BodyReader: Sendable {
 
   /// Returns the next part of the body or its end, or nil if the input is exhausted and more is needed.
   mutating func next(
-    _ span: Span<UInt8>, _ place: inout Int, with tools: inout Tools
+    _ span: Span<UInt8>, _ offset: inout Int, with context: inout ParsingContext
   ) throws(HTTPError) -> Step? {
     if case .length(0) = state { return .end(HTTPHeaders()) }
-    while place < span.count {
+    while offset < span.count {
       switch state {
       case .length(let remaining):
-        let range = piece(span, &place, upTo: remaining)
+        let range = advance(span, &offset, upTo: remaining)
         state = .length(remaining: remaining - range.count)
         return .bytes(range)
       case .untilClose:
-        let range = piece(span, &place, upTo: span.count - place)
-        try count(range.count, tools.limits)
+        let range = advance(span, &offset, upTo: span.count - offset)
+        try addToTotal(range.count, context.limits)
         return .bytes(range)
-      case .chunkLine: try readChunkLine(span, &place, &tools)
+      case .chunkLine: try readChunkLine(span, &offset, &context)
       case .chunkData(let remaining):
-        let range = piece(span, &place, upTo: remaining)
+        let range = advance(span, &offset, upTo: remaining)
         let rest = remaining - range.count
-        state = rest == 0 ? .chunkEnd(sawReturn: false) : .chunkData(remaining: rest)
+        state = rest == 0 ? .chunkEnd(sawCR: false) : .chunkData(remaining: rest)
         return .bytes(range)
-      case .chunkEnd(let sawReturn): try readChunkEnd(span, &place, sawReturn, tools.block.isLenient)
+      case .chunkEnd(let sawCR): try readChunkEnd(span, &offset, sawCR, context.block.isLenient)
       case .trailers:
-        let limits = tools.limits.trailingFields
-        if try tools.block.read(&tools.lines, span, &place, within: limits) {
-          return .end(tools.block.take(&tools.lines))
+        let limits = context.limits.trailerSection
+        if try context.block.read(&context.lines, span, &offset, within: limits) {
+          return .end(context.block.takeHeaders(&context.lines))
         }
       }
     }
     return nil
   }
 
-  private func piece(_ span: Span<UInt8>, _ place: inout Int, upTo count: Int) -> Range<Int> {
-    let range = place..<place + min(count, span.count - place)
-    place = range.upperBound
+  private func advance(_ span: Span<UInt8>, _ offset: inout Int, upTo count: Int) -> Range<Int> {
+    let range = offset..<offset + min(count, span.count - offset)
+    offset = range.upperBound
     return range
   }
 
-  private mutating func count(_ bytes: Int, _ limits: HTTPLimits) throws(HTTPError) {
+  private mutating func addToTotal(_ bytes: Int, _ limits: HTTPLimits) throws(HTTPError) {
     guard bytes <= limits.bodyBytes - total else { throw .bodyTooLarge }
     total += bytes
   }
 
   private mutating func readChunkLine(
-    _ span: Span<UInt8>, _ place: inout Int, _ tools: inout Tools
+    _ span: Span<UInt8>, _ offset: inout Int, _ context: inout ParsingContext
   ) throws(HTTPError) {
-    switch tools.lines.next(span, &place, allowance: tools.limits.chunkLineBytes) {
+    switch context.lines.next(span, &offset, maxLength: context.limits.chunkLineBytes) {
     case .needsMore: break
     case .tooLong:
-      throw .malformed("a chunk's size and extensions are longer than \(tools.limits.chunkLineBytes) bytes")
+      throw .malformed("a chunk's size and extensions are longer than \(context.limits.chunkLineBytes) bytes")
     case .complete(let line, let endsInBareLF):
-      if endsInBareLF && !tools.block.isLenient { throw .bareLineFeed }
-      let size = try Self.chunkSize(tools.lines.bytes.span, line, tools.block.isLenient)
-      tools.lines.reset()
-      try count(size, tools.limits)
+      if endsInBareLF && !context.block.isLenient { throw .bareLineFeed }
+      let size = try Self.chunkSize(context.lines.bytes.span, line, context.block.isLenient)
+      context.lines.reset()
+      try addToTotal(size, context.limits)
       state = size == 0 ? .trailers : .chunkData(remaining: size)
     }
   }
 
   private mutating func readChunkEnd(
-    _ span: Span<UInt8>, _ place: inout Int, _ sawReturn: Bool, _ isLenient: Bool
+    _ span: Span<UInt8>, _ offset: inout Int, _ sawCR: Bool, _ isLenient: Bool
   ) throws(HTTPError) {
-    let byte = span[place]
-    place += 1
-    switch (byte, sawReturn) {
-    case (Octet.carriageReturn, false): state = .chunkEnd(sawReturn: true)
+    let byte = span[offset]
+    offset += 1
+    switch (byte, sawCR) {
+    case (Octet.carriageReturn, false): state = .chunkEnd(sawCR: true)
     case (Octet.lineFeed, true): state = .chunkLine
     case (Octet.lineFeed, false) where isLenient: state = .chunkLine
     default: throw .malformed("a chunk's data is not followed by CR LF")
@@ -135,22 +135,24 @@ struct BodyReader: Sendable {
   /// smuggling). A response's need not be: rejecting them would only lose the page.
   private static func chunkSize(_ span: Span<UInt8>, _ line: Range<Int>, _ isLenient: Bool) throws(HTTPError) -> Int {
     var size = 0
-    var place = line.lowerBound
-    while place < line.upperBound, let digit = Octet.hexValue(span[place]) {
+    var offset = line.lowerBound
+    while offset < line.upperBound, let digit = Octet.hexValue(span[offset]) {
       guard size >> (Int.bitWidth - 5) == 0 else { throw .bodyTooLarge }
       size = size << 4 | Int(digit)
-      place += 1
+      offset += 1
     }
-    guard place > line.lowerBound else { throw .malformed("a chunk has no size in hexadecimal digits") }
-    let digitsEnd = place
-    while place < line.upperBound, Octet.isBlank(span[place]) { place += 1 }
-    if digitsEnd == line.upperBound || isLenient && place == line.upperBound { return size }
-    guard place < line.upperBound, span[place] == Octet.semicolon else {
+    guard offset > line.lowerBound else { throw .malformed("a chunk has no size in hexadecimal digits") }
+    let digitsEnd = offset
+    while offset < line.upperBound, Octet.isWhitespace(span[offset]) { offset += 1 }
+    if digitsEnd == line.upperBound || isLenient && offset == line.upperBound { return size }
+    guard offset < line.upperBound, span[offset] == Octet.semicolon else {
       throw .malformed("a chunk's size is followed by an invalid extension")
     }
-    while place < line.upperBound {
-      guard Octet.isFieldText(span[place]) else { throw .malformed("a chunk's extension contains a control character") }
-      place += 1
+    while offset < line.upperBound {
+      guard Octet.isFieldText(span[offset]) else {
+        throw .malformed("a chunk's extension contains a control character")
+      }
+      offset += 1
     }
     guard isLenient || ChunkExtensions.areValid(span, digitsEnd..<line.upperBound) else {
       throw .malformed("a chunk extension is malformed; expected ;name, ;name=value or ;name=\"value\"")

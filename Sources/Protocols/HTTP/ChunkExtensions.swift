@@ -16,9 +16,9 @@ enum ChunkExtensions {
 
   /// Skips `delimiter` and the whitespace around it. Returns false and consumes nothing if the delimiter is not next.
   private static func skip(delimiter: UInt8, _ span: Span<UInt8>, _ rest: inout Range<Int>) -> Bool {
-    var next = rest.drop { Octet.isBlank(span[$0]) }
+    var next = rest.drop { Octet.isWhitespace(span[$0]) }
     guard let index = next.popFirst(), span[index] == delimiter else { return false }
-    rest = next.drop { Octet.isBlank(span[$0]) }
+    rest = next.drop { Octet.isWhitespace(span[$0]) }
     return true
   }
 

@@ -7,17 +7,17 @@ struct FieldBlock: Sendable {
   /// sections 2.2 and 5).
   let isLenient: Bool
   /// Whether a malformed field line was repaired or dropped, in which case the sender's intent is uncertain.
-  private(set) var isMended = false
+  private(set) var isRepaired = false
 
   init(isLenient: Bool) { self.isLenient = isLenient }
 
   /// Consumes field lines from `span`. Returns true once the empty line has been read, or false if more input is
   /// needed.
   mutating func read(
-    _ lines: inout LineReader, _ span: Span<UInt8>, _ place: inout Int, within limits: HTTPLimits.Fields
+    _ lines: inout LineReader, _ span: Span<UInt8>, _ offset: inout Int, within limits: HTTPLimits.Fields
   ) throws(HTTPError) -> Bool {
-    while place < span.count {
-      switch lines.next(span, &place, allowance: limits.bytes - blockBytes) {
+    while offset < span.count {
+      switch lines.next(span, &offset, maxLength: limits.bytes - blockBytes) {
       case .needsMore: return false
       case .tooLong: throw HTTPError(status: 431, reason: "the header block is larger than \(limits.bytes) bytes")
       case .complete(let line, let endsInBareLF):
@@ -31,36 +31,40 @@ struct FieldBlock: Sendable {
   }
 
   /// Returns the parsed fields with their backing bytes, and resets both this parser and `lines`.
-  mutating func take(_ lines: inout LineReader) -> HTTPHeaders {
+  mutating func takeHeaders(_ lines: inout LineReader) -> HTTPHeaders {
     let taken = fields
-    (fields, blockBytes, isMended) = ([], 0, false)
-    return HTTPHeaders(bytes: lines.take(), fields: taken)
+    (fields, blockBytes, isRepaired) = ([], 0, false)
+    return HTTPHeaders(bytes: lines.takeBytes(), fields: taken)
   }
 
   private mutating func add(
     _ line: Range<Int>, _ lines: inout LineReader, _ countLimit: Int
   ) throws(HTTPError) {
-    if Octet.isBlank(lines.bytes[line.lowerBound]), !isLenient || !fields.isEmpty { return try unfold(line, &lines) }
+    if Octet.isWhitespace(lines.bytes[line.lowerBound]), !isLenient || !fields.isEmpty {
+      return try unfold(line, &lines)
+    }
     guard fields.count < countLimit else {
       throw HTTPError(status: 431, reason: "the message has more than \(countLimit) header fields")
     }
     if fields.capacity == 0 { fields.reserveCapacity(12) }
     do throws(HTTPError) { fields.append(try Self.field(lines.bytes.span, line)) } catch {
       guard isLenient else { throw error }
-      isMended = true
-      if let field = try Self.mended(&lines, line) { fields.append(field) }
+      isRepaired = true
+      if let field = try Self.repairedField(&lines, line) { fields.append(field) }
     }
   }
 
   /// Repairs a malformed field line by trimming whitespace around the name and replacing control characters in the
   /// value with spaces. Returns nil if the line has no valid name, and throws if the value contains NUL.
-  private static func mended(_ lines: inout LineReader, _ line: Range<Int>) throws(HTTPError) -> HTTPHeaders.Field? {
+  private static func repairedField(_ lines: inout LineReader, _ line: Range<Int>) throws(HTTPError) -> HTTPHeaders
+    .Field?
+  {
     guard let colon = line.first(where: { lines.bytes[$0] == Octet.colon }) else { return nil }
     let name = trimmed(lines.bytes.span, line.lowerBound..<colon)
     guard !name.isEmpty, name.allSatisfy({ Octet.isToken(lines.bytes[$0]) }) else { return nil }
-    for place in colon..<line.upperBound where !Octet.isFieldText(lines.bytes[place]) {
-      guard lines.bytes[place] != 0 else { throw .malformed("a header's value contains a NUL byte") }
-      lines.blank(place..<place + 1)
+    for offset in colon..<line.upperBound where !Octet.isFieldText(lines.bytes[offset]) {
+      guard lines.bytes[offset] != 0 else { throw .malformed("a header's value contains a NUL byte") }
+      lines.overwriteWithSpaces(offset..<offset + 1)
     }
     return HTTPHeaders.Field(name: name, value: trimmed(lines.bytes.span, colon + 1..<line.upperBound))
   }
@@ -74,7 +78,7 @@ struct FieldBlock: Sendable {
     // and the continuation of an empty value becomes the whole value.
     if value.isEmpty { return fields.append(last) }
     if last.value.isEmpty { return fields.append(HTTPHeaders.Field(name: last.name, value: value)) }
-    lines.blank(last.value.upperBound..<value.lowerBound)
+    lines.overwriteWithSpaces(last.value.upperBound..<value.lowerBound)
     fields.append(HTTPHeaders.Field(name: last.name, value: last.value.lowerBound..<value.upperBound))
   }
 
@@ -85,7 +89,7 @@ struct FieldBlock: Sendable {
     guard colon < line.upperBound else { throw .malformed("a header line has no colon") }
     guard span[colon] == Octet.colon, colon > line.lowerBound else {
       throw .malformed(
-        Octet.isBlank(span[colon])
+        Octet.isWhitespace(span[colon])
           ? "there is whitespace between a header's name and its colon"
           : "a header's name is empty or not a valid token")
     }
@@ -101,8 +105,8 @@ struct FieldBlock: Sendable {
 
   private static func trimmed(_ span: Span<UInt8>, _ range: Range<Int>) -> Range<Int> {
     var (start, end) = (range.lowerBound, range.upperBound)
-    while start < end, Octet.isBlank(span[start]) { start += 1 }
-    while end > start, Octet.isBlank(span[end - 1]) { end -= 1 }
+    while start < end, Octet.isWhitespace(span[start]) { start += 1 }
+    while end > start, Octet.isWhitespace(span[end - 1]) { end -= 1 }
     return start..<end
   }
 }

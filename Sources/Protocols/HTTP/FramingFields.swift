@@ -63,10 +63,10 @@ struct FramingFields {
   private static func length(_ span: Span<UInt8>, _ digits: Range<Int>) throws(HTTPError) -> Int {
     var length = 0
     guard !digits.isEmpty else { throw .malformed("Content-Length is not a number of bytes") }
-    for place in digits {
-      guard Octet.isDigit(span[place]) else { throw .malformed("Content-Length is not a number of bytes") }
+    for offset in digits {
+      guard Octet.isDigit(span[offset]) else { throw .malformed("Content-Length is not a number of bytes") }
       let (product, overflow) = length.multipliedReportingOverflow(by: 10)
-      let (sum, overflowed) = product.addingReportingOverflow(Int(span[place] &- Octet.zero))
+      let (sum, overflowed) = product.addingReportingOverflow(Int(span[offset] &- Octet.zero))
       if overflow || overflowed { throw .bodyTooLarge }
       length = sum
     }
@@ -92,19 +92,19 @@ struct FramingFields {
 /// An iterator over the members of a comma-separated field value. It trims the whitespace around each member and does
 /// not skip empty ones.
 struct ListMembers {
-  private var place: Int?
+  private var offset: Int?
   private let end: Int
 
-  init(_ value: Range<Int>) { (place, end) = (value.lowerBound, value.upperBound) }
+  init(_ value: Range<Int>) { (offset, end) = (value.lowerBound, value.upperBound) }
 
   mutating func next(in span: Span<UInt8>) -> Range<Int>? {
-    guard var start = place else { return nil }
+    guard var start = offset else { return nil }
     var comma = start
     while comma < end, span[comma] != Octet.comma { comma += 1 }
-    place = comma < end ? comma + 1 : nil
+    offset = comma < end ? comma + 1 : nil
     var last = comma
-    while start < last, Octet.isBlank(span[start]) { start += 1 }
-    while last > start, Octet.isBlank(span[last - 1]) { last -= 1 }
+    while start < last, Octet.isWhitespace(span[start]) { start += 1 }
+    while last > start, Octet.isWhitespace(span[last - 1]) { last -= 1 }
     return start..<last
   }
 }
@@ -120,9 +120,9 @@ extension Span<UInt8> {
   @inline(__always)
   func equals(_ text: UnsafeBufferPointer<UInt8>, in range: Range<Int>) -> Bool {
     guard range.count == text.count else { return false }
-    for step in 0..<text.count {
-      let byte = self[range.lowerBound &+ step]
-      if byte != text[step], Octet.lowercased(byte) != Octet.lowercased(text[step]) { return false }
+    for index in 0..<text.count {
+      let byte = self[range.lowerBound &+ index]
+      if byte != text[index], Octet.lowercased(byte) != Octet.lowercased(text[index]) { return false }
     }
     return true
   }

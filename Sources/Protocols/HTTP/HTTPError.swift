@@ -18,6 +18,6 @@ extension HTTPError {
   static func malformed(_ reason: String) -> HTTPError { HTTPError(status: 400, reason: reason) }
 
   static let bareLineFeed = malformed("a line ends in a bare LF; use CR LF")
-  static let lengthAndCoding = malformed("the message has both Content-Length and Transfer-Encoding")
+  static let conflictingFraming = malformed("the message has both Content-Length and Transfer-Encoding")
   static let bodyTooLarge = HTTPError(status: 413, reason: "the body exceeds the size limit")
 }

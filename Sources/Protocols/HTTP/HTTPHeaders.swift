@@ -187,8 +187,8 @@ extension HTTPHeaders {
   /// Returns `bytes` without leading and trailing spaces and tabs.
   static func trimmed(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     var bytes = bytes
-    while let first = bytes.first, Octet.isBlank(first) { bytes = bytes.dropFirst() }
-    while let last = bytes.last, Octet.isBlank(last) { bytes = bytes.dropLast() }
+    while let first = bytes.first, Octet.isWhitespace(first) { bytes = bytes.dropFirst() }
+    while let last = bytes.last, Octet.isWhitespace(last) { bytes = bytes.dropLast() }
     return bytes
   }
 

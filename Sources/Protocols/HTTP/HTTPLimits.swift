@@ -29,6 +29,6 @@ package struct HTTPLimits: Sendable, Equatable {
     let count: Int
   }
 
-  var headFields: Fields { Fields(bytes: headerBlockBytes, count: headerFields) }
-  var trailingFields: Fields { Fields(bytes: trailerBlockBytes, count: trailerFields) }
+  var headerSection: Fields { Fields(bytes: headerBlockBytes, count: headerFields) }
+  var trailerSection: Fields { Fields(bytes: trailerBlockBytes, count: trailerFields) }
 }

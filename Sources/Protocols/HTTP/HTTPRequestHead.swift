@@ -24,8 +24,8 @@ package struct HTTPRequestHead: Sendable {
 
   package func methodIs(_ method: StaticString) -> Bool {
     // The pointer is valid because a `StaticString` lives as long as the process.
-    let letters = UnsafeBufferPointer(start: method.utf8Start, count: method.utf8CodeUnitCount)
-    return headers.bytes[methodRange.range].elementsEqual(letters)
+    let methodBytes = UnsafeBufferPointer(start: method.utf8Start, count: method.utf8CodeUnitCount)
+    return headers.bytes[methodRange.range].elementsEqual(methodBytes)
   }
 
   /// Whether the method is safe, that is, read-only (RFC 9110, section 9.2.1).
@@ -52,7 +52,9 @@ package struct HTTPRequestHead: Sendable {
 
   package var query: Query { Query(headers.bytes[queryRange.range]) }
 
-  private func text(_ place: ByteRange) -> String { String(decoding: headers.bytes[place.range], as: UTF8.self) }
+  private func text(_ byteRange: ByteRange) -> String {
+    String(decoding: headers.bytes[byteRange.range], as: UTF8.self)
+  }
 }
 
 extension HTTPRequestHead: CustomStringConvertible {

@@ -30,44 +30,46 @@ package struct HTTPRequestParser: Sendable {
   }
 
   private var state = State.requestLine
-  private var tools: BodyReader.Tools
+  private var context: BodyReader.ParsingContext
   private var blankLines = 0
 
   package init(limits: HTTPLimits = .standard) {
-    tools = BodyReader.Tools(limits: limits, isLenient: false)
+    context = BodyReader.ParsingContext(limits: limits, isLenient: false)
   }
 
   /// Whether the parser is between requests and has received no byte of the next one, so that the connection can be
   /// closed without a response.
   package var isIdle: Bool {
     switch state {
-    case .requestLine: tools.lines.pending == 0
+    case .requestLine: context.lines.pending == 0
     case .closed: true
     default: false
     }
   }
 
   /// Returns the next event, or nil if the input is exhausted and more is needed.
-  package mutating func next(in span: Span<UInt8>, at place: inout Int) throws(HTTPError) -> Event? {
+  package mutating func next(in span: Span<UInt8>, at offset: inout Int) throws(HTTPError) -> Event? {
     do {
-      return try step(span, &place)
+      return try step(span, &offset)
     } catch {
       state = .failed(error)
       throw error
     }
   }
 
-  private mutating func step(_ span: Span<UInt8>, _ place: inout Int) throws(HTTPError) -> Event? {
-    if case .requestLine = state { try readRequestLine(span, &place) }
+  private mutating func step(_ span: Span<UInt8>, _ offset: inout Int) throws(HTTPError) -> Event? {
+    if case .requestLine = state { try readRequestLine(span, &offset) }
     switch state {
     case .requestLine: return nil
     case .fields(let line):
-      guard try tools.block.read(&tools.lines, span, &place, within: tools.limits.headFields) else { return nil }
-      let head = try RequestHeadRules.head(line, tools.block.take(&tools.lines), tools.limits)
-      state = .body(try BodyReader(head.framing, limits: tools.limits), keepsAlive: head.keepsAlive)
+      guard try context.block.read(&context.lines, span, &offset, within: context.limits.headerSection) else {
+        return nil
+      }
+      let head = try RequestHeadRules.head(line, context.block.takeHeaders(&context.lines), context.limits)
+      state = .body(try BodyReader(head.framing, limits: context.limits), keepsAlive: head.keepsAlive)
       return .head(head)
     case .body(var reader, let keepsAlive):
-      switch try reader.next(span, &place, with: &tools) {
+      switch try reader.next(span, &offset, with: &context) {
       case nil:
         state = .body(reader, keepsAlive: keepsAlive)
         return nil
@@ -80,28 +82,28 @@ package struct HTTPRequestParser: Sendable {
         return .end(trailers: trailers)
       }
     case .closed:
-      place = span.count
+      offset = span.count
       return nil
     case .failed(let error): throw error
     }
   }
 
-  private mutating func readRequestLine(_ span: Span<UInt8>, _ place: inout Int) throws(HTTPError) {
-    while place < span.count {
-      if tools.lines.pending == 0 { try checkFirst(span[place]) }
-      switch tools.lines.next(span, &place, allowance: tools.limits.startLineBytes) {
+  private mutating func readRequestLine(_ span: Span<UInt8>, _ offset: inout Int) throws(HTTPError) {
+    while offset < span.count {
+      if context.lines.pending == 0 { try checkFirstByte(span[offset]) }
+      switch context.lines.next(span, &offset, maxLength: context.limits.startLineBytes) {
       case .needsMore: return
       case .tooLong:
-        throw HTTPError(status: 414, reason: "the request line is longer than \(tools.limits.startLineBytes) bytes")
+        throw HTTPError(status: 414, reason: "the request line is longer than \(context.limits.startLineBytes) bytes")
       case .complete(_, endsInBareLF: true): throw .bareLineFeed
       case .complete(let line, _) where line.isEmpty:
         blankLines += 1
-        guard blankLines <= tools.limits.blankLines else {
+        guard blankLines <= context.limits.blankLines else {
           throw .malformed("there are only empty lines, and no request")
         }
-        tools.lines.reset()
+        context.lines.reset()
       case .complete(let line, _):
-        state = .fields(try RequestLine(tools.lines.bytes.span, line))
+        state = .fields(try RequestLine(context.lines.bytes.span, line))
         return
       }
     }
@@ -109,7 +111,7 @@ package struct HTTPRequestParser: Sendable {
 
   /// Fails immediately on a byte that cannot start a request, because a TLS ClientHello has no line terminator to wait
   /// for.
-  private func checkFirst(_ byte: UInt8) throws(HTTPError) {
+  private func checkFirstByte(_ byte: UInt8) throws(HTTPError) {
     guard Octet.isToken(byte) || byte == Octet.carriageReturn || byte == Octet.lineFeed else {
       throw .malformed(
         byte == 0x16 ? "a TLS handshake was sent to a plain HTTP port" : "the request does not start with a method")

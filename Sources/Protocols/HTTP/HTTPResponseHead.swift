@@ -26,25 +26,25 @@ struct StatusLine: Sendable {
   init(_ span: Span<UInt8>, _ line: Range<Int>) throws(HTTPError) {
     let start = line.lowerBound
     // SHOUTcast streaming servers send "ICY" instead of "HTTP/1.0".
-    let isRadio = line.count > 3 && span.equals("ICY", in: start..<start + 3)
-    let versionEnd = min(start + (isRadio ? 3 : 8), line.upperBound)
-    var place = versionEnd
-    while place < line.upperBound, Octet.isBlank(span[place]) { place += 1 }
-    let digits = place..<min(place + 3, line.upperBound)
-    guard place > versionEnd, digits.count == 3, digits.allSatisfy({ Octet.isDigit(span[$0]) }) else {
+    let isICY = line.count > 3 && span.equals("ICY", in: start..<start + 3)
+    let versionEnd = min(start + (isICY ? 3 : 8), line.upperBound)
+    var offset = versionEnd
+    while offset < line.upperBound, Octet.isWhitespace(span[offset]) { offset += 1 }
+    let digits = offset..<min(offset + 3, line.upperBound)
+    guard offset > versionEnd, digits.count == 3, digits.allSatisfy({ Octet.isDigit(span[$0]) }) else {
       throw .malformed("the status line is not of the form HTTP/1.1 200 OK")
     }
-    version = isRadio ? .http10 : try HTTPVersion(span, start..<versionEnd)
+    version = isICY ? .http10 : try HTTPVersion(span, start..<versionEnd)
     // Rejecting later minor versions matches libcurl, which parses the responses that this client's own HTTP/1.1 engine
     // does not handle.
-    guard isRadio || span[start + 7] <= Octet.zero + 1 else { throw .malformed("the version is later than HTTP/1.1") }
+    guard isICY || span[start + 7] <= Octet.zero + 1 else { throw .malformed("the version is later than HTTP/1.1") }
     status = digits.reduce(0) { $0 * 10 + Int(span[$1] &- Octet.zero) }
     guard status >= 100 else { throw .malformed("the status is below 100") }
-    guard digits.upperBound == line.upperBound || Octet.isBlank(span[digits.upperBound]) else {
+    guard digits.upperBound == line.upperBound || Octet.isWhitespace(span[digits.upperBound]) else {
       throw .malformed("the status is not three digits")
     }
     reason = min(digits.upperBound + 1, line.upperBound)..<line.upperBound
-    for place in reason where !Octet.isFieldText(span[place]) {
+    for offset in reason where !Octet.isFieldText(span[offset]) {
       throw .malformed("the reason phrase contains a control character")
     }
   }
@@ -52,15 +52,15 @@ struct StatusLine: Sendable {
   /// Builds the response head, with the framing that RFC 9112, section 6.3, prescribes for a response to
   /// `requestMethod`.
   ///
-  /// - Parameter isMended: whether a malformed field line was repaired or dropped. The connection is then not reused.
-  func head(_ headers: HTTPHeaders, requestMethod: String, isMended: Bool) throws(HTTPError) -> HTTPResponseHead {
+  /// - Parameter isRepaired: whether a malformed field line was repaired or dropped. The connection is then not reused.
+  func head(_ headers: HTTPHeaders, requestMethod: String, isRepaired: Bool) throws(HTTPError) -> HTTPResponseHead {
     let fields = try FramingFields(headers, isResponse: true)
     let framing = try framing(fields, requestMethod)
     let isPersistent = !fields.closes && (version == .http11 || fields.keepsAlive)
     return HTTPResponseHead(
       status: status, reason: String(decoding: headers.bytes[reason], as: UTF8.self), version: version,
       headers: headers, framing: framing,
-      keepsAlive: isPersistent && framing != .untilClose && !isMended && !isDoubtful(fields))
+      keepsAlive: isPersistent && framing != .untilClose && !isRepaired && !isAmbiguous(fields))
   }
 
   fileprivate func framing(_ fields: FramingFields, _ requestMethod: String) throws(HTTPError) -> HTTPFraming {
@@ -75,7 +75,7 @@ struct StatusLine: Sendable {
   /// Returns whether the framing is ambiguous. Other parsers may then end the message elsewhere, so the bytes after it
   /// could be a forged response. RFC 9112 warns of this for `Content-Length` together with `Transfer-Encoding` (section
   /// 6.3) and for `Transfer-Encoding` in HTTP/1.0 (section 6.1).
-  fileprivate func isDoubtful(_ fields: FramingFields) -> Bool {
+  fileprivate func isAmbiguous(_ fields: FramingFields) -> Bool {
     fields.hasTransferEncoding && (fields.contentLength != nil || version == .http10 || !fields.isChunked)
   }
 }
@@ -89,6 +89,6 @@ extension HTTPResponseHead {
     let line = StatusLine(version: version, status: status)
     let fields = try FramingFields(headers, isResponse: true)
     _ = try line.framing(fields, requestMethod)
-    return !line.isDoubtful(fields)
+    return !line.isAmbiguous(fields)
   }
 }

@@ -23,20 +23,20 @@ package struct HTTPResponseParser: Sendable {
   }
 
   private var state = State.statusLine
-  private var tools: BodyReader.Tools
+  private var context: BodyReader.ParsingContext
   /// The number of CR and LF bytes skipped before the next status line.
   private var blankBytes = 0
   /// The method of the request that the next response belongs to.
   package var requestMethod = "GET"
 
   package init(limits: HTTPLimits = .standard) {
-    tools = BodyReader.Tools(limits: limits, isLenient: true)
+    context = BodyReader.ParsingContext(limits: limits, isLenient: true)
   }
 
   /// Whether the parser is between responses and has received no byte of the next one.
   package var isIdle: Bool {
     switch state {
-    case .statusLine: tools.lines.pending == 0
+    case .statusLine: context.lines.pending == 0
     case .closed: true
     default: false
     }
@@ -47,12 +47,12 @@ package struct HTTPResponseParser: Sendable {
   package var isClosed: Bool { if case .closed = state { true } else { false } }
 
   /// The raw bytes received so far of an incomplete or malformed head.
-  package var unfinishedHead: [UInt8] { tools.lines.bytes }
+  package var unfinishedHead: [UInt8] { context.lines.bytes }
 
   /// Returns the next event, or nil if the input is exhausted and more is needed.
-  package mutating func next(in span: Span<UInt8>, at place: inout Int) throws(HTTPError) -> Event? {
+  package mutating func next(in span: Span<UInt8>, at offset: inout Int) throws(HTTPError) -> Event? {
     do {
-      return try step(span, &place)
+      return try step(span, &offset)
     } catch {
       throw fail(error.reason)
     }
@@ -61,7 +61,7 @@ package struct HTTPResponseParser: Sendable {
   /// Handles EOF from the peer. Returns `.end` if that completes the body, or nil between responses. Throws if the
   /// response is truncated.
   package mutating func endOfInput() throws(HTTPError) -> Event? {
-    if case .body(let reader, _) = state, reader.endsWithConnection {
+    if case .body(let reader, _) = state, reader.isCompleteAtEOF {
       state = .closed
       return .end(trailers: HTTPHeaders())
     }
@@ -76,17 +76,19 @@ package struct HTTPResponseParser: Sendable {
     return error
   }
 
-  private mutating func step(_ span: Span<UInt8>, _ place: inout Int) throws(HTTPError) -> Event? {
-    if case .statusLine = state { try readStatusLine(span, &place) }
+  private mutating func step(_ span: Span<UInt8>, _ offset: inout Int) throws(HTTPError) -> Event? {
+    if case .statusLine = state { try readStatusLine(span, &offset) }
     switch state {
     case .statusLine: return nil
     case .fields(let line):
-      guard try tools.block.read(&tools.lines, span, &place, within: tools.limits.headFields) else { return nil }
-      let isMended = tools.block.isMended
+      guard try context.block.read(&context.lines, span, &offset, within: context.limits.headerSection) else {
+        return nil
+      }
+      let isRepaired = context.block.isRepaired
       return try begin(
-        try line.head(tools.block.take(&tools.lines), requestMethod: requestMethod, isMended: isMended))
+        try line.head(context.block.takeHeaders(&context.lines), requestMethod: requestMethod, isRepaired: isRepaired))
     case .body(var reader, let keepsAlive):
-      let step = try reader.next(span, &place, with: &tools)
+      let step = try reader.next(span, &offset, with: &context)
       if case .end(let trailers) = step {
         state = keepsAlive ? .statusLine : .closed
         return .end(trailers: trailers)
@@ -95,7 +97,7 @@ package struct HTTPResponseParser: Sendable {
       if case .bytes(let range) = step { return .body(range) }
       return nil
     case .closed:
-      place = span.count
+      offset = span.count
       return nil
     case .failed(let error): throw error
     }
@@ -106,33 +108,33 @@ package struct HTTPResponseParser: Sendable {
       state = .statusLine
       return .informational(head)
     }
-    state = .body(try BodyReader(head.framing, limits: tools.limits), keepsAlive: head.keepsAlive)
+    state = .body(try BodyReader(head.framing, limits: context.limits), keepsAlive: head.keepsAlive)
     return .head(head)
   }
 
-  private mutating func readStatusLine(_ span: Span<UInt8>, _ place: inout Int) throws(HTTPError) {
-    if tools.lines.pending == 0 { try skipBlankLines(span, &place) }
-    guard place < span.count else { return }
-    switch tools.lines.next(span, &place, allowance: tools.limits.startLineBytes) {
+  private mutating func readStatusLine(_ span: Span<UInt8>, _ offset: inout Int) throws(HTTPError) {
+    if context.lines.pending == 0 { try skipBlankLines(span, &offset) }
+    guard offset < span.count else { return }
+    switch context.lines.next(span, &offset, maxLength: context.limits.startLineBytes) {
     case .needsMore: break
-    case .tooLong: throw .malformed("the status line is longer than \(tools.limits.startLineBytes) bytes")
-    case .complete(let line, _): state = .fields(try StatusLine(tools.lines.bytes.span, line))
+    case .tooLong: throw .malformed("the status line is longer than \(context.limits.startLineBytes) bytes")
+    case .complete(let line, _): state = .fields(try StatusLine(context.lines.bytes.span, line))
     }
   }
 
   /// Skips the CR and LF bytes that some servers send after a body or before a head.
-  private mutating func skipBlankLines(_ span: Span<UInt8>, _ place: inout Int) throws(HTTPError) {
-    while place < span.count, span[place] == Octet.lineFeed || span[place] == Octet.carriageReturn {
+  private mutating func skipBlankLines(_ span: Span<UInt8>, _ offset: inout Int) throws(HTTPError) {
+    while offset < span.count, span[offset] == Octet.lineFeed || span[offset] == Octet.carriageReturn {
       blankBytes += 1
-      guard blankBytes <= 2 * tools.limits.blankLines else {
+      guard blankBytes <= 2 * context.limits.blankLines else {
         throw .malformed("there are only empty lines, and no response")
       }
-      place += 1
+      offset += 1
     }
-    guard place < span.count else { return }
+    guard offset < span.count else { return }
     blankBytes = 0
     // A status line starts with "HTTP/" or, from a SHOUTcast server, "ICY".
-    guard span[place] == UInt8(ascii: "H") || span[place] == UInt8(ascii: "I") else {
+    guard span[offset] == UInt8(ascii: "H") || span[offset] == UInt8(ascii: "I") else {
       throw .malformed("the response does not start with HTTP/")
     }
   }

@@ -14,10 +14,10 @@ package enum HTTPWire {
   ///     a HEAD request, pass the framing that GET would have.
   ///   - date: the result of `HTTPDate.bytes(…)`, which the caller refreshes once a second. A `Date` field in `headers`
   ///     overrides it.
-  ///   - constant: additional header lines, each terminated by CRLF.
+  ///   - extraLines: additional header lines, each terminated by CRLF.
   package static func appendResponseHead(
     status: Int, headers: HTTPHeaders, framing: HTTPFraming, keepsAlive: Bool, version: HTTPVersion = .http11,
-    date: [UInt8]? = nil, constant: StaticString = "", to bytes: inout [UInt8]
+    date: [UInt8]? = nil, extraLines: StaticString = "", to bytes: inout [UInt8]
   ) {
     // Capacity is reserved only in an unallocated buffer. `bytes` may hold many queued responses, and reserving an
     // exact size each time would copy all of them.
@@ -33,7 +33,7 @@ package enum HTTPWire {
       bytes.append(contentsOf: date)
       append("\r\n", to: &bytes)
     }
-    append(constant, to: &bytes)
+    append(extraLines, to: &bytes)
     if status >= 200, status != 204, status != 304 { appendFraming(framing, to: &bytes) }
     if !seen.connection, status >= 200 {
       if !keepsAlive || framing == .untilClose {

@@ -16,27 +16,27 @@ struct LineReader: Sendable {
   /// The number of bytes buffered for the incomplete line.
   var pending: Int { bytes.count - lineStart }
 
-  /// Consumes the rest of the current line, starting at `place`, and advances `place` past the consumed bytes.
-  /// `allowance` is the maximum line length, excluding the line terminator.
-  mutating func next(_ span: Span<UInt8>, _ place: inout Int, allowance: Int) -> Line {
-    let room = max(0, allowance + 2 - pending)
-    let window = min(span.count - place, room)
-    if let lineFeed = Self.lineFeed(span, place..<place + window) {
-      append(span, place..<lineFeed + 1)
-      place = lineFeed + 1
+  /// Consumes the rest of the current line, starting at `offset`, and advances `offset` past the consumed bytes.
+  /// `maxLength` is the maximum line length, excluding the line terminator.
+  mutating func next(_ span: Span<UInt8>, _ offset: inout Int, maxLength: Int) -> Line {
+    let remaining = max(0, maxLength + 2 - pending)
+    let window = min(span.count - offset, remaining)
+    if let lineFeed = Self.lineFeed(span, offset..<offset + window) {
+      append(span, offset..<lineFeed + 1)
+      offset = lineFeed + 1
       let content = bytes.count - 1
-      let hasReturn = content > lineStart && bytes[content - 1] == Octet.carriageReturn
-      let line = lineStart..<(hasReturn ? content - 1 : content)
+      let hasCR = content > lineStart && bytes[content - 1] == Octet.carriageReturn
+      let line = lineStart..<(hasCR ? content - 1 : content)
       lineStart = bytes.count
-      return line.count > allowance ? .tooLong : .complete(line, endsInBareLF: !hasReturn)
+      return line.count > maxLength ? .tooLong : .complete(line, endsInBareLF: !hasCR)
     }
-    append(span, place..<place + window)
-    place += window
-    return window == room ? .tooLong : .needsMore
+    append(span, offset..<offset + window)
+    offset += window
+    return window == remaining ? .tooLong : .needsMore
   }
 
   /// Returns the buffer and starts over with an empty one.
-  mutating func take() -> [UInt8] {
+  mutating func takeBytes() -> [UInt8] {
     let taken = bytes
     bytes = []
     lineStart = 0
@@ -50,8 +50,8 @@ struct LineReader: Sendable {
   }
 
   /// Overwrites buffered bytes with spaces, to remove obsolete line folding or control characters from a field value.
-  mutating func blank(_ range: Range<Int>) {
-    for place in range { bytes[place] = Octet.space }
+  mutating func overwriteWithSpaces(_ range: Range<Int>) {
+    for offset in range { bytes[offset] = Octet.space }
   }
 
   private mutating func append(_ span: Span<UInt8>, _ range: Range<Int>) {
@@ -63,18 +63,18 @@ struct LineReader: Sendable {
   @inline(__always)
   private static func lineFeed(_ span: Span<UInt8>, _ range: Range<Int>) -> Int? {
     let ones: UInt64 = 0x0101_0101_0101_0101
-    var place = range.lowerBound
-    while place &+ 8 <= range.upperBound {
-      let word = UInt64(littleEndian: span.bytes.unsafeLoadUnaligned(fromByteOffset: place, as: UInt64.self))
+    var offset = range.lowerBound
+    while offset &+ 8 <= range.upperBound {
+      let word = UInt64(littleEndian: span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self))
       let zeroed = word ^ (ones &* UInt64(Octet.lineFeed))
       // The lowest flagged byte is always a real match; a borrow can cause false positives only in higher bytes.
       let found = (zeroed &- ones) & ~zeroed & 0x8080_8080_8080_8080
-      if found != 0 { return place &+ found.trailingZeroBitCount / 8 }
-      place &+= 8
+      if found != 0 { return offset &+ found.trailingZeroBitCount / 8 }
+      offset &+= 8
     }
-    while place < range.upperBound {
-      if span[place] == Octet.lineFeed { return place }
-      place &+= 1
+    while offset < range.upperBound {
+      if span[offset] == Octet.lineFeed { return offset }
+      offset &+= 1
     }
     return nil
   }

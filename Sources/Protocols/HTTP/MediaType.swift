@@ -79,7 +79,7 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
     var start = 0
     var isQuoted = false
     var isEscaped = false
-    for (place, byte) in bytes.enumerated() {
+    for (index, byte) in bytes.enumerated() {
       if isEscaped {
         isEscaped = false
       } else if isQuoted, byte == Octet.backslash {
@@ -87,8 +87,8 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
       } else if byte == Octet.quote {
         isQuoted.toggle()
       } else if byte == separator, !isQuoted {
-        parts.append(HTTPHeaders.trimmed(bytes[start..<place]))
-        start = place + 1
+        parts.append(HTTPHeaders.trimmed(bytes[start..<index]))
+        start = index + 1
       }
     }
     parts.append(HTTPHeaders.trimmed(bytes[start...]))

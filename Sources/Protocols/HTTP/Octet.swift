@@ -22,7 +22,7 @@ enum Octet {
 
   @inline(__always) static func isDigit(_ byte: UInt8) -> Bool { byte &- zero < 10 }
   @inline(__always) static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- 0x61 < 26 }
-  @inline(__always) static func isBlank(_ byte: UInt8) -> Bool { byte == space || byte == tab }
+  @inline(__always) static func isWhitespace(_ byte: UInt8) -> Bool { byte == space || byte == tab }
   @inline(__always) static func lowercased(_ byte: UInt8) -> UInt8 { byte &- 0x41 < 26 ? byte | 0x20 : byte }
 
   /// Returns whether `byte` is a `tchar`, which is valid in methods, field names and parameters. The masks have one bit
@@ -41,19 +41,19 @@ enum Octet {
   /// individually only if one is DEL or below 0x20.
   static func areFieldText(_ span: Span<UInt8>, _ range: Range<Int>) -> Bool {
     let ones: UInt64 = 0x0101_0101_0101_0101
-    var place = range.lowerBound
-    while place &+ 8 <= range.upperBound {
-      let word = span.bytes.unsafeLoadUnaligned(fromByteOffset: place, as: UInt64.self)
+    var offset = range.lowerBound
+    while offset &+ 8 <= range.upperBound {
+      let word = span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self)
       let delete = word ^ (ones &* 0x7f)
       let suspects = (((word &- ones &* 0x20) & ~word) | ((delete &- ones) & ~delete)) & 0x8080_8080_8080_8080
       if suspects != 0 {
-        for suspect in place..<place &+ 8 where !isFieldText(span[suspect]) { return false }
+        for suspect in offset..<offset &+ 8 where !isFieldText(span[suspect]) { return false }
       }
-      place &+= 8
+      offset &+= 8
     }
-    while place < range.upperBound {
-      guard isFieldText(span[place]) else { return false }
-      place &+= 1
+    while offset < range.upperBound {
+      guard isFieldText(span[offset]) else { return false }
+      offset &+= 1
     }
     return true
   }

@@ -1,7 +1,7 @@
 /// The `Referer` header under browsers' default policy, `strict-origin-when-cross-origin` (W3C Referrer Policy).
 package enum Referrer {
   package static let field = "Referer"
-  private static let longest = 4_096
+  private static let maxLength = 4_096
 
   /// Returns the `Referer` value for a request from `source` to `target`. Returns nil if `source` is not an HTTP(S) URL
   /// or the request is a downgrade from `https`.
@@ -13,6 +13,6 @@ package enum Referrer {
       return source.scheme == "https" && target.scheme != "https" ? nil : source.origin + "/"
     }
     let stripped = source.hasCredentials ? source.withoutFragment.withoutCredentials : source.withoutFragment
-    return isPrivate || stripped.bytes.count > longest ? source.origin + "/" : stripped.text
+    return isPrivate || stripped.bytes.count > maxLength ? source.origin + "/" : stripped.text
   }
 }

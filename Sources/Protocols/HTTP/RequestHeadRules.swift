@@ -36,7 +36,7 @@ enum RequestHeadRules {
     }
     // HTTP/1.0 has no transfer codings, so a reverse proxy may have ignored the field (section 6.1).
     guard version == .http11 else { throw .malformed("Transfer-Encoding is not allowed in HTTP/1.0") }
-    guard fields.contentLength == nil else { throw .lengthAndCoding }
+    guard fields.contentLength == nil else { throw .conflictingFraming }
     try fields.checkCodings()
     return .chunked
   }

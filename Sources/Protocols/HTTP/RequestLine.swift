@@ -9,23 +9,23 @@ struct RequestLine: Sendable {
   let authority: ByteRange?
 
   init(_ span: Span<UInt8>, _ line: Range<Int>) throws(HTTPError) {
-    var place = line.lowerBound
-    while place < line.upperBound, Octet.isToken(span[place]) { place += 1 }
-    guard place > line.lowerBound, place < line.upperBound, span[place] == Octet.space else {
+    var offset = line.lowerBound
+    while offset < line.upperBound, Octet.isToken(span[offset]) { offset += 1 }
+    guard offset > line.lowerBound, offset < line.upperBound, span[offset] == Octet.space else {
       throw .malformed("the request line does not start with a method and a space")
     }
-    let method = line.lowerBound..<place
-    let targetStart = place + 1
-    place = targetStart
+    let method = line.lowerBound..<offset
+    let targetStart = offset + 1
+    offset = targetStart
     // The target may contain only visible ASCII characters other than '#', because clients must not send a fragment.
-    while place < line.upperBound, span[place] > 0x20, span[place] < 0x7f, span[place] != UInt8(ascii: "#") {
-      place += 1
+    while offset < line.upperBound, span[offset] > 0x20, span[offset] < 0x7f, span[offset] != UInt8(ascii: "#") {
+      offset += 1
     }
-    guard place > targetStart, place < line.upperBound, span[place] == Octet.space else {
+    guard offset > targetStart, offset < line.upperBound, span[offset] == Octet.space else {
       throw .malformed("the request target is empty or contains a character that must be percent-encoded")
     }
-    let target = targetStart..<place
-    version = try HTTPVersion(span, place + 1..<line.upperBound)
+    let target = targetStart..<offset
+    version = try HTTPVersion(span, offset + 1..<line.upperBound)
     let parts = try Self.split(span, target, method: method)
     self.method = ByteRange(method)
     self.target = ByteRange(target)
@@ -80,24 +80,24 @@ struct RequestLine: Sendable {
   /// Returns whether `range` matches `host [ ":" port ]`, without userinfo. This is the syntax of a non-empty `Host`
   /// field.
   static func isAuthority(_ span: Span<UInt8>, _ range: Range<Int>) -> Bool {
-    var place = range.lowerBound
-    guard place < range.upperBound else { return false }
-    if span[place] == UInt8(ascii: "[") {
-      while place < range.upperBound, span[place] != UInt8(ascii: "]") {
-        guard span[place] > 0x20, span[place] < 0x7f else { return false }
-        place += 1
+    var offset = range.lowerBound
+    guard offset < range.upperBound else { return false }
+    if span[offset] == UInt8(ascii: "[") {
+      while offset < range.upperBound, span[offset] != UInt8(ascii: "]") {
+        guard span[offset] > 0x20, span[offset] < 0x7f else { return false }
+        offset += 1
       }
-      guard place < range.upperBound else { return false }
-      place += 1
+      guard offset < range.upperBound else { return false }
+      offset += 1
     } else {
-      while place < range.upperBound, isNameByte(span[place]) { place += 1 }
-      guard place > range.lowerBound else { return false }
+      while offset < range.upperBound, isNameByte(span[offset]) { offset += 1 }
+      guard offset > range.lowerBound else { return false }
     }
-    guard place < range.upperBound else { return true }
-    guard span[place] == Octet.colon else { return false }
-    place += 1
-    while place < range.upperBound, Octet.isDigit(span[place]) { place += 1 }
-    return place == range.upperBound
+    guard offset < range.upperBound else { return true }
+    guard span[offset] == Octet.colon else { return false }
+    offset += 1
+    while offset < range.upperBound, Octet.isDigit(span[offset]) { offset += 1 }
+    return offset == range.upperBound
   }
 
   /// Returns whether `byte` is valid in an RFC 3986 `reg-name` (unreserved, percent-encoded or sub-delims). The comma

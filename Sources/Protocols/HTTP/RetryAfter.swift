@@ -2,22 +2,22 @@ package import Clockwork
 
 /// A parser of the `Retry-After` response field (RFC 9110, section 10.2.3).
 package enum RetryAfter {
-  private static let most: Int64 = 3600
+  private static let maxSeconds: Int64 = 3600
 
   /// Returns the delay that the server requests, capped at one hour, or nil if the field is missing or malformed. To
   /// tolerate clock skew, a date is measured from the response's `Date` field if there is one.
-  package static func pause(_ headers: HTTPHeaders, now: Timestamp) -> Duration? {
+  package static func delay(_ headers: HTTPHeaders, now: Timestamp) -> Duration? {
     // OpenAI and Azure send `retry-after-ms` in addition to or instead of `Retry-After`.
     if let milliseconds = headers.firstValue("retry-after-ms").flatMap(decimal) {
-      return Duration(secondsClamped: min(milliseconds / 1e3, Double(most)))
+      return Duration(secondsClamped: min(milliseconds / 1e3, Double(maxSeconds)))
     }
     guard let value = headers.firstValue("retry-after"), let seconds = seconds(value, headers, now) else { return nil }
-    return .seconds(min(max(0, seconds), most))
+    return .seconds(min(max(0, seconds), maxSeconds))
   }
 
   private static func seconds(_ value: ArraySlice<UInt8>, _ headers: HTTPHeaders, _ now: Timestamp) -> Int64? {
     // The RFC allows only an integer, but some servers send fractional seconds.
-    if let seconds = decimal(value) { return Int64(min(seconds.rounded(.up), Double(most))) }
+    if let seconds = decimal(value) { return Int64(min(seconds.rounded(.up), Double(maxSeconds))) }
     guard let until = date(value) else { return nil }
     let from = headers.firstValue("date").flatMap(date) ?? now
     return (until.milliseconds - from.milliseconds) / 1000
@@ -31,6 +31,6 @@ package enum RetryAfter {
   /// Parses a date in any of the three HTTP date formats.
   private static func date(_ value: ArraySlice<UInt8>) -> Timestamp? {
     let bytes = Array(value)
-    return CookieDate.read(bytes.span, 0..<bytes.count)
+    return CookieDate.parse(bytes.span, 0..<bytes.count)
   }
 }

@@ -5,15 +5,15 @@ import HTTP
 func fuzzContentDecoder(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for coding in ["gzip", "deflate", "deflate, gzip"] {
-    guard case .packed(let layers) = AnswerCoding(["Content-Encoding": coding]) else {
+    guard case .compressed(let layers) = ResponseCoding(["Content-Encoding": coding]) else {
       fatalError("unknown: \(coding)")
     }
     let pool = ContentDecoderPool()
-    let whole = said(bytes, .whole, pool.take(layers), pauses: false)
-    let used = pool.take(layers)
+    let whole = said(bytes, .whole, pool.acquire(layers), pauses: false)
+    let used = pool.acquire(layers)
     require(said(bytes, .single, used, pauses: true) == whole, "single bytes say something else")
-    pool.giveBack(used)
-    require(said(bytes, .uneven, pool.take(layers), pauses: false) == whole, "uneven pieces say something else")
+    pool.release(used)
+    require(said(bytes, .uneven, pool.acquire(layers), pauses: false) == whole, "uneven pieces say something else")
   }
   return 0
 }
@@ -39,12 +39,12 @@ private func said(_ bytes: [UInt8], _ cut: Cut, _ decoder: ContentDecoder, pause
   do throws(ContentError) {
     for piece in cut.pieces(bytes) {
       var isUsed = try piece.span.withUnsafeBytes { piece throws(ContentError) in try decoder.decode(piece, take) }
-      while !isUsed { isUsed = try decoder.goOn(take) }
+      while !isUsed { isUsed = try decoder.resume(take) }
     }
     while try !decoder.end(take) {}
   } catch {
     require(error.count == said.count, "the error counts other bytes")
-    require(error.flaw.offset <= max(said.count, bytes.count) + 64 << 10, "an error behind the end")
+    require(error.underlying.offset <= max(said.count, bytes.count) + 64 << 10, "an error behind the end")
     said.error = error
   }
   return said

@@ -19,7 +19,7 @@ private struct Said: Equatable {
   var error: GzipError?
 
   mutating func take(_ piece: [UInt8]) {
-    require(!piece.isEmpty && piece.count <= GzipReader.pieceBytes, "a piece of \(piece.count) bytes")
+    require(!piece.isEmpty && piece.count <= GzipReader.maxChunkBytes, "a piece of \(piece.count) bytes")
     count += piece.count
     for byte in piece { hash = (hash ^ UInt64(byte)) &* 0x0100_0000_01b3 }
   }

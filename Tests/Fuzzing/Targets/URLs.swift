@@ -18,7 +18,7 @@ func fuzzURLs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   require(
     isSame(request, try? ParsedURL(request: request.bytes)) || request.bytes.last ?? 0 >= 0x80, "\(request) changes")
   require(URLAuthority(ofURL: request.bytes[...])?.host == request.hostBytes, "the splitter finds another host")
-  if let target = try? request.following(link) {
+  if let target = try? request.resolvingRedirect(link) {
     require(target.isHTTP && (!target.hasCredentials || link.contains(0x40)), "a redirect leads to \(target)")
   }
   return 0

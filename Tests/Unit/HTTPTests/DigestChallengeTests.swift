@@ -14,7 +14,9 @@ struct DigestChallengeTests {
   /// call, because the hash functions themselves are not under test here.
   private func answer(_ challenge: DigestChallenge?, user: String = "me") -> (field: String, hashed: [String])? {
     var hashed: [String] = []
-    let field = challenge?.answer(user: user, password: "secret", method: "GET", target: "/a?b", own: "mine") {
+    let field = challenge?.authorization(
+      user: user, password: "secret", method: "GET", target: "/a?b", clientNonce: "mine"
+    ) {
       hashed.append("\($0.rawValue) \(String(decoding: $1, as: UTF8.self))")
       return [UInt8(hashed.count)]
     }

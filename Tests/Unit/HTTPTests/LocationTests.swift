@@ -5,7 +5,7 @@ import Testing
 @Suite("Resolving the Location field of a redirect")
 struct LocationTests {
   private func follow(_ location: some Sequence<UInt8>, from base: String) throws -> String {
-    try ParsedURL(request: Array(base.utf8)).following(location).text
+    try ParsedURL(request: Array(base.utf8)).resolvingRedirect(location).text
   }
 
   @Test(
@@ -44,10 +44,10 @@ struct LocationTests {
   @Test("a redirect does not inherit the URL's credentials, and a non-HTTP or invalid Location is rejected")
   func secrets() throws {
     let base = try ParsedURL(request: Array("http://ann:secret@h/".utf8))
-    #expect(try base.following("/x".utf8).userInfo == nil)
-    #expect(try base.following("http://bob:own@h/".utf8).userInfo == ArraySlice("bob:own".utf8))
+    #expect(try base.resolvingRedirect("/x".utf8).userInfo == nil)
+    #expect(try base.resolvingRedirect("http://bob:own@h/".utf8).userInfo == ArraySlice("bob:own".utf8))
     for location in ["file:///etc/passwd", "javascript:void(0)", "http://", "https://h:x/"] {
-      #expect(throws: URLFlaw.self) { try base.following(location.utf8) }
+      #expect(throws: URLParseError.self) { try base.resolvingRedirect(location.utf8) }
     }
   }
 }

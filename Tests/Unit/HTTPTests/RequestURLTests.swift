@@ -60,7 +60,7 @@ struct RequestURLTests {
       ("http://ann:zz/zz@h/", "in a password, / ? and # are written %2F, %3F and %23"),
     ])
   func flaws(url: String, says: String) {
-    let error = #expect(throws: URLFlaw.self) { try read(url) }
+    let error = #expect(throws: URLParseError.self) { try read(url) }
     #expect(error?.text.contains(says) == true, "\(error?.text ?? "")")
     #expect(error?.text.contains("zz") != true, "a password is told")
   }

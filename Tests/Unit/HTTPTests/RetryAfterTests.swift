@@ -17,6 +17,6 @@ struct RetryAfterTests {
     var headers: HTTPHeaders = ["Retry-After": value]
     if let date { headers.add("Date", date) }
     let now = Timestamp(milliseconds: 784_111_777_000)  // Sun, 06 Nov 1994 08:49:37 GMT
-    #expect(RetryAfter.pause(headers, now: now) == seconds.map { .seconds($0) })
+    #expect(RetryAfter.delay(headers, now: now) == seconds.map { .seconds($0) })
   }
 }

@@ -6,19 +6,19 @@ import Testing
 struct WebSocketHandshakeTests {
   private func answer(
     _ method: String = "GET", version: String = "1.1", without: String = "", adding more: [String] = []
-  ) throws -> Result<HTTPHeaders, WebSocketHandshake.Refusal> {
+  ) throws -> Result<HTTPHeaders, WebSocketHandshake.Rejection> {
     let fields = [
       "Host: h", "Upgrade: websocket", "Connection: keep-alive, Upgrade", "Sec-WebSocket-Version: 13",
       "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==",
     ]
     let lines = ["\(method) /socket HTTP/\(version)"] + fields.filter { !$0.hasPrefix(without + ":") } + more
     let head = try head(lines.joined(separator: "\r\n") + "\r\n\r\n")
-    return Result { () throws(WebSocketHandshake.Refusal) in try WebSocketHandshake.accept(head) }
+    return Result { () throws(WebSocketHandshake.Rejection) in try WebSocketHandshake.accept(head) }
   }
 
   private func refusal(
     _ method: String = "GET", version: String = "1.1", without: String = "", adding more: [String] = []
-  ) throws -> WebSocketHandshake.Refusal? {
+  ) throws -> WebSocketHandshake.Rejection? {
     switch try answer(method, version: version, without: without, adding: more) {
     case .success: nil
     case .failure(let refusal): refusal

@@ -62,8 +62,8 @@ struct WebSocketTextTests {
       for second in edges {
         for third in edges {
           for bytes in [[first, second, third], [first, second, third, 0x80], [first, second, third, 0xbf, 0x41]] {
-            var check = UTF8Check()
-            let valid = check.take(bytes.span) && check.isAtBoundary
+            var check = UTF8Validator()
+            let valid = check.validate(bytes.span) && check.isAtBoundary
             #expect(valid == (String(validating: bytes, as: UTF8.self) != nil))
           }
         }

@@ -5,7 +5,7 @@ import Testing
 @testable import Ignareo
 
 @Suite struct CookieJarCacheTests {
-  private let place = CookiePlace(url: "http://h/", host: "h", isTLS: false)
+  private let place = CookieOrigin(url: "http://h/", host: "h", isTLS: false)
 
   private func set(_ value: String, in scope: CookieJarCache.Scope, listing: UInt64? = nil) async {
     await scope.withJar(listing: listing, login: nil) { $0.storeCookies(["Set-Cookie": "a=\(value)"], from: place) }

@@ -5,8 +5,8 @@ import Testing
 
 @Suite("The cookie jar")
 struct CookieJarTests {
-  private func place(_ path: String, host: String = "www.shop.co.uk") -> CookiePlace {
-    CookiePlace(url: "http://\(host)\(path)", host: host, isTLS: false)
+  private func place(_ path: String, host: String = "www.shop.co.uk") -> CookieOrigin {
+    CookieOrigin(url: "http://\(host)\(path)", host: host, isTLS: false)
   }
 
   private func field(_ jar: CookieJar, _ path: String) -> String? {

@@ -41,14 +41,14 @@ struct WebURLTests {
       ("http://me:secret@a,b/?token=secret", "its host \"a,b\" is invalid"),
       ("shop.example", "put http:// or https://"),
     ] {
-      let flaw = try #require(throws: URLFlaw.self) { try WebURL(text) }
+      let flaw = try #require(throws: URLParseError.self) { try WebURL(text) }
       #expect(flaw.text.contains(says) && !flaw.text.contains("secret"), "\(flaw.text)")
     }
   }
 
   @Test("IDNA cannot turn a part of the host into a delimiter", arguments: ["／", "＠", "：8", "？", "＃", "％2F"])
   func delimiters(text: String) {
-    #expect(throws: URLFlaw.self) { try WebURL("http://a.example\(text)b.example/") }
+    #expect(throws: URLParseError.self) { try WebURL("http://a.example\(text)b.example/") }
   }
 
   @Test("a URL keeps its user name and password, percent-encoded so that it parses again")
@@ -68,7 +68,7 @@ struct WebURLTests {
     ])
   func proxies(text: String, dialled: String) throws {
     #expect(try ProxyURL(text).text == dialled)
-    #expect(throws: URLFlaw.self) { try ProxyURL("socks5://127.0.0.1") }
-    #expect(throws: URLFlaw.self) { try ProxyURL("http://ann:p@ss:/#1@127.0.0.1:3128") }
+    #expect(throws: URLParseError.self) { try ProxyURL("socks5://127.0.0.1") }
+    #expect(throws: URLParseError.self) { try ProxyURL("http://ann:p@ss:/#1@127.0.0.1:3128") }
   }
 }

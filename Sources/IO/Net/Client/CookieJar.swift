@@ -16,14 +16,14 @@ package final class CookieJar: CookieSource, @unchecked Sendable {
   package init() {}
 
   /// Stores the cookies in a response's `Set-Cookie` headers.
-  package func storeCookies(_ headers: HTTPHeaders, from context: @autoclosure () -> CookiePlace) {
+  package func storeCookies(_ headers: HTTPHeaders, from context: @autoclosure () -> CookieOrigin) {
     guard headers.contains("set-cookie") else { return }
     parsePending()
     pending = PendingCookies(headers: headers, context: context(), time: WallClock.now)
   }
 
   /// Returns the value of the `Cookie` header for a request, or nil if no cookie applies.
-  package func cookieHeader(for context: @autoclosure () -> CookiePlace) -> [UInt8]? {
+  package func cookieHeader(for context: @autoclosure () -> CookieOrigin) -> [UInt8]? {
     parsePending()
     return store == nil ? nil : store?.field(for: context(), at: WallClock.now)
   }
@@ -45,12 +45,12 @@ package final class CookieJar: CookieSource, @unchecked Sendable {
     guard let pending else { return }
     self.pending = nil
     store = store ?? CookieStore()
-    store?.take(pending.headers, from: pending.context, at: pending.time, suffixes: PublicSuffixFile.rules)
+    store?.storeCookies(pending.headers, from: pending.context, at: pending.time, suffixes: PublicSuffixFile.rules)
   }
 
   /// Stores a cookie. An expired cookie deletes the stored one that it matches, and an invalid cookie is ignored.
   package func set(_ cookie: StoredCookie) {
-    guard cookie.flaw == nil else { return }
+    guard cookie.validationError == nil else { return }
     parsePending()
     store = store ?? CookieStore()
     store?.set(cookie, at: WallClock.now)
@@ -62,10 +62,10 @@ package final class CookieJar: CookieSource, @unchecked Sendable {
 /// The headers of a response whose `Set-Cookie` fields have not been parsed yet.
 private final class PendingCookies: Sendable {
   let headers: HTTPHeaders
-  let context: CookiePlace
+  let context: CookieOrigin
   let time: Timestamp
 
-  init(headers: HTTPHeaders, context: CookiePlace, time: Timestamp) {
+  init(headers: HTTPHeaders, context: CookieOrigin, time: Timestamp) {
     (self.headers, self.context, self.time) = (headers, context, time)
   }
 }
@@ -75,7 +75,7 @@ private final class PendingCookies: Sendable {
 private enum PublicSuffixFile {
   /// The parsed list, loaded when the first cookie has a `Domain` attribute. Loading blocks an event loop for about a
   /// millisecond, once per process.
-  static let rules = PublicSuffixes(list: bytes) ?? .withoutList
+  static let rules = PublicSuffixes(list: bytes) ?? .fallback
 
   /// The maximum file size, about twenty times the actual size of the list.
   private static let maxBytes = 4 << 20

@@ -4,7 +4,7 @@ package import HTTP
 /// responses set. The client calls it on its event loop.
 package protocol CookieSource: AnyObject, Sendable {
   /// Stores the cookies in a response's `Set-Cookie` headers.
-  func storeCookies(_ headers: HTTPHeaders, from context: @autoclosure () -> CookiePlace)
+  func storeCookies(_ headers: HTTPHeaders, from context: @autoclosure () -> CookieOrigin)
   /// Returns the value of the `Cookie` header for a request, or nil if no cookie applies.
-  func cookieHeader(for context: @autoclosure () -> CookiePlace) -> [UInt8]?
+  func cookieHeader(for context: @autoclosure () -> CookieOrigin) -> [UInt8]?
 }

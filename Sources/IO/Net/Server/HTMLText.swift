@@ -13,7 +13,7 @@ package enum HTMLText {
       "Content-Security-Policy":
         "default-src 'none'; script-src 'self'; style-src \(style); connect-src 'self'; img-src 'self' data:; "
         + "base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
-      // With `no-referrer`, browsers submit forms with `Origin: null`, which `PageOrigin` rejects.
+      // With `no-referrer`, browsers submit forms with `Origin: null`, which `OriginPolicy` rejects.
       "Referrer-Policy": "same-origin",
     ]
   }

@@ -9,13 +9,13 @@ extension HTTPExchange {
   ///   `respond`.
   package func openWebSocket(
     _ delegate: (WebSocketConnection) -> any WebSocketDelegate
-  ) throws(WebSocketHandshake.Refusal) {
-    do throws(HTTPError) { try checkOrigin() } catch { throw WebSocketHandshake.Refusal(error) }
+  ) throws(WebSocketHandshake.Rejection) {
+    do throws(HTTPError) { try checkOrigin() } catch { throw WebSocketHandshake.Rejection(error) }
     let headers = try WebSocketHandshake.accept(request)
     switchProtocols(headers)?.upgradeToWebSocket(delegate)
   }
 
-  package func respond(_ rejection: WebSocketHandshake.Refusal) {
+  package func respond(_ rejection: WebSocketHandshake.Rejection) {
     var headers = rejection.headers
     headers.add("Content-Type", "application/problem+json")
     // The rejection's `Connection` header lists `Upgrade`, so add `close` to it if the connection is not persistent.

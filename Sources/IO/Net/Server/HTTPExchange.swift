@@ -293,7 +293,7 @@ package final class HTTPExchange: @unchecked Sendable {
     connection.write { output in
       HTTPWire.appendResponseHead(
         status: status, headers: headers, framing: framing, keepsAlive: !mustClose, version: request.version,
-        date: connection.date, constant: Self.constantFields, to: &output)
+        date: connection.date, extraLines: Self.constantFields, to: &output)
     }
   }
 
@@ -309,7 +309,7 @@ package final class HTTPExchange: @unchecked Sendable {
 
   func checkOrigin() throws(HTTPError) {
     guard let connection else { return }
-    try PageOrigin.check(request, ownNames: connection.allowedHosts)
+    try OriginPolicy.check(request, allowedHosts: connection.allowedHosts)
   }
 
   /// Whether the response has started but is not complete.

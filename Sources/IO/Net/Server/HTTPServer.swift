@@ -19,7 +19,7 @@ package final class HTTPServer: @unchecked Sendable {
   let limits: HTTPServerLimits
   let handler: any HTTPHandler
   /// The allowed host names, in lowercase, in addition to IP addresses. Browser requests are checked against them (see
-  /// `PageOrigin`).
+  /// `OriginPolicy`).
   private(set) var allowedHosts: Set<String>
   private let configuredHosts: Set<String>
   /// The TLS and authentication settings. After a change, existing connections keep their original TLS settings.

@@ -187,8 +187,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     // Host and origin are checked here so that no handler can omit the check. A cross-origin page must not be able to
     // read or change anything.
     do throws(HTTPError) {
-      try PageOrigin.checkHost(head, ownNames: server.allowedHosts)
-      if !head.isSafe { try PageOrigin.check(head, ownNames: server.allowedHosts) }
+      try OriginPolicy.checkHost(head, allowedHosts: server.allowedHosts)
+      if !head.isSafe { try OriginPolicy.check(head, allowedHosts: server.allowedHosts) }
     } catch {
       return exchange.respond(error)
     }
@@ -329,7 +329,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     connection.write { output in
       HTTPWire.appendResponseHead(
         status: problem.status, headers: headers, framing: .length(body.count), keepsAlive: false, date: server.date,
-        constant: HTTPExchange.constantFields, to: &output)
+        extraLines: HTTPExchange.constantFields, to: &output)
       output += body
     }
     closeAfterFlush()

@@ -38,7 +38,8 @@ struct MessageBacklog {
     message.parts[message.next].removeFirst(fragment.count)
     if message.parts[message.next].isEmpty { message.next += 1 }
     let isLast = message.next == message.parts.count
-    WebSocketWire.appendPart(fragment, isText: message.isText, isFirst: !message.hasBegun, isLast: isLast, to: &output)
+    WebSocketWire.appendFragment(
+      fragment, isText: message.isText, isFirst: !message.hasBegun, isLast: isLast, to: &output)
     bytes -= fragment.count
     message.hasBegun = true
     if !isLast { current = message }

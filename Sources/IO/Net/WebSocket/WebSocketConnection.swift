@@ -102,7 +102,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     loop.assertCurrent()
     guard isOpen else { return }
     if backlog.isEmpty, message.count <= MessageBacklog.maxFragmentBytes {
-      connection.write { WebSocketWire.appendPart(message, isText: isText, to: &$0) }
+      connection.write { WebSocketWire.appendFragment(message, isText: isText, to: &$0) }
     } else {
       backlog.append([Array(message)[...]], isText: isText)
       sendBacklog()
@@ -196,7 +196,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   /// Starts or clears the message timeout. It runs only while a partly received message is being read, so a message
   /// that arrives all at once needs no timer.
   private func updateMessageDeadline() {
-    guard wantsInput, case .open = state, machine.openMessageBytes != nil else { return messageDeadline = nil }
+    guard wantsInput, case .open = state, machine.partialMessageBytes != nil else { return messageDeadline = nil }
     guard messageDeadline == nil else { return }
     messageDeadline = loop.now + limits.messageTimeout
     checkLiveness()
@@ -206,7 +206,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   /// budget is exceeded.
   private func updateReservedMemory() {
     if case .closed = state { return }
-    let buffered = input.range.count + pausedBytes + (machine.openMessageBytes ?? 0)
+    let buffered = input.range.count + pausedBytes + (machine.partialMessageBytes ?? 0)
     guard buffered != reservedBytes else { return }
     do throws(HTTPError) {
       try server.reserveMemory(buffered - reservedBytes)

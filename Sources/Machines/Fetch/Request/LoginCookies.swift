@@ -71,7 +71,7 @@ package final class LoginCookies: Sendable {
     let cookie = StoredCookie(
       name: fields[5], value: fields[6], domain: domain, includesSubdomains: fields[1].elementsEqual("TRUE".utf8),
       path: Array(fields[2]), isSecure: fields[3].elementsEqual("TRUE".utf8), isHTTPOnly: isHTTPOnly, expiresAt: nil)
-    return cookie.flaw == nil ? cookie : nil
+    return cookie.validationError == nil ? cookie : nil
   }
 
   package var text: String {

@@ -3,7 +3,7 @@ package import Messages
 
 /// Reads URL arguments with the HTTP client's parsers. The node supplies those, because they call libcurl for IDNA.
 package struct URLRules: Sendable {
-  package typealias Flaw = URLFlaw
+  package typealias Flaw = URLParseError
 
   private static let form = "must be a URL such as http://host:port/path or https://host/path"
 

@@ -173,7 +173,7 @@ struct SubmissionOptions {
       throw .badRequest(
         "callback_url must be at most \(CoordinatorLimits.callbackURLBytes) bytes.", pointer: "/callback_url")
     }
-    do throws(URLFlaw) {
+    do throws(URLParseError) {
       return try WebURL(url).text
     } catch {
       throw .badRequest(

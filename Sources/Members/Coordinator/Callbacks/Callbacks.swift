@@ -109,7 +109,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
 
   private func begin(_ batch: BatchRecord) {
     guard !isClosed, callbacks[batch.id] == nil, let text = batch.manifest.callbackURL else { return }
-    do throws(URLFlaw) {
+    do throws(URLParseError) {
       let callback = Callback(batch, try WebURL(text))
       callbacks[batch.id] = callback
       enqueue(callback)
@@ -147,7 +147,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
       request(callback),
       onHead: { head in
         status = head.status
-        rest = RetryAfter.pause(head.headers, now: WallClock.now) ?? .zero
+        rest = RetryAfter.delay(head.headers, now: WallClock.now) ?? .zero
       }, onBody: { _ in },
       onEnd: { [weak self] result in
         self?.called(callback, status: status, rest: rest, result)

@@ -42,7 +42,7 @@ final class RecordingSink: BodySink {
     guard head.status != 304 else { return BodyRoute(.dropped) }
     var route = sink.route(head, of: transfer)
     wantedUse = route.use
-    isCompressed = AnswerCoding(head.headers) != .plain && !route.decompresses && !decompressesAll
+    isCompressed = ResponseCoding(head.headers) != .identity && !route.decompresses && !decompressesAll
     digest = nil
     if head.status / 100 == 2, readsBody {
       if route.use == .counted || route.tee != nil { hash(&route) }

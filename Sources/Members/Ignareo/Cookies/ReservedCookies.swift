@@ -51,7 +51,7 @@ final class ReservedCookies: Sendable {
     }
   }
 
-  func take(_ headers: HTTPHeaders, from place: CookiePlace) {
+  func take(_ headers: HTTPHeaders, from place: CookieOrigin) {
     state.withLock {
       $0.jar.storeCookies(headers, from: place)
       $0.isEmpty = false

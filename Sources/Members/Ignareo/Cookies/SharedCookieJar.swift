@@ -42,7 +42,7 @@ final class SharedCookieJar: CookieSource {
   /// Whether a response has set a cookie since the last call.
   func takeChange() -> Bool { state.withLock { exchange(&$0.isChanged, with: false) } }
 
-  func storeCookies(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace) {
+  func storeCookies(_ headers: HTTPHeaders, from place: @autoclosure () -> CookieOrigin) {
     guard headers.contains("set-cookie") else { return }
     let place = place()
     state.withLock {
@@ -52,7 +52,7 @@ final class SharedCookieJar: CookieSource {
   }
 
   /// Leaves out what does not fit: among cookies of one path, the newest.
-  func cookieHeader(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
+  func cookieHeader(for place: @autoclosure () -> CookieOrigin) -> [UInt8]? {
     guard let field = state.withLock({ $0.jar.cookieHeader(for: place()) }) else { return nil }
     guard field.count > fieldBytes, let end = field[...fieldBytes].lastIndex(of: UInt8(ascii: ";")) else {
       return field

@@ -65,7 +65,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     let names = overrides.names.union(overrides.jar?.cookies.map(\.name) ?? [])
     let missing = mark.choices.filter { $0.applies(to: url) && !names.contains($0.name) }
     guard !missing.isEmpty else { return nil }
-    let place = CookiePlace(url: url.text, host: url.cookieHost, isTLS: url.text.hasPrefix("https:"))
+    let place = CookieOrigin(url: url.text, host: url.cookieHost, isTLS: url.text.hasPrefix("https:"))
     let sent = String(decoding: jar.cookieHeader(for: place) ?? [], as: UTF8.self).split(separator: "; ")
     return ChoiceMark(missing.filter { !sent.contains($0.pair[...]) })
   }
@@ -113,7 +113,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     return next
   }
 
-  func storeCookies(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace) {
+  func storeCookies(_ headers: HTTPHeaders, from place: @autoclosure () -> CookieOrigin) {
     guard headers.contains("set-cookie"), !isWithheld else { return }
     hasReceived = true
     let (locale, shared) = CookieField.partition(headers) { name, value in
@@ -127,7 +127,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     if case .unmarked = role { recordChoices(in: locale, from: place()) }
   }
 
-  func cookieHeader(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
+  func cookieHeader(for place: @autoclosure () -> CookieOrigin) -> [UInt8]? {
     var field = jar.cookieHeader(for: place())
     if let mark = overrides.mark { field = CookieField.value(Array(mark.header.utf8), jar: field) }
     if let locale = overrides.jar?.cookieHeader(for: place()) { field = CookieField.value(locale, jar: field) }
@@ -138,7 +138,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     !sharesLocale && LocaleChoice.isMade(by: url, name: name, value: value)
   }
 
-  private func recordChoices(in headers: HTTPHeaders, from place: CookiePlace) {
+  private func recordChoices(in headers: HTTPHeaders, from place: CookieOrigin) {
     // A jar drops the cookies that have expired, or that are for another domain.
     let accepted = CookieJar()
     accepted.storeCookies(headers, from: place)
@@ -152,6 +152,6 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
 }
 
 extension CrawlURL {
-  /// As in `CookiePlace`.
+  /// As in `CookieOrigin`.
   fileprivate var cookieHost: String { ParsedURL(text)?.host.filter { !"[]".contains($0) } ?? "" }
 }

@@ -18,8 +18,8 @@ extension Session {
     runner.loop.assertCurrent()
     let stored = try cookies.map { try $0.stored() }
     for cookie in stored { jar.set(cookie) }
-    for (cookie, stored) in zip(cookies, stored) where stored.isAlive(at: WallClock.now) {
-      if let flaw = stored.flaw { throw cookie.refused("it would never be sent: \(flaw)") }
+    for (cookie, stored) in zip(cookies, stored) where stored.isUnexpired(at: WallClock.now) {
+      if let flaw = stored.validationError { throw cookie.refused("it would never be sent: \(flaw)") }
     }
   }
 

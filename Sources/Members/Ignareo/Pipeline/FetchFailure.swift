@@ -68,7 +68,7 @@ enum FetchFailure {
     guard response.status == 401, request.authorization == nil, !request.headers.contains("authorization") else {
       return ""
     }
-    let schemes = AskedScheme.all(in: response.headers).map(\.name).filter { Authorization.schemes.contains($0) }
+    let schemes = AuthChallenge.all(in: response.headers).map(\.name).filter { Authorization.schemes.contains($0) }
     return schemes.isEmpty
       ? "" : "; the server requires authentication; set auth.\(schemes.joined(separator: " or auth."))"
   }

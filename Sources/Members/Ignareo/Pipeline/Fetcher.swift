@@ -134,8 +134,8 @@ extension HTTPClientRequest {
 
 extension URLRules {
   static let client = URLRules(
-    target: { text throws(URLFlaw) in
+    target: { text throws(URLParseError) in
       let url = try WebURL(text)
       return URLTarget(url: url.text, host: url.authority)
-    }, proxy: { text throws(URLFlaw) in try ProxyURL(text).text })
+    }, proxy: { text throws(URLParseError) in try ProxyURL(text).text })
 }

@@ -26,7 +26,7 @@ final class SocketEndpoint {
 
   func open(_ exchange: HTTPExchange) {
     guard !pool.isDraining else { return exchange.respond(Problem(PoolRefusal.draining)) }
-    do throws(WebSocketHandshake.Refusal) {
+    do throws(WebSocketHandshake.Rejection) {
       try exchange.openWebSocket { [self] in
         let socket = TaskSocket($0, self, caller: exchange.caller)
         sockets[ObjectIdentifier(socket)] = socket

@@ -19,7 +19,7 @@ enum SavedEncoding {
   /// - Parameter name: of the file in the store.
   init(_ head: HTTPClientResponse.Head, name: String) {
     self = .plain
-    guard AnswerCoding(head.headers) != .plain else { return }
+    guard ResponseCoding(head.headers) != .identity else { return }
     let type = head.mediaType ?? "application/octet-stream"
     let offered = head.headers["content-disposition"]?.split(whereSeparator: "\";".contains).map(String.init) ?? []
     let names = ([name, String(head.url.prefix { $0 != "?" && $0 != "#" })] + offered).map { $0.lowercased() }

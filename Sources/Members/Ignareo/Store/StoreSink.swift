@@ -308,7 +308,7 @@ final class StoreSink: ReplaySink {
 
   /// Only libcurl decompresses some codings, and it must know beforehand.
   private func cannotDecompress(_ head: HTTPClientResponse.Head) -> Bool {
-    AnswerCoding(head.headers) == .foreign && !request.headers.acceptCompression
+    ResponseCoding(head.headers) == .unsupported && !request.headers.acceptCompression
   }
 
   /// - Returns: false if there can be no next request to accept it.

@@ -19,14 +19,14 @@ package struct DigestChallenge: Sendable, Equatable {
   private let algorithm: String?
   /// Whether the challenge has a `qop` (quality of protection) parameter. Without one, the legacy RFC 2069 computation
   /// is used.
-  private let hasQuality: Bool
-  private let hidesUser: Bool
+  private let hasQOP: Bool
+  private let usesUserHash: Bool
 
   /// Selects the first supported `Digest` challenge in `headers`. Returns nil if there is none.
   package init?(_ headers: HTTPHeaders) {
-    for challenge in AskedScheme.all(in: headers) where challenge.name == "digest" {
-      guard let read = DigestChallenge(challenge.parameters) else { continue }
-      self = read
+    for challenge in AuthChallenge.all(in: headers) where challenge.name == "digest" {
+      guard let parsed = DigestChallenge(challenge.parameters) else { continue }
+      self = parsed
       return
     }
     return nil
@@ -36,48 +36,51 @@ package struct DigestChallenge: Sendable, Equatable {
     guard let nonce = parameters["nonce"] else { return nil }
     algorithm = parameters["algorithm"]
     var name = (algorithm ?? "md5").lowercased()
-    if name.hasSuffix(Self.session) { name.removeLast(Self.session.count) }
+    if name.hasSuffix(Self.sessionSuffix) { name.removeLast(Self.sessionSuffix.count) }
     // Only `qop=auth` is supported. In practice no server offers only `auth-int`, which also covers the body.
-    let qualities = parameters["qop"]?.lowercased().split { $0 == "," || $0 == " " }
-    guard let hash = Hash(rawValue: name), qualities?.contains("auth") ?? true else { return nil }
-    (self.hash, self.nonce, hasQuality) = (hash, nonce, qualities != nil)
+    let qopOptions = parameters["qop"]?.lowercased().split { $0 == "," || $0 == " " }
+    guard let hash = Hash(rawValue: name), qopOptions?.contains("auth") ?? true else { return nil }
+    (self.hash, self.nonce, hasQOP) = (hash, nonce, qopOptions != nil)
     (realm, opaque) = (parameters["realm"] ?? "", parameters["opaque"])
     isStale = parameters["stale"]?.lowercased() == "true"
-    hidesUser = parameters["userhash"]?.lowercased() == "true"
+    usesUserHash = parameters["userhash"]?.lowercased() == "true"
   }
 
-  private static let session = "-sess"
+  private static let sessionSuffix = "-sess"
 
   /// Returns the value of the `Authorization` field that responds to this challenge.
   ///
   /// - Parameters:
   ///   - target: the path and query, exactly as in the request line.
-  ///   - own: the client nonce, which must be new for each call.
+  ///   - clientNonce: the client nonce, which must be new for each call.
   ///   - digest: a function that hashes bytes with the given algorithm.
-  package func answer(
-    user: String, password: String, method: String, target: String, own: String, digest: (Hash, [UInt8]) -> [UInt8]
+  package func authorization(
+    user: String, password: String, method: String, target: String, clientNonce: String,
+    digest: (Hash, [UInt8]) -> [UInt8]
   ) -> String {
     func hex(_ text: String) -> String { Self.hex(digest(hash, Array(text.utf8))) }
-    var secret = hex("\(user):\(realm):\(password)")
-    if algorithm?.lowercased().hasSuffix(Self.session) == true { secret = hex("\(secret):\(nonce):\(own)") }
-    let request = hex("\(method):\(target)")
-    let proof = hex(
-      hasQuality ? "\(secret):\(nonce):\(Self.count):\(own):auth:\(request)" : "\(secret):\(nonce):\(request)")
-    let name = hidesUser ? hex("\(user):\(realm)") : Self.quotable(user)
+    var ha1 = hex("\(user):\(realm):\(password)")
+    if algorithm?.lowercased().hasSuffix(Self.sessionSuffix) == true { ha1 = hex("\(ha1):\(nonce):\(clientNonce)") }
+    let ha2 = hex("\(method):\(target)")
+    let response = hex(
+      hasQOP ? "\(ha1):\(nonce):\(Self.nonceCount):\(clientNonce):auth:\(ha2)" : "\(ha1):\(nonce):\(ha2)")
+    let name = usesUserHash ? hex("\(user):\(realm)") : Self.escaped(user)
     var field = "Digest username=\"\(name)\", realm=\"\(realm)\", nonce=\"\(nonce)\", uri=\"\(target)\""
-    if hasQuality || algorithm?.lowercased().hasSuffix(Self.session) == true { field += ", cnonce=\"\(own)\"" }
-    if hasQuality { field += ", nc=\(Self.count), qop=auth" }
-    field += ", response=\"\(proof)\""
+    if hasQOP || algorithm?.lowercased().hasSuffix(Self.sessionSuffix) == true {
+      field += ", cnonce=\"\(clientNonce)\""
+    }
+    if hasQOP { field += ", nc=\(Self.nonceCount), qop=auth" }
+    field += ", response=\"\(response)\""
     if let opaque { field += ", opaque=\"\(opaque)\"" }
     if let algorithm { field += ", algorithm=\(algorithm)" }
-    if hidesUser { field += ", userhash=true" }
+    if usesUserHash { field += ", userhash=true" }
     return field
   }
 
   /// The nonce count (`nc`). It is always 1 because each challenge is used for only one request.
-  private static let count = "00000001"
+  private static let nonceCount = "00000001"
 
-  private static func quotable(_ text: String) -> String {
+  private static func escaped(_ text: String) -> String {
     text.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
   }
 

@@ -2,18 +2,18 @@
 struct Adler32 {
   private static let modulus: UInt32 = 65_521
   /// The maximum number of bytes that can be summed without overflowing 32 bits (`NMAX` in zlib).
-  private static let run = 5_552
+  private static let maxRunLength = 5_552
 
   private var (first, second): (UInt32, UInt32) = (1, 0)
 
   var value: UInt32 { second << 16 | first }
 
-  mutating func take(_ bytes: UnsafeRawBufferPointer) {
+  mutating func update(_ bytes: UnsafeRawBufferPointer) {
     var start = 0
     while start < bytes.count {
-      let end = min(start + Self.run, bytes.count)
-      for place in start..<end {
-        first &+= UInt32(bytes[place])
+      let end = min(start + Self.maxRunLength, bytes.count)
+      for index in start..<end {
+        first &+= UInt32(bytes[index])
         second &+= first
       }
       (first, second) = (first % Self.modulus, second % Self.modulus)

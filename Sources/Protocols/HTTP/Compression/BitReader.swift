@@ -2,7 +2,7 @@
 /// with the bits left over from the previous buffer.
 struct BitReader {
   /// The bits that were loaded but not consumed, carried over from one input buffer to the next.
-  struct Queue {
+  struct PendingBits {
     fileprivate(set) var bits: UInt64 = 0
     fileprivate(set) var count = 0
 
@@ -15,36 +15,36 @@ struct BitReader {
   /// The number of valid bits in `bits`, at most 63.
   var count: Int
   /// The offset of the next input byte to load.
-  var place: Int
+  var offset: Int
   /// The input buffer. The caller owns it, and it is valid only during the call that created this reader.
   let input: UnsafeRawBufferPointer
 
-  init(_ queue: Queue, _ input: UnsafeRawBufferPointer, from place: Int) {
-    (bits, count, self.place, self.input) = (queue.bits, queue.count, place, input)
+  init(_ pendingBits: PendingBits, _ input: UnsafeRawBufferPointer, from offset: Int) {
+    (bits, count, self.offset, self.input) = (pendingBits.bits, pendingBits.count, offset, input)
   }
 
-  var queue: Queue { Queue(bits: bits & (1 << UInt64(count) - 1), count: count) }
+  var pendingBits: PendingBits { PendingBits(bits: bits & (1 << UInt64(count) - 1), count: count) }
 
   /// Loads input until at least 56 bits are buffered or the input is exhausted. If possible it loads eight bytes at
   /// once and counts only those that fit completely.
   @inline(__always) mutating func refill() {
-    if input.count &- place >= 8 {
+    if input.count &- offset >= 8 {
       // The unwrap and the load are safe because at least eight bytes remain.
-      refillFromEight(input.baseAddress.unsafelyUnwrapped)
+      refillWord(input.baseAddress.unsafelyUnwrapped)
     } else {
-      while count < 56, place < input.count {
-        bits |= UInt64(input[place]) &<< UInt64(truncatingIfNeeded: count)
+      while count < 56, offset < input.count {
+        bits |= UInt64(input[offset]) &<< UInt64(truncatingIfNeeded: count)
         count &+= 8
-        place &+= 1
+        offset &+= 1
       }
     }
   }
 
   /// Refills the bit buffer with one 64-bit load. The caller must ensure that at least eight input bytes remain.
-  @inline(__always) mutating func refillFromEight(_ base: UnsafeRawPointer) {
-    let word = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: place, as: UInt64.self))
+  @inline(__always) mutating func refillWord(_ base: UnsafeRawPointer) {
+    let word = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
     bits |= word &<< UInt64(truncatingIfNeeded: count)
-    place &+= (63 &- count) &>> 3
+    offset &+= (63 &- count) &>> 3
     count |= 56
   }
 
@@ -53,15 +53,15 @@ struct BitReader {
     count &-= used
   }
 
-  /// Consumes and returns the next `wanted` bits, at most 32. Returns nil and consumes nothing if too few are
+  /// Consumes and returns the next `bitCount` bits, at most 32. Returns nil and consumes nothing if too few are
   /// available.
-  @inline(__always) mutating func take(_ wanted: Int) -> Int? {
-    if count < wanted {
+  @inline(__always) mutating func readBits(_ bitCount: Int) -> Int? {
+    if count < bitCount {
       refill()
-      guard count >= wanted else { return nil }
+      guard count >= bitCount else { return nil }
     }
-    let value = Int(truncatingIfNeeded: bits & (1 &<< UInt64(truncatingIfNeeded: wanted) &- 1))
-    drop(wanted)
+    let value = Int(truncatingIfNeeded: bits & (1 &<< UInt64(truncatingIfNeeded: bitCount) &- 1))
+    drop(bitCount)
     return value
   }
 
@@ -69,24 +69,24 @@ struct BitReader {
   mutating func align() { drop(count & 7) }
 
   /// Discards the buffered bits and the rest of the input.
-  mutating func skipAll() { (bits, count, place) = (0, 0, input.count) }
+  mutating func skipAll() { (bits, count, offset) = (0, 0, input.count) }
 
-  /// Copies as many bytes as are available and fit into `room`, and returns their number. The reader must be at a byte
-  /// boundary.
-  mutating func copy(to room: UnsafeMutableRawBufferPointer) -> Int {
+  /// Copies as many bytes as are available and fit into `destination`, and returns their number. The reader must be at
+  /// a byte boundary.
+  mutating func copy(to destination: UnsafeMutableRawBufferPointer) -> Int {
     var copied = 0
-    while copied < room.count, count > 0 {
-      room[copied] = UInt8(truncatingIfNeeded: bits)
+    while copied < destination.count, count > 0 {
+      destination[copied] = UInt8(truncatingIfNeeded: bits)
       drop(8)
       copied += 1
     }
-    let more = min(room.count - copied, input.count - place)
+    let more = min(destination.count - copied, input.count - offset)
     guard more > 0 else { return copied }
     // The bits above `count` are lookahead for the bytes about to be copied, so they must be cleared.
     bits = 0
-    UnsafeMutableRawBufferPointer(rebasing: room[copied...])
-      .copyMemory(from: UnsafeRawBufferPointer(rebasing: input[place..<place + more]))
-    place += more
+    UnsafeMutableRawBufferPointer(rebasing: destination[copied...])
+      .copyMemory(from: UnsafeRawBufferPointer(rebasing: input[offset..<offset + more]))
+    offset += more
     return copied + more
   }
 }

@@ -4,7 +4,9 @@ import Checksum
 struct CRC32 {
   private(set) var value: UInt32 = 0
 
-  mutating func take(_ bytes: UnsafeRawBufferPointer) { value = checksum_crc32(value, bytes.baseAddress, bytes.count) }
+  mutating func update(_ bytes: UnsafeRawBufferPointer) {
+    value = checksum_crc32(value, bytes.baseAddress, bytes.count)
+  }
 
-  mutating func take(_ byte: UInt8) { withUnsafeBytes(of: byte) { take($0) } }
+  mutating func update(_ byte: UInt8) { withUnsafeBytes(of: byte) { update($0) } }
 }

@@ -4,21 +4,21 @@
 /// Guarded by: the event loop thread of the client that owns it.
 package final class ContentDecoderPool {
   /// The maximum number of idle decoders. Most bodies arrive in a single read, so few decoders are in use at a time.
-  private static let most = 8
+  private static let maxIdle = 8
 
   private var idle: [ContentDecoder] = []
 
   package init() {}
 
-  package func take(_ coding: AnswerCoding.Layers) -> ContentDecoder {
+  package func acquire(_ coding: ResponseCoding.Layers) -> ContentDecoder {
     guard let decoder = idle.popLast() else { return ContentDecoder(coding) }
     decoder.begin(coding)
     return decoder
   }
 
   /// Returns a decoder to the pool after its response has completed or failed.
-  package func giveBack(_ decoder: ContentDecoder) {
+  package func release(_ decoder: ContentDecoder) {
     // A decoder that is returned from within its own callback cannot be reused. It is freed when that call returns.
-    if !decoder.isBusy, idle.count < Self.most { idle.append(decoder) }
+    if !decoder.isBusy, idle.count < Self.maxIdle { idle.append(decoder) }
   }
 }

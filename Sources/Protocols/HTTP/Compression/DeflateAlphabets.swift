@@ -36,7 +36,7 @@ enum DeflateAlphabets {
     defer { sorted.deallocate() }
     let table = UnsafeMutablePointer<UInt32>.allocate(capacity: alphabet.capacity)
     return lengths.withUnsafeBufferPointer { lengths in
-      do throws(InflateFlaw) {
+      do throws(InflateError) {
         return try PrefixCode(lengths.baseAddress!, lengths.count, alphabet, in: table, sorted: sorted)
       } catch { preconditionFailure("the fixed codes are no prefix codes") }
     }

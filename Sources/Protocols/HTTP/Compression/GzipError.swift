@@ -2,19 +2,19 @@
 package struct GzipError: Error, Equatable, Sendable, CustomStringConvertible {
   package enum Cause: Error, Equatable, Sendable {
     /// The bytes where a gzip member should start are not the magic number 1f 8b.
-    case noMember(isFirst: Bool)
+    case badMagic(isFirst: Bool)
     case method(UInt8)
     case reservedFlags
-    case longHeader
+    case headerTooLong
     case headerChecksum
     /// The zlib stream requires a preset dictionary.
     case dictionary
     case checksum
     case length
     /// The input ends in the middle of the stream.
-    case torn
+    case truncated
     /// The DEFLATE data is invalid.
-    case data(InflateFlaw)
+    case data(InflateError)
   }
 
   package let cause: Cause
@@ -23,29 +23,29 @@ package struct GzipError: Error, Equatable, Sendable, CustomStringConvertible {
 
   init(_ cause: Cause, at offset: Int) { (self.cause, self.offset) = (cause, offset) }
 
-  package var description: String { "\(cause.text), at byte \(offset)" }
+  package var description: String { "\(cause.message), at byte \(offset)" }
 }
 
 extension GzipError.Cause {
-  var text: String {
+  var message: String {
     switch self {
-    case .noMember(isFirst: true): "it does not start with the gzip magic number 1f 8b"
-    case .noMember(isFirst: false): "trailing garbage after the gzip data"
+    case .badMagic(isFirst: true): "it does not start with the gzip magic number 1f 8b"
+    case .badMagic(isFirst: false): "trailing garbage after the gzip data"
     case .method(let method): "its compression method is \(method), but only 8 (deflate) is supported"
     case .reservedFlags: "a reserved header flag is set"
-    case .longHeader: "the header is longer than \(GzipHeader.mostBytes) bytes"
+    case .headerTooLong: "the header is longer than \(GzipHeader.maxBytes) bytes"
     case .headerChecksum: "header checksum mismatch"
     case .dictionary: "it requires a preset dictionary"
     case .checksum: "data checksum mismatch"
     case .length: "data length mismatch"
-    case .torn: "it is truncated"
-    case .data(let flaw): flaw.text
+    case .truncated: "it is truncated"
+    case .data(let error): error.message
     }
   }
 }
 
 /// The ways in which DEFLATE data can be invalid.
-package enum InflateFlaw: Error, Equatable, Sendable {
+package enum InflateError: Error, Equatable, Sendable {
   case blockType
   /// A stored block's length (`LEN`) does not match its one's complement (`NLEN`).
   case storedLength
@@ -56,19 +56,19 @@ package enum InflateFlaw: Error, Equatable, Sendable {
   /// A code length repeat has no previous length to repeat, or runs past the last length.
   case badRepeat
   /// A dynamic block has no code for the end-of-block symbol.
-  case noEnd
+  case missingEndOfBlock
   case symbol
   /// A match distance reaches back before the start of the stream or of the window.
   case distance
 
-  var text: String {
+  var message: String {
     switch self {
     case .blockType: "invalid block type 3"
     case .storedLength: "a stored block's length does not match its complement"
     case .tooManyCodes: "a block has more codes than there are symbols"
     case .badCode: "a block's codes are not a valid prefix code"
     case .badRepeat: "invalid code length repeat"
-    case .noEnd: "missing end-of-block code"
+    case .missingEndOfBlock: "missing end-of-block code"
     case .symbol: "invalid literal, length or distance code"
     case .distance: "invalid distance: too far back"
     }

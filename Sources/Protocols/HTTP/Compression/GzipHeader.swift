@@ -2,9 +2,9 @@
 /// system, extra field, file name and comment.
 struct GzipHeader {
   /// The first bytes of every member: the magic number and the only defined compression method, 8 (deflate).
-  static let mark: [UInt8] = [0x1f, 0x8b, 8]
+  static let magic: [UInt8] = [0x1f, 0x8b, 8]
   /// The maximum size of a header. The file name and comment are zero-terminated, so the format itself sets no limit.
-  static let mostBytes = 128 << 10
+  static let maxBytes = 128 << 10
 
   private enum Part {
     /// The fixed ten-byte part, with the number of bytes read so far.
@@ -14,7 +14,7 @@ struct GzipHeader {
     case name
     case comment
     case checksum(low: UInt8?)
-    case whole
+    case complete
   }
 
   private enum Flag {
@@ -27,41 +27,41 @@ struct GzipHeader {
 
   private var part = Part.fixed(0)
   private var flags: UInt8 = 0
-  private var sum = CRC32()
+  private var crc = CRC32()
   private var count = 0
 
   /// Whether no byte of the header has been read.
   var isEmpty: Bool { count == 0 }
 
-  var isWhole: Bool { if case .whole = part { true } else { false } }
+  var isComplete: Bool { if case .complete = part { true } else { false } }
 
   /// Consumes the next byte of the header.
   ///
   /// - Parameter isFirst: whether this is the first member of the stream.
-  mutating func take(_ byte: UInt8, isFirst: Bool) throws(GzipError.Cause) {
+  mutating func parse(_ byte: UInt8, isFirst: Bool) throws(GzipError.Cause) {
     count += 1
-    guard count <= Self.mostBytes else { throw .longHeader }
+    guard count <= Self.maxBytes else { throw .headerTooLong }
     if case .checksum(let low) = part { return try check(low, byte) }
-    sum.take(byte)
+    crc.update(byte)
     switch part {
-    case .fixed(let place):
-      try check(fixed: byte, at: place, isFirst: isFirst)
-      part = place == 9 ? part(behind: Flag.extra >> 1) : .fixed(place + 1)
+    case .fixed(let offset):
+      try check(fixed: byte, at: offset, isFirst: isFirst)
+      part = offset == 9 ? part(after: Flag.extra >> 1) : .fixed(offset + 1)
     case .extraLength(nil): part = .extraLength(low: byte)
     case .extraLength(let low?):
       let length = Int(low) | Int(byte) << 8
-      part = length == 0 ? part(behind: Flag.extra) : .extra(remaining: length)
-    case .extra(let remaining): part = remaining == 1 ? part(behind: Flag.extra) : .extra(remaining: remaining - 1)
-    case .name: if byte == 0 { part = part(behind: Flag.name) }
-    case .comment: if byte == 0 { part = part(behind: Flag.comment) }
-    case .checksum, .whole: break
+      part = length == 0 ? part(after: Flag.extra) : .extra(remaining: length)
+    case .extra(let remaining): part = remaining == 1 ? part(after: Flag.extra) : .extra(remaining: remaining - 1)
+    case .name: if byte == 0 { part = part(after: Flag.name) }
+    case .comment: if byte == 0 { part = part(after: Flag.comment) }
+    case .checksum, .complete: break
     }
   }
 
-  private mutating func check(fixed byte: UInt8, at place: Int, isFirst: Bool) throws(GzipError.Cause) {
-    switch place {
-    case 0, 1: guard byte == Self.mark[place] else { throw .noMember(isFirst: isFirst) }
-    case 2: guard byte == Self.mark[place] else { throw .method(byte) }
+  private mutating func check(fixed byte: UInt8, at offset: Int, isFirst: Bool) throws(GzipError.Cause) {
+    switch offset {
+    case 0, 1: guard byte == Self.magic[offset] else { throw .badMagic(isFirst: isFirst) }
+    case 2: guard byte == Self.magic[offset] else { throw .method(byte) }
     case 3:
       guard byte & Flag.reserved == 0 else { throw .reservedFlags }
       flags = byte
@@ -72,15 +72,15 @@ struct GzipHeader {
   /// Reads and verifies the header CRC16, which is the low 16 bits of the CRC-32 of the preceding header bytes.
   private mutating func check(_ low: UInt8?, _ byte: UInt8) throws(GzipError.Cause) {
     guard let low else { return part = .checksum(low: byte) }
-    guard UInt32(low) | UInt32(byte) << 8 == sum.value & 0xffff else { throw .headerChecksum }
-    part = .whole
+    guard UInt32(low) | UInt32(byte) << 8 == crc.value & 0xffff else { throw .headerChecksum }
+    part = .complete
   }
 
   /// Returns the next part that is present after the optional field for `flag`, in the order that the RFC specifies.
-  private func part(behind flag: UInt8) -> Part {
+  private func part(after flag: UInt8) -> Part {
     if flag < Flag.extra, flags & Flag.extra != 0 { return .extraLength(low: nil) }
     if flag < Flag.name, flags & Flag.name != 0 { return .name }
     if flag < Flag.comment, flags & Flag.comment != 0 { return .comment }
-    return flags & Flag.checksum != 0 ? .checksum(low: nil) : .whole
+    return flags & Flag.checksum != 0 ? .checksum(low: nil) : .complete
   }
 }

@@ -2,22 +2,22 @@
 /// more complete members with no trailing data.
 package final class GzipReader {
   /// The maximum size of a chunk that `next` returns.
-  package static let pieceBytes = InflateMemory.textBytes
+  package static let maxChunkBytes = InflateMemory.outputBytes
 
-  // Exclusivity checks are unnecessary because `unpacker` makes no callbacks, so accesses cannot overlap.
-  @exclusivity(unchecked) private var unpacker = Unpacker(.gzip, isLenient: false)
+  // Exclusivity checks are unnecessary because `decompressor` makes no callbacks, so accesses cannot overlap.
+  @exclusivity(unchecked) private var decompressor = Decompressor(.gzip, isLenient: false)
 
   package init() {}
 
   /// Returns the next chunk of decompressed data, or nil if the input is exhausted and more is needed.
   ///
-  /// - Parameter place: the read offset in `input`, which this call advances. Pass the same input until the result is
+  /// - Parameter offset: the read offset in `input`, which this call advances. Pass the same input until the result is
   ///   nil.
-  package func next(in input: Span<UInt8>, at place: inout Int) throws(GzipError) -> [UInt8]? {
+  package func next(in input: Span<UInt8>, at offset: inout Int) throws(GzipError) -> [UInt8]? {
     // The chunk is valid only until the next call, so it is copied.
-    try input.withUnsafeBytes { input throws(GzipError) in try unpacker.next(input, at: &place).map { Array($0) } }
+    try input.withUnsafeBytes { input throws(GzipError) in try decompressor.next(input, at: &offset).map { Array($0) } }
   }
 
   /// Signals the end of the input. Throws if the stream is incomplete.
-  package func end() throws(GzipError) { try unpacker.end() }
+  package func end() throws(GzipError) { try decompressor.end() }
 }

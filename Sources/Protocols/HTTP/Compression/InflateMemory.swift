@@ -4,16 +4,16 @@
 /// The memory is not cleared between streams. That is safe because no match can reach back before the start of its own
 /// stream, and no table is read before it is built.
 struct InflateMemory: ~Copyable {
-  static let textBytes = 64 << 10
+  static let outputBytes = 64 << 10
   /// The size of the sliding window, which is the maximum match distance (RFC 1951, section 3.2.5).
-  static let historyBytes = 32 << 10
+  static let windowBytes = 32 << 10
   /// The maximum number of bytes that one decoding step writes: three literals, the longest match, and the overrun from
   /// copying whole words.
   static let stepBytes = 3 + 258 + 16
 
   // All these pointers point into one allocation, which this value owns and frees in `deinit`.
-  /// The output buffer of `textBytes` bytes, which also serves as the sliding window.
-  let text: UnsafeMutableRawPointer
+  /// The output buffer of `outputBytes` bytes, which also serves as the sliding window.
+  let output: UnsafeMutableRawPointer
   let literals: UnsafeMutablePointer<UInt32>
   let distances: UnsafeMutablePointer<UInt32>
   let sorted: UnsafeMutablePointer<UInt16>
@@ -23,12 +23,12 @@ struct InflateMemory: ~Copyable {
   init() {
     let entries = (DeflateAlphabets.literals.capacity, DeflateAlphabets.distances.capacity)
     let symbols = 320
-    text = .allocate(byteCount: Self.textBytes + 4 * (entries.0 + entries.1) + 3 * symbols, alignment: 64)
-    literals = (text + Self.textBytes).bindMemory(to: UInt32.self, capacity: entries.0 + entries.1)
+    output = .allocate(byteCount: Self.outputBytes + 4 * (entries.0 + entries.1) + 3 * symbols, alignment: 64)
+    literals = (output + Self.outputBytes).bindMemory(to: UInt32.self, capacity: entries.0 + entries.1)
     distances = literals + entries.0
     sorted = UnsafeMutableRawPointer(distances + entries.1).bindMemory(to: UInt16.self, capacity: symbols)
     lengths = UnsafeMutableRawPointer(sorted + symbols).bindMemory(to: UInt8.self, capacity: symbols)
   }
 
-  deinit { text.deallocate() }
+  deinit { output.deallocate() }
 }

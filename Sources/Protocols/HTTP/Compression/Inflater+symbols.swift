@@ -2,12 +2,12 @@
 extension Inflater {
   /// Decodes symbols until the block ends, the output buffer is full, or the input is too short for the next symbol.
   static func decode(
-    _ codes: Codes, _ text: UnsafeMutableRawPointer, from start: Int, _ end: inout Int, _ reader: inout BitReader
-  ) throws(InflateFlaw) -> Stop {
+    _ codes: Codes, _ output: UnsafeMutableRawPointer, from start: Int, _ end: inout Int, _ reader: inout BitReader
+  ) throws(InflateError) -> Stop {
     while true {
-      run(codes, text, from: start, &end, &reader)
-      if end >= fullBytes { return .textIsFull }
-      if let stop = try step(codes, text, from: start, &end, &reader) { return stop }
+      decodeFast(codes, output, from: start, &end, &reader)
+      if end >= fullBytes { return .outputIsFull }
+      if let stop = try step(codes, output, from: start, &end, &reader) { return stop }
     }
   }
 
@@ -15,15 +15,15 @@ extension Inflater {
   /// continue. A match with its distance and extra bits takes at most 48 bits, and is consumed either completely or not
   /// at all.
   private static func step(
-    _ codes: Codes, _ text: UnsafeMutableRawPointer, from start: Int, _ end: inout Int, _ reader: inout BitReader
-  ) throws(InflateFlaw) -> Stop? {
+    _ codes: Codes, _ output: UnsafeMutableRawPointer, from start: Int, _ end: inout Int, _ reader: inout BitReader
+  ) throws(InflateError) -> Stop? {
     reader.refill()
     let entry = codes.literals.entry(reader.bits)
     let used = Int(entry & 0xff)
     guard used <= reader.count else { return .needsInput }
-    switch entry & PrefixCode.kinds {
+    switch entry & PrefixCode.kindMask {
     case PrefixCode.literal:
-      text.storeBytes(of: UInt8(truncatingIfNeeded: entry >> 16), toByteOffset: end, as: UInt8.self)
+      output.storeBytes(of: UInt8(truncatingIfNeeded: entry >> 16), toByteOffset: end, as: UInt8.self)
       end += 1
       reader.drop(used)
       return nil
@@ -34,15 +34,15 @@ extension Inflater {
       return .ended
     }
     let rest = reader.bits >> UInt64(used)
-    let far = codes.distances.entry(rest)
-    guard used + Int(far & 0xff) <= reader.count else { return .needsInput }
-    guard far & PrefixCode.exception == 0 else { throw .symbol }
-    let distance = PrefixCode.value(far, rest)
+    let distanceEntry = codes.distances.entry(rest)
+    guard used + Int(distanceEntry & 0xff) <= reader.count else { return .needsInput }
+    guard distanceEntry & PrefixCode.exception == 0 else { throw .symbol }
+    let distance = PrefixCode.value(distanceEntry, rest)
     guard distance <= end - start else { throw .distance }
     let length = PrefixCode.value(entry, reader.bits)
-    copy(length, from: distance, text + end)
+    copy(length, from: distance, output + end)
     end += length
-    reader.drop(used + Int(far & 0xff))
+    reader.drop(used + Int(distanceEntry & 0xff))
     return nil
   }
 
@@ -52,61 +52,61 @@ extension Inflater {
   /// No per-byte bounds checks are needed: the tables have an entry for every bit pattern; one iteration writes at most
   /// `InflateMemory.stepBytes`, which are reserved after `fullBytes`; and a match always starts within the current
   /// stream's output.
-  private static func run(
-    _ codes: Codes, _ text: UnsafeMutableRawPointer, from start: Int, _ outerEnd: inout Int, _ outer: inout BitReader
+  private static func decodeFast(
+    _ codes: Codes, _ output: UnsafeMutableRawPointer, from start: Int, _ outerEnd: inout Int, _ outer: inout BitReader
   ) {
     guard let input = outer.input.baseAddress else { return }
-    let lastPlace = outer.input.count &- 16
+    let lastOffset = outer.input.count &- 16
     let (literals, literalMask) = (codes.literals.entries, codes.literals.rootMask)
     let (distances, distanceMask) = (codes.distances.entries, codes.distances.rootMask)
     var (reader, end) = (outer, outerEnd)
     defer { (outer, outerEnd) = (reader, end) }
-    while reader.place <= lastPlace, end < fullBytes {
-      reader.refillFromEight(input)
+    while reader.offset <= lastOffset, end < fullBytes {
+      reader.refillWord(input)
       var entry = literals[Int(truncatingIfNeeded: reader.bits & literalMask)]
       if entry & PrefixCode.literal != 0 {
         // Three root table codes take at most 33 of the 56 buffered bits, so no refill is needed between them.
-        write(entry, text, &end, &reader)
+        write(entry, output, &end, &reader)
         entry = literals[Int(truncatingIfNeeded: reader.bits & literalMask)]
         if entry & PrefixCode.literal != 0 {
-          write(entry, text, &end, &reader)
+          write(entry, output, &end, &reader)
           entry = literals[Int(truncatingIfNeeded: reader.bits & literalMask)]
           if entry & PrefixCode.literal != 0 {
-            write(entry, text, &end, &reader)
+            write(entry, output, &end, &reader)
             continue
           }
         }
-        reader.refillFromEight(input)
+        reader.refillWord(input)
       }
       if entry & PrefixCode.exception != 0 {
-        guard entry & PrefixCode.furtherTable != 0 else { return }
-        entry = PrefixCode.further(entry, literals, reader.bits)
+        guard entry & PrefixCode.subtable != 0 else { return }
+        entry = PrefixCode.subtableEntry(entry, literals, reader.bits)
         if entry & PrefixCode.literal != 0 {
-          write(entry, text, &end, &reader)
+          write(entry, output, &end, &reader)
           continue
         }
         if entry & PrefixCode.exception != 0 { return }
       }
       let rest = reader.bits &>> UInt64(entry & 0xff)
-      var far = distances[Int(truncatingIfNeeded: rest & distanceMask)]
-      if far & PrefixCode.exception != 0 {
-        guard far & PrefixCode.furtherTable != 0 else { return }
-        far = PrefixCode.further(far, distances, rest)
-        if far & PrefixCode.exception != 0 { return }
+      var distanceEntry = distances[Int(truncatingIfNeeded: rest & distanceMask)]
+      if distanceEntry & PrefixCode.exception != 0 {
+        guard distanceEntry & PrefixCode.subtable != 0 else { return }
+        distanceEntry = PrefixCode.subtableEntry(distanceEntry, distances, rest)
+        if distanceEntry & PrefixCode.exception != 0 { return }
       }
-      let distance = PrefixCode.value(far, rest)
+      let distance = PrefixCode.value(distanceEntry, rest)
       guard distance <= end &- start else { return }
       let length = PrefixCode.value(entry, reader.bits)
-      reader.drop(Int(truncatingIfNeeded: entry & 0xff &+ far & 0xff))
-      copy(length, from: distance, text + end)
+      reader.drop(Int(truncatingIfNeeded: entry & 0xff &+ distanceEntry & 0xff))
+      copy(length, from: distance, output + end)
       end &+= length
     }
   }
 
   @inline(__always) private static func write(
-    _ literal: UInt32, _ text: UnsafeMutableRawPointer, _ end: inout Int, _ reader: inout BitReader
+    _ literal: UInt32, _ output: UnsafeMutableRawPointer, _ end: inout Int, _ reader: inout BitReader
   ) {
-    text.storeBytes(of: UInt8(truncatingIfNeeded: literal &>> 16), toByteOffset: end, as: UInt8.self)
+    output.storeBytes(of: UInt8(truncatingIfNeeded: literal &>> 16), toByteOffset: end, as: UInt8.self)
     end &+= 1
     reader.drop(Int(truncatingIfNeeded: literal & 0xff))
   }

@@ -4,12 +4,12 @@ struct Inflater: ~Copyable {
   enum Stop {
     /// The input is exhausted. Any unconsumed bits remain in the reader's bit buffer.
     case needsInput
-    case textIsFull
+    case outputIsFull
     case ended
   }
 
   private enum State {
-    case blockHead
+    case blockHeader
     case storedLength
     case stored(remaining: Int)
     case counts
@@ -35,8 +35,8 @@ struct Inflater: ~Copyable {
   }
 
   private let memory = InflateMemory()
-  private var state = State.blockHead
-  private var isLast = false
+  private var state = State.blockHeader
+  private var isFinalBlock = false
   private var codes: Codes
   /// The offset in the output buffer where the current stream starts, or 0 if its start has left the window.
   private var start = 0
@@ -57,7 +57,7 @@ struct Inflater: ~Copyable {
 
   /// Starts a new stream whose output follows that of the previous stream. Its matches cannot refer to the earlier
   /// output.
-  mutating func begin() { (state, start, isFlushed) = (.blockHead, end, false) }
+  mutating func begin() { (state, start, isFlushed) = (.blockHeader, end, false) }
 
   /// Discards all output and starts a new stream.
   mutating func reset() {
@@ -65,59 +65,59 @@ struct Inflater: ~Copyable {
     begin()
   }
 
-  /// Returns the output from offset `place` to the end. It is valid until the next mutating call.
-  func text(from place: Int) -> UnsafeRawBufferPointer {
-    UnsafeRawBufferPointer(start: memory.text + place, count: end - place)
+  /// Returns the output from offset `offset` to the end. It is valid until the next mutating call.
+  func output(from offset: Int) -> UnsafeRawBufferPointer {
+    UnsafeRawBufferPointer(start: memory.output + offset, count: end - offset)
   }
 
   /// If the output buffer is full, slides the last 32 KiB (the window) to its start. Returns the number of bytes by
   /// which the output moved.
-  mutating func makeRoom() -> Int {
+  mutating func slideWindow() -> Int {
     guard isFull else { return 0 }
-    let shift = end - InflateMemory.historyBytes
-    memory.text.copyMemory(from: memory.text + shift, byteCount: InflateMemory.historyBytes)
-    (start, end) = (max(0, start - shift), InflateMemory.historyBytes)
+    let shift = end - InflateMemory.windowBytes
+    memory.output.copyMemory(from: memory.output + shift, byteCount: InflateMemory.windowBytes)
+    (start, end) = (max(0, start - shift), InflateMemory.windowBytes)
     return shift
   }
 
   private var isFull: Bool { end >= Self.fullBytes }
   /// The offset at which the output buffer counts as full, because another decoding step might not fit.
-  static let fullBytes = InflateMemory.textBytes - InflateMemory.stepBytes
+  static let fullBytes = InflateMemory.outputBytes - InflateMemory.stepBytes
 
-  mutating func run(_ reader: inout BitReader) throws(InflateFlaw) -> Stop {
+  mutating func run(_ reader: inout BitReader) throws(InflateError) -> Stop {
     while true {
-      let goesOn: Bool
+      let hadEnoughInput: Bool
       switch state {
       case .ended: return .ended
-      case .blockHead: goesOn = try beginBlock(&reader)
-      case .storedLength: goesOn = try readStoredLength(&reader)
+      case .blockHeader: hadEnoughInput = try beginBlock(&reader)
+      case .storedLength: hadEnoughInput = try readStoredLength(&reader)
       case .stored(let remaining):
-        if isFull { return .textIsFull }
-        goesOn = copyStored(remaining, &reader)
-      case .counts: goesOn = try readCounts(&reader)
-      case .lengthCode(let counts, let read): goesOn = try readLengthCode(counts, read, &reader)
-      case .lengths(let counts, let read): goesOn = try readLengths(counts, read, &reader)
+        if isFull { return .outputIsFull }
+        hadEnoughInput = copyStored(remaining, &reader)
+      case .counts: hadEnoughInput = try readCounts(&reader)
+      case .lengthCode(let counts, let read): hadEnoughInput = try readLengthCode(counts, read, &reader)
+      case .lengths(let counts, let read): hadEnoughInput = try readLengths(counts, read, &reader)
       case .symbols:
-        switch try Self.decode(codes, memory.text, from: start, &end, &reader) {
-        case .needsInput: goesOn = false
-        case .textIsFull: return .textIsFull
+        switch try Self.decode(codes, memory.output, from: start, &end, &reader) {
+        case .needsInput: hadEnoughInput = false
+        case .outputIsFull: return .outputIsFull
         case .ended:
           endBlock()
-          goesOn = true
+          hadEnoughInput = true
         }
       }
-      if !goesOn { return .needsInput }
+      if !hadEnoughInput { return .needsInput }
     }
   }
 
-  private mutating func endBlock() { state = isLast ? .ended : .blockHead }
+  private mutating func endBlock() { state = isFinalBlock ? .ended : .blockHeader }
 
   // Each of the following state handlers returns false if it ran out of input.
 
-  private mutating func beginBlock(_ reader: inout BitReader) throws(InflateFlaw) -> Bool {
-    guard let head = reader.take(3) else { return false }
-    (isLast, isFlushed) = (head & 1 == 1, false)
-    switch head >> 1 {
+  private mutating func beginBlock(_ reader: inout BitReader) throws(InflateError) -> Bool {
+    guard let header = reader.readBits(3) else { return false }
+    (isFinalBlock, isFlushed) = (header & 1 == 1, false)
+    switch header >> 1 {
     case 0:
       reader.align()
       state = .storedLength
@@ -130,8 +130,8 @@ struct Inflater: ~Copyable {
     return true
   }
 
-  private mutating func readStoredLength(_ reader: inout BitReader) throws(InflateFlaw) -> Bool {
-    guard let word = reader.take(32) else { return false }
+  private mutating func readStoredLength(_ reader: inout BitReader) throws(InflateError) -> Bool {
+    guard let word = reader.readBits(32) else { return false }
     let length = word & 0xffff
     guard length == ~word >> 16 & 0xffff else { throw .storedLength }
     state = .stored(remaining: length)
@@ -144,16 +144,17 @@ struct Inflater: ~Copyable {
 
   private mutating func copyStored(_ remaining: Int, _ reader: inout BitReader) -> Bool {
     // The destination is valid: it ends at or before `fullBytes`, which is within the output buffer.
-    let room = UnsafeMutableRawBufferPointer(start: memory.text + end, count: min(remaining, Self.fullBytes - end))
-    let copied = reader.copy(to: room)
+    let destination = UnsafeMutableRawBufferPointer(
+      start: memory.output + end, count: min(remaining, Self.fullBytes - end))
+    let copied = reader.copy(to: destination)
     end += copied
     state = .stored(remaining: remaining - copied)
     if copied == remaining { endBlock() }
-    return copied == room.count
+    return copied == destination.count
   }
 
-  private mutating func readCounts(_ reader: inout BitReader) throws(InflateFlaw) -> Bool {
-    guard let word = reader.take(14) else { return false }
+  private mutating func readCounts(_ reader: inout BitReader) throws(InflateError) -> Bool {
+    guard let word = reader.readBits(14) else { return false }
     let counts = Counts(literals: word & 31 + 257, distances: word >> 5 & 31 + 1, lengths: word >> 10 + 4)
     guard counts.literals <= DeflateAlphabets.literalCount, counts.distances <= DeflateAlphabets.distanceCount else {
       throw .tooManyCodes
@@ -164,11 +165,11 @@ struct Inflater: ~Copyable {
   }
 
   private mutating func readLengthCode(
-    _ counts: Counts, _ before: Int, _ reader: inout BitReader
-  ) throws(InflateFlaw) -> Bool {
-    var read = before
+    _ counts: Counts, _ alreadyRead: Int, _ reader: inout BitReader
+  ) throws(InflateError) -> Bool {
+    var read = alreadyRead
     while read < counts.lengths {
-      guard let length = reader.take(3) else {
+      guard let length = reader.readBits(3) else {
         state = .lengthCode(counts, read: read)
         return false
       }
@@ -183,15 +184,15 @@ struct Inflater: ~Copyable {
   }
 
   private mutating func readLengths(
-    _ counts: Counts, _ before: Int, _ reader: inout BitReader
-  ) throws(InflateFlaw) -> Bool {
+    _ counts: Counts, _ alreadyRead: Int, _ reader: inout BitReader
+  ) throws(InflateError) -> Bool {
     let total = counts.literals + counts.distances
-    let read = try Self.readLengths(memory.lengths, before, total, codes.distances, &reader)
+    let read = try Self.readLengths(memory.lengths, alreadyRead, total, codes.distances, &reader)
     guard read == total else {
       state = .lengths(counts, read: read)
       return false
     }
-    guard memory.lengths[256] > 0 else { throw .noEnd }
+    guard memory.lengths[256] > 0 else { throw .missingEndOfBlock }
     codes.literals = try PrefixCode(
       memory.lengths, counts.literals, DeflateAlphabets.literals, in: memory.literals, sorted: memory.sorted)
     codes.distances = try PrefixCode(
@@ -203,9 +204,10 @@ struct Inflater: ~Copyable {
 
   /// Decodes code lengths and returns how many have been read in all, which is less than `total` if the input ran out.
   private static func readLengths(
-    _ lengths: UnsafeMutablePointer<UInt8>, _ before: Int, _ total: Int, _ code: PrefixCode, _ outer: inout BitReader
-  ) throws(InflateFlaw) -> Int {
-    var (read, reader) = (before, outer)
+    _ lengths: UnsafeMutablePointer<UInt8>, _ alreadyRead: Int, _ total: Int, _ code: PrefixCode,
+    _ outer: inout BitReader
+  ) throws(InflateError) -> Int {
+    var (read, reader) = (alreadyRead, outer)
     defer { outer = reader }
     while read < total {
       if reader.count < 14 { reader.refill() }

@@ -17,8 +17,8 @@ extension PrefixCode {
     /// holds at least n + 1 codes, so each code accounts for at most 2^n / (n + 1) entries. That ratio is largest for
     /// the longest codes.
     var capacity: Int {
-      let further = PrefixCode.mostBits - rootBits
-      return 1 << rootBits + count * (1 << further) / (further + 1)
+      let subtableBits = PrefixCode.maxBits - rootBits
+      return 1 << rootBits + count * (1 << subtableBits) / (subtableBits + 1)
     }
   }
 
@@ -31,23 +31,23 @@ extension PrefixCode {
   init(
     _ lengths: UnsafePointer<UInt8>, _ count: Int, _ alphabet: Alphabet, in table: UnsafeMutablePointer<UInt32>,
     sorted: UnsafeMutablePointer<UInt16>
-  ) throws(InflateFlaw) {
+  ) throws(InflateError) {
     precondition(count <= alphabet.count)
     var counts = InlineArray<16, Int>(repeating: 0)
     Self.forEachCode(lengths, count) { _, length in counts[length] += 1 }
-    var longest = Self.mostBits
-    while longest > 0, counts[longest] == 0 { longest -= 1 }
-    let isFull = try Self.isFull(counts)
+    var maxLength = Self.maxBits
+    while maxLength > 0, counts[maxLength] == 0 { maxLength -= 1 }
+    let isComplete = try Self.isComplete(counts)
     // An incomplete code is allowed only if it is a single one-bit code or has no codes at all.
-    guard isFull || longest <= 1 else { throw .badCode }
-    rootBits = max(1, min(alphabet.rootBits, longest))
+    guard isComplete || maxLength <= 1 else { throw .badCode }
+    rootBits = max(1, min(alphabet.rootBits, maxLength))
     entries = UnsafePointer(table)
-    if !isFull { table.update(repeating: Self.exception | 1 << 8 | 1, count: 2) }
-    if longest == 0 { return }
-    var builder = Builder(table, alphabet, sorted: sorted, counts: counts, longest: longest, rootBits: rootBits)
+    if !isComplete { table.update(repeating: Self.exception | 1 << 8 | 1, count: 2) }
+    if maxLength == 0 { return }
+    var builder = Builder(table, alphabet, sorted: sorted, counts: counts, maxLength: maxLength, rootBits: rootBits)
     builder.sort(lengths, count)
     builder.fillRoot()
-    if longest > rootBits { builder.fillFurtherTables() }
+    if maxLength > rootBits { builder.fillSubtables() }
   }
 
   /// Calls `body` for each symbol that has a code. It skips unused symbols eight at a time, because most data uses few
@@ -67,13 +67,13 @@ extension PrefixCode {
   }
 
   /// Returns whether the code with these counts per length is complete. Throws if it is over-subscribed.
-  private static func isFull(_ counts: InlineArray<16, Int>) throws(InflateFlaw) -> Bool {
-    var room = 1
-    for length in 1...mostBits {
-      room = room << 1 - counts[length]
-      guard room >= 0 else { throw .badCode }
+  private static func isComplete(_ counts: InlineArray<16, Int>) throws(InflateError) -> Bool {
+    var unusedCodes = 1
+    for length in 1...maxBits {
+      unusedCodes = unusedCodes << 1 - counts[length]
+      guard unusedCodes >= 0 else { throw .badCode }
     }
-    return room == 0
+    return unusedCodes == 0
   }
 
   /// Fills a lookup table in canonical code order. The current code is kept bit-reversed, because DEFLATE input is read
@@ -86,7 +86,7 @@ extension PrefixCode {
     private let symbols: UnsafePointer<UInt32>
     private let sorted: UnsafeMutablePointer<UInt16>
     private let capacity: Int
-    private let longest: Int
+    private let maxLength: Int
     private let rootBits: Int
     private let counts: InlineArray<16, Int>
     private var code = 0
@@ -95,30 +95,30 @@ extension PrefixCode {
 
     init(
       _ table: UnsafeMutablePointer<UInt32>, _ alphabet: Alphabet, sorted: UnsafeMutablePointer<UInt16>,
-      counts: InlineArray<16, Int>, longest: Int, rootBits: Int
+      counts: InlineArray<16, Int>, maxLength: Int, rootBits: Int
     ) {
       (self.table, symbols, self.sorted, capacity) = (table, alphabet.symbols, sorted, alphabet.capacity)
-      (self.counts, self.longest, self.rootBits) = (counts, longest, rootBits)
+      (self.counts, self.maxLength, self.rootBits) = (counts, maxLength, rootBits)
     }
 
     /// Writes the symbols that have codes to `sorted`, ordered by code length (a counting sort).
     func sort(_ lengths: UnsafePointer<UInt8>, _ count: Int) {
-      var places = InlineArray<16, Int>(repeating: 0)
-      for length in 2...PrefixCode.mostBits { places[length] = places[length - 1] + counts[length - 1] }
+      var offsets = InlineArray<16, Int>(repeating: 0)
+      for length in 2...PrefixCode.maxBits { offsets[length] = offsets[length - 1] + counts[length - 1] }
       PrefixCode.forEachCode(lengths, count) { symbol, length in
-        sorted[places[length]] = UInt16(truncatingIfNeeded: symbol)
-        places[length] += 1
+        sorted[offsets[length]] = UInt16(truncatingIfNeeded: symbol)
+        offsets[length] += 1
       }
     }
 
-    private mutating func takeEntry(_ length: Int) -> UInt32 {
+    private mutating func nextEntry(_ length: Int) -> UInt32 {
       let symbol = symbols[Int(sorted[next])]
       next &+= 1
       return symbol &+ UInt32(truncatingIfNeeded: length &<< 8 | length)
     }
 
     /// Increments the bit-reversed `code`. `size` is 2^n for a code length of n bits.
-    @inline(__always) private mutating func countUp(_ size: Int) {
+    @inline(__always) private mutating func incrementCode(_ size: Int) {
       let free = ~code & (size &- 1)
       guard free != 0 else { return }
       let bit = 1 &<< (Int.bitWidth &- 1 &- free.leadingZeroBitCount)
@@ -131,8 +131,8 @@ extension PrefixCode {
       var size = 2
       for length in 1...rootBits {
         for _ in 0..<counts[length] {
-          table[code] = takeEntry(length)
-          countUp(size)
+          table[code] = nextEntry(length)
+          incrementCode(size)
         }
         guard length < rootBits else { break }
         (table + size).update(from: table, count: size)
@@ -142,38 +142,38 @@ extension PrefixCode {
 
     /// Fills the subtables for codes longer than `rootBits`. Codes with the same root prefix are consecutive and fill
     /// one subtable completely.
-    mutating func fillFurtherTables() {
+    mutating func fillSubtables() {
       let rootSize = 1 << rootBits
       var (prefix, start, bits, end) = (-1, 0, 0, rootSize)
-      for length in rootBits + 1...longest {
+      for length in rootBits + 1...maxLength {
         for done in 0..<counts[length] {
           if code & (rootSize - 1) != prefix {
             prefix = code & (rootSize - 1)
-            (start, bits) = (end, furtherBits(length, left: counts[length] - done))
+            (start, bits) = (end, subtableBits(length, left: counts[length] - done))
             end = start + 1 << bits
             precondition(end <= capacity)
             table[prefix] =
-              PrefixCode.exception | PrefixCode.furtherTable | UInt32(start) << 16 | UInt32(bits) << 8
+              PrefixCode.exception | PrefixCode.subtable | UInt32(start) << 16 | UInt32(bits) << 8
               | UInt32(rootBits)
           }
-          let entry = takeEntry(length)
-          var place = start + code >> rootBits
-          while place < end {
-            table[place] = entry
-            place += 1 << (length - rootBits)
+          let entry = nextEntry(length)
+          var index = start + code >> rootBits
+          while index < end {
+            table[index] = entry
+            index += 1 << (length - rootBits)
           }
-          countUp(1 << length)
+          incrementCode(1 << length)
         }
       }
     }
 
     /// Returns the number of index bits for a subtable whose first code has `length` bits, when `left` codes of that
     /// length remain.
-    private func furtherBits(_ length: Int, left: Int) -> Int {
-      var (bits, room) = (length - rootBits, 1 << (length - rootBits) - left)
-      while room > 0, bits + rootBits < longest {
+    private func subtableBits(_ length: Int, left: Int) -> Int {
+      var (bits, unusedCodes) = (length - rootBits, 1 << (length - rootBits) - left)
+      while unusedCodes > 0, bits + rootBits < maxLength {
         bits += 1
-        room = room << 1 - counts[bits + rootBits]
+        unusedCodes = unusedCodes << 1 - counts[bits + rootBits]
       }
       return bits
     }

@@ -8,15 +8,15 @@
 ///     bits 12-15  flags for the kind of entry; none is set for a length or distance
 ///     bits 16-31  the literal, the base length or distance, or the subtable's offset
 struct PrefixCode {
-  static let furtherTable: UInt32 = 1 << 12
+  static let subtable: UInt32 = 1 << 12
   static let endOfBlock: UInt32 = 1 << 13
   /// The flag for an entry that is not a literal, length or distance: the end of a block, a subtable pointer, or an
   /// invalid code. An invalid code has no other flag.
   static let exception: UInt32 = 1 << 14
   static let literal: UInt32 = 1 << 15
-  static let kinds: UInt32 = 0xf000
+  static let kindMask: UInt32 = 0xf000
   /// The maximum code length in bits.
-  static let mostBits = 15
+  static let maxBits = 15
 
   /// The table. It is either owned by the inflater that uses this code or, for the fixed codes, lives as long as the
   /// process.
@@ -29,12 +29,14 @@ struct PrefixCode {
   /// the entry consumes.
   @inline(__always) func entry(_ bits: UInt64) -> UInt32 {
     let entry = entries[Int(truncatingIfNeeded: bits & rootMask)]
-    return entry & Self.furtherTable == 0 ? entry : Self.further(entry, entries, bits)
+    return entry & Self.subtable == 0 ? entry : Self.subtableEntry(entry, entries, bits)
   }
 
-  @inline(__always) static func further(_ entry: UInt32, _ entries: UnsafePointer<UInt32>, _ bits: UInt64) -> UInt32 {
-    let place = bits &>> UInt64(entry & 0xff) & (1 &<< UInt64(entry &>> 8 & 15) &- 1)
-    return entries[Int(entry &>> 16) &+ Int(truncatingIfNeeded: place)]
+  @inline(__always) static func subtableEntry(_ entry: UInt32, _ entries: UnsafePointer<UInt32>, _ bits: UInt64)
+    -> UInt32
+  {
+    let index = bits &>> UInt64(entry & 0xff) & (1 &<< UInt64(entry &>> 8 & 15) &- 1)
+    return entries[Int(entry &>> 16) &+ Int(truncatingIfNeeded: index)]
   }
 
   /// Returns the length or distance that `entry` decodes to: its base value plus the extra bits.

@@ -5,14 +5,14 @@ import Clockwork
 /// weekdays.
 enum CookieDate {
   /// Parses the date in `range`. Returns nil if the time, day, month or year is missing, or if the date does not exist.
-  static func read(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Timestamp? {
+  static func parse(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Timestamp? {
     var parts = Parts()
-    var place = range.lowerBound
-    while place < range.upperBound {
-      let start = place
-      while place < range.upperBound, !isDelimiter(bytes[place]) { place += 1 }
-      if place > start { parts.take(bytes, start..<place) }
-      place += 1
+    var index = range.lowerBound
+    while index < range.upperBound {
+      let start = index
+      while index < range.upperBound, !isDelimiter(bytes[index]) { index += 1 }
+      if index > start { parts.consume(bytes, start..<index) }
+      index += 1
     }
     return parts.timestamp
   }
@@ -30,7 +30,7 @@ enum CookieDate {
     var month: Int64?
     var year: Int64?
 
-    mutating func take(_ bytes: Span<UInt8>, _ token: Range<Int>) {
+    mutating func consume(_ bytes: Span<UInt8>, _ token: Range<Int>) {
       if time == nil, let time = Self.time(bytes, token) {
         self.time = time
       } else if day == nil, let day = Self.number(bytes, token, digits: 1...2) {
@@ -69,13 +69,13 @@ enum CookieDate {
 
     /// Parses the leading digits of the token. Returns nil if their count is not in `digits`.
     private static func number(_ bytes: Span<UInt8>, _ token: Range<Int>, digits: ClosedRange<Int>) -> Int64? {
-      var (number, place): (Int64, Int) = (0, token.lowerBound)
-      while place < token.upperBound, Octet.isDigit(bytes[place]) {
-        guard place - token.lowerBound < digits.upperBound else { return nil }
-        number = number * 10 + Int64(bytes[place] - Octet.zero)
-        place += 1
+      var (number, index): (Int64, Int) = (0, token.lowerBound)
+      while index < token.upperBound, Octet.isDigit(bytes[index]) {
+        guard index - token.lowerBound < digits.upperBound else { return nil }
+        number = number * 10 + Int64(bytes[index] - Octet.zero)
+        index += 1
       }
-      return place - token.lowerBound >= digits.lowerBound ? number : nil
+      return index - token.lowerBound >= digits.lowerBound ? number : nil
     }
 
     private static let months: [StaticString] = [
@@ -84,8 +84,8 @@ enum CookieDate {
 
     private static func month(_ bytes: Span<UInt8>, _ token: Range<Int>) -> Int64? {
       guard token.count >= 3 else { return nil }
-      let place = months.firstIndex { bytes.equals($0, in: token.lowerBound..<token.lowerBound + 3) }
-      return place.map { Int64($0 + 1) }
+      let index = months.firstIndex { bytes.equals($0, in: token.lowerBound..<token.lowerBound + 3) }
+      return index.map { Int64($0 + 1) }
     }
   }
 }

@@ -7,9 +7,9 @@ struct CookieDomain: Sendable {
   struct Entry {
     /// The offset in the domain's `text` of the cookie's `name=value` pair, which is followed by its path.
     fileprivate(set) var start: Int
-    fileprivate let nameCount: UInt16
-    fileprivate let pairCount: UInt16
-    fileprivate let pathCount: UInt16
+    fileprivate let nameLength: UInt16
+    fileprivate let pairLength: UInt16
+    fileprivate let pathLength: UInt16
     fileprivate let includesSubdomains: Bool
     let isSecure: Bool
     fileprivate let isHTTPOnly: Bool
@@ -17,19 +17,19 @@ struct CookieDomain: Sendable {
     let expiresAt: Timestamp
     /// The creation time and the last-access time (last set or sent), on the store's logical clock.
     let created: UInt64
-    fileprivate(set) var used: UInt64
+    fileprivate(set) var lastAccessed: UInt64
 
-    var name: Range<Int> { start..<start + Int(nameCount) }
-    var pair: Range<Int> { start..<start + Int(pairCount) }
-    var path: Range<Int> { pair.upperBound..<pair.upperBound + Int(pathCount) }
+    var name: Range<Int> { start..<start + Int(nameLength) }
+    var pair: Range<Int> { start..<start + Int(pairLength) }
+    var path: Range<Int> { pair.upperBound..<pair.upperBound + Int(pathLength) }
   }
 
   /// The cookies selected for one request.
-  struct Choice {
+  struct Selection {
     struct Cookie {
       let domain: Int
       let pair: Range<Int>
-      let pathCount: UInt16
+      let pathLength: UInt16
       let created: UInt64
     }
 
@@ -41,7 +41,7 @@ struct CookieDomain: Sendable {
 
     /// Sorts by longest path, then by oldest. This is needed only when the cookies come from several domains.
     mutating func sort() {
-      cookies.sort { $0.pathCount == $1.pathCount ? $0.created < $1.created : $0.pathCount > $1.pathCount }
+      cookies.sort { $0.pathLength == $1.pathLength ? $0.created < $1.created : $0.pathLength > $1.pathLength }
     }
   }
 
@@ -56,16 +56,16 @@ struct CookieDomain: Sendable {
 
   /// Compares this domain's name with `other`, by length and then bytewise. The result is negative if this name sorts
   /// first.
-  func order(to other: Span<UInt8>) -> Int {
+  func compare(to other: Span<UInt8>) -> Int {
     if name.count != other.count { return name.count - other.count }
-    for place in 0..<other.count where name[place] != other[place] { return Int(name[place]) - Int(other[place]) }
+    for index in 0..<other.count where name[index] != other[index] { return Int(name[index]) - Int(other[index]) }
     return 0
   }
 
   func cookies(at now: Timestamp) -> [StoredCookie] {
     entries.filter { $0.expiresAt > now }.map { entry in
       StoredCookie(
-        pair: Array(text[entry.pair]), nameCount: Int(entry.nameCount), domain: name,
+        pair: Array(text[entry.pair]), nameLength: Int(entry.nameLength), domain: name,
         includesSubdomains: entry.includesSubdomains, path: Array(text[entry.path]), isSecure: entry.isSecure,
         isHTTPOnly: entry.isHTTPOnly, expiresAt: entry.expiresAt == .endOfTime ? nil : entry.expiresAt)
     }
@@ -75,103 +75,103 @@ struct CookieDomain: Sendable {
 
   /// Stores a cookie. It replaces one with the same name and path, and inherits that cookie's position and creation
   /// time. A host-only cookie and a domain cookie are distinct, as in browsers and libcurl.
-  mutating func set(_ cookie: StoredCookie, at now: Timestamp, _ moment: UInt64) {
+  mutating func set(_ cookie: StoredCookie, at now: Timestamp, _ logicalTime: UInt64) {
     entries.removeAll { $0.expiresAt <= now }
-    let known = place(of: cookie)
+    let existing = index(of: cookie)
     let entry = Entry(
-      start: text.count, nameCount: UInt16(cookie.nameCount), pairCount: UInt16(cookie.pair.count),
-      pathCount: UInt16(cookie.path.count), includesSubdomains: cookie.includesSubdomains, isSecure: cookie.isSecure,
+      start: text.count, nameLength: UInt16(cookie.nameLength), pairLength: UInt16(cookie.pair.count),
+      pathLength: UInt16(cookie.path.count), includesSubdomains: cookie.includesSubdomains, isSecure: cookie.isSecure,
       isHTTPOnly: cookie.isHTTPOnly, expiresAt: cookie.expiresAt ?? .endOfTime,
-      created: known.map { entries[$0].created } ?? moment, used: moment)
+      created: existing.map { entries[$0].created } ?? logicalTime, lastAccessed: logicalTime)
     text += cookie.pair
     text += cookie.path
-    if let known {
-      entries[known] = entry
+    if let existing {
+      entries[existing] = entry
     } else {
-      entries.insert(entry, at: entries.firstIndex { $0.pathCount < entry.pathCount } ?? entries.count)
+      entries.insert(entry, at: entries.firstIndex { $0.pathLength < entry.pathLength } ?? entries.count)
     }
-    dropOldText()
+    compactText()
   }
 
   /// Removes the stored cookie that `cookie` would replace, and returns whether there was one.
   mutating func remove(_ cookie: StoredCookie) -> Bool {
-    guard let known = place(of: cookie) else { return false }
-    entries.remove(at: known)
+    guard let existing = index(of: cookie) else { return false }
+    entries.remove(at: existing)
     return true
   }
 
-  mutating func removeAll(where isUnwanted: (Entry) -> Bool) {
-    entries.removeAll(where: isUnwanted)
-    dropOldText()
+  mutating func removeAll(where shouldRemove: (Entry) -> Bool) {
+    entries.removeAll(where: shouldRemove)
+    compactText()
   }
 
-  private func place(of cookie: StoredCookie) -> Int? {
-    for place in entries.indices {
-      let entry = entries[place]
-      if entry.includesSubdomains == cookie.includesSubdomains, Int(entry.pathCount) == cookie.path.count,
-        Int(entry.nameCount) == cookie.nameCount, text.span.holds(cookie.name.span, at: entry.start),
-        text.span.holds(cookie.path.span, at: entry.path.lowerBound)
+  private func index(of cookie: StoredCookie) -> Int? {
+    for index in entries.indices {
+      let entry = entries[index]
+      if entry.includesSubdomains == cookie.includesSubdomains, Int(entry.pathLength) == cookie.path.count,
+        Int(entry.nameLength) == cookie.nameLength, text.span.matches(cookie.name.span, at: entry.start),
+        text.span.matches(cookie.path.span, at: entry.path.lowerBound)
       {
-        return place
+        return index
       }
     }
     return nil
   }
 
-  private mutating func dropOldText() {
+  private mutating func compactText() {
     guard text.count > 1024 + 2 * entries.reduce(0, { $0 + $1.pair.count + $1.path.count }) else { return }
     let old = text
     text = []
-    for place in entries.indices {
-      let entry = entries[place]
-      entries[place].start = text.count
+    for index in entries.indices {
+      let entry = entries[index]
+      entries[index].start = text.count
       text += old[entry.start..<entry.path.upperBound]
     }
   }
 
   // MARK: Selecting cookies
 
-  /// Adds the cookies that match a request to `choice`, and updates their last-access time.
+  /// Adds the cookies that match a request to `selection`, and updates their last-access time.
   ///
   /// - Parameter index: this domain's index in the store.
-  mutating func choose(
-    for place: CookiePlace, isHost: Bool, isSecure: Bool, at now: Timestamp, _ moment: UInt64, _ index: Int,
-    into choice: inout Choice
+  mutating func select(
+    for origin: CookieOrigin, isHost: Bool, isSecure: Bool, at now: Timestamp, _ logicalTime: UInt64, _ index: Int,
+    into selection: inout Selection
   ) {
-    let url = place.url.utf8.span
-    let path = url.extracting(place.path)
-    choice.cookies.reserveCapacity(choice.cookies.count + entries.count)
-    for number in entries.indices {
-      let entry = entries[number]
+    let url = origin.url.utf8.span
+    let path = url.extracting(origin.path)
+    selection.cookies.reserveCapacity(selection.cookies.count + entries.count)
+    for entryIndex in entries.indices {
+      let entry = entries[entryIndex]
       guard isHost || entry.includesSubdomains, isSecure || !entry.isSecure, entry.expiresAt > now else { continue }
-      choice.expiresAt = min(choice.expiresAt, entry.expiresAt)
-      if entry.pathCount > 1 {
-        choice.dependsOnPath = true
-        guard covers(path, entry) else { continue }
+      selection.expiresAt = min(selection.expiresAt, entry.expiresAt)
+      if entry.pathLength > 1 {
+        selection.dependsOnPath = true
+        guard pathMatches(path, entry) else { continue }
       }
-      entries[number].used = moment
-      choice.cookies.append(
-        Choice.Cookie(domain: index, pair: entry.pair, pathCount: entry.pathCount, created: entry.created))
+      entries[entryIndex].lastAccessed = logicalTime
+      selection.cookies.append(
+        Selection.Cookie(domain: index, pair: entry.pair, pathLength: entry.pathLength, created: entry.created))
     }
   }
 
   /// Returns whether an unexpired Secure cookie has the same name as `cookie` and a path that covers `cookie`'s path.
-  func hasSecureOne(like cookie: StoredCookie, at now: Timestamp) -> Bool {
+  func hasSecureCookie(shadowedBy cookie: StoredCookie, at now: Timestamp) -> Bool {
     for entry in entries
-    where entry.isSecure && entry.expiresAt > now && Int(entry.nameCount) == cookie.nameCount
-      && text.span.holds(cookie.name.span, at: entry.start) && covers(cookie.path.span, entry)
+    where entry.isSecure && entry.expiresAt > now && Int(entry.nameLength) == cookie.nameLength
+      && text.span.matches(cookie.name.span, at: entry.start) && pathMatches(cookie.path.span, entry)
     { return true }
     return false
   }
 
-  func append(_ cookie: Choice.Cookie, to field: inout [UInt8]) { field += text[cookie.pair] }
+  func append(_ cookie: Selection.Cookie, to field: inout [UInt8]) { field += text[cookie.pair] }
 
   /// Returns whether `path` path-matches the cookie's path: it is the same path or one below it (RFC 6265, section
   /// 5.1.4).
-  private func covers(_ path: Span<UInt8>, _ entry: Entry) -> Bool {
-    let count = Int(entry.pathCount)
+  private func pathMatches(_ path: Span<UInt8>, _ entry: Entry) -> Bool {
+    let count = Int(entry.pathLength)
     if count <= 1 { return true }
-    guard path.count >= count, path.holds(text.span.extracting(entry.path), at: 0) else { return false }
+    guard path.count >= count, path.matches(text.span.extracting(entry.path), at: 0) else { return false }
     return path.count == count || path[count - 1] == Octet.slash || path[count] == Octet.slash
   }
 }
@@ -182,15 +182,15 @@ extension Timestamp {
 
 extension Span<UInt8> {
   /// Returns whether this host name is `domain` or one of its subdomains.
-  func isIn(_ domain: Span<UInt8>) -> Bool {
+  func domainMatches(_ domain: Span<UInt8>) -> Bool {
     let start = count - domain.count
-    return holds(domain, at: start) && (start == 0 || self[start - 1] == Octet.dot)
+    return matches(domain, at: start) && (start == 0 || self[start - 1] == Octet.dot)
   }
 
   /// Returns whether the bytes at offset `start` equal `other`.
-  func holds(_ other: Span<UInt8>, at start: Int) -> Bool {
+  func matches(_ other: Span<UInt8>, at start: Int) -> Bool {
     guard start >= 0, count - start >= other.count else { return false }
-    for place in 0..<other.count where self[start + place] != other[place] { return false }
+    for index in 0..<other.count where self[start + index] != other[index] { return false }
     return true
   }
 }

@@ -44,11 +44,11 @@ package enum CookieField {
   /// Removes from a redirected request those of its own cookies that the redirect response sets, so that the jar's
   /// values are sent from then on. Otherwise, a page that redirects until its cookie changes would cause a redirect
   /// loop.
-  package static func yield(_ request: inout HTTPHeaders, to answer: HTTPHeaders) {
-    let bytes = answer.bytes.span
+  package static func removeOverriddenCookies(_ request: inout HTTPHeaders, setBy response: HTTPHeaders) {
+    let bytes = response.bytes.span
     var names: Set<ArraySlice<UInt8>> = []
-    for field in answer.fields where bytes.equals("set-cookie", in: field.name) {
-      names.insert(answer.bytes[SetCookieField(bytes, field.value).name])
+    for field in response.fields where bytes.equals("set-cookie", in: field.name) {
+      names.insert(response.bytes[SetCookieField(bytes, field.value).name])
     }
     let own = pairs(in: request)
     let kept = own.filter { !names.contains(name(of: $0)) }
@@ -58,19 +58,21 @@ package enum CookieField {
     var field: [UInt8] = []
     for pair in kept { append(pair, to: &field) }
     let (start, label) = (request.bytes.count, Array("Cookie".utf8))
-    let place = start + label.count
+    let valueStart = start + label.count
     request = HTTPHeaders(
       bytes: request.bytes + label + field,
-      fields: request.fields + [HTTPHeaders.Field(name: start..<place, value: place..<place + field.count)])
+      fields: request.fields + [
+        HTTPHeaders.Field(name: start..<valueStart, value: valueStart..<valueStart + field.count)
+      ])
   }
 
-  static func separate(_ field: inout [UInt8]) {
+  static func appendSeparator(_ field: inout [UInt8]) {
     field.append(Octet.semicolon)
     field.append(Octet.space)
   }
 
   private static func append(_ pair: ArraySlice<UInt8>, to field: inout [UInt8]) {
-    if !field.isEmpty { separate(&field) }
+    if !field.isEmpty { appendSeparator(&field) }
     field += pair
   }
 

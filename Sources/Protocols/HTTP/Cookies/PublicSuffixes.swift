@@ -8,7 +8,7 @@ package struct PublicSuffixes: Sendable {
     /// A wildcard rule, such as `*.ck`: every direct subdomain is a public suffix.
     static let childrenAreSuffixes = Rule(rawValue: 2)
     /// An exception rule, such as `!www.ck`: the name is not a public suffix although a wildcard matches it.
-    static let isNone = Rule(rawValue: 4)
+    static let isException = Rule(rawValue: 4)
   }
 
   /// The rules, keyed by the 64-bit hash of the name; the names themselves are not stored. At worst, a hash collision
@@ -19,7 +19,7 @@ package struct PublicSuffixes: Sendable {
   /// second-level domains of country-code registries, such as `co.uk` and `com.br`. It lacks geographic suffixes
   /// (`chiyoda.tokyo.jp`) and those of hosting providers (`github.io`), so sites under them could set cookies for each
   /// other.
-  package static let withoutList = PublicSuffixes()
+  package static let fallback = PublicSuffixes()
 
   private init() {}
 
@@ -50,26 +50,26 @@ package struct PublicSuffixes: Sendable {
     var hash = NameHash()
     // These are the offsets of the longest public suffix so far and of the domain examined last.
     var (suffixStart, start) = (host.count, host.count)
-    var parentsRule = Rule.childrenAreSuffixes  // The default rule: an unlisted TLD is a public suffix.
+    var parentRule = Rule.childrenAreSuffixes  // The default rule: an unlisted TLD is a public suffix.
     var end = host.count
     while end > 0 {
-      let parentsStart = start
+      let parentStart = start
       start = end
       while start > 0, host[start - 1] != Octet.dot {
         start -= 1
         hash.add(host[start])
       }
-      let rule = rules.isEmpty ? Self.ruleWithoutList(host, start) : rules[hash.value] ?? []
-      if rule.contains(.isNone) { return parentsStart }
-      if rule.contains(.isSuffix) || parentsRule.contains(.childrenAreSuffixes) { suffixStart = start }
-      parentsRule = rule
+      let rule = rules.isEmpty ? Self.fallbackRule(host, start) : rules[hash.value] ?? []
+      if rule.contains(.isException) { return parentStart }
+      if rule.contains(.isSuffix) || parentRule.contains(.childrenAreSuffixes) { suffixStart = start }
+      parentRule = rule
       hash.add(Octet.dot)
       end = start - 1
     }
     return suffixStart
   }
 
-  private static func ruleWithoutList(_ host: Span<UInt8>, _ start: Int) -> Rule {
+  private static func fallbackRule(_ host: Span<UInt8>, _ start: Int) -> Rule {
     let dot = host.count - 3
     guard dot > start, host[dot] == Octet.dot else { return [] }
     for name in registryNames where host.equals(name, in: start..<dot) { return .isSuffix }
@@ -86,7 +86,7 @@ package struct PublicSuffixes: Sendable {
     guard let first = line.first, first != Octet.slash else { return }
     var name = line.prefix { $0 > Octet.space }
     var rule = Rule.isSuffix
-    if first == UInt8(ascii: "!") { (name, rule) = (name.dropFirst(), .isNone) }
+    if first == UInt8(ascii: "!") { (name, rule) = (name.dropFirst(), .isException) }
     if first == UInt8(ascii: "*") { (name, rule) = (name.dropFirst(2), .childrenAreSuffixes) }
     guard !name.isEmpty else { return }
     let hash = name.allSatisfy { $0 < 0x80 } ? NameHash(name) : NameHash(Self.ascii(name)[...])

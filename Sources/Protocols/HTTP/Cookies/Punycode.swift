@@ -3,20 +3,20 @@
 enum Punycode {
   /// Encodes one lowercase UTF-8 label, without the `xn--` prefix.
   static func encode(_ label: ArraySlice<UInt8>) -> [UInt8] {
-    let letters = String(decoding: label, as: UTF8.self).unicodeScalars.map(\.value)
-    var output = letters.filter { $0 < 0x80 }.map { UInt8($0) }
+    let codePoints = String(decoding: label, as: UTF8.self).unicodeScalars.map(\.value)
+    var output = codePoints.filter { $0 < 0x80 }.map { UInt8($0) }
     let basicCount = output.count
     if basicCount > 0 { output.append(Octet.hyphen) }
     var (next, delta, bias): (UInt32, UInt32, UInt32) = (128, 0, 72)
     var handled = basicCount
-    while handled < letters.count {
+    while handled < codePoints.count {
       // Code points are encoded in numeric order, not in order of position.
-      let least = letters.reduce(.max) { $1 >= next ? min($0, $1) : $0 }
-      delta &+= (least - next) &* UInt32(handled + 1)
-      next = least
-      for letter in letters {
-        if letter < next { delta &+= 1 }
-        guard letter == next else { continue }
+      let minimum = codePoints.reduce(.max) { $1 >= next ? min($0, $1) : $0 }
+      delta &+= (minimum - next) &* UInt32(handled + 1)
+      next = minimum
+      for codePoint in codePoints {
+        if codePoint < next { delta &+= 1 }
+        guard codePoint == next else { continue }
         append(delta, bias, to: &output)
         bias = adapted(delta, count: UInt32(handled + 1), isFirst: handled == basicCount)
         delta = 0

@@ -12,17 +12,17 @@ struct SetCookieField {
   private var maxAge: Int64?
 
   /// The maximum length of an attribute value. An attribute with a longer value is ignored.
-  private static let attributeBytes = 1024
+  private static let maxAttributeBytes = 1024
 
   init(_ bytes: Span<UInt8>, _ field: Range<Int>) {
-    var place = field.lowerBound
-    let pair = Self.next(bytes, &place, field.upperBound)
+    var offset = field.lowerBound
+    let pair = Self.nextPair(bytes, &offset, field.upperBound)
     (name, value) = (pair.name, pair.value ?? 0..<0)
     if pair.value == nil { (name, value) = (0..<0, pair.name) }
-    while place < field.upperBound {
-      place += 1
-      let attribute = Self.next(bytes, &place, field.upperBound)
-      take(bytes, attribute.name, attribute.value ?? 0..<0)
+    while offset < field.upperBound {
+      offset += 1
+      let attribute = Self.nextPair(bytes, &offset, field.upperBound)
+      applyAttribute(bytes, attribute.name, attribute.value ?? 0..<0)
     }
   }
 
@@ -34,8 +34,8 @@ struct SetCookieField {
   }
 
   /// Applies one attribute. If an attribute is repeated, the last occurrence wins.
-  private mutating func take(_ bytes: Span<UInt8>, _ name: Range<Int>, _ value: Range<Int>) {
-    guard value.count <= Self.attributeBytes else { return }
+  private mutating func applyAttribute(_ bytes: Span<UInt8>, _ name: Range<Int>, _ value: Range<Int>) {
+    guard value.count <= Self.maxAttributeBytes else { return }
     switch name.count {
     case 4 where bytes.equals("path", in: name): path = value
     case 6 where bytes.equals("secure", in: name): isSecure = true
@@ -44,7 +44,7 @@ struct SetCookieField {
       // An IPv6 address has brackets in a URL, but not in the host that the domain is compared with.
       if value.count > 2, bytes[value.lowerBound] == UInt8(ascii: "[") { domain = value.dropFirst().dropLast() }
     case 7 where bytes.equals("max-age", in: name): if let age = Self.seconds(bytes, value) { maxAge = age }
-    case 7 where bytes.equals("expires", in: name): if let date = CookieDate.read(bytes, value) { expires = date }
+    case 7 where bytes.equals("expires", in: name): if let date = CookieDate.parse(bytes, value) { expires = date }
     case 8 where bytes.equals("httponly", in: name): isHTTPOnly = true
     default: break
     }
@@ -52,17 +52,17 @@ struct SetCookieField {
 
   /// Parses up to the next semicolon and splits at the first equals sign, trimming whitespace from both parts. `value`
   /// is nil if there is no equals sign.
-  private static func next(
-    _ bytes: Span<UInt8>, _ place: inout Int, _ end: Int
+  private static func nextPair(
+    _ bytes: Span<UInt8>, _ offset: inout Int, _ end: Int
   ) -> (name: Range<Int>, value: Range<Int>?) {
-    let start = place
+    let start = offset
     var equals: Int?
-    while place < end, bytes[place] != Octet.semicolon {
-      if equals == nil, bytes[place] == Octet.equals { equals = place }
-      place += 1
+    while offset < end, bytes[offset] != Octet.semicolon {
+      if equals == nil, bytes[offset] == Octet.equals { equals = offset }
+      offset += 1
     }
-    guard let equals else { return (bytes.trimmed(start..<place), nil) }
-    return (bytes.trimmed(start..<equals), bytes.trimmed(equals + 1..<place))
+    guard let equals else { return (bytes.trimmed(start..<offset), nil) }
+    return (bytes.trimmed(start..<equals), bytes.trimmed(equals + 1..<offset))
   }
 
   /// Parses a `Max-Age` value: digits with an optional minus sign. To avoid overflow, further digits are ignored once
@@ -72,9 +72,9 @@ struct SetCookieField {
     let digits = value.dropFirst(isNegative ? 1 : 0)
     guard !digits.isEmpty else { return nil }
     var number: Int64 = 0
-    for place in digits {
-      guard Octet.isDigit(bytes[place]) else { return nil }
-      if number < 1 << 40 { number = number * 10 + Int64(bytes[place] - Octet.zero) }
+    for offset in digits {
+      guard Octet.isDigit(bytes[offset]) else { return nil }
+      if number < 1 << 40 { number = number * 10 + Int64(bytes[offset] - Octet.zero) }
     }
     return isNegative ? -number : number
   }
@@ -83,8 +83,8 @@ struct SetCookieField {
 extension Span<UInt8> {
   fileprivate func trimmed(_ range: Range<Int>) -> Range<Int> {
     var (start, end) = (range.lowerBound, range.upperBound)
-    while start < end, Octet.isBlank(self[start]) { start += 1 }
-    while end > start, Octet.isBlank(self[end - 1]) { end -= 1 }
+    while start < end, Octet.isWhitespace(self[start]) { start += 1 }
+    while end > start, Octet.isWhitespace(self[end - 1]) { end -= 1 }
     return start..<end
   }
 }

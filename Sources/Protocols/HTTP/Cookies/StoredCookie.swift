@@ -4,7 +4,7 @@ package import Clockwork
 package struct StoredCookie: Sendable, Equatable {
   /// The cookie as it is sent: `name=value`, or only the value if it has no name.
   let pair: [UInt8]
-  let nameCount: Int
+  let nameLength: Int
   /// The domain, in lowercase and without a leading dot.
   package let domain: [UInt8]
   /// Whether the cookie is also sent to subdomains. It is false for a host-only cookie.
@@ -15,19 +15,19 @@ package struct StoredCookie: Sendable, Equatable {
   /// The expiry time, or nil for a session cookie.
   package let expiresAt: Timestamp?
 
-  package var name: ArraySlice<UInt8> { pair[..<nameCount] }
-  package var value: ArraySlice<UInt8> { nameCount == 0 ? pair[...] : pair[(nameCount + 1)...] }
+  package var name: ArraySlice<UInt8> { pair[..<nameLength] }
+  package var value: ArraySlice<UInt8> { nameLength == 0 ? pair[...] : pair[(nameLength + 1)...] }
 
   /// A human-readable reason why browsers would reject the cookie, or nil if it is valid.
-  package var flaw: String? {
+  package var validationError: String? {
     if pair.isEmpty { return "it has neither a name nor a value" }
     if name.contains(Octet.tab) { return "its name contains a tab" }
-    if pair.count > Self.pairBytes { return "its name and value are longer than 4,096 bytes together" }
-    if path.count > Self.pathBytes { return "its path is longer than 8,192 bytes" }
+    if pair.count > Self.maxPairBytes { return "its name and value are longer than 4,096 bytes together" }
+    if path.count > Self.maxPathBytes { return "its path is longer than 8,192 bytes" }
     // The prefixes are matched against the whole pair, so that a nameless cookie cannot impersonate a prefixed one.
     let (secure, host) = (begins(with: "__secure-"), begins(with: "__host-"))
     guard secure || host else { return nil }
-    if nameCount == 0 { return "it has no name, and its value could be mistaken for one" }
+    if nameLength == 0 { return "it has no name, and its value could be mistaken for one" }
     if !isSecure { return "its name prefix requires a Secure cookie" }
     if host, includesSubdomains || path != [Octet.slash] {
       return "its name prefix requires a host-only cookie with the path '/'"
@@ -35,12 +35,12 @@ package struct StoredCookie: Sendable, Equatable {
     return nil
   }
 
-  package func isAlive(at now: Timestamp) -> Bool { expiresAt.map { $0 > now } ?? true }
+  package func isUnexpired(at now: Timestamp) -> Bool { expiresAt.map { $0 > now } ?? true }
 
   /// The maximum length of `name=value`, including the equals sign.
-  private static let pairBytes = 4096 + 1
+  private static let maxPairBytes = 4096 + 1
   /// The maximum path length. Servers do not accept longer URLs.
-  private static let pathBytes = 8192
+  private static let maxPathBytes = 8192
 
   /// Returns whether the pair starts with `prefix`. The comparison is case-insensitive, because servers may ignore
   /// case.
@@ -60,7 +60,7 @@ extension StoredCookie {
     if !name.isEmpty { pair.append(Octet.equals) }
     pair += value
     self.init(
-      pair: pair, nameCount: name.count, domain: domain.map(Octet.lowercased), includesSubdomains: includesSubdomains,
+      pair: pair, nameLength: name.count, domain: domain.map(Octet.lowercased), includesSubdomains: includesSubdomains,
       path: path, isSecure: isSecure, isHTTPOnly: isHTTPOnly, expiresAt: expiresAt)
   }
 }

@@ -7,11 +7,11 @@
 enum IDNA {
   /// The maximum input length in bytes. It is far above the DNS limit of 253 characters, and bounds Punycode's
   /// quadratic running time.
-  private static let longestName = 1_024
+  private static let maxNameLength = 1_024
   private static let prefix = Array("xn--".utf8)
 
   static func toASCII(_ name: ArraySlice<UInt8>) -> [UInt8]? {
-    guard name.count <= longestName, let mapped = mapped(String(decoding: name, as: UTF8.self)) else { return nil }
+    guard name.count <= maxNameLength, let mapped = mapped(String(decoding: name, as: UTF8.self)) else { return nil }
     var labels: [[UInt8]] = []
     for label in Array(mapped.utf8).split(separator: Octet.dot, omittingEmptySubsequences: false) {
       if label.allSatisfy({ $0 < 0x80 }) {

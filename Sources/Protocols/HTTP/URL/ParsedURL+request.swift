@@ -6,12 +6,12 @@ extension ParsedURL {
   /// `␣HTTP:\\Shop.example\a b/../ü?q=ö "x"␣` becomes `http://shop.example/%C3%BC?q=%C3%B6%20%22x%22`.
   ///
   /// - Parameter schemes: the allowed schemes. The first two must be `http` and `https`.
-  package init(request written: [UInt8], schemes: [String] = ["http", "https"]) throws(URLFlaw) {
-    if let url = PlainURL.parse(written[...]) {
+  package init(request input: [UInt8], schemes: [String] = ["http", "https"]) throws(URLParseError) {
+    if let url = PlainURL.parse(input[...]) {
       self = url
       return
     }
-    let text = try Self.trimmed(written)
+    let text = try Self.trimmed(input)
     try Self.checkScheme(of: text, schemes)
     self = try URLParser.parse(text, base: nil, dialect: .request)
   }
@@ -19,7 +19,7 @@ extension ParsedURL {
   /// Resolves a redirect's `Location` against this URL (RFC 9110, section 10.2.2). The result inherits the fragment if
   /// `location` has none, and never inherits the credentials. The server's path and query bytes are not transcoded,
   /// whatever their charset.
-  package func following(_ location: some Sequence<UInt8>) throws(URLFlaw) -> ParsedURL {
+  package func resolvingRedirect(_ location: some Sequence<UInt8>) throws(URLParseError) -> ParsedURL {
     var text = Array(try Self.trimmed(location.filter { !URLParser.isTabOrNewline($0) }))
     if !text.contains(Octet.hash) { text += bytes[layout.queryEnd...] }
     if let colon = URLScheme.end(in: text[...]), !text[..<colon].lazy.map(Octet.lowercased).elementsEqual(scheme.utf8) {
@@ -29,28 +29,30 @@ extension ParsedURL {
   }
 
   /// Trims surrounding whitespace. Throws if the remaining text contains a control character.
-  private static func trimmed(_ written: [UInt8]) throws(URLFlaw) -> ArraySlice<UInt8> {
-    let text = URLWhitespace.trimmed(written)
+  private static func trimmed(_ input: [UInt8]) throws(URLParseError) -> ArraySlice<UInt8> {
+    let text = URLWhitespace.trimmed(input)
     guard let index = text.firstIndex(where: { $0 < 0x20 || $0 == 0x7f }) else { return text }
-    throw .control(text[index], at: String(decoding: written[..<index], as: UTF8.self).count + 1)
+    throw .control(text[index], at: String(decoding: input[..<index], as: UTF8.self).count + 1)
   }
 
-  private static func checkScheme(of text: ArraySlice<UInt8>, _ schemes: [String]) throws(URLFlaw) {
-    guard let first = text.first else { throw URLFlaw(text: "it is empty") }
+  private static func checkScheme(of text: ArraySlice<UInt8>, _ schemes: [String]) throws(URLParseError) {
+    guard let first = text.first else { throw URLParseError(text: "it is empty") }
     if first == UInt8(ascii: "<") || first == Octet.quote || first == UInt8(ascii: "'") {
-      throw URLFlaw(text: "it starts with \(UnicodeScalar(first)); remove the enclosing quotes or brackets")
+      throw URLParseError(text: "it starts with \(UnicodeScalar(first)); remove the enclosing quotes or brackets")
     }
-    var missing: URLFlaw { URLFlaw(text: "it has no scheme; put \(schemes[0]):// or \(schemes[1]):// in front of it") }
+    var missing: URLParseError {
+      URLParseError(text: "it has no scheme; put \(schemes[0]):// or \(schemes[1]):// in front of it")
+    }
     guard let colon = URLScheme.end(in: text) else { throw missing }
     let (scheme, rest) = (String(decoding: text[..<colon].map(Octet.lowercased), as: UTF8.self), text[(colon + 1)...])
     guard schemes.contains(scheme) else {
       // In `localhost:8000/x`, the apparent scheme is a host name followed by a port.
       let digits = rest[..<URLAuthority(rest).endIndex]
       if !digits.isEmpty, digits.allSatisfy(Octet.isDigit) { throw missing }
-      throw URLFlaw(text: "its scheme is \"\(scheme)\", not one of \(schemes.joined(separator: ", "))")
+      throw URLParseError(text: "its scheme is \"\(scheme)\", not one of \(schemes.joined(separator: ", "))")
     }
     guard rest.first == Octet.slash || rest.first == Octet.backslash else {
-      throw URLFlaw(text: "it lacks the two slashes after \"\(scheme):\"")
+      throw URLParseError(text: "it lacks the two slashes after \"\(scheme):\"")
     }
   }
 }

@@ -3,7 +3,7 @@
 /// give the same result for plain URLs.
 package enum PlainURL {
   /// The bytes that `scan` must inspect: delimiters, and bytes that may need encoding or normalization.
-  private static let notable = URLByteSet.path.adding(":\\'/")
+  private static let specialBytes = URLByteSet.path.adding(":\\'/")
 
   static func parse(_ url: ArraySlice<UInt8>) -> ParsedURL? {
     layout(of: url.span).map { ParsedURL(bytes: Array(url), layout: $0) }
@@ -81,7 +81,8 @@ package enum PlainURL {
   static func resolve(_ link: ArraySlice<UInt8>, base: ParsedURL) -> ParsedURL? {
     guard base.isHTTP, base.layout.pathEnd > base.layout.pathStart, !link.isEmpty else { return nil }
     let (text, baseText) = (link.span, base.bytes.span)
-    guard let (kept, start) = joint(of: text, baseText, base.layout), let (pathEnd, queryEnd) = scan(text, from: start)
+    guard let (kept, start) = splicePoint(of: text, baseText, base.layout),
+      let (pathEnd, queryEnd) = scan(text, from: start)
     else { return nil }
     var layout = base.layout
     (layout.pathEnd, layout.queryEnd) = (kept + pathEnd - start, kept + queryEnd - start)
@@ -97,7 +98,7 @@ package enum PlainURL {
 
   /// Returns the length of the base URL's prefix to keep, which ends in a slash, and the offset in `link` of the bytes
   /// to append to it. Returns nil if the link needs the full parser.
-  private static func joint(of link: Span<UInt8>, _ base: Span<UInt8>, _ layout: URLLayout) -> (Int, Int)? {
+  private static func splicePoint(of link: Span<UInt8>, _ base: Span<UInt8>, _ layout: URLLayout) -> (Int, Int)? {
     let root = layout.pathStart + 1
     if link[0] == Octet.slash { return link.count > 1 && link[1] == Octet.slash ? nil : (root, 1) }
     if link[0] == Octet.question || link[0] == Octet.hash { return nil }
@@ -114,15 +115,15 @@ package enum PlainURL {
   /// Returns the offsets at which the path and the query end, or nil if the link may contain a scheme, a dot segment or
   /// a byte that needs percent-encoding.
   private static func scan(_ link: Span<UInt8>, from start: Int) -> (Int, Int)? {
-    func mayBeDots(at index: Int) -> Bool {
+    func mayBeDotSegment(at index: Int) -> Bool {
       index < link.count && (link[index] == Octet.dot || link[index] == Octet.percent)
     }
-    if mayBeDots(at: start) { return nil }
-    let notable = notable
+    if mayBeDotSegment(at: start) { return nil }
+    let specialBytes = specialBytes
     var (pathEnd, queryEnd) = (link.count, link.count)
-    for index in start..<link.count where notable.contains(link[index]) {
+    for index in start..<link.count where specialBytes.contains(link[index]) {
       switch link[index] {
-      case Octet.slash: if mayBeDots(at: index + 1) { return nil }
+      case Octet.slash: if mayBeDotSegment(at: index + 1) { return nil }
       case Octet.colon: if start == 0 { return nil }
       case Octet.question: pathEnd = min(pathEnd, index)
       case Octet.hash: (pathEnd, queryEnd) = (min(pathEnd, index), min(queryEnd, index))

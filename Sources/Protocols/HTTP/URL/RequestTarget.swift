@@ -9,44 +9,45 @@ package enum RequestTarget {
     // Guarded by: the caller, which owns the bytes and keeps them valid until this function returns.
     let bytes = UnsafeRawBufferPointer(url)
     guard bytes.count > 16 else { return isNormalized(short: url[start...]) }
-    var place = start
-    while place < bytes.count {
+    var offset = start
+    while offset < bytes.count {
       // The last 16-byte block may overlap bytes that were already checked, or the host.
-      let next = min(place, bytes.count - 16)
-      let these = bytes.loadUnaligned(fromByteOffset: next, as: Bytes.self)
-      guard areNormalized(these, behind: bytes.loadUnaligned(fromByteOffset: next - 1, as: Bytes.self)) else {
+      let next = min(offset, bytes.count - 16)
+      let block = bytes.loadUnaligned(fromByteOffset: next, as: Bytes.self)
+      guard areNormalized(block, precededBy: bytes.loadUnaligned(fromByteOffset: next - 1, as: Bytes.self)) else {
         return false
       }
-      place += 16
+      offset += 16
     }
     return true
   }
 
   private static func isNormalized(short rest: Slice<UnsafeBufferPointer<UInt8>>) -> Bool {
-    var (these, before) = (Bytes(repeating: UInt8(ascii: "x")), Bytes(repeating: UInt8(ascii: "x")))
-    for (place, byte) in rest.enumerated() {
-      these[place] = byte
-      if place < 15 { before[place + 1] = byte }
+    var (block, before) = (Bytes(repeating: UInt8(ascii: "x")), Bytes(repeating: UInt8(ascii: "x")))
+    for (offset, byte) in rest.enumerated() {
+      block[offset] = byte
+      if offset < 15 { before[offset + 1] = byte }
     }
-    return areNormalized(these, behind: before)
+    return areNormalized(block, precededBy: before)
   }
 
   /// - Parameter before: the byte that precedes each lane of `bytes` in the URL.
   @inline(__always)
-  private static func areNormalized(_ bytes: Bytes, behind before: Bytes) -> Bool {
+  private static func areNormalized(_ bytes: Bytes, precededBy before: Bytes) -> Bool {
     func any(_ character: Unicode.Scalar) -> SIMDMask<Bytes.MaskStorage> {
       bytes .== Bytes(repeating: UInt8(ascii: character))
     }
     // Each of these pairs differs in one bit, so one comparison finds both: " and #, < and >, \ and ^, } and DEL.
     let (one, two) = (bytes | Bytes(repeating: 1), bytes | Bytes(repeating: 2))
     // The signed comparison matches spaces, control characters and non-ASCII bytes, which are negative.
-    var odd = SIMD16<Int8>(truncatingIfNeeded: bytes) .<= SIMD16<Int8>(repeating: 0x20)
-    odd = odd .| (one .== Bytes(repeating: UInt8(ascii: "#"))) .| (two .== Bytes(repeating: UInt8(ascii: ">")))
-    odd = odd .| (two .== Bytes(repeating: UInt8(ascii: "^"))) .| (two .== Bytes(repeating: 0x7f))
-    odd = odd .| any("'") .| any("`") .| any("{")
+    var needsParsing = SIMD16<Int8>(truncatingIfNeeded: bytes) .<= SIMD16<Int8>(repeating: 0x20)
+    needsParsing = needsParsing .| (one .== Bytes(repeating: UInt8(ascii: "#")))
+      .| (two .== Bytes(repeating: UInt8(ascii: ">")))
+    needsParsing = needsParsing .| (two .== Bytes(repeating: UInt8(ascii: "^"))) .| (two .== Bytes(repeating: 0x7f))
+    needsParsing = needsParsing .| any("'") .| any("`") .| any("{")
     // A dot after a slash starts a dot segment or the name of a hidden file.
-    odd = odd .| (any(".") .& (before .== Bytes(repeating: UInt8(ascii: "/"))))
-    let halves = unsafeBitCast(odd, to: SIMD2<UInt64>.self)
+    needsParsing = needsParsing .| (any(".") .& (before .== Bytes(repeating: UInt8(ascii: "/"))))
+    let halves = unsafeBitCast(needsParsing, to: SIMD2<UInt64>.self)
     return halves.x | halves.y == 0
   }
 }

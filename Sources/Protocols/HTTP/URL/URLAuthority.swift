@@ -50,21 +50,21 @@ package struct URLAuthority {
   /// Validates everything except the characters of the host.
   ///
   /// - Parameter rest: the part of the URL after the authority.
-  func validate(needsHost: Bool, before rest: ArraySlice<UInt8>) throws(URLFlaw) {
+  func validate(needsHost: Bool, before rest: ArraySlice<UInt8>) throws(URLParseError) {
     if host.first == UInt8(ascii: "[") {
       guard host.last == UInt8(ascii: "]") else {
-        throw URLFlaw(text: "its host has no closing bracket")
+        throw URLParseError(text: "its host has no closing bracket")
       }
       guard afterHost.isEmpty || afterHost.first == Octet.colon else {
-        throw URLFlaw(text: "something other than a port follows its IPv6 address")
+        throw URLParseError(text: "something other than a port follows its IPv6 address")
       }
     } else if afterHost.dropFirst().contains(Octet.colon) {
-      throw URLFlaw(text: "its host has several colons; put an IPv6 address in brackets, as in [::1]:80")
+      throw URLParseError(text: "its host has several colons; put an IPv6 address in brackets, as in [::1]:80")
     }
-    if host.isEmpty, needsHost || userInfo != nil || !afterHost.isEmpty { throw URLFlaw(text: "it has no host") }
+    if host.isEmpty, needsHost || userInfo != nil || !afterHost.isEmpty { throw URLParseError(text: "it has no host") }
     guard afterHost.count > 1, port == nil else { return }
     // In `http://ann:pass/word@host/`, the slash in the password ends the authority, so `pass` is parsed as the port.
     let hint = rest.contains(Octet.at) ? "; in a password, / ? and # are written %2F, %3F and %23" : ""
-    throw URLFlaw(text: "its port is not a number from 0 to 65535\(hint)")
+    throw URLParseError(text: "its port is not a number from 0 to 65535\(hint)")
   }
 }

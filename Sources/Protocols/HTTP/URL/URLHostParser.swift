@@ -5,7 +5,7 @@ enum URLHostParser {
   /// - Parameter host: the host as written. If it begins with `[`, it must end with `]`.
   static func append(
     _ host: ArraySlice<UInt8>, to bytes: inout [UInt8], isSpecial: Bool, dialect: URLDialect
-  ) throws(URLFlaw) {
+  ) throws(URLParseError) {
     if host.first == UInt8(ascii: "[") { return try appendIPv6(host, to: &bytes, dialect: dialect) }
     guard isSpecial else { return try appendOpaque(host, to: &bytes) }
     var name = host.contains(Octet.percent) ? PercentEncoding.decoded(host, plusIsSpace: false)[...] : host
@@ -23,7 +23,7 @@ enum URLHostParser {
   }
 
   private static func appendIPv6(_ host: ArraySlice<UInt8>, to bytes: inout [UInt8], dialect: URLDialect)
-    throws(URLFlaw)
+    throws(URLParseError)
   {
     let text = host.dropFirst().dropLast()
     let end = dialect == .request ? text.firstIndex(of: Octet.percent) ?? text.endIndex : text.endIndex
@@ -39,7 +39,7 @@ enum URLHostParser {
   }
 
   /// Appends an opaque host, the host of a non-special scheme, preserving its case and percent-escapes.
-  private static func appendOpaque(_ host: ArraySlice<UInt8>, to bytes: inout [UInt8]) throws(URLFlaw) {
+  private static func appendOpaque(_ host: ArraySlice<UInt8>, to bytes: inout [UInt8]) throws(URLParseError) {
     guard !host.contains(where: "\0 #/:<>?@[\\]^|".utf8.contains) else { throw .host(host) }
     URLByteSet.controls.encode(host, to: &bytes)
   }

@@ -5,24 +5,26 @@ struct URLParser {
   private var layout = URLLayout()
   private let dialect: URLDialect
 
-  static func parse(_ written: ArraySlice<UInt8>, base: ParsedURL?, dialect: URLDialect) throws(URLFlaw) -> ParsedURL {
-    if let url = PlainURL.parse(written) { return url }
-    if let base, let url = PlainURL.resolve(written, base: base) { return url }
-    return try parseInFull(written, base: base, dialect: dialect)
+  static func parse(_ input: ArraySlice<UInt8>, base: ParsedURL?, dialect: URLDialect) throws(URLParseError)
+    -> ParsedURL
+  {
+    if let url = PlainURL.parse(input) { return url }
+    if let base, let url = PlainURL.resolve(input, base: base) { return url }
+    return try parseInFull(input, base: base, dialect: dialect)
   }
 
   /// Parses a URL without trying the `PlainURL` fast paths.
   static func parseInFull(
-    _ written: ArraySlice<UInt8>, base: ParsedURL?, dialect: URLDialect
-  ) throws(URLFlaw) -> ParsedURL {
+    _ input: ArraySlice<UInt8>, base: ParsedURL?, dialect: URLDialect
+  ) throws(URLParseError) -> ParsedURL {
     var parser = URLParser(dialect: dialect)
-    try parser.read(stripped(written), base: base)
+    try parser.read(stripped(input), base: base)
     return ParsedURL(bytes: parser.bytes, layout: parser.layout)
   }
 
   /// Removes leading and trailing control characters and spaces, and all tabs and newlines.
-  private static func stripped(_ written: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    var text = written.drop { $0 <= Octet.space }
+  private static func stripped(_ input: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    var text = input.drop { $0 <= Octet.space }
     while let last = text.last, last <= Octet.space { text = text.dropLast() }
     return text.contains(where: isTabOrNewline) ? text.filter { !isTabOrNewline($0) }[...] : text
   }
@@ -35,7 +37,7 @@ struct URLParser {
 
   private func isSlash(_ byte: UInt8) -> Bool { byte == Octet.slash || byte == Octet.backslash && isSpecial }
 
-  private mutating func read(_ text: ArraySlice<UInt8>, base: ParsedURL?) throws(URLFlaw) {
+  private mutating func read(_ text: ArraySlice<UInt8>, base: ParsedURL?) throws(URLParseError) {
     let hash = text.firstIndex(of: Octet.hash) ?? text.endIndex
     let question = text[..<hash].firstIndex(of: Octet.question) ?? hash
     var (head, query) = (text[..<question], text[question..<hash])
@@ -47,11 +49,13 @@ struct URLParser {
     }
     // `http:page` is relative to an `http` base.
     if let base, colon == nil || layout.scheme != .other && layout.scheme == base.layout.scheme {
-      guard !Self.hasOpaquePath(base) || text.first == Octet.hash else { throw URLFlaw(text: "its base has no path") }
+      guard !Self.hasOpaquePath(base) || text.first == Octet.hash else {
+        throw URLParseError(text: "its base has no path")
+      }
       try resolve(head, against: base, in: text)
       if head.isEmpty, query.isEmpty { query = base.bytes[base.layout.pathEnd..<base.layout.queryEnd] }
     } else {
-      guard colon != nil else { throw URLFlaw(text: "it has no scheme") }
+      guard colon != nil else { throw URLParseError(text: "it has no scheme") }
       try appendAfterScheme(head, in: text)
     }
     endPath()
@@ -68,7 +72,7 @@ struct URLParser {
   }
 
   /// - Parameter text: the whole input, of which `head` is a slice.
-  private mutating func appendAfterScheme(_ head: ArraySlice<UInt8>, in text: ArraySlice<UInt8>) throws(URLFlaw) {
+  private mutating func appendAfterScheme(_ head: ArraySlice<UInt8>, in text: ArraySlice<UInt8>) throws(URLParseError) {
     if isSpecial || beginsWithAuthority(head) { return try appendAuthorityAndPath(head, in: text) }
     (layout.hostStart, layout.hostEnd, layout.pathStart) = (bytes.count, bytes.count, bytes.count)
     if head.first == Octet.slash { return appendSegments(head.dropFirst()) }
@@ -79,7 +83,7 @@ struct URLParser {
 
   private mutating func resolve(
     _ head: ArraySlice<UInt8>, against base: ParsedURL, in text: ArraySlice<UInt8>
-  ) throws(URLFlaw) {
+  ) throws(URLParseError) {
     layout = base.layout
     bytes.removeAll(keepingCapacity: true)
     if beginsWithAuthority(head) {
@@ -107,7 +111,9 @@ struct URLParser {
 
   // MARK: Authority
 
-  private mutating func appendAuthorityAndPath(_ head: ArraySlice<UInt8>, in text: ArraySlice<UInt8>) throws(URLFlaw) {
+  private mutating func appendAuthorityAndPath(_ head: ArraySlice<UInt8>, in text: ArraySlice<UInt8>)
+    throws(URLParseError)
+  {
     let authority = URLAuthority(isSpecial ? head.drop(while: isSlash) : head.dropFirst(2), endsAtBackslash: isSpecial)
     try authority.validate(needsHost: isSpecial, before: text[authority.endIndex...])
     let (port, path) = (authority.port, head[authority.endIndex...])

@@ -1,7 +1,7 @@
 /// Trims the whitespace that often surrounds a URL copied from a web page, a spreadsheet or an email.
 enum URLWhitespace {
-  static func trimmed(_ written: [UInt8]) -> ArraySlice<UInt8> {
-    var text = written[...]
+  static func trimmed(_ input: [UInt8]) -> ArraySlice<UInt8> {
+    var text = input[...]
     while let count = leading(text) { text = text.dropFirst(count) }
     while let count = trailing(text) { text = text.dropLast(count) }
     return text
@@ -9,21 +9,21 @@ enum URLWhitespace {
 
   private static func leading(_ text: ArraySlice<UInt8>) -> Int? {
     guard let first = text.first else { return nil }
-    if isBlank(first) { return 1 }
-    return first < 0x80 ? nil : wide.first { text.starts(with: $0) }?.count
+    if isASCIIWhitespace(first) { return 1 }
+    return first < 0x80 ? nil : unicodeWhitespace.first { text.starts(with: $0) }?.count
   }
 
   private static func trailing(_ text: ArraySlice<UInt8>) -> Int? {
     guard let last = text.last else { return nil }
-    if isBlank(last) { return 1 }
-    return last < 0x80 ? nil : wide.first { text.suffix($0.count).elementsEqual($0) }?.count
+    if isASCIIWhitespace(last) { return 1 }
+    return last < 0x80 ? nil : unicodeWhitespace.first { text.suffix($0.count).elementsEqual($0) }?.count
   }
 
-  private static func isBlank(_ byte: UInt8) -> Bool { byte == Octet.space || byte &- Octet.tab < 5 }
+  private static func isASCIIWhitespace(_ byte: UInt8) -> Bool { byte == Octet.space || byte &- Octet.tab < 5 }
 
   /// The non-ASCII whitespace to trim, in UTF-8: no-break and zero-width spaces, the byte order mark, the line and
   /// paragraph separators, and the ideographic space.
-  private static let wide = [
+  private static let unicodeWhitespace = [
     "\u{a0}", "\u{200b}", "\u{2060}", "\u{feff}", "\u{2028}", "\u{2029}", "\u{202f}", "\u{3000}",
   ]
   .map { Array($0.utf8) }

@@ -6,15 +6,15 @@ package struct WebSocketClose: Equatable, Sendable {
   package let reason: String
 
   /// The maximum length of the reason: a control frame's payload minus the two-byte status code.
-  static let reasonBytes = WebSocketFrame.controlBytes - 2
+  static let maxReasonBytes = WebSocketFrame.maxControlPayloadBytes - 2
 
   /// Traps if `code` must not be sent on the wire. A reason that is too long is truncated at a code point boundary.
   package init(code: WebSocketCloseCode, reason: String = "") {
     precondition(code.mayBeSent, "\(code) may not stand in a Close frame")
-    var kept = reason.unicodeScalars
-    while kept.reduce(0, { $0 + UTF8.width($1) }) > Self.reasonBytes { kept.removeLast() }
+    var truncated = reason.unicodeScalars
+    while truncated.reduce(0, { $0 + UTF8.width($1) }) > Self.maxReasonBytes { truncated.removeLast() }
     self.code = code
-    self.reason = String(kept)
+    self.reason = String(truncated)
   }
 
   /// Parses the payload of a received Close frame.
@@ -23,9 +23,9 @@ package struct WebSocketClose: Equatable, Sendable {
       (code, reason) = (nil, "")
       return
     }
-    guard payload.count >= 2 else { throw .broken("a close frame has a truncated status code") }
+    guard payload.count >= 2 else { throw .protocolError("a close frame has a truncated status code") }
     let code = WebSocketCloseCode(rawValue: UInt16(payload[0]) << 8 | UInt16(payload[1]))
-    guard code.mayBeSent else { throw .broken("the close code \(code) may not be sent") }
+    guard code.mayBeSent else { throw .protocolError("the close code \(code) may not be sent") }
     guard let reason = String(validating: payload[2...], as: UTF8.self) else { throw .notUTF8 }
     (self.code, self.reason) = (code, reason)
   }

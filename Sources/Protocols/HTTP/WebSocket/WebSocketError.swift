@@ -13,7 +13,7 @@ package struct WebSocketError: Error, Equatable, Sendable, CustomStringConvertib
 }
 
 extension WebSocketError {
-  static func broken(_ reason: String) -> WebSocketError { WebSocketError(code: .protocolError, reason: reason) }
+  static func protocolError(_ reason: String) -> WebSocketError { WebSocketError(code: .protocolError, reason: reason) }
   static func tooBig(_ reason: String) -> WebSocketError { WebSocketError(code: .messageTooBig, reason: reason) }
 
   static let notUTF8 = WebSocketError(code: .invalidText, reason: "text is not valid UTF-8")

@@ -12,7 +12,7 @@ struct WebSocketFrame: Sendable, Equatable {
   }
 
   /// The maximum payload length of a control frame.
-  static let controlBytes = 125
+  static let maxControlPayloadBytes = 125
 
   let opcode: Opcode
   /// The FIN bit: whether this is the last fragment of a message. Always true for a control frame.

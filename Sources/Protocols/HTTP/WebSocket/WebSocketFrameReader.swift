@@ -13,8 +13,8 @@ struct WebSocketFrameReader: Sendable {
     case opcode
     case length(WebSocketFrame)
     /// Reading a 2- or 8-byte extended length: the bytes remaining, the total bytes, and the value so far.
-    case extendedLength(WebSocketFrame, due: Int, of: Int, UInt64)
-    case maskingKey(WebSocketFrame, due: Int, UInt32)
+    case extendedLength(WebSocketFrame, remaining: Int, of: Int, UInt64)
+    case maskingKey(WebSocketFrame, remaining: Int, UInt32)
   }
 
   private var stage = Stage.opcode
@@ -26,35 +26,37 @@ struct WebSocketFrameReader: Sendable {
 
   /// Returns the header once it is complete, or nil if all input is consumed and more is needed.
   mutating func next(
-    _ span: Span<UInt8>, _ place: inout Int, _ rules: Rules
+    _ span: Span<UInt8>, _ offset: inout Int, _ rules: Rules
   ) throws(WebSocketError) -> WebSocketFrame? {
-    while place < span.count {
-      let byte = span[place]
-      place += 1
-      if let frame = try take(byte, rules) { return frame }
+    while offset < span.count {
+      let byte = span[offset]
+      offset += 1
+      if let frame = try consume(byte, rules) { return frame }
     }
     return nil
   }
 
-  private mutating func take(_ byte: UInt8, _ rules: Rules) throws(WebSocketError) -> WebSocketFrame? {
+  private mutating func consume(_ byte: UInt8, _ rules: Rules) throws(WebSocketError) -> WebSocketFrame? {
     switch stage {
     case .opcode:
       stage = .length(try Self.frame(byte, rules))
       return nil
-    case .length(let frame): return try takeLength(frame, byte, rules)
-    case .extendedLength(let frame, let due, let count, let high):
-      guard due < 8 || byte & 0x80 == 0 else { throw .broken("a frame's length has its highest bit set") }
+    case .length(let frame): return try consumeLength(frame, byte, rules)
+    case .extendedLength(let frame, let remaining, let count, let high):
+      guard remaining < 8 || byte & 0x80 == 0 else { throw .protocolError("a frame's length has its highest bit set") }
       let value = high << 8 | UInt64(byte)
-      guard due == 1 else {
-        stage = .extendedLength(frame, due: due - 1, of: count, value)
+      guard remaining == 1 else {
+        stage = .extendedLength(frame, remaining: remaining - 1, of: count, value)
         return nil
       }
-      guard value > (count == 2 ? 125 : 0xffff) else { throw .broken("a frame's length is not minimally encoded") }
-      return try lengthIsKnown(frame, Int(value), rules)
-    case .maskingKey(var frame, let due, let high):
+      guard value > (count == 2 ? 125 : 0xffff) else {
+        throw .protocolError("a frame's length is not minimally encoded")
+      }
+      return try finishLength(frame, Int(value), rules)
+    case .maskingKey(var frame, let remaining, let high):
       let key = high << 8 | UInt32(byte)
-      if due > 1 {
-        stage = .maskingKey(frame, due: due - 1, key)
+      if remaining > 1 {
+        stage = .maskingKey(frame, remaining: remaining - 1, key)
         return nil
       }
       frame.maskingKey = key
@@ -63,41 +65,41 @@ struct WebSocketFrameReader: Sendable {
   }
 
   private static func frame(_ byte: UInt8, _ rules: Rules) throws(WebSocketError) -> WebSocketFrame {
-    guard byte & 0x70 == 0 else { throw .broken("a reserved bit is set, but no extension was negotiated") }
+    guard byte & 0x70 == 0 else { throw .protocolError("a reserved bit is set, but no extension was negotiated") }
     guard let opcode = WebSocketFrame.Opcode(rawValue: byte & 0x0f) else {
-      throw .broken("opcode \(byte & 0x0f) is reserved")
+      throw .protocolError("opcode \(byte & 0x0f) is reserved")
     }
     let isFinal = byte & 0x80 != 0
     switch opcode {
     case .close, .ping, .pong:
-      guard isFinal else { throw .broken("a control frame is fragmented") }
+      guard isFinal else { throw .protocolError("a control frame is fragmented") }
     case .continuation:
-      guard rules.isInMessage else { throw .broken("a continuation frame has no message to continue") }
+      guard rules.isInMessage else { throw .protocolError("a continuation frame has no message to continue") }
     case .text, .binary:
-      guard !rules.isInMessage else { throw .broken("a message starts before the previous one ends") }
+      guard !rules.isInMessage else { throw .protocolError("a message starts before the previous one ends") }
     }
     return WebSocketFrame(opcode: opcode, isFinal: isFinal)
   }
 
-  private mutating func takeLength(
+  private mutating func consumeLength(
     _ frame: WebSocketFrame, _ byte: UInt8, _ rules: Rules
   ) throws(WebSocketError) -> WebSocketFrame? {
     guard (byte & 0x80 != 0) == rules.isMasked else {
-      throw .broken(rules.isMasked ? "a client's frame is not masked" : "a server's frame is masked")
+      throw .protocolError(rules.isMasked ? "a client's frame is not masked" : "a server's frame is masked")
     }
     let length = Int(byte & 0x7f)
-    guard !frame.opcode.isControl || length <= WebSocketFrame.controlBytes else {
-      throw .broken("a control frame is longer than \(WebSocketFrame.controlBytes) bytes")
+    guard !frame.opcode.isControl || length <= WebSocketFrame.maxControlPayloadBytes else {
+      throw .protocolError("a control frame is longer than \(WebSocketFrame.maxControlPayloadBytes) bytes")
     }
-    guard length > 125 else { return try lengthIsKnown(frame, length, rules) }
+    guard length > 125 else { return try finishLength(frame, length, rules) }
     let count = length == 126 ? 2 : 8
-    stage = .extendedLength(frame, due: count, of: count, 0)
+    stage = .extendedLength(frame, remaining: count, of: count, 0)
     return nil
   }
 
   /// Checks the payload length against the limits, so that an oversized frame is rejected before its payload arrives.
   /// Returns the header unless a masking key follows.
-  private mutating func lengthIsKnown(
+  private mutating func finishLength(
     _ frame: WebSocketFrame, _ length: Int, _ rules: Rules
   ) throws(WebSocketError) -> WebSocketFrame? {
     if !frame.opcode.isControl {
@@ -111,7 +113,7 @@ struct WebSocketFrameReader: Sendable {
     var frame = frame
     frame.length = length
     guard rules.isMasked else { return frame }
-    stage = .maskingKey(frame, due: 4, 0)
+    stage = .maskingKey(frame, remaining: 4, 0)
     return nil
   }
 }

@@ -3,7 +3,7 @@ import Digests
 /// The server side of the WebSocket opening handshake (RFC 6455, section 4.2).
 package enum WebSocketHandshake {
   /// The error for a request that is not an acceptable opening handshake.
-  package struct Refusal: Error, Equatable, Sendable {
+  package struct Rejection: Error, Equatable, Sendable {
     package let error: HTTPError
     /// Additional header fields for the error response.
     package let headers: HTTPHeaders
@@ -16,26 +16,26 @@ package enum WebSocketHandshake {
   }
 
   /// Validates the handshake request and returns the header fields for the 101 response, after which frames follow
-  /// immediately. `Origin` is not checked here but by `PageOrigin`.
-  package static func accept(_ head: HTTPRequestHead) throws(Refusal) -> HTTPHeaders {
+  /// immediately. `Origin` is not checked here but by `OriginPolicy`.
+  package static func accept(_ head: HTTPRequestHead) throws(Rejection) -> HTTPHeaders {
     guard head.methodIs("GET") else {
-      throw Refusal(405, "a WebSocket is opened with GET, not \(head.method)", ["Allow": "GET"])
+      throw Rejection(405, "a WebSocket is opened with GET, not \(head.method)", ["Allow": "GET"])
     }
     guard head.headers.contains("Upgrade", token: "websocket"), head.version == .http11 else {
-      throw Refusal(426, "this is a WebSocket endpoint: send Upgrade: websocket over HTTP/1.1", upgrade)
+      throw Rejection(426, "this is a WebSocket endpoint: send Upgrade: websocket over HTTP/1.1", upgrade)
     }
     guard head.headers.contains("Connection", token: "upgrade") else {
-      throw Refusal(400, "the Connection header does not include Upgrade")
+      throw Rejection(400, "the Connection header does not include Upgrade")
     }
-    guard head.framing == .none else { throw Refusal(400, "a WebSocket handshake must not have a body") }
+    guard head.framing == .none else { throw Rejection(400, "a WebSocket handshake must not have a body") }
     guard head.headers["Sec-WebSocket-Version"] == "13" else {
       var headers = upgrade
       headers.add("Sec-WebSocket-Version", "13")
-      throw Refusal(426, "only WebSocket version 13 is supported", headers)
+      throw Rejection(426, "only WebSocket version 13 is supported", headers)
     }
     let keys = head.headers.values("Sec-WebSocket-Key")
-    guard keys.count == 1, isKey(keys[0]) else {
-      throw Refusal(400, "Sec-WebSocket-Key is not one value of 16 bytes in base64")
+    guard keys.count == 1, isValidKey(keys[0]) else {
+      throw Rejection(400, "Sec-WebSocket-Key is not one value of 16 bytes in base64")
     }
     var headers = upgrade
     headers.add("Sec-WebSocket-Accept", acceptKey(for: keys[0]))
@@ -51,7 +51,7 @@ package enum WebSocketHandshake {
 
   /// Returns whether `text` is 16 bytes in base64: 22 characters and two of padding. The last character may have
   /// nonzero trailing bits, as in the example in RFC 6455, section 4.1.
-  private static func isKey(_ text: String) -> Bool {
+  private static func isValidKey(_ text: String) -> Bool {
     text.hasSuffix("==") && Base64.decode(text.dropLast(2) + "AA")?.count == 18
   }
 }

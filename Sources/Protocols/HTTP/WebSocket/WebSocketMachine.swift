@@ -36,7 +36,7 @@ package struct WebSocketMachine: Sendable {
   }
 
   /// The number of bytes buffered for an incomplete message, or nil if no message is in progress.
-  package var openMessageBytes: Int? { reader.openMessageBytes }
+  package var partialMessageBytes: Int? { reader.partialMessageBytes }
 
   /// Whether messages may still be sent.
   package var isOpen: Bool {
@@ -45,13 +45,13 @@ package struct WebSocketMachine: Sendable {
   }
 
   /// Returns the next event, or nil if all input is consumed and more is needed.
-  package mutating func next(in span: Span<UInt8>, at place: inout Int, output: inout [UInt8]) -> Event? {
+  package mutating func next(in span: Span<UInt8>, at offset: inout Int, output: inout [UInt8]) -> Event? {
     if case .closed = state {
-      place = span.count
+      offset = span.count
       return nil
     }
     do throws(WebSocketError) {
-      while let event = try reader.next(in: span, at: &place) {
+      while let event = try reader.next(in: span, at: &offset) {
         switch event {
         case .text(let bytes): return .text(bytes)
         case .binary(let bytes): return .binary(bytes)
@@ -65,20 +65,20 @@ package struct WebSocketMachine: Sendable {
       }
       return nil
     } catch {
-      place = span.count
+      offset = span.count
       finish(with: WebSocketClose(code: error.code, reason: error.reason), output: &output)
       return .closed(error.code, reason: error.reason)
     }
   }
 
   /// Returns the end offset of the next frame if it is a complete ping or pong, and nil otherwise.
-  package func endOfPing(in span: Span<UInt8>, at place: Int) -> Int? {
-    guard reader.isBetweenFrames, span.count - place >= 2 else { return nil }
-    let (opcode, length) = (span[place] & 0x0f, span[place + 1])
+  package func endOfPing(in span: Span<UInt8>, at offset: Int) -> Int? {
+    guard reader.isBetweenFrames, span.count - offset >= 2 else { return nil }
+    let (opcode, length) = (span[offset] & 0x0f, span[offset + 1])
     guard opcode == WebSocketFrame.Opcode.ping.rawValue || opcode == WebSocketFrame.Opcode.pong.rawValue,
-      length & 0x7f <= WebSocketFrame.controlBytes
+      length & 0x7f <= WebSocketFrame.maxControlPayloadBytes
     else { return nil }
-    let end = place + 2 + (length & 0x80 == 0 ? 0 : 4) + Int(length & 0x7f)
+    let end = offset + 2 + (length & 0x80 == 0 ? 0 : 4) + Int(length & 0x7f)
     return end <= span.count ? end : nil
   }
 

@@ -5,21 +5,21 @@ enum WebSocketMask {
   /// `payloadStart` and has already been processed up to `start`. Does nothing if `key` is nil.
   static func apply(_ key: UInt32?, to bytes: inout [UInt8], from start: Int, payloadStart: Int) {
     guard let key, key != 0 else { return }
-    let turn = UInt32((start - payloadStart) & 3) * 8
-    let first = key << turn | key >> ((32 - turn) & 31)
+    let rotation = UInt32((start - payloadStart) & 3) * 8
+    let first = key << rotation | key >> ((32 - rotation) & 31)
     let word = UInt64(first) << 32 | UInt64(first)
     bytes.withUnsafeMutableBytes { buffer in
-      var place = start
-      while place &+ 8 <= buffer.count {
-        let plain = buffer.loadUnaligned(fromByteOffset: place, as: UInt64.self) ^ word.bigEndian
-        buffer.storeBytes(of: plain, toByteOffset: place, as: UInt64.self)
-        place &+= 8
+      var offset = start
+      while offset &+ 8 <= buffer.count {
+        let plain = buffer.loadUnaligned(fromByteOffset: offset, as: UInt64.self) ^ word.bigEndian
+        buffer.storeBytes(of: plain, toByteOffset: offset, as: UInt64.self)
+        offset &+= 8
       }
       var rest = word
-      while place < buffer.count {
+      while offset < buffer.count {
         rest = rest << 8 | rest >> 56
-        buffer[place] ^= UInt8(truncatingIfNeeded: rest)
-        place &+= 1
+        buffer[offset] ^= UInt8(truncatingIfNeeded: rest)
+        offset &+= 1
       }
     }
   }

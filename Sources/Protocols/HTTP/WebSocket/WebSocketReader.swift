@@ -11,22 +11,22 @@
 package struct WebSocketReader: Sendable {
   private enum State: Sendable {
     case header(WebSocketFrameReader)
-    case payload(WebSocketFrame, taken: Int)
+    case payload(WebSocketFrame, consumed: Int)
     case closed
     case failed(WebSocketError)
   }
 
   /// A message whose final fragment has not been completely received.
-  private struct OpenMessage: Sendable {
+  private struct PartialMessage: Sendable {
     let isText: Bool
     var fragments = 0
-    var text = UTF8Check()
+    var text = UTF8Validator()
   }
 
   private var state = State.header(WebSocketFrameReader())
   private let limits: WebSocketLimits
   private let expectsMask: Bool
-  private var open: OpenMessage?
+  private var partial: PartialMessage?
   /// The unmasked payload of the current message. It grows as data arrives and is never preallocated from a declared
   /// length.
   private var message: [UInt8] = []
@@ -41,46 +41,46 @@ package struct WebSocketReader: Sendable {
   }
 
   /// The number of bytes buffered for an incomplete message, or nil if no message is in progress.
-  package var openMessageBytes: Int? { open == nil ? nil : message.count }
+  package var partialMessageBytes: Int? { partial == nil ? nil : message.count }
 
   /// Whether the next byte starts a new frame.
   var isBetweenFrames: Bool { if case .header(let reader) = state { reader.isNew } else { false } }
 
   /// Returns the next event, or nil if all input is consumed and more is needed.
-  package mutating func next(in span: Span<UInt8>, at place: inout Int) throws(WebSocketError) -> WebSocketEvent? {
+  package mutating func next(in span: Span<UInt8>, at offset: inout Int) throws(WebSocketError) -> WebSocketEvent? {
     do {
-      return try step(span, &place)
+      return try step(span, &offset)
     } catch {
       state = .failed(error)
-      (open, message, control) = (nil, [], [])
+      (partial, message, control) = (nil, [], [])
       throw error
     }
   }
 
-  private mutating func step(_ span: Span<UInt8>, _ place: inout Int) throws(WebSocketError) -> WebSocketEvent? {
+  private mutating func step(_ span: Span<UInt8>, _ offset: inout Int) throws(WebSocketError) -> WebSocketEvent? {
     while true {
       switch state {
       case .header(var reader):
         let rules = WebSocketFrameReader.Rules(
-          isMasked: expectsMask, isInMessage: open != nil, messageBytes: message.count, limits: limits)
-        guard let frame = try reader.next(span, &place, rules) else {
+          isMasked: expectsMask, isInMessage: partial != nil, messageBytes: message.count, limits: limits)
+        guard let frame = try reader.next(span, &offset, rules) else {
           state = .header(reader)
           return nil
         }
         try begin(frame)
-        state = .payload(frame, taken: 0)
-      case .payload(let frame, let taken):
-        let count = min(frame.length - taken, span.count - place)
-        try take(span.extracting(place..<place + count), of: frame, from: taken)
-        place += count
-        guard taken + count == frame.length else {
-          state = .payload(frame, taken: taken + count)
+        state = .payload(frame, consumed: 0)
+      case .payload(let frame, let consumed):
+        let count = min(frame.length - consumed, span.count - offset)
+        try appendPayload(span.extracting(offset..<offset + count), of: frame, from: consumed)
+        offset += count
+        guard consumed + count == frame.length else {
+          state = .payload(frame, consumed: consumed + count)
           return nil
         }
         state = .header(WebSocketFrameReader())
         if let event = try end(frame) { return event }
       case .closed:
-        place = span.count
+        offset = span.count
         return nil
       case .failed(let error): throw error
       }
@@ -89,26 +89,28 @@ package struct WebSocketReader: Sendable {
 
   private mutating func begin(_ frame: WebSocketFrame) throws(WebSocketError) {
     guard !frame.opcode.isControl else { return control.removeAll(keepingCapacity: true) }
-    var message = open ?? OpenMessage(isText: frame.opcode == .text)
+    var message = partial ?? PartialMessage(isText: frame.opcode == .text)
     message.fragments += 1
     guard message.fragments <= limits.messageFragments else {
       throw .tooBig("a message has more than \(limits.messageFragments) fragments")
     }
-    open = message
+    partial = message
   }
 
-  private mutating func take(_ bytes: Span<UInt8>, of frame: WebSocketFrame, from taken: Int) throws(WebSocketError) {
+  private mutating func appendPayload(_ bytes: Span<UInt8>, of frame: WebSocketFrame, from consumed: Int)
+    throws(WebSocketError)
+  {
     guard !bytes.isEmpty else { return }
     if frame.opcode.isControl {
       bytes.withUnsafeBufferPointer { control.append(contentsOf: $0) }
-      return WebSocketMask.apply(frame.maskingKey, to: &control, from: taken, payloadStart: 0)
+      return WebSocketMask.apply(frame.maskingKey, to: &control, from: consumed, payloadStart: 0)
     }
     let start = message.count
     bytes.withUnsafeBufferPointer { message.append(contentsOf: $0) }
-    WebSocketMask.apply(frame.maskingKey, to: &message, from: start, payloadStart: start - taken)
-    guard var text = open?.text, open?.isText == true else { return }
-    guard text.take(message.span.extracting(start..<message.count)) else { throw .notUTF8 }
-    open?.text = text
+    WebSocketMask.apply(frame.maskingKey, to: &message, from: start, payloadStart: start - consumed)
+    guard var text = partial?.text, partial?.isText == true else { return }
+    guard text.validate(message.span.extracting(start..<message.count)) else { throw .notUTF8 }
+    partial?.text = text
   }
 
   private mutating func end(_ frame: WebSocketFrame) throws(WebSocketError) -> WebSocketEvent? {
@@ -118,11 +120,11 @@ package struct WebSocketReader: Sendable {
     case .close:
       let close = try WebSocketClose(payload: control)
       state = .closed
-      (open, message) = (nil, [])
+      (partial, message) = (nil, [])
       return .close(close)
     case .continuation, .text, .binary:
-      guard frame.isFinal, let ended = open else { return nil }
-      open = nil
+      guard frame.isFinal, let ended = partial else { return nil }
+      partial = nil
       guard ended.isText else { return .binary(takeMessage()) }
       guard ended.text.isAtBoundary else { throw .notUTF8 }
       return .text(takeMessage())

@@ -17,7 +17,7 @@ package enum WebSocketWire {
   }
 
   /// Appends an unmasked (server) data frame, which is either a fragment or a whole message.
-  package static func appendPart(
+  package static func appendFragment(
     _ payload: some Collection<UInt8>, isText: Bool, isFirst: Bool = true, isLast: Bool = true, to bytes: inout [UInt8]
   ) {
     let opcode: WebSocketFrame.Opcode = !isFirst ? .continuation : isText ? .text : .binary
@@ -49,7 +49,7 @@ package enum WebSocketWire {
   ) {
     let count = payload.count
     precondition(
-      !opcode.isControl || count <= WebSocketFrame.controlBytes, "a control frame of \(count) bytes; 125 fit")
+      !opcode.isControl || count <= WebSocketFrame.maxControlPayloadBytes, "a control frame of \(count) bytes; 125 fit")
     // Capacity is deliberately not reserved. `bytes` may be a queue of many frames, and reserving the exact size each
     // time would copy them all on every append.
     bytes.append(opcode.rawValue | (isFinal ? 0x80 : 0))
@@ -70,6 +70,6 @@ package enum WebSocketWire {
   }
 
   private static func appendBigEndian(_ number: UInt64, count: Int, to bytes: inout [UInt8]) {
-    for place in (0..<count).reversed() { bytes.append(UInt8(truncatingIfNeeded: number >> UInt64(8 * place))) }
+    for index in (0..<count).reversed() { bytes.append(UInt8(truncatingIfNeeded: number >> UInt64(8 * index))) }
   }
 }

@@ -105,26 +105,26 @@ import Testing
         #expect(reading.text == vector.text && reading.error == nil, "\(count) bytes")
       } else {
         let error = try #require(reading.error, "\(count) bytes")
-        #expect(error.isCutOff && error.flaw.offset == count && error.count == reading.text.count)
+        #expect(error.isTruncated && error.underlying.offset == count && error.count == reading.text.count)
         #expect(vector.text.starts(with: reading.text) && "\(error)".contains("at byte \(count)"))
       }
     }
     for bytes in [ContentVector.zlib, ContentVector.bare] {
-      #expect(ContentReading(Array(bytes[..<(bytes.count / 2)]), "deflate").error?.isCutOff == true)
+      #expect(ContentReading(Array(bytes[..<(bytes.count / 2)]), "deflate").error?.isTruncated == true)
     }
     let second = ContentReading(vector.bytes + vector.bytes[..<50])
-    #expect(second.error?.isCutOff == true && second.text.starts(with: vector.text))
+    #expect(second.error?.isTruncated == true && second.text.starts(with: vector.text))
   }
 
   @Test("a body that ends after a sync flush is complete, unless it is close-delimited")
   func flushed() {
     var writer = DeflateWriter()
     writer.stored("all of it".utf8, isLast: false)
-    #expect(ContentReading(writer.bytes).error?.isCutOff == true)
+    #expect(ContentReading(writer.bytes).error?.isTruncated == true)
     writer.stored([], isLast: false)
     for sizes in [[Int.max], [1]] {
       #expect(ContentReading(writer.bytes, sizes: sizes) == ContentReading(Array("all of it".utf8), "identity"))
-      #expect(ContentReading(writer.bytes, sizes: sizes, endsWithConnection: true).error?.isCutOff == true)
+      #expect(ContentReading(writer.bytes, sizes: sizes, endsWithConnection: true).error?.isTruncated == true)
     }
   }
 
@@ -135,7 +135,7 @@ import Testing
       bytes[bytes.count - place] ^= 1
       let reading = ContentReading(bytes, coding)
       #expect(reading.error?.count == reading.text.count && !reading.text.isEmpty)
-      return reading.error?.flaw.cause
+      return reading.error?.underlying.cause
     }
     #expect(
       cause(GzipVector.fixed.bytes, "gzip", 8) == .checksum && cause(GzipVector.fixed.bytes, "gzip", 1) == .length)
@@ -146,7 +146,7 @@ import Testing
 
   @Test("output comes in chunks of at most 64 KiB, and decoding pauses when the consumer asks")
   func bounded() throws {
-    guard case .packed(let layers) = AnswerCoding(["Content-Encoding": "gzip"]) else { return }
+    guard case .compressed(let layers) = ResponseCoding(["Content-Encoding": "gzip"]) else { return }
     let decoder = ContentDecoder(layers)
     var (largest, calls) = (0, 0)
     func take(_ piece: UnsafeRawBufferPointer) -> Bool {
@@ -156,7 +156,7 @@ import Testing
     let bytes = GzipVector.zeros.bytes
     var isUsed = try bytes.withUnsafeBytes { try decoder.decode($0, take) }
     #expect(calls == 1 && !isUsed)
-    while !isUsed { isUsed = try decoder.goOn(take) }
+    while !isUsed { isUsed = try decoder.resume(take) }
     #expect(largest <= 64 << 10 && decoder.count == 1 << 20 && calls >= 16)
     #expect(try decoder.end(take))
   }
@@ -171,12 +171,12 @@ import Testing
     for start in stride(from: 0, to: within.count, by: 65_000) {
       writer.stored(within[start..<min(start + 65_000, within.count)], isLast: false)
     }
-    guard case .packed(let layers) = AnswerCoding(["Content-Encoding": "gzip, gzip"]) else { return }
+    guard case .compressed(let layers) = ResponseCoding(["Content-Encoding": "gzip, gzip"]) else { return }
     let decoder = ContentDecoder(layers)
     var turns = 1
     var isUsed = try writer.bytes.withUnsafeBytes { try decoder.decode($0) { _ in true } }
     while !isUsed {
-      isUsed = try decoder.goOn { _ in true }
+      isUsed = try decoder.resume { _ in true }
       turns += 1
     }
     #expect(turns > 2 && decoder.count == 0)
@@ -184,18 +184,18 @@ import Testing
 
   @Test("a decoder that is returned to the pool during its own callback is not reused")
   func reentered() throws {
-    guard case .packed(let layers) = AnswerCoding(["Content-Encoding": "gzip"]) else { return }
+    guard case .compressed(let layers) = ResponseCoding(["Content-Encoding": "gzip"]) else { return }
     let pool = ContentDecoderPool()
-    let decoder = pool.take(layers)
+    let decoder = pool.acquire(layers)
     let isUsed = try GzipVector.fixed.bytes.withUnsafeBytes { bytes in
       try decoder.decode(bytes) { _ in
-        pool.giveBack(decoder)
-        #expect(pool.take(layers) !== decoder)
+        pool.release(decoder)
+        #expect(pool.acquire(layers) !== decoder)
         return true
       }
     }
     #expect(isUsed)
-    pool.giveBack(decoder)
-    #expect(pool.take(layers) === decoder)
+    pool.release(decoder)
+    #expect(pool.acquire(layers) === decoder)
   }
 }

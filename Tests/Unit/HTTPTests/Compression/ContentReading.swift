@@ -13,12 +13,12 @@ struct ContentReading: Equatable {
     endsWithConnection: Bool = false,
     pool: ContentDecoderPool = ContentDecoderPool()
   ) {
-    guard case .packed(let layers) = AnswerCoding(["Content-Encoding": coding]) else {
+    guard case .compressed(let layers) = ResponseCoding(["Content-Encoding": coding]) else {
       text = bytes
       return
     }
-    let decoder = pool.take(layers)
-    defer { pool.giveBack(decoder) }
+    let decoder = pool.acquire(layers)
+    defer { pool.release(decoder) }
     var text: [UInt8] = []
     func take(_ piece: UnsafeRawBufferPointer) -> Bool {
       text += piece
@@ -30,9 +30,9 @@ struct ContentReading: Equatable {
         let piece = Array(rest.prefix(sizes[number % sizes.count]))
         (rest, number) = (rest.dropFirst(piece.count), number + 1)
         var isUsed = try piece.span.withUnsafeBytes { piece throws(ContentError) in try decoder.decode(piece, take) }
-        while !isUsed { isUsed = try decoder.goOn(take) }
+        while !isUsed { isUsed = try decoder.resume(take) }
       }
-      while try !decoder.end(withConnection: endsWithConnection, take) {}
+      while try !decoder.end(atConnectionClose: endsWithConnection, take) {}
     } catch { self.error = error }
     self.text = text
   }

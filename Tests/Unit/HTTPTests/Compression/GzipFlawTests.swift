@@ -24,13 +24,13 @@ import Testing
 
   @Test("an invalid gzip header is rejected")
   func headers() {
-    #expect(cause(Array("{\"task\":\"echo\"}".utf8)) == .noMember(isFirst: true))
-    #expect(changed(.fixed, 1, 0x8c) == .noMember(isFirst: true))
+    #expect(cause(Array("{\"task\":\"echo\"}".utf8)) == .badMagic(isFirst: true))
+    #expect(changed(.fixed, 1, 0x8c) == .badMagic(isFirst: true))
     #expect(changed(.fixed, 2, 7) == .method(7))
     for flag: UInt8 in [0x20, 0x40, 0x80] { #expect(changed(.fixed, 3, flag) == .reservedFlags) }
     #expect(changed(.header, 20, 0x2e) == .headerChecksum)
     let endless = Array(GzipVector.fixed.bytes[..<3]) + [0x08] + [UInt8](repeating: 0x61, count: 1 << 20)
-    #expect(cause(endless) == .longHeader)
+    #expect(cause(endless) == .headerTooLong)
   }
 
   @Test("a trailer with the wrong checksum or length is rejected")
@@ -114,10 +114,10 @@ import Testing
     #expect(head([65: 2, 256: 2], [0]) == .data(.badCode))
     #expect(head([65: 1, 256: 1], [1, 1, 1]) == .data(.badCode))
     #expect(head([65: 1, 256: 1], [2, 2]) == .data(.badCode))
-    #expect(head([65: 1, 66: 1], [0]) == .data(.noEnd))
+    #expect(head([65: 1, 66: 1], [0]) == .data(.missingEndOfBlock))
     // These blocks are valid, so the only error is the incomplete trailer.
-    for distances in [[0], [1], [1, 1]] { #expect(head([65: 1, 256: 1], distances) == .torn) }
-    #expect(head([256: 1], [0]) == .torn)
+    for distances in [[0], [1], [1, 1]] { #expect(head([65: 1, 256: 1], distances) == .truncated) }
+    #expect(head([256: 1], [0]) == .truncated)
   }
 
   @Test("a code length repeat that has no previous length, or overruns the table, is rejected")

@@ -69,7 +69,7 @@ import Testing
     for count in 0..<vector.bytes.count {
       let bytes = Array(vector.bytes[..<count])
       let whole = GzipReading(bytes)
-      #expect(whole.error?.cause == .torn && whole.error.map { $0.offset <= count } == true, "\(count) bytes")
+      #expect(whole.error?.cause == .truncated && whole.error.map { $0.offset <= count } == true, "\(count) bytes")
       #expect(whole.text == Array(vector.text.prefix(whole.text.count)))
     }
     let torn = Array(vector.bytes.dropLast(9))
@@ -95,7 +95,7 @@ import Testing
     arguments: ["\0", "x", "\u{1f}x", "{\"a\":1}\n"])
   func garbage(_ tail: String) {
     let reading = GzipReading(GzipVector.fixed.bytes + Array(tail.utf8))
-    #expect(reading.error?.cause == .noMember(isFirst: false))
+    #expect(reading.error?.cause == .badMagic(isFirst: false))
     let place = GzipVector.fixed.bytes.count + (tail.hasPrefix("\u{1f}") ? 2 : 1)
     #expect(reading.error?.offset == place && reading.text == GzipVector.fixed.text)
   }
@@ -106,10 +106,10 @@ import Testing
     let bytes = GzipVector.zeros.bytes + GzipVector.zeros.bytes
     var (place, total) = (0, 0)
     let first = try #require(try reader.next(in: bytes.span, at: &place))
-    #expect(first.count <= GzipReader.pieceBytes && place < 200, "no more is read than the first piece needs")
+    #expect(first.count <= GzipReader.maxChunkBytes && place < 200, "no more is read than the first piece needs")
     total = first.count
     while let piece = try reader.next(in: bytes.span, at: &place) {
-      #expect(piece.count <= GzipReader.pieceBytes)
+      #expect(piece.count <= GzipReader.maxChunkBytes)
       total += piece.count
     }
     #expect(total == 2 << 20 && place == bytes.count)

@@ -6,7 +6,7 @@ import Testing
 @Suite("Cookie expiration dates")
 struct CookieDateTests {
   private func read(_ text: String) -> String? {
-    CookieDate.read(text.utf8.span, 0..<text.utf8.count)?.rfc3339
+    CookieDate.parse(text.utf8.span, 0..<text.utf8.count)?.rfc3339
   }
 
   @Test(

@@ -46,7 +46,7 @@ struct CookieDomainTests {
 
   @Test("without a public suffix list, top-level domains and suffixes such as co.uk are rejected")
   func withoutList() {
-    let suffixes = PublicSuffixes.withoutList
+    let suffixes = PublicSuffixes.fallback
     func allows(_ domain: String, for host: String) -> Bool {
       suffixes.allow(domainFrom: host.utf8.count - domain.utf8.count, of: host.utf8.span)
     }

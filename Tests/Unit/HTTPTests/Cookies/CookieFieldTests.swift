@@ -27,11 +27,11 @@ struct CookieFieldTests {
   @Test("a cookie that a redirect response sets is removed from the request's own Cookie field")
   func redirected() {
     var headers: HTTPHeaders = ["Accept": "*/*", "Cookie": "consent=0; lang=en", "X-Last": "1"]
-    CookieField.yield(&headers, to: ["Location": "/", "Set-Cookie": "other=1; consent=2"])
+    CookieField.removeOverriddenCookies(&headers, setBy: ["Location": "/", "Set-Cookie": "other=1; consent=2"])
     #expect(headers.values("cookie") == ["consent=0; lang=en"])
-    CookieField.yield(&headers, to: ["Location": "/", "set-cookie": "consent=1; Path=/"])
+    CookieField.removeOverriddenCookies(&headers, setBy: ["Location": "/", "set-cookie": "consent=1; Path=/"])
     #expect(headers == ["Accept": "*/*", "X-Last": "1", "Cookie": "lang=en"])
-    CookieField.yield(&headers, to: ["Set-Cookie": "lang=; Max-Age=0"])
+    CookieField.removeOverriddenCookies(&headers, setBy: ["Set-Cookie": "lang=; Max-Age=0"])
     #expect(headers == ["Accept": "*/*", "X-Last": "1"])
   }
 }

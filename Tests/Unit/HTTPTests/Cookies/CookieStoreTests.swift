@@ -176,7 +176,8 @@ struct CookieStoreTests {
     let bytes = Array("Set-Cookiea=".utf8) + [0xfc, 0xff]
     let headers = HTTPHeaders(bytes: bytes, fields: [.init(name: 0..<10, value: 10..<14)])
     var visitor = Visitor()
-    visitor.store.take(headers, from: Visitor.place("http://a.example/"), at: visitor.now, suffixes: visitor.suffixes)
+    visitor.store.storeCookies(
+      headers, from: Visitor.place("http://a.example/"), at: visitor.now, suffixes: visitor.suffixes)
     #expect(visitor.store.field(for: Visitor.place("http://a.example/"), at: visitor.now) == [0x61, 0x3d, 0xfc, 0xff])
   }
 }

@@ -13,7 +13,7 @@ struct Visitor {
   mutating func meets(_ setCookies: String..., at url: String) {
     var headers: HTTPHeaders = ["Content-Type": "text/html"]
     for field in setCookies { headers.add("Set-Cookie", field) }
-    store.take(headers, from: Self.place(url), at: now, suffixes: suffixes)
+    store.storeCookies(headers, from: Self.place(url), at: now, suffixes: suffixes)
   }
 
   /// Returns the `Cookie` field of a request to `url`, or nil if there is none.
@@ -23,10 +23,10 @@ struct Visitor {
 
   mutating func wait(seconds: Int64) { now.milliseconds += seconds * 1000 }
 
-  static func place(_ url: String) -> CookiePlace {
+  static func place(_ url: String) -> CookieOrigin {
     let scheme = url.prefix { $0 != ":" }
     let authority = url.dropFirst(scheme.count + 3).prefix { !"/?#".contains($0) }
     let host = authority.first == "[" ? authority.dropFirst().prefix { $0 != "]" } : authority.prefix { $0 != ":" }
-    return CookiePlace(url: url, host: host.lowercased(), isTLS: scheme == "https")
+    return CookieOrigin(url: url, host: host.lowercased(), isTLS: scheme == "https")
   }
 }

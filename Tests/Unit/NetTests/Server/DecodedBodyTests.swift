@@ -32,7 +32,7 @@ import Testing
       body.read { event in
         switch event {
         case .chunk(let bytes):
-          #expect(bytes.count <= GzipReader.pieceBytes)
+          #expect(bytes.count <= GzipReader.maxChunkBytes)
           notes.left += bytes.count
           body.pause()
           notes.events.append("paused")

@@ -50,7 +50,7 @@ final class WebSocketEchoes: @unchecked Sendable {
 
   /// Upgrades the exchange to a WebSocket echo, or responds with an error if it is not a valid handshake.
   func open(_ exchange: HTTPExchange) {
-    do throws(WebSocketHandshake.Refusal) {
+    do throws(WebSocketHandshake.Rejection) {
       try exchange.openWebSocket { [self] socket in
         let echo = WebSocketEcho(socket)
         prepare(echo)

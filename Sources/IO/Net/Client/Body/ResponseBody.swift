@@ -51,7 +51,7 @@ final class ResponseBody {
       return
     }
     isPartialContent = head.status == 206
-    if decompresses, !isDecoded { chooseDecoder(AnswerCoding(head.headers)) }
+    if decompresses, !isDecoded { chooseDecoder(ResponseCoding(head.headers)) }
     // The `Content-Length` of a 304 response describes a body that is not sent.
     guard let length, use == .kept || use == .truncated, head.status != 304 else { return }
     if use == .kept, decoder == nil, length > limit { return failAsTooLarge() }
@@ -60,11 +60,11 @@ final class ResponseBody {
     if stream == nil { collected.reserveCapacity(min(expected, ClientLimits.reservedBytes)) }
   }
 
-  private func chooseDecoder(_ coding: AnswerCoding) {
+  private func chooseDecoder(_ coding: ResponseCoding) {
     switch coding {
-    case .plain: break
-    case .packed(let layers): decoder = transfer.client.decoders.take(layers)
-    case .foreign:
+    case .identity: break
+    case .compressed(let layers): decoder = transfer.client.decoders.acquire(layers)
+    case .unsupported:
       // This is reached only with libcurl, whose decoding must be enabled before the request. The HTTP/1.1 engine
       // relays such a response to libcurl instead.
       transfer.hop?.route.target.recordCurlOnlyEncoding(at: transfer.client.loop.now)
@@ -84,7 +84,7 @@ final class ResponseBody {
   /// Delivers more of the decoder's backlog. Returns whether none is left.
   func drain() -> Bool {
     guard let decoder, hasBacklog else { return true }
-    decode { output throws(ContentError) in try decoder.goOn(output) }
+    decode { output throws(ContentError) in try decoder.resume(output) }
     return !hasBacklog
   }
 
@@ -99,7 +99,7 @@ final class ResponseBody {
 
   /// Returns the decoder to its pool and leaves the throttle when the transfer has ended.
   func close() {
-    if let decoder = decoder.take() { transfer.client.decoders.giveBack(decoder) }
+    if let decoder = decoder.take() { transfer.client.decoders.release(decoder) }
     if share != nil { transfer.client.throttle?.remove(transfer) }
   }
 
@@ -112,9 +112,9 @@ final class ResponseBody {
   private func endDecoding(atConnectionEnd: Bool, ignoringPause: Bool) -> Bool {
     guard let decoder, wantsMore else { return true }
     decode(ignoringPause: ignoringPause) { output throws(ContentError) in
-      do throws(ContentError) { return try decoder.end(withConnection: atConnectionEnd, output) } catch {
+      do throws(ContentError) { return try decoder.end(atConnectionClose: atConnectionEnd, output) } catch {
         // A range of a compressed stream is incomplete by design.
-        if isPartialContent, error.isCutOff { return true }
+        if isPartialContent, error.isTruncated { return true }
         throw error
       }
     }

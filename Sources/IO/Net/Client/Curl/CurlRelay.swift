@@ -20,7 +20,7 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     init?(_ head: HTTPResponseHead, for transfer: HTTPTransfer) {
       if head.status == 101 {
         self = .switching
-      } else if transfer.request.acceptsCompression, AnswerCoding(head.headers) == .foreign {
+      } else if transfer.request.acceptsCompression, ResponseCoding(head.headers) == .unsupported {
         self = .encoding
       } else {
         return nil

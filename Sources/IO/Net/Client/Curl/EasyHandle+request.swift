@@ -102,7 +102,8 @@ extension EasyHandle {
   /// Returns the lines for `CURLOPT_HTTPHEADER`. They are bytes, because header values need not be UTF-8.
   private func wireHeaders(of request: HTTPClientRequest, cookies: [UInt8]?, _ options: EasyOptions) -> [[UInt8]] {
     let clientDecodes = request.acceptsCompression && !options.decompresses
-    var lines = clientDecodes ? [Array("Accept-Encoding: \(AcceptedCodings.asked(by: request.headers))".utf8)] : []
+    var lines =
+      clientDecodes ? [Array("Accept-Encoding: \(AcceptedCodings.fieldValue(from: request.headers))".utf8)] : []
     if let cookies { lines.append("Cookie: ".utf8 + cookies) }
     request.headers.forEach { name, value in
       switch String(decoding: name, as: UTF8.self).lowercased() {

@@ -60,7 +60,7 @@ enum HTTP1RequestHead {
     if !headers.contains("accept") { append("Accept: */*\r\n", to: &bytes) }
     if transfer.request.acceptsCompression {
       append("Accept-Encoding: ", to: &bytes)
-      bytes += AcceptedCodings.asked(by: headers).utf8
+      bytes += AcceptedCodings.fieldValue(from: headers).utf8
       append("\r\n", to: &bytes)
     }
     if let cookies = hop.cookies {

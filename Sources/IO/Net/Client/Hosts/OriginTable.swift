@@ -24,7 +24,7 @@ final class OriginTable {
 
   /// Returns the route for `request`. Also normalizes the request's URL, which moves any credentials from the URL into
   /// a header.
-  func route(for request: inout HTTPClientRequest) throws(URLFlaw) -> Route {
+  func route(for request: inout HTTPClientRequest) throws(URLParseError) -> Route {
     // Eviction runs first, so that neither the target nor the proxy of this route is evicted before the hop retains it.
     if origins.count >= ClientLimits.origins { evict() }
     let endpoint = if let cached = cachedEndpoint(of: request.url) { cached } else { try parse(&request) }
@@ -44,7 +44,7 @@ final class OriginTable {
     return endpoint
   }
 
-  private func parse(_ request: inout HTTPClientRequest) throws(URLFlaw) -> Endpoint {
+  private func parse(_ request: inout HTTPClientRequest) throws(URLParseError) -> Endpoint {
     let url = try WebURL(request.url)
     if url.textWithoutCredentials != request.url { request.setURL(for: url) }
     let prefix = url.parts.serializedOrigin
@@ -55,11 +55,11 @@ final class OriginTable {
     return endpoint
   }
 
-  private func proxy(_ text: String) throws(URLFlaw) -> Proxy {
+  private func proxy(_ text: String) throws(URLParseError) -> Proxy {
     if let latestProxy, latestProxy.text == text { return latestProxy.proxy }
     let url: ProxyURL
-    do throws(URLFlaw) { url = try ProxyURL(text) } catch {
-      throw URLFlaw(text: "its proxy cannot be used: \(error.text)")
+    do throws(URLParseError) { url = try ProxyURL(text) } catch {
+      throw URLParseError(text: "its proxy cannot be used: \(error.text)")
     }
     let proxy = Proxy(url, at: origin(url.parts))
     latestProxy = (text, proxy)

@@ -14,7 +14,7 @@ struct Route: CustomStringConvertible {
 
   var description: String { proxy.map { "\(target.name) through the proxy \($0.origin.name)" } ?? target.name }
 
-  func cookiePlace(_ url: String) -> CookiePlace { CookiePlace(url: url, host: target.host, isTLS: endpoint.isTLS) }
+  func cookiePlace(_ url: String) -> CookieOrigin { CookieOrigin(url: url, host: target.host, isTLS: endpoint.isTLS) }
 
   /// Prevents the route's origins from being evicted from the `OriginTable` until `release` is called.
   func retain() {

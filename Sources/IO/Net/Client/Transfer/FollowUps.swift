@@ -53,7 +53,7 @@ struct FollowUps {
       )
     }
     let url: WebURL
-    do throws(URLFlaw) {
+    do throws(URLParseError) {
       url = try WebURL(redirect.location, from: request.url)
     } catch {
       throw Failure(
@@ -72,7 +72,7 @@ struct FollowUps {
         cause: "the server redirects with status \(redirect.status) to another origin, which must not receive the "
           + "credentials in the body; if you trust \"\(redirect.redactedLocation)\", use that URL")
     case .request(var next):
-      if next.cookies != nil { CookieField.yield(&next.headers, to: redirect.headers) }
+      if next.cookies != nil { CookieField.removeOverriddenCookies(&next.headers, setBy: redirect.headers) }
       (redirects, challenges) = (redirects + 1, 0)
       return next
     }
@@ -87,9 +87,9 @@ struct FollowUps {
         code: .protocolError, cause: "the server requires authentication, and the uploaded body cannot be sent again")
     }
     var next = request
-    next.headers["Authorization"] = challenge.answer(
+    next.headers["Authorization"] = challenge.authorization(
       user: credentials.user, password: credentials.password, method: next.method, target: Self.target(of: next.url),
-      own: String(UInt64.random(in: .min ... .max), radix: 36), digest: Self.digest)
+      clientNonce: String(UInt64.random(in: .min ... .max), radix: 36), digest: Self.digest)
     challenges += 1
     return next
   }

@@ -265,7 +265,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   private func resolve() {
     let route: Route
-    do throws(URLFlaw) { route = try client.origins.route(for: &request) } catch {
+    do throws(URLParseError) { route = try client.origins.route(for: &request) } catch {
       return failSoon(.badURL, error.text)
     }
     let hop = Hop(route, at: followUps.redirects == 0 ? startedAt : MonotonicClock.now)

@@ -8,13 +8,13 @@ package struct ProxyURL: Sendable, Equatable {
   /// The URL's credentials as a `Proxy-Authorization` value.
   let authorization: String?
 
-  package init(_ text: String) throws(URLFlaw) {
+  package init(_ text: String) throws(URLParseError) {
     let absolute = text.contains("://") ? text : "http://\(text)"
     let url = try ParsedURL(request: Array(absolute.utf8), schemes: URLParts.Schemes.proxy.names)
     // An unescaped delimiter in the password ends the authority early, so part of the credentials would be resolved as
     // the host.
     guard !url.pathQueryAndFragment.contains(UInt8(ascii: "@")) else {
-      throw URLFlaw(text: "its password has /, ? or #; percent-encode them as %2F, %3F and %23")
+      throw URLParseError(text: "its password has /, ? or #; percent-encode them as %2F, %3F and %23")
     }
     parts = try URLParts(url, schemes: .proxy)
     authorization = url.userInfo.map { BasicCredentials.field(userInfo: Array($0)) }

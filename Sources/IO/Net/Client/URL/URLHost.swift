@@ -8,7 +8,7 @@ import Loop
 /// an IP address that the SSRF checks treated as a name.
 enum URLHost {
   /// Returns the host in lowercase ASCII. An IPv6 address has no brackets and keeps its zone ID: `fe80::1%eth0`.
-  static func normalized(for url: ParsedURL) throws(URLFlaw) -> String {
+  static func normalized(for url: ParsedURL) throws(URLParseError) -> String {
     let host = url.hostBytes
     if host.first == UInt8(ascii: "[") {
       return String(decoding: PercentEncoding.decoded(host.dropFirst().dropLast(), plusIsSpace: false), as: UTF8.self)
@@ -34,7 +34,7 @@ enum URLHost {
     byte &- 0x61 < 26 || byte &- 0x30 < 10 || ".-_~".utf8.contains(byte)
   }
 
-  private static func asciiByLibcurl(_ host: ArraySlice<UInt8>) throws(URLFlaw) -> String {
+  private static func asciiByLibcurl(_ host: ArraySlice<UInt8>) throws(URLParseError) -> String {
     // libcurl converts internationalized names using the process's locale, which `Curl.start()` sets.
     if host.contains(where: { $0 >= 0x80 }) { Curl.start() }
     guard let url = curl_url() else { fatalError("libcurl has no memory for a URL") }

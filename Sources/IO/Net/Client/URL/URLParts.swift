@@ -31,13 +31,13 @@ struct URLParts: Sendable, Equatable {
   let host: String
   let port: UInt16
 
-  init(_ url: ParsedURL, schemes: Schemes = .web) throws(URLFlaw) {
+  init(_ url: ParsedURL, schemes: Schemes = .web) throws(URLParseError) {
     scheme = url.scheme
     host = try URLHost.normalized(for: url)
     port = url.port ?? schemes.defaultPort(scheme)
   }
 
-  init(_ text: String) throws(URLFlaw) { self = try WebURL(text).parts }
+  init(_ text: String) throws(URLParseError) { self = try WebURL(text).parts }
 
   /// The authority as `host:port`, with an IPv6 address in brackets.
   var authority: String { "\(bracketedHost):\(port)" }

@@ -11,14 +11,14 @@ package struct WebURL: Sendable, Equatable {
   /// The URL's user name and password as a Basic `Authorization` value; nil if it has none.
   let authorization: String?
 
-  package init(_ text: String) throws(URLFlaw) { try self.init(ParsedURL(request: Array(text.utf8))) }
+  package init(_ text: String) throws(URLParseError) { try self.init(ParsedURL(request: Array(text.utf8))) }
 
   /// Resolves the `Location` header of a redirect against `base`.
-  init(_ location: [UInt8], from base: String) throws(URLFlaw) {
-    try self.init(ParsedURL(request: Array(base.utf8)).following(location))
+  init(_ location: [UInt8], from base: String) throws(URLParseError) {
+    try self.init(ParsedURL(request: Array(base.utf8)).resolvingRedirect(location))
   }
 
-  private init(_ url: ParsedURL) throws(URLFlaw) {
+  private init(_ url: ParsedURL) throws(URLParseError) {
     parts = try URLParts(url)
     let rest = String(decoding: url.pathQueryAndFragment, as: UTF8.self)
     textWithoutCredentials = parts.serializedOrigin + rest

@@ -11,14 +11,14 @@
 /// point it at the visitor's machine after the page has loaded, and the two then match (DNS rebinding). The page's host
 /// must therefore be one that an attacker cannot control: an IP address, `localhost` or a subdomain of it (RFC 6761,
 /// section 6.3), or one of this server's known host names.
-package enum PageOrigin {
+package enum OriginPolicy {
   private typealias Site = (authority: Authority, defaultPort: UInt16)
 
   /// Throws 403 if the request has an `Origin` field, unless that origin matches the request's host and port and is an
   /// allowed host.
   ///
-  /// - Parameter ownNames: this server's host names, in lowercase.
-  package static func check(_ head: HTTPRequestHead, ownNames: Set<String>) throws(HTTPError) {
+  /// - Parameter allowedHosts: this server's host names, in lowercase.
+  package static func check(_ head: HTTPRequestHead, allowedHosts: Set<String>) throws(HTTPError) {
     let origins = head.headers.values("Origin")
     guard let origin = origins.first else { return }
     guard origins.count == 1, let page = site(ofOrigin: origin), isSameOrigin(head, as: page) else {
@@ -29,7 +29,7 @@ package enum PageOrigin {
           + "a reverse proxy must forward the Host header")
     }
     let target = page.authority
-    guard isOwn(target, ownNames) else {
+    guard isAllowedHost(target, allowedHosts) else {
       throw HTTPError(
         status: 403,
         reason: "request from \(origin) denied: \(target.host) is not an allowed host name for this server; "
@@ -44,10 +44,11 @@ package enum PageOrigin {
   /// scripts change that field, but none lets them change the `Sec-Fetch-` fields, which are sent only to potentially
   /// trustworthy URLs (W3C Fetch Metadata).
   ///
-  /// - Parameter ownNames: this server's host names, in lowercase.
-  package static func checkHost(_ head: HTTPRequestHead, ownNames: Set<String>) throws(HTTPError) {
-    guard isOfBrowser(head.headers), let own = head.authority, let target = Authority(own, defaultPort: 80),
-      !isOwn(target, ownNames)
+  /// - Parameter allowedHosts: this server's host names, in lowercase.
+  package static func checkHost(_ head: HTTPRequestHead, allowedHosts: Set<String>) throws(HTTPError) {
+    guard isFromBrowser(head.headers), let requestAuthority = head.authority,
+      let target = Authority(requestAuthority, defaultPort: 80),
+      !isAllowedHost(target, allowedHosts)
     else { return }
     throw HTTPError(
       status: 403,
@@ -63,15 +64,15 @@ package enum PageOrigin {
     return target.port == page.authority.port && target.host.lowercased() == page.authority.host.lowercased()
   }
 
-  private static func isOwn(_ target: Authority, _ ownNames: Set<String>) -> Bool {
+  private static func isAllowedHost(_ target: Authority, _ allowedHosts: Set<String>) -> Bool {
     var host = target.host.lowercased()
-    if ownNames.contains(host) { return true }
+    if allowedHosts.contains(host) { return true }
     // A trailing dot does not change a domain name (RFC 1034, section 3.1).
     if host.hasSuffix(".") { host.removeLast() }
-    return target.hostIsAddress || host == "localhost" || host.hasSuffix(".localhost") || ownNames.contains(host)
+    return target.hostIsAddress || host == "localhost" || host.hasSuffix(".localhost") || allowedHosts.contains(host)
   }
 
-  private static func isOfBrowser(_ headers: HTTPHeaders) -> Bool {
+  private static func isFromBrowser(_ headers: HTTPHeaders) -> Bool {
     headers["User-Agent"]?.hasPrefix("Mozilla/") == true || headers.hasName(startingWith: "sec-fetch-")
   }
 

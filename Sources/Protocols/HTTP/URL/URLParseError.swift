@@ -1,25 +1,25 @@
 /// An error from parsing a URL. Its text is written to follow `"…" is not a valid URL: `, and quotes nothing that may
 /// be secret.
-package struct URLFlaw: Error, Equatable, Sendable {
+package struct URLParseError: Error, Equatable, Sendable {
   package let text: String
   /// Whether the URL is well-formed except for the characters of its host.
-  package private(set) var isAboutHost = false
+  package private(set) var isInvalidHost = false
 
   package init(text: String) { self.text = text }
 
-  package static func host(_ host: ArraySlice<UInt8>, _ reason: String = "bad hostname") -> URLFlaw {
+  package static func host(_ host: ArraySlice<UInt8>, _ reason: String = "bad hostname") -> URLParseError {
     let name = String(decoding: host.prefix(255), as: UTF8.self)
-    var flaw = URLFlaw(
+    var error = URLParseError(
       text: host.contains(Octet.space)
         ? "its host name contains a space" : "its host \"\(name)\" is invalid: \(reason)")
-    flaw.isAboutHost = true
-    return flaw
+    error.isInvalidHost = true
+    return error
   }
 
   /// Returns the error for a control character in a URL.
   ///
-  /// - Parameter place: the 1-based position, in characters.
-  static func control(_ byte: UInt8, at place: Int) -> URLFlaw {
+  /// - Parameter position: the 1-based position, in characters.
+  static func control(_ byte: UInt8, at position: Int) -> URLParseError {
     let escape = PercentEncoding.encoded(String(UnicodeScalar(byte)))
     let name =
       switch byte {
@@ -29,7 +29,7 @@ package struct URLFlaw: Error, Equatable, Sendable {
       case Octet.carriageReturn: "a carriage return"
       default: "the control character 0x\(escape.dropFirst())"
       }
-    return URLFlaw(
-      text: "its character \(place) is \(name), which is not allowed in a URL; remove it, or write \(escape)")
+    return URLParseError(
+      text: "its character \(position) is \(name), which is not allowed in a URL; remove it, or write \(escape)")
   }
 }

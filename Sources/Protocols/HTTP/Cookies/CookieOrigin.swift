@@ -1,6 +1,6 @@
 /// The request URL that cookies are matched against, both to store a response's cookies and to select a request's (RFC
 /// 6265, section 5.1).
-package struct CookiePlace: Sendable {
+package struct CookieOrigin: Sendable {
   let url: String
   let host: String
   private let isTLS: Bool
@@ -32,12 +32,12 @@ package struct CookiePlace: Sendable {
   /// slash.
   var defaultPath: [UInt8] {
     let path = Array(url.utf8)[path]
-    let folder = path.lastIndex(of: Octet.slash).map { path[..<$0] } ?? []
-    return folder.isEmpty ? [Octet.slash] : Array(folder)
+    let directory = path.lastIndex(of: Octet.slash).map { path[..<$0] } ?? []
+    return directory.isEmpty ? [Octet.slash] : Array(directory)
   }
 
   /// Whether the host is an IP address, which has no parent domains.
-  var hostIsAddress: Bool {
+  var hostIsIPAddress: Bool {
     if host.utf8.contains(Octet.colon) { return true }
     // No top-level domain is numeric, so a numeric last label means an IPv4 address.
     let last = host.utf8.reversed().prefix { $0 != Octet.dot }
@@ -48,6 +48,6 @@ package struct CookiePlace: Sendable {
   /// libcurl, and developers rely on that.
   var isSecure: Bool {
     isTLS || host == "localhost" || host == "::1" || host.hasSuffix(".localhost")
-      || host.hasPrefix("127.") && hostIsAddress
+      || host.hasPrefix("127.") && hostIsIPAddress
   }
 }

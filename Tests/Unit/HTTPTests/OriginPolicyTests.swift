@@ -10,7 +10,7 @@ struct PageOriginTests {
     let lines = ["GET \(target) HTTP/1.1", "Host: \(host)"] + origins.map { "Origin: \($0)" }
     let head = try head(lines.joined(separator: "\r\n") + "\r\n\r\n")
     do throws(HTTPError) {
-      try PageOrigin.check(head, ownNames: ownNames)
+      try OriginPolicy.check(head, allowedHosts: ownNames)
       return nil
     } catch {
       return error
@@ -42,7 +42,7 @@ struct PageOriginTests {
     ])
   func replacedHost(origin: String, site: String, isAllowed: Bool) throws {
     let head = try head("POST / HTTP/1.0\r\nHost: 127.0.0.1:1\r\nOrigin: \(origin)\r\nSec-Fetch-Site: \(site)\r\n\r\n")
-    #expect(((try? PageOrigin.check(head, ownNames: ["a.example"])) != nil) == isAllowed)
+    #expect(((try? OriginPolicy.check(head, allowedHosts: ["a.example"])) != nil) == isAllowed)
   }
 
   @Test("the Origin is compared with the host of an absolute-form target, not with the Host field")
@@ -79,7 +79,7 @@ struct PageOriginTests {
   func hosts(host: String, agent: String, isFine: Bool) throws {
     let head = try head("GET /batches HTTP/1.1\r\nHost: \(host)\r\nUser-Agent: \(agent)\r\n\r\n")
     var refusal: HTTPError?
-    do throws(HTTPError) { try PageOrigin.checkHost(head, ownNames: ["node.example"]) } catch { refusal = error }
+    do throws(HTTPError) { try OriginPolicy.checkHost(head, allowedHosts: ["node.example"]) } catch { refusal = error }
     #expect((refusal == nil) == isFine)
     if let refusal { #expect(refusal.status == 403 && refusal.reason.contains("--allow-host page.example")) }
   }
@@ -90,7 +90,7 @@ struct PageOriginTests {
   func fetchMetadata(field: String, isFine: Bool) throws {
     let head = try head("GET / HTTP/1.1\r\nHost: page.example\r\nUser-Agent: curl/8\r\n\(field): none\r\n\r\n")
     var refusal: HTTPError?
-    do throws(HTTPError) { try PageOrigin.checkHost(head, ownNames: []) } catch { refusal = error }
+    do throws(HTTPError) { try OriginPolicy.checkHost(head, allowedHosts: []) } catch { refusal = error }
     #expect((refusal == nil) == isFine)
   }
 

@@ -2,21 +2,21 @@ import HTTP
 import Testing
 
 @Suite struct AnswerCodingTests {
-  private func coding(_ values: String...) -> AnswerCoding {
+  private func coding(_ values: String...) -> ResponseCoding {
     var headers: HTTPHeaders = ["Content-Type": "text/html"]
     for value in values { headers.add("content-Encoding", value) }
-    return AnswerCoding(headers)
+    return ResponseCoding(headers)
   }
 
-  private func isPacked(_ coding: AnswerCoding) -> Bool { if case .packed = coding { true } else { false } }
+  private func isPacked(_ coding: ResponseCoding) -> Bool { if case .compressed = coding { true } else { false } }
 
   @Test("a missing, identity or unknown Content-Encoding means that the body is not encoded")
   func plain() {
-    #expect(coding() == .plain)
+    #expect(coding() == .identity)
     for value in [
       "", " ", ",", "identity", "Identity", "utf-8", "UTF-8", "none", "binary", "text", "compress", "gzipped",
     ] {
-      #expect(coding(value) == .plain, "\(value)")
+      #expect(coding(value) == .identity, "\(value)")
     }
   }
 
@@ -33,7 +33,7 @@ import Testing
   @Test("br, zstd and more than five codings are left to libcurl")
   func foreign() {
     for value in ["br", "zstd", "BR", "gzip, br", "zstd,gzip", "gzip,gzip,gzip,gzip,gzip,gzip"] {
-      #expect(coding(value) == .foreign, "\(value)")
+      #expect(coding(value) == .unsupported, "\(value)")
     }
     #expect(isPacked(coding("gzip,gzip,gzip,gzip,gzip")))
   }

@@ -3,14 +3,14 @@
 ///
 /// Each call decompresses only one chunk, so memory use stays constant even for a decompression bomb, which can expand
 /// a thousandfold.
-struct Unpacker: ~Copyable {
+struct Decompressor: ~Copyable {
   enum Format {
     /// The gzip format. Concatenated members form a single output stream (RFC 1952, section 2.2).
     case gzip
     /// The zlib format (RFC 1950).
     case zlib
     /// Raw DEFLATE data without a header or trailer (RFC 1951).
-    case bare
+    case raw
   }
 
   private enum State {
@@ -20,9 +20,9 @@ struct Unpacker: ~Copyable {
     /// Reading the trailer, with the bytes received so far in little-endian order.
     case trailer(UInt64, count: Int)
     /// After a gzip member, in lenient mode. Another member may follow; any other data is ignored.
-    case behind
+    case afterMember
     /// The stream has ended, and all further input is ignored.
-    case over
+    case finished
     case failed(GzipError)
   }
 
@@ -31,34 +31,34 @@ struct Unpacker: ~Copyable {
   private let isLenient: Bool
   private var state: State
   private var inflater = Inflater()
-  private var queue = BitReader.Queue()
+  private var pendingBits = BitReader.PendingBits()
   private var (crc, adler) = (CRC32(), Adler32())
   /// The uncompressed size of the current member, modulo 2^32.
   private var length: UInt32 = 0
   /// The offset in the inflater's output up to which the checksum has been computed.
-  private var summed = 0
-  private var members = 0
+  private var checksumOffset = 0
+  private var memberCount = 0
   /// The total number of input bytes read.
-  private var taken = 0
+  private var totalInputBytes = 0
 
   init(_ format: Format, isLenient: Bool) {
     (self.format, self.isLenient) = (format, isLenient)
-    state = Self.beginning(format)
+    state = Self.initialState(format)
   }
 
   /// Starts a new stream, reusing the allocated memory.
   mutating func reset(_ format: Format) {
     self.format = format
-    state = Self.beginning(format)
+    state = Self.initialState(format)
     inflater.reset()
-    (queue, summed, members, taken) = (BitReader.Queue(), 0, 0, 0)
+    (pendingBits, checksumOffset, memberCount, totalInputBytes) = (BitReader.PendingBits(), 0, 0, 0)
   }
 
-  private static func beginning(_ format: Format) -> State {
+  private static func initialState(_ format: Format) -> State {
     switch format {
     case .gzip: .gzipHeader(GzipHeader())
     case .zlib: .zlibHeader
-    case .bare: .data
+    case .raw: .data
     }
   }
 
@@ -67,18 +67,18 @@ struct Unpacker: ~Copyable {
   ///
   /// All output that precedes an error is returned before the error is thrown, regardless of how the input is split.
   mutating func next(
-    _ input: UnsafeRawBufferPointer, at place: inout Int
+    _ input: UnsafeRawBufferPointer, at offset: inout Int
   ) throws(GzipError) -> UnsafeRawBufferPointer? {
-    summed -= inflater.makeRoom()
-    let given = summed
-    var reader = BitReader(queue, input, from: place)
+    checksumOffset -= inflater.slideWindow()
+    let chunkStart = checksumOffset
+    var reader = BitReader(pendingBits, input, from: offset)
     do throws(GzipError.Cause) { try advance(&reader) } catch {
-      state = .failed(GzipError(error, at: max(0, taken + reader.place - place - reader.count / 8)))
+      state = .failed(GzipError(error, at: max(0, totalInputBytes + reader.offset - offset - reader.count / 8)))
     }
-    taken += reader.place - place
-    (place, queue) = (reader.place, reader.queue)
-    sum()
-    if given < inflater.end { return inflater.text(from: given) }
+    totalInputBytes += reader.offset - offset
+    (offset, pendingBits) = (reader.offset, reader.pendingBits)
+    updateChecksum()
+    if chunkStart < inflater.end { return inflater.output(from: chunkStart) }
     if case .failed(let error) = state { throw error }
     return nil
   }
@@ -87,25 +87,25 @@ struct Unpacker: ~Copyable {
     while true {
       switch state {
       case .gzipHeader(var header):
-        while !header.isWhole {
-          guard let byte = reader.take(8) else { return state = .gzipHeader(header) }
-          try header.take(UInt8(byte), isFirst: members == 0)
+        while !header.isComplete {
+          guard let byte = reader.readBits(8) else { return state = .gzipHeader(header) }
+          try header.parse(UInt8(byte), isFirst: memberCount == 0)
         }
         beginData()
       case .zlibHeader:
-        guard let word = reader.take(16) else { return }
+        guard let word = reader.readBits(16) else { return }
         try Self.check(zlibHeader: word)
         beginData()
       case .data:
         guard try inflate(&reader) else { return }
       case .trailer(let word, let count):
-        guard let byte = reader.take(8) else { return }
+        guard let byte = reader.readBits(8) else { return }
         state = .trailer(word | UInt64(byte) << UInt64(8 * count), count: count + 1)
         if count + 1 == trailerBytes { try endMember() }
-      case .behind:
+      case .afterMember:
         guard let begins = Self.memberBegins(&reader) else { return }
-        state = begins ? .gzipHeader(GzipHeader()) : .over
-      case .over: return reader.skipAll()
+        state = begins ? .gzipHeader(GzipHeader()) : .finished
+      case .finished: return reader.skipAll()
       case .failed: return
       }
     }
@@ -126,47 +126,47 @@ struct Unpacker: ~Copyable {
 
   /// Runs the inflater and returns whether it reached the end of the DEFLATE data.
   private mutating func inflate(_ reader: inout BitReader) throws(GzipError.Cause) -> Bool {
-    do throws(InflateFlaw) { guard try inflater.run(&reader) == .ended else { return false } } catch {
+    do throws(InflateError) { guard try inflater.run(&reader) == .ended else { return false } } catch {
       throw .data(error)
     }
-    sum()
+    updateChecksum()
     reader.align()
-    state = trailerBytes == 0 ? .over : .trailer(0, count: 0)
+    state = trailerBytes == 0 ? .finished : .trailer(0, count: 0)
     return true
   }
 
-  private mutating func sum() {
-    guard summed < inflater.end else { return }
-    let text = inflater.text(from: summed)
+  private mutating func updateChecksum() {
+    guard checksumOffset < inflater.end else { return }
+    let output = inflater.output(from: checksumOffset)
     switch format {
-    case .gzip: crc.take(text)
-    case .zlib: adler.take(text)
-    case .bare: break
+    case .gzip: crc.update(output)
+    case .zlib: adler.update(output)
+    case .raw: break
     }
-    length &+= UInt32(text.count)
-    summed = inflater.end
+    length &+= UInt32(output.count)
+    checksumOffset = inflater.end
   }
 
   private var trailerBytes: Int {
     switch format {
     case .gzip: 8
     case .zlib: 4
-    case .bare: 0
+    case .raw: 0
     }
   }
 
   private mutating func endMember() throws(GzipError.Cause) {
     guard case .trailer(let word, _) = state else { return }
-    if let flaw = flaw(ofTrailer: word, count: trailerBytes) { throw flaw }
-    members += 1
-    state = format == .zlib ? .over : isLenient ? .behind : .gzipHeader(GzipHeader())
+    if let mismatch = mismatch(inTrailer: word, count: trailerBytes) { throw mismatch }
+    memberCount += 1
+    state = format == .zlib ? .finished : isLenient ? .afterMember : .gzipHeader(GzipHeader())
   }
 
   /// Compares the first `count` bytes of the trailer with the expected checksum and length. Returns nil if they match.
-  private func flaw(ofTrailer word: UInt64, count: Int) -> GzipError.Cause? {
+  private func mismatch(inTrailer word: UInt64, count: Int) -> GzipError.Cause? {
     let expected = format == .zlib ? UInt64(adler.value.byteSwapped) : UInt64(length) << 32 | UInt64(crc.value)
-    let wrong = (word ^ expected) & (count == 8 ? .max : 1 << UInt64(8 * count) - 1)
-    return wrong == 0 ? nil : wrong & 0xffff_ffff == 0 ? .length : .checksum
+    let difference = (word ^ expected) & (count == 8 ? .max : 1 << UInt64(8 * count) - 1)
+    return difference == 0 ? nil : difference & 0xffff_ffff == 0 ? .length : .checksum
   }
 
   /// Returns whether another gzip member follows, or nil if more input is needed to decide. Zero padding before the
@@ -178,31 +178,31 @@ struct Unpacker: ~Copyable {
       guard reader.bits & 0xff == 0 else { break }
       reader.drop(8)
     }
-    let count = min(GzipHeader.mark.count, reader.count / 8)
-    for place in 0..<count where reader.bits >> UInt64(8 * place) & 0xff != GzipHeader.mark[place] { return false }
-    return count == GzipHeader.mark.count ? true : nil
+    let count = min(GzipHeader.magic.count, reader.count / 8)
+    for offset in 0..<count where reader.bits >> UInt64(8 * offset) & 0xff != GzipHeader.magic[offset] { return false }
+    return count == GzipHeader.magic.count ? true : nil
   }
 
   /// Signals the end of the input and throws if the stream is incomplete. In lenient mode, a stream counts as complete
   /// if no output can be missing:
   /// - The DEFLATE data has ended, but the trailer is truncated or absent.
   /// - The data ends with a sync flush instead of a final block. This is not accepted if the input ended because the
-  ///   connection closed (`withConnection`), since more data might have followed.
-  mutating func end(withConnection: Bool = false) throws(GzipError) {
+  ///   connection closed (`atConnectionClose`), since more data might have followed.
+  mutating func end(atConnectionClose: Bool = false) throws(GzipError) {
     switch state {
     case .failed(let error): throw error
-    case .gzipHeader(let header) where header.isEmpty && members > 0: return
-    case .behind, .over: return
+    case .gzipHeader(let header) where header.isEmpty && memberCount > 0: return
+    case .afterMember, .finished: return
     case .trailer(let word, let count) where isLenient:
-      guard let flaw = flaw(ofTrailer: word, count: count) else { return }
-      throw fail(flaw)
-    case .data where isLenient && !withConnection && inflater.isFlushed && queue.isEmpty: return
-    default: throw fail(.torn)
+      guard let mismatch = mismatch(inTrailer: word, count: count) else { return }
+      throw fail(mismatch)
+    case .data where isLenient && !atConnectionClose && inflater.isFlushed && pendingBits.isEmpty: return
+    default: throw fail(.truncated)
     }
   }
 
   private mutating func fail(_ cause: GzipError.Cause) -> GzipError {
-    let error = GzipError(cause, at: taken)
+    let error = GzipError(cause, at: totalInputBytes)
     state = .failed(error)
     return error
   }

@@ -1,29 +1,29 @@
 /// The content codings of a response body, from its `Content-Encoding` field (RFC 9110, section 8.4).
-package enum AnswerCoding: Sendable, Equatable {
+package enum ResponseCoding: Sendable, Equatable {
   /// The body is not encoded: the field is missing, is `identity`, or names no known coding. Servers send values such
   /// as "utf-8", "none" and "binary"; browsers ignore them, and so does this client.
-  case plain
+  case identity
   /// The body has only codings that `ContentDecoder` can decompress.
-  case packed(Layers)
+  case compressed(Layers)
   /// The codings include `br` or `zstd`, which only libcurl decodes, or there are too many of them, which libcurl
   /// rejects.
-  case foreign
+  case unsupported
 
   /// A stack of content codings, each `gzip` or `deflate`.
   package struct Layers: Sendable, Equatable {
     /// The maximum number of codings, the same as in browsers and libcurl. Each layer can expand its input about a
     /// thousandfold.
-    static let most = 5
+    static let maxCount = 5
 
     private(set) var count = 0
     /// One bit per coding, set for `deflate`. The lowest bit is the coding that was applied first.
-    private var deflates: UInt8 = 0
+    private var deflateMask: UInt8 = 0
 
     /// Returns whether a layer is `deflate`. Layer 0 is the outermost one, which is decompressed first.
-    func isDeflate(_ number: Int) -> Bool { deflates >> UInt8(count - 1 - number) & 1 == 1 }
+    func isDeflate(_ index: Int) -> Bool { deflateMask >> UInt8(count - 1 - index) & 1 == 1 }
 
     mutating func add(isDeflate: Bool) {
-      deflates |= (isDeflate ? 1 : 0) << UInt8(count)
+      deflateMask |= (isDeflate ? 1 : 0) << UInt8(count)
       count += 1
     }
   }
@@ -36,18 +36,18 @@ package enum AnswerCoding: Sendable, Equatable {
       while let member = members.next(in: bytes) {
         let name = Name(bytes, member)
         if name == .none { continue }
-        guard name != .foreign, layers.count < Layers.most else {
-          self = .foreign
+        guard name != .unsupported, layers.count < Layers.maxCount else {
+          self = .unsupported
           return
         }
         layers.add(isDeflate: name == .deflate)
       }
     }
-    self = layers.count == 0 ? .plain : .packed(layers)
+    self = layers.count == 0 ? .identity : .compressed(layers)
   }
 
   private enum Name {
-    case none, gzip, deflate, foreign
+    case none, gzip, deflate, unsupported
 
     init(_ bytes: Span<UInt8>, _ name: Range<Int>) {
       if bytes.equals("gzip", in: name) || bytes.equals("x-gzip", in: name) {
@@ -55,7 +55,7 @@ package enum AnswerCoding: Sendable, Equatable {
       } else if bytes.equals("deflate", in: name) || bytes.equals("x-deflate", in: name) {
         self = .deflate
       } else {
-        self = bytes.equals("br", in: name) || bytes.equals("zstd", in: name) ? .foreign : .none
+        self = bytes.equals("br", in: name) || bytes.equals("zstd", in: name) ? .unsupported : .none
       }
     }
   }

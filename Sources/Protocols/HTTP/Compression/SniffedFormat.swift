@@ -8,30 +8,30 @@
 /// - `deflate` is declared but the body is raw DEFLATE without the zlib wrapper, which old servers send and all
 ///   browsers accept. Raw DEFLATE has no magic number, so a body that starts like text is treated as uncompressed;
 ///   compressed data does not resemble text for long.
-enum BodyMark: Equatable {
-  case packed(Unpacker.Format)
-  case plain
+enum SniffedFormat: Equatable {
+  case compressed(Decompressor.Format)
+  case uncompressed
 
   /// The number of leading bytes that is always enough to determine the format.
-  static let mostBytes = 32
+  static let maxBytes = 32
 
   /// Returns the format of a body that starts with `head`, or nil if more bytes are needed.
   ///
   /// - Parameters:
   ///   - isDeflate: whether the declared coding is `deflate` rather than `gzip`.
-  ///   - isAll: whether `head` is the entire body.
-  static func of(_ head: UnsafeRawBufferPointer, isDeflate: Bool, isAll: Bool) -> BodyMark? {
+  ///   - isComplete: whether `head` is the entire body.
+  static func detect(_ head: UnsafeRawBufferPointer, isDeflate: Bool, isComplete: Bool) -> SniffedFormat? {
     guard let first = head.first else { return nil }
-    let mark = GzipHeader.mark
-    if head.prefix(mark.count).elementsEqual(mark.prefix(head.count)) {
-      return isAll || head.count >= mark.count ? .packed(.gzip) : nil
+    let magic = GzipHeader.magic
+    if head.prefix(magic.count).elementsEqual(magic.prefix(head.count)) {
+      return isComplete || head.count >= magic.count ? .compressed(.gzip) : nil
     }
     let mayBeZlib = first & 15 == 8 && (head.count < 2 || isZlibHeader(first, head[1]))
     // A body that is declared as gzip but lacks the magic number is either zlib or uncompressed.
-    guard isDeflate || mayBeZlib else { return .plain }
-    if isText(head) { return isAll || head.count >= mostBytes ? .plain : nil }
-    if mayBeZlib, head.count >= 2 { return .packed(.zlib) }
-    return mayBeZlib && !isAll ? nil : isDeflate ? .packed(.bare) : .plain
+    guard isDeflate || mayBeZlib else { return .uncompressed }
+    if isText(head) { return isComplete || head.count >= maxBytes ? .uncompressed : nil }
+    if mayBeZlib, head.count >= 2 { return .compressed(.zlib) }
+    return mayBeZlib && !isComplete ? nil : isDeflate ? .compressed(.raw) : .uncompressed
   }
 
   /// Returns whether the bytes are a valid zlib header: method 8 (deflate), a window of at most 32 KiB, and a 16-bit
@@ -44,7 +44,7 @@ enum BodyMark: Equatable {
   /// character.
   private static func isText(_ head: UnsafeRawBufferPointer) -> Bool {
     for byte in head where byte < 0x20 && !(9...13).contains(byte) || byte == 0x7f { return false }
-    var check = UTF8Check()
-    return check.take(head.assumingMemoryBound(to: UInt8.self).span)
+    var check = UTF8Validator()
+    return check.validate(head.assumingMemoryBound(to: UInt8.self).span)
   }
 }

@@ -1,0 +1,59 @@
+/// An incremental UTF-8 validator whose input may be split at any byte. It fails at the first invalid byte, following
+/// table 3-7 of the Unicode Standard: overlong encodings, surrogates and values above U+10FFFF are rejected.
+struct UTF8Validator: Sendable {
+  /// The number of continuation bytes still expected.
+  private var remaining = 0
+  /// The valid range of the next continuation byte.
+  private var allowed: ClosedRange<UInt8> = 0x80...0xbf
+
+  init() {}
+
+  /// Whether the input so far ends on a code point boundary, so that the text may end here.
+  var isAtBoundary: Bool { remaining == 0 }
+
+  /// Validates the next chunk. Returns false if the input so far is not a prefix of valid UTF-8, after which the
+  /// validator must not be used again.
+  mutating func validate(_ span: Span<UInt8>) -> Bool {
+    var index = 0
+    while index < span.count {
+      if remaining == 0 { index = Self.skipASCII(span, from: index) }
+      guard index < span.count else { return true }
+      guard validate(span[index]) else { return false }
+      index += 1
+    }
+    return true
+  }
+
+  private mutating func validate(_ byte: UInt8) -> Bool {
+    if remaining > 0 {
+      guard allowed.contains(byte) else { return false }
+      (remaining, allowed) = (remaining - 1, 0x80...0xbf)
+      return true
+    }
+    switch byte {
+    case 0x00...0x7f: return true
+    case 0xc2...0xdf: remaining = 1
+    case 0xe0: (remaining, allowed) = (2, 0xa0...0xbf)
+    case 0xed: (remaining, allowed) = (2, 0x80...0x9f)
+    case 0xe1...0xef: remaining = 2
+    case 0xf0: (remaining, allowed) = (3, 0x90...0xbf)
+    case 0xf1...0xf3: remaining = 3
+    case 0xf4: (remaining, allowed) = (3, 0x80...0x8f)
+    default: return false
+    }
+    return true
+  }
+
+  /// Returns the index of the first non-ASCII byte at or after `start`, or the span's count. Scans eight bytes at a
+  /// time.
+  private static func skipASCII(_ span: Span<UInt8>, from start: Int) -> Int {
+    var index = start
+    while index &+ 8 <= span.count {
+      let word = span.bytes.unsafeLoadUnaligned(fromByteOffset: index, as: UInt64.self)
+      if word & 0x8080_8080_8080_8080 != 0 { break }
+      index &+= 8
+    }
+    while index < span.count, span[index] < 0x80 { index &+= 1 }
+    return index
+  }
+}
