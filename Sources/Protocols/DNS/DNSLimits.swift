@@ -16,13 +16,13 @@ package enum DNSLimits {
   static let addressesPerFamily = 64
   static let recordsPerResponse = 256
   /// The maximum length of a CNAME chain.
-  static let aliases = 16
+  static let cnameChainLength = 16
 
   static let cacheEntries = 16_384
   /// The range that the TTL of a cached result is clamped to.
   static let ttl: ClosedRange<Duration> = .seconds(1)...(.seconds(3600))
   /// The maximum TTL of a negative response. It is short because users often create the missing record and retry.
-  static let longestNegativeTTL: Duration = .seconds(30)
+  static let maxNegativeTTL: Duration = .seconds(30)
   /// The TTL of a negative response that has no SOA record.
   static let defaultNegativeTTL: Duration = .seconds(5)
   /// How long a temporary failure, such as a timeout, SERVFAIL or REFUSED, is cached.
@@ -35,22 +35,22 @@ package enum DNSLimits {
   static let initialWindow = 64.0
   /// How long a query without a response holds its slot in the window. The limit keeps names that never get a response
   /// from blocking other queries.
-  static let slotTime: Duration = .milliseconds(250)
+  static let slotTimeout: Duration = .milliseconds(250)
   /// The initial retransmission timeout. It doubles with each retransmission to the same server.
-  static let retransmission: Duration = .seconds(1)
-  static let longestQuery: Duration = .seconds(30)
+  static let retransmissionTimeout: Duration = .seconds(1)
+  static let maxQueryTimeout: Duration = .seconds(30)
   /// The timeout for the other address family's query once one family has returned addresses. It allows one
   /// retransmission.
-  static let secondFamily: Duration = .milliseconds(1500)
+  static let secondFamilyTimeout: Duration = .milliseconds(1500)
   /// The time after which a search that has had a timeout tries no further candidate names.
-  static let searchTime: Duration = .seconds(10)
+  static let searchTimeout: Duration = .seconds(10)
   /// The backoff after all servers have rejected a query. It starts at the lower bound and doubles each round.
   static let backoff: ClosedRange<Duration> = .milliseconds(50)...(.seconds(1))
   /// The maximum number of rounds through all servers for a query that gets REFUSED. Under load, a refusal probably
   /// means that the server is overloaded; otherwise it is the server's policy.
-  static let refusals = (idle: 3, loaded: 12)
+  static let refusalRounds = (idle: 3, loaded: 12)
   /// The resolver counts as loaded for `time` after it last had at least `queries` concurrent queries.
   static let load = (queries: 8, time: Duration.seconds(5))
   /// How long new queries avoid a name server that has stopped responding.
-  static let demotion: Duration = .seconds(30)
+  static let demotionPeriod: Duration = .seconds(30)
 }

@@ -88,16 +88,16 @@ struct QueryMachine {
   }
 
   /// Queues a query for `question`. A later call to `send` transmits it.
-  mutating func ask(_ question: Question, for host: String, at now: Instant) -> QueryID {
+  mutating func startQuery(_ question: Question, for host: String, at now: Instant) -> QueryID {
     if queries.isEmpty { timers = QueryTimers() }
     lastNumber += 1
     let id = QueryID(number: lastNumber)
-    let timeout = min(settings.timeout * max(settings.attempts, settings.servers.count), DNSLimits.longestQuery)
+    let timeout = min(settings.timeout * max(settings.attempts, settings.servers.count), DNSLimits.maxQueryTimeout)
     enqueue(Query(id: id, host: host, question: question, server: order.first(at: now), timeout: timeout))
     return id
   }
 
-  mutating func shorten(_ id: QueryID, to timeout: Duration) {
+  mutating func shortenTimeout(_ id: QueryID, to timeout: Duration) {
     if let query = queries[id], timeout < query.timeout { queries[id]?.timeout = timeout }
   }
 
@@ -121,14 +121,14 @@ struct QueryMachine {
       let index = query.transmissions.firstIndex(where: { $0.id == id })
     else { return }
     let server = query.transmissions[index].server
-    order.responded(server, at: now)
+    order.recordResponse(server, at: now)
     switch response {
     case .final(let resolution):
       let wasDropped = index > 0 && query.transmissions[index - 1].server == server
       let wasRejected = query.rejections >= settings.servers.count && !query.hasShrunkWindow
       if wasDropped { lossyUntil = now + DNSLimits.load.time }
       if wasDropped || wasRejected { window.shrink(at: now) }
-      if let mark = query.transmissions[index].mark { window.responded(to: mark, at: now) }
+      if let mark = query.transmissions[index].mark { window.recordResponse(to: mark, at: now) }
       complete(query, resolution, into: &effects)
     case .truncated where !query.usesTCP:
       releaseSlot(of: &query)
@@ -205,18 +205,20 @@ struct QueryMachine {
     }
     byWireID[id] = query.id
     query.transmissions.append((id, query.server, query.usesTCP ? nil : window.acquire(at: now)))
-    var wait = query.usesTCP ? settings.timeout : query.waitedForServer + DNSLimits.retransmission
+    var wait = query.usesTCP ? settings.timeout : query.waitedForServer + DNSLimits.retransmissionTimeout
     // While the server is dropping queries, the four attempts that exponential backoff allows would make valid names
     // fail. Retransmit at a fixed interval instead; the window paces the extra attempts.
-    if now < lossyUntil, !query.usesTCP { wait = DNSLimits.retransmission + random.jitter(upTo: DNSLimits.slotTime) }
+    if now < lossyUntil, !query.usesTCP {
+      wait = DNSLimits.retransmissionTimeout + random.jitter(upTo: DNSLimits.slotTimeout)
+    }
     if settings.servers.count > 1 { wait = min(wait, settings.timeout - query.waitedForServer) }
-    wait = max(min(wait, query.timeout - query.waited), DNSLimits.slotTime)
+    wait = max(min(wait, query.timeout - query.waited), DNSLimits.slotTimeout)
     (query.phase, query.phaseEnd) = (.sent(wait), now + wait)
     if query.usesTCP {
       tcpConnections += 1
       query.slot = .tcp
     } else {
-      (query.slot, query.slotEnd) = (.udp, now + DNSLimits.slotTime)
+      (query.slot, query.slotEnd) = (.udp, now + DNSLimits.slotTimeout)
     }
     let server = settings.servers[query.server]
     effects.append(.send(query.question.query(id: id), id: id, to: server, overTCP: query.usesTCP))
@@ -232,7 +234,7 @@ struct QueryMachine {
     // Fail over only after the full timeout: a secondary server is often a public one that cannot resolve internal
     // names.
     if query.waitedForServer >= settings.timeout {
-      order.timedOut(query.server, after: settings.timeout, at: now)
+      order.recordTimeout(query.server, after: settings.timeout, at: now)
       moveToNextServer(&query)
     }
     guard query.waited < query.timeout else { return complete(query, Resolution(.timeout), into: &effects) }
@@ -247,7 +249,7 @@ struct QueryMachine {
   ) {
     var query = query
     let rounds = query.rejections / settings.servers.count
-    let refusals = now < loadedUntil ? DNSLimits.refusals.loaded : DNSLimits.refusals.idle
+    let refusals = now < loadedUntil ? DNSLimits.refusalRounds.loaded : DNSLimits.refusalRounds.idle
     guard rounds < (query.wasRefused ? refusals : settings.attempts) else {
       if query.hasShrunkWindow { window.restore() }
       return complete(query, Resolution(failure), into: &effects)

@@ -39,10 +39,10 @@ struct QueryWindow {
   mutating func release() { used -= 1 }
 
   /// Records a response to the query that acquired its slot at `mark`, and may grow the window.
-  mutating func responded(to mark: Mark, at now: Instant) {
+  mutating func recordResponse(to mark: Mark, at now: Instant) {
     responses += 1
     // By Little's law, the concurrency equals the number of responses that arrive while one query holds its slot.
-    let shareInSlot = DNSLimits.slotTime.inSeconds / max(now - mark.time, DNSLimits.slotTime).inSeconds
+    let shareInSlot = DNSLimits.slotTimeout.inSeconds / max(now - mark.time, DNSLimits.slotTimeout).inSeconds
     served += (Double(responses - mark.responses) * shareInSlot - served) / Self.responsesPerSlot
     if served >= peak.served || now >= peak.until { peak = (served, now + Self.floor.time) }
     guard size < 2 * served + DNSLimits.window.lowerBound else { return }

@@ -32,5 +32,5 @@ package enum LookupFailure: Error, Equatable, Sendable, CustomStringConvertible 
   }
 
   /// Whether a name server has stated that the name has no address (NXDOMAIN or NODATA).
-  var isDefinite: Bool { self == .noSuchName || self == .noAddress }
+  var isNegativeResponse: Bool { self == .noSuchName || self == .noAddress }
 }

@@ -13,7 +13,7 @@ package enum ResolverInput: Sendable {
   /// A message with this query ID arrived on the socket that the query was sent from.
   case received([UInt8], id: UInt16)
   case undeliverable(id: UInt16, LookupFailure)
-  /// `getaddrinfo` returned. This input follows each `askSystem` effect exactly once.
+  /// `getaddrinfo` returned. This input follows each `resolveWithSystem` effect exactly once.
   case systemResponded(host: String, Resolution)
   case configure(ResolverConfiguration)
   /// `nextDeadline` has been reached.
@@ -26,6 +26,6 @@ package enum ResolverEffect: Equatable, Sendable {
   /// Stop waiting for a response with this ID. This effect follows each `send` exactly once.
   case forget(id: UInt16)
   /// Call `getaddrinfo`.
-  case askSystem(host: String)
+  case resolveWithSystem(host: String)
   case finish(WaiterID, Resolution)
 }

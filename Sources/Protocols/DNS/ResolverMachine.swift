@@ -13,7 +13,7 @@ package struct ResolverMachine {
 
   private struct Lookup {
     var stage: Stage
-    var thenSystem = false
+    var fallsBackToSystem = false
     var waiters: Set<WaiterID> = []
   }
 
@@ -54,9 +54,10 @@ package struct ResolverMachine {
       queries.configure(new.resolvConf, into: &effects)
     }
     while let completion = queries.popCompletion() {
-      guard case .searching(var search, let open) = lookups[completion.host]?.stage else { continue }
-      let step = search.take(completion.resolution, at: now)
-      advance(completion.host, search, open.filter { $0 != completion.query }, by: step, at: now, into: &effects)
+      guard case .searching(var search, let pendingQueries) = lookups[completion.host]?.stage else { continue }
+      let step = search.handle(completion.resolution, at: now)
+      advance(
+        completion.host, search, pendingQueries.filter { $0 != completion.query }, by: step, at: now, into: &effects)
     }
     startQueued(at: now, into: &effects)
   }
@@ -70,9 +71,10 @@ package struct ResolverMachine {
     }
     if lookups[host] == nil {
       switch configuration.route(host) {
-      case .listed(let addresses): return Resolution(.success(addresses), ttl: DNSLimits.configurationTTL)
+      case .hostsFile(let addresses): return Resolution(.success(addresses), ttl: DNSLimits.configurationTTL)
       case .dns([], _): return Resolution(.invalidName)
-      case .dns(let names, let thenSystem): lookups[host] = Lookup(stage: .queuedForDNS(names), thenSystem: thenSystem)
+      case .dns(let names, let fallsBackToSystem):
+        lookups[host] = Lookup(stage: .queuedForDNS(names), fallsBackToSystem: fallsBackToSystem)
       case .system: lookups[host] = Lookup(stage: .queuedForSystem)
       }
     }
@@ -93,9 +95,9 @@ package struct ResolverMachine {
     switch lookup.stage {
     // `getaddrinfo` cannot be interrupted, and its result is still worth caching.
     case .inSystem: return
-    case .searching(_, let open):
+    case .searching(_, let pendingQueries):
       searches -= 1
-      for query in open { queries.abandon(query, into: &effects) }
+      for query in pendingQueries { queries.abandon(query, into: &effects) }
     case .queuedForDNS, .queuedForSystem: break
     }
     lookups[host] = nil
@@ -123,7 +125,7 @@ package struct ResolverMachine {
       guard let host = waiters[waiter]?.host, case .queuedForSystem = lookups[host]?.stage else { continue }
       systemLookups += 1
       lookups[host]?.stage = .inSystem
-      effects.append(.askSystem(host: host))
+      effects.append(.resolveWithSystem(host: host))
     }
   }
 
@@ -131,16 +133,16 @@ package struct ResolverMachine {
     _ host: String, _ search: Search, _ inFlight: [QueryID], by step: Search.Step, at now: Instant,
     into effects: inout [ResolverEffect]
   ) {
-    var open = inFlight
+    var pendingQueries = inFlight
     switch step {
-    case .ask(let questions): open = questions.map { queries.ask($0, for: host, at: now) }
+    case .query(let questions): pendingQueries = questions.map { queries.startQuery($0, for: host, at: now) }
     case .wait: break
     case .done(let resolution):
       searches -= 1
-      for query in open { queries.cancel(query, into: &effects) }
+      for query in pendingQueries { queries.cancel(query, into: &effects) }
       // After a timeout, `getaddrinfo` would block a thread on the same unresponsive server and time out too.
       guard case .failure(let failure) = resolution.result, failure != .timeout, let lookup = lookups[host],
-        lookup.thenSystem
+        lookup.fallsBackToSystem
       else {
         return finish(host, resolution, at: now, into: &effects)
       }
@@ -148,8 +150,10 @@ package struct ResolverMachine {
       for waiter in Self.inOrder(lookup.waiters) { systemQueue.append(waiter, group: waiters[waiter]?.group ?? 0) }
       return
     }
-    for query in open where search.hasAddresses { queries.shorten(query, to: DNSLimits.secondFamily) }
-    lookups[host]?.stage = .searching(search, open)
+    for query in pendingQueries where search.hasAddresses {
+      queries.shortenTimeout(query, to: DNSLimits.secondFamilyTimeout)
+    }
+    lookups[host]?.stage = .searching(search, pendingQueries)
   }
 
   private mutating func finish(

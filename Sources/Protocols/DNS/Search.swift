@@ -4,7 +4,7 @@ import Clockwork
 /// in the same order as glibc's `res_search`.
 struct Search {
   enum Step {
-    case ask([Question])
+    case query([Question])
     /// The query for the other address family is still in flight.
     case wait
     case done(Resolution)
@@ -13,37 +13,37 @@ struct Search {
   private let host: String
   private let preference: AddressPreference
   private let skipsIPv6: Bool
-  private let asksInParallel: Bool
+  private let queriesInParallel: Bool
   private let deadline: Instant
   /// The remaining candidate names. The first is the one being queried.
   private var candidates: ArraySlice<DomainName>
   private var pending = 0
-  private var hasAskedIPv6 = false
+  private var hasQueriedIPv6 = false
   private var addresses: [IPBytes] = []
   private var ttl = DNSLimits.ttl.upperBound
   /// The most informative failure so far.
   private var failure = LookupFailure.noSuchName
-  private var negativeTTL = DNSLimits.longestNegativeTTL
+  private var negativeTTL = DNSLimits.maxNegativeTTL
 
   /// - Parameter candidates: the names to try, in order. Must not be empty.
   init(_ host: String, candidates: [DomainName], _ configuration: ResolverConfiguration, at now: Instant) {
     (self.host, self.candidates, preference) = (host, candidates[...], configuration.preference)
     skipsIPv6 = configuration.resolvConf.skipsIPv6
-    asksInParallel = preference != .ipv4Only && !skipsIPv6 && !configuration.resolvConf.isSequential
-    deadline = now + DNSLimits.searchTime
+    queriesInParallel = preference != .ipv4Only && !skipsIPv6 && !configuration.resolvConf.isSequential
+    deadline = now + DNSLimits.searchTimeout
   }
 
   var hasAddresses: Bool { !addresses.isEmpty }
 
   mutating func start() -> Step {
     guard let name = candidates.first else { return .done(Resolution(.failure(failure), ttl: negativeTTL)) }
-    (pending, hasAskedIPv6) = (asksInParallel ? 2 : 1, asksInParallel)
+    (pending, hasQueriedIPv6) = (queriesInParallel ? 2 : 1, queriesInParallel)
     let first = Question(name: name, family: .ipv4)
-    return .ask(asksInParallel ? [first, Question(name: name, family: .ipv6)] : [first])
+    return .query(queriesInParallel ? [first, Question(name: name, family: .ipv6)] : [first])
   }
 
   /// Handles the result of one query and returns the next step.
-  mutating func take(_ resolution: Resolution, at now: Instant) -> Step {
+  mutating func handle(_ resolution: Resolution, at now: Instant) -> Step {
     pending -= 1
     var wantsIPv6 = preference != .ipv4Only
     switch resolution.result {
@@ -52,16 +52,16 @@ struct Search {
       ttl = min(ttl, resolution.ttl)
     case .failure(.exhausted): return .done(resolution)
     case .failure(let reason):
-      if reason == .timeout || (failure.isDefinite && reason != .noSuchName) { failure = reason }
+      if reason == .timeout || (failure.isNegativeResponse && reason != .noSuchName) { failure = reason }
       // After a temporary failure the address list may be incomplete, so it is cached only briefly.
-      if !reason.isDefinite { ttl = min(ttl, DNSLimits.longestNegativeTTL) }
+      if !reason.isNegativeResponse { ttl = min(ttl, DNSLimits.maxNegativeTTL) }
       negativeTTL = min(negativeTTL, resolution.ttl)
       wantsIPv6 = reason == .noAddress
     }
     guard pending == 0 else { return .wait }
-    if wantsIPv6, !hasAskedIPv6, !skipsIPv6, let name = candidates.first {
-      (pending, hasAskedIPv6) = (1, true)
-      return .ask([Question(name: name, family: .ipv6)])
+    if wantsIPv6, !hasQueriedIPv6, !skipsIPv6, let name = candidates.first {
+      (pending, hasQueriedIPv6) = (1, true)
+      return .query([Question(name: name, family: .ipv6)])
     }
     guard addresses.isEmpty else { return .done(Resolution(.success(preference.sorted(addresses)), ttl: ttl)) }
     candidates.removeFirst()

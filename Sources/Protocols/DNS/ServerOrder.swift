@@ -22,13 +22,13 @@ struct ServerOrder {
     return (0..<count).first { demotedUntil[$0] <= now && lastResponse[$0] > lastResponse[turn] } ?? turn
   }
 
-  mutating func responded(_ server: Int, at now: Instant) {
+  mutating func recordResponse(_ server: Int, at now: Instant) {
     (lastResponse[server], demotedUntil[server]) = (now, .zero)
   }
 
   /// Records that a query got no response within `timeout`. The server is demoted only if it responded to no other
   /// query in that time either.
-  mutating func timedOut(_ server: Int, after timeout: Duration, at now: Instant) {
-    if now - lastResponse[server] >= timeout { demotedUntil[server] = now + DNSLimits.demotion }
+  mutating func recordTimeout(_ server: Int, after timeout: Duration, at now: Instant) {
+    if now - lastResponse[server] >= timeout { demotedUntil[server] = now + DNSLimits.demotionPeriod }
   }
 }

@@ -30,7 +30,7 @@ func fuzzDNSResolver(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
         require(ids.insert(id).inserted, "an id is used twice")
         inputs.append(.received(bytes, id: id))
       case .forget(let id): require(ids.remove(id) != nil, "an id is released twice")
-      case .askSystem(let host): inputs.append(.systemResponded(host: host, Resolution(.timeout)))
+      case .resolveWithSystem(let host): inputs.append(.systemResponded(host: host, Resolution(.timeout)))
       case .finish(_, let resolution):
         results += 1
         require(DNSLimits.ttl.contains(resolution.ttl), "a TTL out of bounds")

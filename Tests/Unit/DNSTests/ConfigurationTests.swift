@@ -6,7 +6,7 @@ import Testing
   private static let fedora = "files myhostname mdns4_minimal [NOTFOUND=return] resolve [!UNAVAIL=return] dns"
 
   private func dns(_ names: String..., thenSystem: Bool = false) -> ResolverConfiguration.Route {
-    .dns(names.map { DomainName($0)! }, thenSystem: thenSystem)
+    .dns(names.map { DomainName($0)! }, fallsBackToSystem: thenSystem)
   }
 
   @Test(
@@ -16,7 +16,7 @@ import Testing
     let configuration = ResolverConfiguration(
       "nameserver 127.0.0.53\noptions edns0 trust-ad\nsearch .", sources: sources)
     #expect(configuration.route("a.test") == dns("a.test"))
-    #expect(configuration.route("listed.test") == .listed([[10, 0, 0, 1], [10, 0, 0, 2]]))
+    #expect(configuration.route("listed.test") == .hostsFile([[10, 0, 0, 1], [10, 0, 0, 2]]))
   }
 
   @Test("names that another NSS module may know go to the C library")

@@ -91,7 +91,7 @@ final class World {
           deliveries[now + delay, default: []].append(.received(response, id: id))
         }
       case .forget(let id): if openIDs.remove(id) == nil { Issue.record("id \(id) is not in use") }
-      case .askSystem(let host): systemHosts.append(host)
+      case .resolveWithSystem(let host): systemHosts.append(host)
       case .finish(let waiter, let resolution):
         if results.updateValue((resolution, now), forKey: waiter) != nil { Issue.record("a second result") }
       }

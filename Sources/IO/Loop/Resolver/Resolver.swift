@@ -189,7 +189,7 @@ package final class Resolver: @unchecked Sendable {
     case .forget(let id):
       sockets.forget(id)
       tcpQueries.removeValue(forKey: id)?.close()
-    case .askSystem(let host):
+    case .resolveWithSystem(let host):
       system.lookUp(host, on: loop, timeout: LoopLimits.systemLookupTimeout) { [self] in
         handle(.systemResponded(host: host, resolution($0, for: host)))
       }

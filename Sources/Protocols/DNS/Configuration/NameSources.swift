@@ -7,7 +7,7 @@ package struct NameSources: Equatable, Sendable {
     /// Multicast DNS, which resolves only names in `.local`.
     case multicast
     /// nss-myhostname, which resolves only this machine's own names.
-    case ownNames
+    case myHostname
     /// Modules for container, virtual machine and NetBIOS names, which rarely contain a dot.
     case neighbors
     /// Any other module, or a known one with unusual actions.
@@ -30,7 +30,7 @@ package struct NameSources: Equatable, Sendable {
       case ("resolve", "!unavail=return"): resolvedIsRunning ? .resolved : nil
       case ("mdns_minimal", _), ("mdns4_minimal", _), ("mdns6_minimal", _):
         actions.isEmpty || actions == "notfound=return" ? .multicast : .other
-      case ("myhostname", ""): .ownNames
+      case ("myhostname", ""): .myHostname
       case ("mymachines", ""), ("libvirt", ""), ("libvirt_guest", ""), ("wins", ""): .neighbors
       default: .other
       }

@@ -17,7 +17,7 @@ package struct ResolvConf: Equatable, Sendable {
   private(set) var isSequential = false
   private(set) var skipsIPv6 = false
   /// Whether the file uses a feature that only the C library supports, such as `options use-vc`.
-  private(set) var needsSystem = false
+  private(set) var needsSystemResolver = false
   private var search: [String] = []
   private var ndots = 1
   private var skipsSingleLabels = false
@@ -36,7 +36,11 @@ package struct ResolvConf: Equatable, Sendable {
       switch words[0] {
       case "nameserver" where listed.count < DNSLimits.nameServers:
         // An address with a zone, such as fe80::1%eth0, does not parse.
-        if let address = address(words[1]) { listed.append(NameServer(address: address)) } else { needsSystem = true }
+        if let address = address(words[1]) {
+          listed.append(NameServer(address: address))
+        } else {
+          needsSystemResolver = true
+        }
       case "domain": search = [words[1]]
       case "search": search = Array(words.dropFirst().prefix(DNSLimits.searchDomains))
       case "options": for option in words.dropFirst() { apply(option) }
@@ -56,7 +60,7 @@ package struct ResolvConf: Equatable, Sendable {
     case ("single-request", _), ("single-request-reopen", _): isSequential = true
     case ("no-aaaa", _): skipsIPv6 = true
     case ("no-tld-query", _): skipsSingleLabels = true
-    case ("use-vc", _): needsSystem = true
+    case ("use-vc", _): needsSystemResolver = true
     default: break
     }
   }

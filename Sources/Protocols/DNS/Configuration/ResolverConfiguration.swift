@@ -2,9 +2,10 @@
 /// still get the same result.
 package struct ResolverConfiguration: Equatable, Sendable {
   enum Route: Equatable {
-    case listed([IPBytes])
-    /// Query DNS for these names. If `thenSystem` is set, another NSS module may resolve the name when DNS does not.
-    case dns([DomainName], thenSystem: Bool)
+    case hostsFile([IPBytes])
+    /// Query DNS for these names. If `fallsBackToSystem` is set, another NSS module may resolve the name when DNS does
+    /// not.
+    case dns([DomainName], fallsBackToSystem: Bool)
     case system
   }
 
@@ -26,32 +27,34 @@ package struct ResolverConfiguration: Equatable, Sendable {
     guard Self.isOrdinary(name) else { return .system }
     for (index, source) in sources.sources.enumerated() {
       switch source {
-      case .files: if let addresses = hosts[host] { return .listed(preference.sorted(addresses)) }
+      case .files: if let addresses = hosts[host] { return .hostsFile(preference.sorted(addresses)) }
       case .dns, .resolved:
-        guard !resolvConf.needsSystem else { return .system }
-        if source == .resolved, mayKnow(source, name) { return .system }
-        let thenSystem =
-          sources.sources.contains(.neighbors) || sources.sources[(index + 1)...].contains { mayKnow($0, name) }
+        guard !resolvConf.needsSystemResolver else { return .system }
+        if source == .resolved, mayResolve(source, name) { return .system }
+        let fallsBackToSystem =
+          sources.sources.contains(.neighbors) || sources.sources[(index + 1)...].contains { mayResolve($0, name) }
         // systemd-resolved applies search domains only to single-label names.
-        return .dns(resolvConf.candidates(for: source == .dns ? host : name + "."), thenSystem: thenSystem)
-      default: if mayKnow(source, name) { return .system }
+        return .dns(
+          resolvConf.candidates(for: source == .dns ? host : name + "."), fallsBackToSystem: fallsBackToSystem)
+      default: if mayResolve(source, name) { return .system }
       }
     }
     return .system
   }
 
   /// Returns whether `source` may resolve `name` differently from a direct DNS query.
-  private func mayKnow(_ source: NameSources.Source, _ name: String) -> Bool {
+  private func mayResolve(_ source: NameSources.Source, _ name: String) -> Bool {
     switch source {
     case .dns: false
     case .other: true
     case .files: hosts[name] != nil
     case .multicast: name.hasSuffix(".local")
     case .neighbors: !name.utf8.contains(UInt8(ascii: "."))
-    case .ownNames:
-      mayKnow(.neighbors, name) || name == hostName || name.hasSuffix(".localhost")
+    case .myHostname:
+      mayResolve(.neighbors, name) || name == hostName || name.hasSuffix(".localhost")
         || name.hasSuffix("localhost.localdomain")
-    case .resolved: resolvConf.servers != Self.resolvedStub || mayKnow(.ownNames, name) || mayKnow(.multicast, name)
+    case .resolved:
+      resolvConf.servers != Self.resolvedStub || mayResolve(.myHostname, name) || mayResolve(.multicast, name)
     }
   }
 

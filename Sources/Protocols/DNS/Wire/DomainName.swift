@@ -1,6 +1,6 @@
 /// A fully qualified domain name in wire format (RFC 1035, section 3.1), uncompressed and in lowercase.
 struct DomainName: Hashable, Sendable {
-  static let longest = 255
+  static let maxLength = 255
 
   let bytes: [UInt8]
 
@@ -24,7 +24,7 @@ struct DomainName: Hashable, Sendable {
       }
     }
     if bytes[lengthOffset] > 0 { bytes.append(0) }
-    guard (2...Self.longest).contains(bytes.count) else { return nil }
+    guard (2...Self.maxLength).contains(bytes.count) else { return nil }
     self.bytes = bytes
   }
 

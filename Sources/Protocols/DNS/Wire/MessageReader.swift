@@ -29,7 +29,7 @@ struct MessageReader {
     var end: Int?
     // The iteration limit stops compression pointer loops. It still allows the maximum number of labels, each preceded
     // by a pointer.
-    for _ in 0...DomainName.longest {
+    for _ in 0...DomainName.maxLength {
       guard position < bytes.count else { return nil }
       let length = Int(bytes[position])
       if length >= 0xc0, position + 1 < bytes.count {
@@ -37,7 +37,7 @@ struct MessageReader {
         position = (length & 0x3f) << 8 | Int(bytes[position + 1])
         continue
       }
-      guard length < 64, position + length < bytes.count, name.count + length < DomainName.longest else { return nil }
+      guard length < 64, position + length < bytes.count, name.count + length < DomainName.maxLength else { return nil }
       for index in position...position + length { name.append(DomainName.lowercased(bytes[index])) }
       position += length + 1
       if length == 0 {

@@ -66,7 +66,7 @@ enum Response: Equatable {
     for question: Question, in records: [MessageReader.Record], of bytes: [UInt8]
   ) -> Resolution? {
     var (name, ttl, addresses) = (question.name, Int.max, [IPBytes]())
-    for _ in 0...DNSLimits.aliases {
+    for _ in 0...DNSLimits.cnameChainLength {
       for record in records where record.type == question.family.rawValue && record.owner == name {
         guard record.data.count == question.family.addressLength else { continue }
         let address = Array(bytes[record.data])
@@ -89,6 +89,6 @@ enum Response: Equatable {
       return DNSLimits.defaultNegativeTTL
     }
     var reader = MessageReader(bytes, at: soa.data.upperBound - 4)
-    return min(.seconds(min(soa.ttl, reader.integer(4) ?? 0)), DNSLimits.longestNegativeTTL)
+    return min(.seconds(min(soa.ttl, reader.integer(4) ?? 0)), DNSLimits.maxNegativeTTL)
   }
 }
