@@ -21,5 +21,5 @@ package enum PostgresLimits {
   package static let queuedRequests = 4096
   /// The minimum connect timeout per host when a request's timeout is divided among the hosts. libpq has the same
   /// minimum.
-  package static let leastConnectTime = Duration.seconds(2)
+  package static let minConnectTimeout = Duration.seconds(2)
 }

@@ -127,7 +127,8 @@ package struct PostgresSession {
 
   private mutating func receive(_ message: BackendMessage, into effects: inout [Effect]) throws(PostgresError) {
     switch (state, message) {
-    case (_, .error(let notice)) where notice.isFatal || !isInTransaction: throw explained(PostgresError(notice))
+    case (_, .error(let notice)) where notice.isFatal || !isInTransaction:
+      throw addingNormalizationHint(PostgresError(notice))
     case (_, .readyForQuery(let isOpen)) where isInTransaction: try finish(isLeftOpen: isOpen, into: &effects)
     case _ where isInTransaction: try transaction.receive(message)
     case (_, .notice), (_, .ignored): break
@@ -140,7 +141,7 @@ package struct PostgresSession {
     }
   }
 
-  private func explained(_ error: PostgresError) -> PostgresError {
+  private func addingNormalizationHint(_ error: PostgresError) -> PostgresError {
     guard error.sqlState == "28P01", url.password.contains(where: { $0 >= 0x80 }) else { return error }
     var error = error
     error.message += ", which must be in Unicode normalization form NFKC"

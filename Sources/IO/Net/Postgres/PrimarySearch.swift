@@ -55,7 +55,7 @@ final class PrimarySearch {
 
   private func tryHost() {
     let now = MonotonicClock.now
-    let share = max((deadline - now) / (url.hosts.count - failedHosts), PostgresLimits.leastConnectTime)
+    let share = max((deadline - now) / (url.hosts.count - failedHosts), PostgresLimits.minConnectTimeout)
     let hostDeadline = min(deadline, now + (url.connectTimeout ?? share))
     hostTimer = loop.schedule(at: hostDeadline) { [self] in
       let message = "timed out while connecting; check that the server is running and reachable"

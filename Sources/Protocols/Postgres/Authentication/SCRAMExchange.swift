@@ -59,12 +59,12 @@ struct SCRAMExchange {
   /// Returns the client-final-message, which carries the client's proof, and the signature that the server must send to
   /// prove that it also knows the password.
   func finalMessage(for challenge: Challenge, key: [UInt8]) -> (message: String, serverSignature: [UInt8]) {
-    let unproven = "c=\(Base64.encode(header.utf8 + bindingData)),r=\(challenge.nonce)"
-    let transcript = "\(firstMessageBare),\(challenge.message),\(unproven)"
+    let messageWithoutProof = "c=\(Base64.encode(header.utf8 + bindingData)),r=\(challenge.nonce)"
+    let transcript = "\(firstMessageBare),\(challenge.message),\(messageWithoutProof)"
     let clientKey = Digest.hmac("Client Key", key: key)
     let proof = zip(clientKey, Digest.hmac(transcript, key: Digest.rawSHA256(clientKey))).map { $0 ^ $1 }
     let serverKey = Digest.hmac("Server Key", key: key)
-    return ("\(unproven),p=\(Base64.encode(proof))", Digest.hmac(transcript, key: serverKey))
+    return ("\(messageWithoutProof),p=\(Base64.encode(proof))", Digest.hmac(transcript, key: serverKey))
   }
 
   static func verify(_ message: String, serverSignature expected: [UInt8]) throws(PostgresError) {

@@ -19,7 +19,7 @@ enum FrontendMessage {
   static func saslInitialResponse(mechanism: String, _ response: String) -> [UInt8] {
     message("p") { bytes in
       bytes.appendString(mechanism)
-      bytes.appendCounted { $0 += response.utf8 }
+      bytes.appendLengthPrefixed { $0 += response.utf8 }
     }
   }
 
@@ -68,9 +68,9 @@ enum FrontendMessage {
     for parameter in parameters {
       switch parameter {
       case .null: bytes.appendInteger(-1, bytes: 4)
-      case .text(let text): bytes.appendCounted { $0 += text.utf8 }
-      case .integer(let number): bytes.appendCounted { $0 += String(number).utf8 }
-      case .bytes(let slices): bytes.appendCounted { for slice in slices { $0 += slice } }
+      case .text(let text): bytes.appendLengthPrefixed { $0 += text.utf8 }
+      case .integer(let number): bytes.appendLengthPrefixed { $0 += String(number).utf8 }
+      case .bytes(let slices): bytes.appendLengthPrefixed { for slice in slices { $0 += slice } }
       }
     }
     // A single format code applies to all result columns.
@@ -98,10 +98,10 @@ extension [UInt8] {
   /// Appends the type byte, if any, the length and the body. The length includes its own four bytes.
   fileprivate mutating func appendMessage(_ type: Unicode.Scalar?, _ body: (inout [UInt8]) -> Void) {
     if let type { append(UInt8(ascii: type)) }
-    appendCounted(plus: 4, body)
+    appendLengthPrefixed(plus: 4, body)
   }
 
-  fileprivate mutating func appendCounted(plus extra: Int = 0, _ body: (inout [UInt8]) -> Void) {
+  fileprivate mutating func appendLengthPrefixed(plus extra: Int = 0, _ body: (inout [UInt8]) -> Void) {
     appendInteger(0, bytes: 4)
     let start = count
     body(&self)
