@@ -119,7 +119,7 @@ package struct CrawlChildren: Sendable {
     let json = task(for: link.url, step, meta: meta)
     byteCount += json.bytes.count
     let quota = isInOutput ? plan.options.maxPages : nil
-    tasks.append(ChildTask(.again(json), once: link.key, quota: quota, siteQuota: siteQuota))
+    tasks.append(ChildTask(.parentPatch(json), once: link.key, quota: quota, siteQuota: siteQuota))
     if verdict == .exhausting, isInOutput, let siteQuota { markExhausted(siteQuota) }
   }
 

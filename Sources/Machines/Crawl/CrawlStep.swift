@@ -133,6 +133,6 @@ extension ChildTask {
     // The first revision has none of the fields that are changed.
     let revision = CrawlStep.revision(of: crawl)
     let changed = JSONValue.writing { step.write(revision == .first ? .second : revision, into: &$0) }
-    source = .again(json.setting("args", to: args.setting("crawl", to: changed)))
+    source = .parentPatch(json.setting("args", to: args.setting("crawl", to: changed)))
   }
 }

@@ -51,7 +51,7 @@ package enum CrawlArgument: Sendable {
       self = .step(step, start)
       return
     }
-    guard argument.value.kind == .object else { throw argument.refused(Self.form) }
+    guard argument.value.kind == .object else { throw argument.invalid(Self.form) }
     var seed = Seed(id: Int(OnceKey(url.value.bytes + argument.value.bytes).hash >> 40), starts: [start])
     var prefixes: [Argument] = []
     var maxPages: Int?
@@ -89,7 +89,7 @@ package enum CrawlArgument: Sendable {
     let origins = seed.origins
     if origins.count <= CrawlLimits.origins { seed.options.within = try scope(prefixes, of: origins) }
     guard seed.origins.count <= CrawlLimits.origins, seed.options.within.count <= CrawlLimits.listed else {
-      throw argument.refused(
+      throw argument.invalid(
         "may span at most \(CrawlLimits.origins) origins and \(CrawlLimits.listed) prefixes; "
           + "for more sites, list them in a file: ignareo crawl FILE")
     }
@@ -99,14 +99,14 @@ package enum CrawlArgument: Sendable {
     throws(ArgumentError)
   {
     guard seed.starts.count == 1, !seed.options.checksLinks else {
-      throw argument.refused("cannot have more_urls or check_links with separate_sites")
+      throw argument.invalid("cannot have more_urls or check_links with separate_sites")
     }
     // All rows belong to one crawl, also after a rerun has changed its options.
     seed.id = 0
     seed.options.paths = try prefixes.map { prefix throws(ArgumentError) in
       let path = try prefix.string()
       guard path.hasPrefix("/") else {
-        throw prefix.refused("must be a path such as /docs/, which applies to each site")
+        throw prefix.invalid("must be a path such as /docs/, which applies to each site")
       }
       return path
     }
@@ -115,22 +115,22 @@ package enum CrawlArgument: Sendable {
   private static func list(_ argument: Argument) throws(ArgumentError) -> [Argument] {
     let elements = try argument.elements()
     guard elements.count <= CrawlLimits.listed else {
-      throw argument.refused("may have at most \(CrawlLimits.listed) entries")
+      throw argument.invalid("may have at most \(CrawlLimits.listed) entries")
     }
     return elements
   }
 
   private static func url(_ argument: Argument) throws(ArgumentError) -> CrawlURL {
     guard let parsed = ParsedURL(try argument.string()), let url = CrawlURL(parsed) else {
-      throw argument.refused("must be a URL such as https://host/path")
+      throw argument.invalid("must be a URL such as https://host/path")
     }
-    guard !parsed.hasCredentials else { throw argument.refused("cannot have a password in a crawl; use auth") }
+    guard !parsed.hasCredentials else { throw argument.invalid("cannot have a password in a crawl; use auth") }
     return url
   }
 
   private static func pattern(_ argument: Argument) throws(ArgumentError) -> Pattern {
     let text = try argument.string()
-    do { return try Pattern(text) } catch { throw argument.refused("is not a valid regular expression: \(error)") }
+    do { return try Pattern(text) } catch { throw argument.invalid("is not a valid regular expression: \(error)") }
   }
 
   /// A prefix that is only a path applies to each start URL's origin.
@@ -140,7 +140,7 @@ package enum CrawlArgument: Sendable {
       let text = try prefix.string()
       let urls = (text.hasPrefix("/") ? origins.map { $0 + text } : [text]).compactMap { CrawlURL($0) }
       guard !urls.isEmpty else {
-        throw prefix.refused("must be a URL or path prefix, such as https://host/docs/ or /docs/")
+        throw prefix.invalid("must be a URL or path prefix, such as https://host/docs/ or /docs/")
       }
       scope += urls
     }

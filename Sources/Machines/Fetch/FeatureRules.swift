@@ -12,15 +12,15 @@ struct FeatureRules {
 
   func apply(to plan: inout FetchPlan, _ urls: URLRules) throws(ArgumentError) {
     if plan.request.method == "HEAD", let reader = given.first(with: .readsBody) {
-      throw reader.refused("needs a response body, which HEAD does not have")
+      throw reader.invalid("needs a response body, which HEAD does not have")
     }
     if plan.wants.contains(.html), given[.crawl] == nil, let want = given[.want] {
-      throw want.refused("can have html only in a crawl; use body")
+      throw want.invalid("can have html only in a crawl; use body")
     }
-    if let follow = given[.follow], given[.crawl] == nil { throw follow.refused("needs crawl, such as \"crawl\":{}") }
+    if let follow = given[.follow], given[.crawl] == nil { throw follow.invalid("needs crawl, such as \"crawl\":{}") }
     if plan.extraction != nil || plan.markdown != nil { applyPageDefaults(to: &plan) }
     if let markdown = given[.markdown], given[.each] != nil {
-      throw markdown.refused("cannot be combined with each; give the items a field such as text=::markdown")
+      throw markdown.invalid("cannot be combined with each; give the items a field such as text=::markdown")
     }
     if plan.markdown != nil { try plan.extraction?.fields?.check(against: [MarkdownArgument.field]) }
     if let crawl = given[.crawl] { try apply(crawl: crawl, to: &plan) }
@@ -45,14 +45,14 @@ struct FeatureRules {
     let crawl = try CrawlArgument(argument, url: url)
     if case .seed(let seed) = crawl {
       if let other = given.first(with: .notInCrawls) {
-        throw other.refused("cannot be combined with crawl")
+        throw other.invalid("cannot be combined with crawl")
       }
-      if let method = given[.method], plan.request.method != "GET" { throw method.refused("must be GET in a crawl") }
+      if let method = given[.method], plan.request.method != "GET" { throw method.invalid("must be GET in a crawl") }
       if let follows = given[.followRedirects] {
-        throw follows.refused("cannot be combined with crawl, whose redirects are tasks")
+        throw follows.invalid("cannot be combined with crawl, whose redirects are tasks")
       }
       if seed.options.hasSeparateSites, plan.request.login != nil, let cookies = given[.cookies] {
-        throw cookies.refused("cannot be a login in a crawl with separate_sites")
+        throw cookies.invalid("cannot be a login in a crawl with separate_sites")
       }
       let reports = (seed.options.listsLinks ? [LinkReport.field] : []) + (followed == nil ? [] : [LinkSelectors.field])
       try plan.extraction?.fields?.check(against: CrawlArgument.fieldNames + reports)
@@ -67,9 +67,9 @@ struct FeatureRules {
   /// Turns the first page's request into this page's.
   private func apply(next: Argument, to plan: inout FetchPlan, _ urls: URLRules) throws(ArgumentError) {
     if let name = plan.extraction?.fields?.names.first(where: PageOutcome.fieldNames.contains) {
-      throw next.refused("sets \(name) in the value; give the extracted field another name")
+      throw next.invalid("sets \(name) in the value; give the extracted field another name")
     }
-    guard plan.request.fileBody == nil else { throw next.refused("would upload the file again for each page") }
+    guard plan.request.fileBody == nil else { throw next.invalid("would upload the file again for each page") }
     var request = plan.request
     var first = PageRequest(url: request.url, body: request.body ?? [], headers: request.headers)
     first.hasCredentials = CrawlCredentials.are(in: given.json)
@@ -90,26 +90,26 @@ struct FeatureRules {
   }
 
   private func apply(cache argument: Argument, to plan: inout FetchPlan) throws(ArgumentError) {
-    guard given[.next] == nil else { throw argument.refused("cannot be combined with next") }
+    guard given[.next] == nil else { throw argument.invalid("cannot be combined with next") }
     try plan.extraction?.fields?.check(against: [PageChange.field])
     let request = plan.request
     guard request.method == "GET", request.fileBody == nil, !Validators.areUsed(in: request.headers) else {
       guard request.cache?.isOffline == true else { return plan.request.cache = nil }
-      throw argument.refused("can be offline only for a GET without an upload, a Range or an If- header")
+      throw argument.invalid("can be offline only for a GET without an upload, a Range or an If- header")
     }
     plan.request.acceptsRemoval = plan.follower == nil && given[.expectStatus] == nil
   }
 
   private func apply(save argument: Argument, to plan: inout FetchPlan) throws(ArgumentError) {
     guard plan.follower == nil || plan.save?.isDirectory == true else {
-      throw argument.refused(
+      throw argument.invalid(
         "needs a directory \(given[.next] == nil ? "in a crawl" : "with next"): end the path with /")
     }
     guard plan.follower == nil || plan.save?.sha256 == nil else {
-      throw argument.refused("cannot have sha256 with crawl or next, which save many files")
+      throw argument.invalid("cannot have sha256 with crawl or next, which save many files")
     }
     guard plan.markdown == nil || plan.save?.sha256 == nil else {
-      throw argument.refused("cannot have sha256 with markdown, which changes the file")
+      throw argument.invalid("cannot have sha256 with markdown, which changes the file")
     }
     try plan.extraction?.fields?.check(against: SaveArgument.fieldNames)
     // A file has the server's exact bytes, and ranges count those.

@@ -84,7 +84,7 @@ package final class FetchCompiler {
     case .cookies: plan.request.login = try logins.value(of: argument, compile: LoginCookies.init)
     case .httpVersion:
       plan.request.version = argument.value.string.flatMap(FetchRequest.Version.init)
-      if plan.request.version == nil { throw argument.refused("must be \"1.1\" or \"2\"") }
+      if plan.request.version == nil { throw argument.invalid("must be \"1.1\" or \"2\"") }
     case .expectStatus: plan.request.expected = try statuses.value(of: argument, compile: ExpectedStatus.init)
     case .ignoreChecks: plan.request.ignoredChecks = try CheckSet(parsing: argument)
     case .okIf: plan.condition = try conditions.value(of: argument, compile: SuccessCondition.init)
@@ -115,7 +115,7 @@ package final class FetchCompiler {
       try Authorization(argument, urls)
     }
     guard !request.headers.contains("authorization") else {
-      throw argument.refused("cannot be combined with an Authorization header")
+      throw argument.invalid("cannot be combined with an Authorization header")
     }
     guard case .header(let value) = authorization else { return request.authorization = authorization }
     request.headers.add("authorization", value)
@@ -125,7 +125,7 @@ package final class FetchCompiler {
     var bits: UInt8 = 0
     for element in try argument.elements() {
       guard let bit = FetchPlan.Wants.names.firstIndex(of: try element.string()) else {
-        throw element.refused("must be one of \(FetchPlan.Wants.names.joined(separator: ", "))")
+        throw element.invalid("must be one of \(FetchPlan.Wants.names.joined(separator: ", "))")
       }
       bits |= 1 << bit
     }

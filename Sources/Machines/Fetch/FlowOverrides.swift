@@ -45,7 +45,7 @@ package final class FlowOverrides: Sendable {
     for (name, member) in try Argument(written, at: "/\(Self.name)").members() {
       guard known.contains(name) else { throw member.unknown(among: known) }
       guard !member.value.text.replacing(#"\\{{"#, with: "").contains("{{") else {
-        throw member.refused("has a {{placeholder}} that is not a column; a flow's variables work only in its steps")
+        throw member.invalid("has a {{placeholder}} that is not a column; a flow's variables work only in its steps")
       }
     }
     literal = JSONValue(trusted: Array(written.text.replacing(#"\\{{"#, with: "{{").utf8)[...])

@@ -12,13 +12,13 @@ struct GivenArguments {
 
   init(_ json: JSONValue) throws(ArgumentError) {
     self.json = json
-    guard json.kind == .object else { throw Argument(json).refused("must be an object") }
+    guard json.kind == .object else { throw Argument(json).invalid("must be an object") }
     try json.forEachMember { key, value throws(ArgumentError) in
       guard let name = FetchArgument(key) else {
         throw Argument(value, at: JSONPointer(tokens: [key.string]).description).unknown(among: FetchArgument.names)
       }
       let argument = Argument(value, at: name.pointer)
-      guard !isWritten(name) else { throw argument.refused("is given twice") }
+      guard !isWritten(name) else { throw argument.invalid("is given twice") }
       written |= 1 << name.rawValue
       if name == .markdown, value.bool == false { return }
       if !value.isNull || name == .json { all.append((name, argument)) }

@@ -24,7 +24,7 @@ package struct SaveArgument: Sendable {
         default: throw member.unknown(among: ["id", "headers"])
         }
       }
-      guard let id else { throw argument.refused("needs id: any text that is the same in each run of the job") }
+      guard let id else { throw argument.invalid("needs id: any text that is the same in each run of the job") }
       (self.id, self.headers) = (id, headers)
     }
   }
@@ -62,7 +62,7 @@ package struct SaveArgument: Sendable {
       default: throw member.unknown(among: ["store", "path", "keep_body", "sha256", "job", Self.sharedNamesKey])
       }
     }
-    guard let store else { throw argument.refused("needs store: a name that a node declares with --store") }
+    guard let store else { throw argument.invalid("needs store: a name that a node declares with --store") }
     self.store = store
   }
 

@@ -36,7 +36,7 @@ package struct SuccessCondition: Sendable {
   package init(_ argument: Argument) throws(ArgumentError) {
     let elements = argument.value.kind == .array ? try argument.elements() : [argument]
     guard (1...Self.mostClauses).contains(elements.count) else {
-      throw argument.refused("must have 1 to \(Self.mostClauses) conditions")
+      throw argument.invalid("must have 1 to \(Self.mostClauses) conditions")
     }
     clauses = try elements.map { element throws(ArgumentError) in
       let text = try element.string()
@@ -44,7 +44,7 @@ package struct SuccessCondition: Sendable {
       // Read as part of a name or value, an operator such as != or == would fail every row after it was sent.
       guard let last = parts[0].last, !"! ".contains(last), !parts[0].contains(where: "<>".contains),
         parts.last?.first != "=", let pointer = try? PagePointer(parts[0])
-      else { throw element.refused("must be a JSON pointer such as /data/id, /status=done, or negated, '!/errors'") }
+      else { throw element.invalid("must be a JSON pointer such as /data/id, /status=done, or negated, '!/errors'") }
       return Clause(
         text: text, pointer: pointer, expected: parts.dropFirst().first.map(String.init), isNegated: text.first == "!")
     }

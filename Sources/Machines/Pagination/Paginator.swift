@@ -171,7 +171,7 @@ package struct Paginator: Sendable {
     }
     let turn = hashes.position == current.map(Self.hash) ? TaskKey.mix(UInt64(state.number)) : 0
     let once = OnceKey(hash: TaskKey.mix(state.listing) ^ hashes.position ^ turn)
-    return ChildTask(.again(argument.changes(for: state)), once: once)
+    return ChildTask(.parentPatch(argument.changes(for: state)), once: once)
   }
 
   // MARK: The end
@@ -214,7 +214,7 @@ package struct Paginator: Sendable {
       } else {
         // This page keeps its rows, and a task that sends nothing reports the failure.
         let state = PageState(number: outcome.number + 1, listing: outcome.listing, problem: message)
-        outcome.child = ChildTask(.again(argument.changes(for: state)), once: outcome.skipKey(for: "incomplete"))
+        outcome.child = ChildTask(.parentPatch(argument.changes(for: state)), once: outcome.skipKey(for: "incomplete"))
       }
     }
   }

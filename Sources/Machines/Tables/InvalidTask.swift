@@ -10,15 +10,15 @@ enum InvalidTask {
     let meta = meta.flatMap { $0.bytes.count <= TaskLimits.bytes / 2 ? $0 : nil }
     return .object { task in
       task.member("task", "fail")
-      task.member("id", ifPresent: id.map(SecretPlaceholder.disarmed))
+      task.member("id", ifPresent: id.map(SecretPlaceholder.escaped))
       task.object("args") { args in
         args.member("code", "bad_arguments")
-        args.member("message", SecretPlaceholder.disarmed(String(message.prefix(1_024))))
+        args.member("message", SecretPlaceholder.escaped(String(message.prefix(1_024))))
       }
       task.member("attempts", 1)
       // Without a key of its own, a batch-wide "@host" would refuse a task that has no URL.
       task.member("key", "invalid")
-      task.member("meta", ifPresent: meta.map(SecretPlaceholder.disarmed))
+      task.member("meta", ifPresent: meta.map(SecretPlaceholder.escaped))
     }
   }
 }

@@ -144,7 +144,9 @@ final class RowFiller: Sendable {
           + "a formatted number, and no function for text")
     }
     // An escape such as \u0024 hides a secret's placeholder from the check of the row's text.
-    guard SecretPlaceholder.occurrences(in: value) == 0 else { throw TableError(.content, SecretPlaceholder.refusal) }
+    guard SecretPlaceholder.occurrences(in: value) == 0 else {
+      throw TableError(.content, SecretPlaceholder.rejectionMessage)
+    }
     return value
   }
 

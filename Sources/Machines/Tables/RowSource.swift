@@ -129,7 +129,7 @@ struct RowSource: Sendable {
 
   private mutating func keep(_ row: JSONValue) -> Bool {
     (value, problem) = (row, lines.problem)
-    if kind == .rows, SecretPlaceholder.occurrences(in: row) > 0 { problem = SecretPlaceholder.refusal }
+    if kind == .rows, SecretPlaceholder.occurrences(in: row) > 0 { problem = SecretPlaceholder.rejectionMessage }
     return true
   }
 
@@ -164,7 +164,7 @@ struct RowSource: Sendable {
           + "\(FileDescription.noun(of: cells.separator)) must be quoted"
       }
     }
-    if SecretPlaceholder.occurrences(in: cells.row.text[...]) > 0 { problem = SecretPlaceholder.refusal }
+    if SecretPlaceholder.occurrences(in: cells.row.text[...]) > 0 { problem = SecretPlaceholder.rejectionMessage }
     problem = cells.row.problem ?? problem
     return true
   }

@@ -15,7 +15,7 @@ package struct MemberLoad: Equatable, Sendable {
   package var isDraining: Bool
   package var taskTypes: [String]
   /// The number of tasks that each of the node's workers can run concurrently, by worker name.
-  package var places: [String: Int] = [:]
+  package var workerSlots: [String: Int] = [:]
   /// The task types whose tasks are safe to run more than once.
   package var repeatableTypes: [String] = []
   /// The node's limit on connections per host; nil if it reports none.
@@ -40,22 +40,22 @@ package struct MemberLoad: Equatable, Sendable {
     ratePerSecond: Double = 0,
     loopLagMilliseconds: Double = 0, isSlow: Bool = false, isDraining: Bool = false, taskTypes: [String] = []
   ) {
-    self.capacity = Self.sane(capacity)
-    self.running = Self.sane(running)
-    self.queued = Self.sane(queued)
-    self.coordinators = Self.sane(coordinators)
-    self.done = Self.sane(done, upTo: 1 << 53)
-    self.failed = Self.sane(failed, upTo: 1 << 53)
-    self.ratePerSecond = Self.sane(ratePerSecond)
-    self.loopLagMilliseconds = Self.sane(loopLagMilliseconds)
+    self.capacity = Self.clamped(capacity)
+    self.running = Self.clamped(running)
+    self.queued = Self.clamped(queued)
+    self.coordinators = Self.clamped(coordinators)
+    self.done = Self.clamped(done, upTo: 1 << 53)
+    self.failed = Self.clamped(failed, upTo: 1 << 53)
+    self.ratePerSecond = Self.clamped(ratePerSecond)
+    self.loopLagMilliseconds = Self.clamped(loopLagMilliseconds)
     (self.isSlow, self.isDraining) = (isSlow, isDraining)
     self.taskTypes = taskTypes
   }
 
   /// Clamps a reported number. The limit is above any real value, yet low enough that a sum over all cluster members
   /// cannot overflow, whatever one of them reports.
-  private static func sane(_ number: Int, upTo limit: Int = 1_000_000_000) -> Int { max(0, min(number, limit)) }
-  private static func sane(_ number: Double) -> Double { number.isFinite ? max(0, min(number, 1e9)) : 0 }
+  private static func clamped(_ number: Int, upTo limit: Int = 1_000_000_000) -> Int { max(0, min(number, limit)) }
+  private static func clamped(_ number: Double) -> Double { number.isFinite ? max(0, min(number, 1e9)) : 0 }
 
   /// Parses a status response. Returns nil unless it is a JSON object with a `capacity`, since an unrelated program may
   /// be listening at the node's address.
@@ -68,32 +68,32 @@ package struct MemberLoad: Equatable, Sendable {
       if key == "capacity" { capacity = value.int } else { read(key, value) }
     }
     guard status != nil, let capacity, capacity >= 0 else { return nil }
-    self.capacity = Self.sane(capacity)
+    self.capacity = Self.clamped(capacity)
   }
 
   private mutating func read(_ key: JSONKey, _ value: JSONValue) {
     var strings: [String] { value.elements?.compactMap(\.string) ?? [] }
     switch key {
-    case "running": running = Self.sane(value.int ?? 0)
-    case "queued": queued = Self.sane(value.int ?? 0)
-    case "coordinators": coordinators = Self.sane(value.int ?? 0)
-    case "done": done = Self.sane(value.int ?? 0, upTo: 1 << 53)
-    case "failed": failed = Self.sane(value.int ?? 0, upTo: 1 << 53)
-    case "rate_per_s": ratePerSecond = Self.sane(value.double ?? 0)
-    case "loop_lag_ms": loopLagMilliseconds = Self.sane(value.double ?? 0)
+    case "running": running = Self.clamped(value.int ?? 0)
+    case "queued": queued = Self.clamped(value.int ?? 0)
+    case "coordinators": coordinators = Self.clamped(value.int ?? 0)
+    case "done": done = Self.clamped(value.int ?? 0, upTo: 1 << 53)
+    case "failed": failed = Self.clamped(value.int ?? 0, upTo: 1 << 53)
+    case "rate_per_s": ratePerSecond = Self.clamped(value.double ?? 0)
+    case "loop_lag_ms": loopLagMilliseconds = Self.clamped(value.double ?? 0)
     case "slow": isSlow = value.bool ?? false
     case "draining": isDraining = value.bool ?? false
     case "messages": version = value.int ?? 1
     case "process": process = value.int
     case "shard_history": shardHistory = value.string.flatMap { UInt64($0, radix: 16) }
-    case "clock_us": clockMicroseconds = value.int.map { Int64(Self.sane($0, upTo: 1 << 53)) }
+    case "clock_us": clockMicroseconds = value.int.map { Int64(Self.clamped($0, upTo: 1 << 53)) }
     case "task_types": taskTypes = strings
     case "repeatable_types": repeatableTypes = strings
     case "stores": stores = strings
     case "read_stores": readStores = strings
-    case "connections_per_host": connectionsPerHost = value.int.map { max(1, Self.sane($0)) }
+    case "connections_per_host": connectionsPerHost = value.int.map { max(1, Self.clamped($0)) }
     case "resources": resources = MemberResources(value)
-    case "workers": places = Self.slots(ofWorkers: value)
+    case "workers": workerSlots = Self.slots(ofWorkers: value)
     default: break
     }
   }
@@ -102,7 +102,7 @@ package struct MemberLoad: Equatable, Sendable {
     var slots: [String: Int] = [:]
     for worker in workers.elements ?? [] {
       guard let name = worker["name"]?.string, let processes = worker["processes"]?.int, processes > 0 else { continue }
-      slots[name] = sane(sane(processes) * min(10_000, max(1, worker["tasks_per_process"]?.int ?? 1)))
+      slots[name] = clamped(clamped(processes) * min(10_000, max(1, worker["tasks_per_process"]?.int ?? 1)))
     }
     return slots
   }

@@ -10,7 +10,7 @@ package struct MemberResources: Equatable, Sendable {
     package let totalBytes: Int
 
     package init(name: String, freeBytes: Int, totalBytes: Int) {
-      (self.name, self.freeBytes, self.totalBytes) = (name, bounded(freeBytes), bounded(totalBytes))
+      (self.name, self.freeBytes, self.totalBytes) = (name, clamped(freeBytes), clamped(totalBytes))
     }
 
     /// Whether less than 1 GiB and less than 2% are free. Either threshold alone would flag a small empty disk, or a
@@ -31,10 +31,10 @@ package struct MemberResources: Equatable, Sendable {
   package init(
     cpu: Double, cpuLimit: Int, cpuQuota: Double? = nil, memoryBytes: Int, memoryLimitBytes: Int, stores: [Store] = []
   ) {
-    self.cpu = bounded(cores: cpu)
-    self.cpuQuota = cpuQuota.map(bounded(cores:)).flatMap { $0 > 0 ? $0 : nil }
-    (self.cpuLimit, self.stores) = (bounded(cpuLimit), stores)
-    (self.memoryBytes, self.memoryLimitBytes) = (bounded(memoryBytes), bounded(memoryLimitBytes))
+    self.cpu = clamped(cores: cpu)
+    self.cpuQuota = cpuQuota.map(clamped(cores:)).flatMap { $0 > 0 ? $0 : nil }
+    (self.cpuLimit, self.stores) = (clamped(cpuLimit), stores)
+    (self.memoryBytes, self.memoryLimitBytes) = (clamped(memoryBytes), clamped(memoryLimitBytes))
   }
 
   /// Returns nil unless `json` is an object with `cpu` and both memory sizes.
@@ -52,7 +52,7 @@ package struct MemberResources: Equatable, Sendable {
       memoryLimitBytes: limit, stores: stores)
   }
 
-  package var isShortOfMemory: Bool { memoryLimitBytes > 0 && memoryBytes * 10 > memoryLimitBytes * 9 }
+  package var isLowOnMemory: Bool { memoryLimitBytes > 0 && memoryBytes * 10 > memoryLimitBytes * 9 }
 
   /// Writes the `resources` member into an open object.
   package func write(into object: inout JSONWriter) {
@@ -75,8 +75,8 @@ package struct MemberResources: Equatable, Sendable {
 }
 
 /// Clamps a number to 0...2^53, so that JavaScript reads it exactly and a small multiple of it cannot overflow.
-private func bounded(_ number: Int) -> Int { max(0, min(number, 1 << 53)) }
+private func clamped(_ number: Int) -> Int { max(0, min(number, 1 << 53)) }
 
-private func bounded(cores: Double) -> Double {
+private func clamped(cores: Double) -> Double {
   cores.isFinite ? (max(0, min(cores, 1e6)) * 1_000).rounded() / 1_000 : 0
 }

@@ -5,7 +5,7 @@ package import JSON
 /// sends in one `POST /shards` request.
 package enum ShardLine: Sendable {
   /// The result of one attempt at a task.
-  case attempt(AttemptEnd)
+  case attempt(AttemptResult)
   /// The node's load report, sent once a second. It serves only as a heartbeat, because the coordinator reads the load
   /// from `GET /status`.
   case load
@@ -20,21 +20,21 @@ package enum ShardLine: Sendable {
 
   /// Parses a line. Returns nil if it matches none of the cases.
   package init?(_ bytes: ArraySlice<UInt8>) {
-    if let end = Self.usual(bytes) {
+    if let end = Self.parseFastPath(bytes) {
       self = .attempt(end)
       return
     }
-    var reading = Reading()
-    guard let value = try? JSONValue.parse(bytes, depthLimit: Self.depth, eachMember: { reading.take($0, $1) }),
+    var members = ParsedMembers()
+    guard let value = try? JSONValue.parse(bytes, depthLimit: Self.depth, eachMember: { members.parseMember($0, $1) }),
       value.kind == .object
     else { return nil }
-    if let held = reading.heldTasks {
+    if let held = members.heldTasks {
       self = .held(held)
-    } else if reading.isLoad {
+    } else if members.isLoad {
       self = .load
-    } else if reading.isEnd {
+    } else if members.isEnd {
       self = .end
-    } else if let end = reading.attempt {
+    } else if let end = members.attempt {
       self = .attempt(end)
     } else {
       return nil
@@ -43,14 +43,14 @@ package enum ShardLine: Sendable {
 
   /// The fast path for the most common line: a successful result in the exact layout that Ignareo nodes write. Returns
   /// nil for any other line.
-  private static func usual(_ bytes: ArraySlice<UInt8>) -> AttemptEnd? {
+  private static func parseFastPath(_ bytes: ArraySlice<UInt8>) -> AttemptResult? {
     var layout = JSONLayout(bytes)
     guard layout.skip("{\"index\":"), let index = layout.count(), layout.skip(",\"status\":\"ok\",\"value\":"),
       let value = layout.value(depthLimit: depth - 1), layout.skip(",\"started_ms\":"), let started = layout.number(),
       layout.skip(",\"duration_ms\":"), let duration = layout.number(),
       let held = layout.skip(",\"held_ms\":") ? layout.number() : 0
     else { return nil }
-    var end = AttemptEnd(
+    var end = AttemptResult(
       index: index, outcome: .ok(value.bytes), startedMilliseconds: started + held, durationMilliseconds: duration,
       heldMilliseconds: held)
     if layout.skip(",\"add\":") {
@@ -98,7 +98,7 @@ package enum ShardLine: Sendable {
   package static let endLine = Array("{\"end\":true}\n".utf8)
 
   /// The members of one line, collected during parsing.
-  private struct Reading {
+  private struct ParsedMembers {
     var index: Int?
     var status: JSONValue?
     var value: JSONValue?
@@ -125,7 +125,7 @@ package enum ShardLine: Sendable {
     var isLoad = false
     var isEnd = false
 
-    mutating func take(_ key: JSONKey, _ value: JSONValue) {
+    mutating func parseMember(_ key: JSONKey, _ value: JSONValue) {
       switch key {
       case "index": index = value.int
       case "status": status = value
@@ -171,9 +171,9 @@ package enum ShardLine: Sendable {
       return tasks
     }
 
-    var attempt: AttemptEnd? {
+    var attempt: AttemptResult? {
       guard let index, index >= 0, let outcome else { return nil }
-      var end = AttemptEnd(
+      var end = AttemptResult(
         index: index, outcome: outcome, startedMilliseconds: startedMilliseconds + heldMilliseconds,
         durationMilliseconds: durationMilliseconds, heldMilliseconds: heldMilliseconds)
       (end.lateMilliseconds, end.stepRetries, end.worker) = (lateMilliseconds, stepRetries, worker)
@@ -184,12 +184,12 @@ package enum ShardLine: Sendable {
       return end.additions == nil ? nil : end
     }
 
-    private var outcome: AttemptEnd.Outcome? {
+    private var outcome: AttemptResult.Outcome? {
       guard let status else { return nil }
       if status.isString("ok") { return .ok((value ?? .null).bytes) }
       if status.isString("cancelled") { return .cancelled(mayHaveActed: effect ?? error?["effect"]?.bool ?? true) }
       guard status.isString("error"), let error, error.kind == .object else { return nil }
-      var read = AttemptError(reading: error, effect: effect, hasBegun: hasBegun)
+      var read = AttemptError(parsing: error, effect: effect, hasBegun: hasBegun)
       read.retryAfter = retryAfter
       (read.isExcused, read.pausesBatch) = (isExcused, pausesBatch)
       read.failedStore = pausesBatch ? failedStore : nil
@@ -205,12 +205,12 @@ package enum ShardLine: Sendable {
 
 extension AttemptError {
   /// Creates an error from a node's error object. All members except `effect` are kept for users to see.
-  init(reading object: JSONValue, effect: Bool?, hasBegun: Bool) {
+  init(parsing object: JSONValue, effect: Bool?, hasBegun: Bool) {
     var effect = effect
     var code: ErrorCode?
     var isRetryable = false
-    var shown = JSONWriter()
-    shown.object { writer in
+    var visible = JSONWriter()
+    visible.object { writer in
       object.forEachMember { key, value in
         switch key {
         case "effect":
@@ -226,14 +226,14 @@ extension AttemptError {
     }
     // An error in the task itself would recur on every node. It counts as an attempt, so that the task is not passed
     // from node to node forever.
-    let isOfTask = code == .badArguments || code == .tooLarge
+    let isTaskError = code == .badArguments || code == .tooLarge
     self.init(
-      code: code, json: shown.bytes[...], isRetryable: isRetryable, mayHaveActed: hasBegun && effect ?? true,
-      hasBegun: hasBegun || isOfTask)
+      code: code, json: visible.bytes[...], isRetryable: isRetryable, mayHaveActed: hasBegun && effect ?? true,
+      hasBegun: hasBegun || isTaskError)
   }
 }
 
-extension AttemptEnd {
+extension AttemptResult {
   /// Appends the result as one NDJSON line. Traps on `.notBegun` and `.lostTask`, which only a coordinator creates.
   package func write(into writer: inout JSONWriter) {
     writer.object { line in
@@ -252,7 +252,7 @@ extension AttemptEnd {
         line.member("store", ifPresent: error.failedStore)
         if error.hadResponse { line.member("responded", true) }
         if error.hasFailedToLoad { line.member("load_failed", true) }
-        if let pause = error.retryAfter { line.member("retry_after_ms", pause.inMilliseconds) }
+        if let delay = error.retryAfter { line.member("retry_after_ms", delay.inMilliseconds) }
       case .cancelled(let mayHaveActed):
         line.member("status", "cancelled")
         line.member("effect", mayHaveActed)
@@ -280,8 +280,8 @@ extension AttemptEnd {
     writer.bytes.reserveCapacity(256 + (additions?.byteCount ?? 0))
     envelope.write(into: &writer)
     // Only the index and the status precede the value, so the first match is the right one.
-    let gap = writer.bytes[...].firstMatch(of: Self.valueName).map { $0 + Self.valueName.count } ?? 0
-    return [Array(writer.bytes[..<gap])[...], value, writer.bytes[gap...]]
+    let valueOffset = writer.bytes[...].firstMatch(of: Self.valueName).map { $0 + Self.valueName.count } ?? 0
+    return [Array(writer.bytes[..<valueOffset])[...], value, writer.bytes[valueOffset...]]
   }
 
   private static let valueName = Array(#""value":"#.utf8)

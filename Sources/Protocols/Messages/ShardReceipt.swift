@@ -14,41 +14,43 @@ package struct ShardReceipt: Sendable, Equatable {
   package let sender: ShardSender
   /// The number of durable result lines, by shard ID.
   package let lines: [UUIDv7: Int]
-  /// The durable length of each batch's results log, by batch ID; see `ShardHeading.durableBytes`.
+  /// The durable length of each batch's results log, by batch ID; see `ShardParameters.durableBytes`.
   package let durableBytes: [UUIDv7: Int]
 
   package init(sender: ShardSender, lines: [UUIDv7: Int], durableBytes: [UUIDv7: Int] = [:]) {
     (self.sender, self.lines, self.durableBytes) = (sender, lines, durableBytes)
   }
 
-  package init(_ query: Query) throws(QueryFault) {
+  package init(_ query: Query) throws(QueryParameterError) {
     sender = try ShardSender(query)
-    lines = try Self.counts("durable", in: query, wanted: "a shard's id, a dot and a number of lines")
-    durableBytes = try Self.counts("durable_bytes", in: query, wanted: "a batch's id, a dot and a number of bytes")
+    lines = try Self.counts("durable", in: query, expected: "a shard's id, a dot and a number of lines")
+    durableBytes = try Self.counts("durable_bytes", in: query, expected: "a batch's id, a dot and a number of bytes")
   }
 
-  package var items: [Query.Item] {
-    sender.items + Self.items("durable", lines) + Self.items("durable_bytes", durableBytes)
+  package var queryItems: [Query.Item] {
+    sender.queryItems + Self.queryItems("durable", lines) + Self.queryItems("durable_bytes", durableBytes)
   }
 
-  private static func counts(_ name: String, in query: Query, wanted: String) throws(QueryFault) -> [UUIDv7: Int] {
+  private static func counts(_ name: String, in query: Query, expected: String) throws(QueryParameterError) -> [UUIDv7:
+    Int]
+  {
     var counts: [UUIDv7: Int] = [:]
     for text in query.values(name) {
       let parts = text.split(separator: ".", omittingEmptySubsequences: false)
       guard parts.count == 2, let id = UUIDv7(String(parts[0])), let count = Int(parts[1]), count >= 0 else {
-        throw QueryFault(name: name, text: text, wanted: wanted)
+        throw QueryParameterError(name: name, text: text, expected: expected)
       }
       counts[id] = count
     }
     return counts
   }
 
-  private static func items(_ name: String, _ counts: [UUIDv7: Int]) -> [Query.Item] {
+  private static func queryItems(_ name: String, _ counts: [UUIDv7: Int]) -> [Query.Item] {
     counts.sorted { $0.key < $1.key }.map { Query.Item(name: name, value: "\($0.key.text).\($0.value)") }
   }
 }
 
-extension AttemptEnd {
+extension AttemptResult {
   /// The size of the result's value and additions if it is large enough to count toward a `ShardReceipt`, otherwise 0.
   package var largeValueBytes: Int {
     guard case .ok(let value) = outcome else { return 0 }

@@ -13,15 +13,15 @@ package struct ShardResumption: Sendable, Equatable {
     (self.after, self.sender, self.version) = (after, sender, version)
   }
 
-  package init(_ query: Query) throws(QueryFault) {
+  package init(_ query: Query) throws(QueryParameterError) {
     sender = try ShardSender(query)
     after = try query.number("after")
     version = max(1, try query.number(MessageVersion.name))
   }
 
-  package var items: [Query.Item] {
-    var items = [Query.Item(name: "after", value: String(after))] + sender.items
-    if version > 1 { items.append(Query.Item(name: MessageVersion.name, value: String(version))) }
-    return items
+  package var queryItems: [Query.Item] {
+    var queryItems = [Query.Item(name: "after", value: String(after))] + sender.queryItems
+    if version > 1 { queryItems.append(Query.Item(name: MessageVersion.name, value: String(version))) }
+    return queryItems
   }
 }

@@ -14,18 +14,18 @@ package struct ShardSender: Sendable, Hashable {
     (self.name, self.epoch, self.token) = (name, epoch, token)
   }
 
-  package init(_ query: Query) throws(QueryFault) {
+  package init(_ query: Query) throws(QueryParameterError) {
     name = query["coordinator"] ?? ""
     epoch = try query.number("epoch")
-    token = try query["term"].map { text throws(QueryFault) in
+    token = try query["term"].map { text throws(QueryParameterError) in
       guard let token = UInt64(text, radix: 16) else {
-        throw QueryFault(name: "term", text: text, wanted: "up to 16 hexadecimal digits")
+        throw QueryParameterError(name: "term", text: text, expected: "up to 16 hexadecimal digits")
       }
       return token
     }
   }
 
-  package var items: [Query.Item] {
+  package var queryItems: [Query.Item] {
     [Query.Item(name: "coordinator", value: name), Query.Item(name: "epoch", value: String(epoch))]
       + (token.map { [Query.Item(name: "term", value: String($0, radix: 16))] } ?? [])
   }

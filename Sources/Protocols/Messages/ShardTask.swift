@@ -13,7 +13,7 @@ package struct ShardTask: Sendable {
 
   /// Consumes an `index` or `attempt` member. Returns false for a member of the submitter's object, which includes a
   /// second occurrence of either name.
-  package mutating func take(_ key: JSONKey, _ value: JSONValue) -> Bool {
+  package mutating func consume(_ key: JSONKey, _ value: JSONValue) -> Bool {
     switch key {
     case "index" where index == nil: index = value.int.map { $0 >= 0 ? $0 : -1 } ?? -1
     case "attempt" where !hasAttempt: (attempt, hasAttempt) = (max(1, value.int ?? 1), true)

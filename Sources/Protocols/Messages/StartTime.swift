@@ -1,7 +1,7 @@
 /// Constants for scheduled start times (`start_at` and `wait_until`), shared by coordinators and nodes.
 package enum StartTime {
   /// How long before its start time a task is sent to its node and opens its connection.
-  package static let lead = Duration.seconds(2)
+  package static let leadTime = Duration.seconds(2)
   /// A task that acts more than this long after its start time is reported as late.
   package static let toleranceMilliseconds = 50.0
   package static let requirement = "an RFC 3339 time with its offset, such as 2027-01-31T12:00:00+01:00"

@@ -4,7 +4,7 @@ package struct TraceParent: Sendable, Equatable {
 
   package let text: String
   /// The trace ID, which identifies the trace in logs.
-  package var trace: String { String(text.dropFirst(3).prefix(32)) }
+  package var traceID: String { String(text.dropFirst(3).prefix(32)) }
 
   /// Parses a header value; returns nil if it is invalid. A value of a later version is parsed by its version `00`
   /// prefix (section 3.2.4).
@@ -28,9 +28,9 @@ package struct TraceParent: Sendable, Equatable {
 
   /// Returns the header value for an outgoing request, which is a new span in the same trace.
   ///
-  /// - Parameter step: The span ID, sent as the parent ID. It must be unique and nonzero.
-  package func next(_ step: UInt64) -> String {
-    let digits = String(step, radix: 16)
+  /// - Parameter spanID: The span ID, sent as the parent ID. It must be unique and nonzero.
+  package func headerValue(_ spanID: UInt64) -> String {
+    let digits = String(spanID, radix: 16)
     let padded = String(repeating: "0", count: 16 - digits.count) + digits
     return text.prefix(36) + padded + text.suffix(3)
   }

@@ -44,7 +44,7 @@ struct Desk {
     case .breakOff: return "break off"
     case .cancel(let number, _, _, let wish):
       cancellation = number
-      return "\(wish.handsBack ? "fetch" : "cancel") \(wish.indexes.map { "\($0.count)" } ?? "all")"
+      return "\(wish.returnsUnstarted ? "fetch" : "cancel") \(wish.indexes.map { "\($0.count)" } ?? "all")"
     case .acknowledge: return "acknowledge"
     case .forget(let wireID, _): return "forget \(wireID.text.suffix(1))"
     case .ask(let node, let inquiry):
@@ -79,7 +79,7 @@ struct Desk {
   mutating func hear(_ news: ShardNews) -> [String] { shards.last.map { take(.heard($0.id, news)) } ?? [] }
 
   mutating func tell(_ indexes: Range<Int>) -> [String] {
-    hear(.results(indexes.map { AttemptEnd(index: $0, outcome: .ok([]), durationMilliseconds: 1) }))
+    hear(.results(indexes.map { AttemptResult(index: $0, outcome: .ok([]), durationMilliseconds: 1) }))
   }
 
   /// Lets time pass, with all that it brings.

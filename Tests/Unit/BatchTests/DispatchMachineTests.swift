@@ -67,7 +67,7 @@ import Testing
     _ = desk.take(.intended(desk.shards[0].id))
     let error = AttemptError(
       code: .rejected, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: false, hasBegun: false)
-    let end = AttemptEnd(index: 1, outcome: .error(error))
+    let end = AttemptResult(index: 1, outcome: .error(error))
     #expect(desk.hear(.results([end])) == ["take back 1"])
     // Its second word speaks of an earlier journey.
     #expect(desk.hear(.results([end])) == [])
@@ -174,8 +174,8 @@ import Testing
     return shard
   }
 
-  private static func kept(_ id: UUIDv7, epoch: Int = 1, _ indexes: [Int]) -> KeptShard {
-    KeptShard(id: id, batch: Logs.id, epoch: epoch, indexes: indexes, ended: 0, isAttached: false)
+  private static func kept(_ id: UUIDv7, epoch: Int = 1, _ indexes: [Int]) -> RetainedShard {
+    RetainedShard(id: id, batch: Logs.id, epoch: epoch, indexes: indexes, ended: 0, isAttached: false)
   }
 
   @Test("a deposed machine neither sends nor cancels, and gives no task a result")

@@ -143,7 +143,7 @@ struct Driver {
   mutating func complete(_ shard: Shard) -> [Shard] {
     let sent = take(
       .attempts(
-        shard.id, shard.entries.map { AttemptEnd(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1) }))
+        shard.id, shard.entries.map { AttemptResult(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1) }))
     return sent + end(shard, .finished)
   }
 
@@ -160,7 +160,7 @@ struct Driver {
   ) -> [Shard] {
     let error = AttemptError(
       code: code, json: Array("{}".utf8)[...], isRetryable: retryable, mayHaveActed: acted, hasBegun: begun)
-    return take(.attempts(shard.id, [AttemptEnd(index: index, outcome: .error(error), durationMilliseconds: 1)]))
+    return take(.attempts(shard.id, [AttemptResult(index: index, outcome: .error(error), durationMilliseconds: 1)]))
   }
 
   /// Lets time pass to the next wake; false when none is asked for.

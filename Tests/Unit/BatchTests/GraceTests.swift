@@ -29,7 +29,7 @@ import Testing
     desk.deliver()
     #expect(desk.tell(0..<1) == ["ended 0"] && desk.pass(.seconds(59)) == [])
     #expect(desk.respond("a") == ["break off", "attach after 0"])
-    let results = (0..<2).map { AttemptEnd(index: $0, outcome: .ok([])) }
+    let results = (0..<2).map { AttemptResult(index: $0, outcome: .ok([])) }
     #expect(desk.take(.heard(first.id, .results(results))) == ["ended 1", "done"] && desk.ends[1] == .ok)
   }
 
@@ -104,7 +104,7 @@ import Testing
       desk.take(.cancelAnswered(desk.cancellation, isTaken: false))
       #expect(desk.pass(DispatchLimits.cancelRetry) == ["cancel all"])
     }
-    _ = desk.hear(.results([AttemptEnd(index: 0, outcome: .cancelled(mayHaveActed: true))]))
+    _ = desk.hear(.results([AttemptResult(index: 0, outcome: .cancelled(mayHaveActed: true))]))
     #expect(desk.ends[0] == .cancelled)
   }
 

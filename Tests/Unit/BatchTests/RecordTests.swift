@@ -16,7 +16,7 @@ import Testing
       .attempts(
         shard.id,
         [
-          AttemptEnd(
+          AttemptResult(
             index: 0, outcome: .ok(Array(#"{"a":1}"#.utf8)[...]), startedMilliseconds: 3.1,
             durationMilliseconds: 18.40004)
         ]))

@@ -28,7 +28,7 @@ import Testing
       }
       guard !queues[step % hosts].isEmpty else { return _ = Issue.record("a gate is idle at \(driver.now)") }
       let (shard, index) = queues[step % hosts].removeFirst()
-      driver.take(.attempts(shard, [AttemptEnd(index: index, outcome: .ok([]), durationMilliseconds: 1)]))
+      driver.take(.attempts(shard, [AttemptResult(index: index, outcome: .ok([]), durationMilliseconds: 1)]))
       driver.pass(.milliseconds(500 / hosts))
     }
     #expect(driver.ends[id]?.count == hosts * tasksPerHost)
@@ -60,7 +60,7 @@ import Testing
       driver.pass(.microseconds(shard.entries.count * Int.random(in: 80...170, using: &random)))
       driver.hold(shard, .capacity, started: .max)
       // Long durations keep the results from passing for a slow network path.
-      let ends = shard.entries.map { AttemptEnd(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1e6) }
+      let ends = shard.entries.map { AttemptResult(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1e6) }
       driver.take(.attempts(shard.id, ends))
       driver.end(shard, .finished)
     }

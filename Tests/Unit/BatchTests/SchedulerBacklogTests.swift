@@ -15,10 +15,10 @@ import Testing
     let shard = try #require(driver.open.first)
     let index = Int(shard.entries[0].index)
     if shard.entries.count == 1 {
-      driver.take(.attempts(shard.id, [AttemptEnd(index: index, outcome: .ok([]), durationMilliseconds: 300)]))
+      driver.take(.attempts(shard.id, [AttemptResult(index: index, outcome: .ok([]), durationMilliseconds: 300)]))
       driver.end(shard, .finished)
     } else {
-      driver.take(.attempts(shard.id, [AttemptEnd(index: index, outcome: .ok([]), durationMilliseconds: 300)]))
+      driver.take(.attempts(shard.id, [AttemptResult(index: index, outcome: .ok([]), durationMilliseconds: 300)]))
       driver.open[0] = Shard(id: shard.id, node: shard.node, batch: shard.batch, entries: Array(shard.entries[1...]))
     }
   }
@@ -65,7 +65,7 @@ import Testing
       for index in indexes {
         let error = AttemptError(
           code: .rejected, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: false, hasBegun: false)
-        driver.take(.attempts(id, [AttemptEnd(index: index, outcome: .error(error))]))
+        driver.take(.attempts(id, [AttemptResult(index: index, outcome: .error(error))]))
       }
     }
     return number
@@ -89,7 +89,8 @@ import Testing
     // The node was not unwell, and the one that still waits there does so.
     driver.pass(.seconds(5))
     #expect(driver.fetched.isEmpty && driver.failed.isEmpty)
-    driver.take(.attempts(shard.id, [0, 1].map { AttemptEnd(index: $0, outcome: .ok([]), durationMilliseconds: 1) }))
+    driver.take(
+      .attempts(shard.id, [0, 1].map { AttemptResult(index: $0, outcome: .ok([]), durationMilliseconds: 1) }))
     _ = driver.batch(of: 8, type: "w")
     #expect(out(driver, on: "small") > 8)
   }
@@ -121,7 +122,8 @@ import Testing
     #expect(handBack(&driver) >= 146)
     let urgent = driver.batch(of: 1, type: "w", priority: 100)
     let first = try #require(driver.open.first)
-    driver.take(.attempts(first.id, [0, 1].map { AttemptEnd(index: $0, outcome: .ok([]), durationMilliseconds: 600) }))
+    driver.take(
+      .attempts(first.id, [0, 1].map { AttemptResult(index: $0, outcome: .ok([]), durationMilliseconds: 600) }))
     #expect(driver.open.contains { $0.batch == urgent } && driver.ended[slow] == nil && driver.failed.isEmpty)
   }
 
@@ -134,7 +136,7 @@ import Testing
     driver.take(.held(shard.id, [2, 3]))
     let error = AttemptError(
       code: .httpStatus, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: false, retryAfter: .seconds(30))
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .error(error))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 0, outcome: .error(error))]))
     driver.pass(.milliseconds(300))
     #expect(handBack(&driver) == 2)
     driver.pass(.seconds(29))
@@ -196,7 +198,7 @@ import Testing
     #expect(driver.scheduler.task(3, of: id)?.state == .queued && driver.scheduler.task(2, of: id)?.state == .running)
     #expect(driver.scheduler.totals.running == 3)
     driver.take(.held(shard.id, [3]))
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 3, outcome: .ok([]))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 3, outcome: .ok([]))]))
     progress = driver.scheduler.progress(of: id)
     #expect(progress?.counts.running == 4 && progress?.counts.waiting == 0 && progress?.waitingFor == nil)
     driver.take(.held(shard.id, [99]))

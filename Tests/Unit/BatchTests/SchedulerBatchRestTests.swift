@@ -79,10 +79,10 @@ import Testing
     driver.node("a")
     let id = driver.batch(of: 2, repeatable: false)
     let shard = driver.open[0]
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .lostTask(Array("{}".utf8)[...]))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 0, outcome: .lostTask(Array("{}".utf8)[...]))]))
     let end = driver.ends[id]?[0]?.first
     #expect(end?.status == .error && end?.attempts == 0 && end?.node == nil && end?.mayHaveActed == false)
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 1, outcome: .ok([]))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 1, outcome: .ok([]))]))
     driver.end(shard, .withheld)
     #expect(driver.ended[id]?.counts.ok == 1 && driver.ended[id]?.counts.error == 1)
   }

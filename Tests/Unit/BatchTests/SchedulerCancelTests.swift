@@ -10,13 +10,13 @@ import Testing
     driver.node("a", capacity: 3)
     let id = driver.batch(of: 10, attempts: 3)
     let shard = driver.open[0]
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .ok([]))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 0, outcome: .ok([]))]))
     let second = driver.open[1]
     driver.take(.cancel(id))
     #expect(Set(driver.cancelled) == [shard.id, second.id])
     #expect(driver.scheduler.progress(of: id)?.counts.cancelled == 6)
     #expect(driver.scheduler.progress(of: id)?.isCancelled == true)
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 1, outcome: .cancelled(mayHaveActed: true))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 1, outcome: .cancelled(mayHaveActed: true))]))
     driver.fail(shard, index: 2)
     driver.take(.cancel(id))
     driver.end(second, .broken)

@@ -15,12 +15,12 @@ import Testing
     driver.take(.change(id, change))
   }
 
-  private mutating func answer(_ index: Int, _ outcome: AttemptEnd.Outcome) throws {
+  private mutating func answer(_ index: Int, _ outcome: AttemptResult.Outcome) throws {
     let shard = try #require(driver.open.last { $0.entries.contains { $0.index == index } })
-    driver.take(.attempts(shard.id, [AttemptEnd(index: index, outcome: outcome, durationMilliseconds: 1)]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: index, outcome: outcome, durationMilliseconds: 1)]))
   }
 
-  private static func refusal(pausesBatch: Bool = false) -> AttemptEnd.Outcome {
+  private static func refusal(pausesBatch: Bool = false) -> AttemptResult.Outcome {
     var error = AttemptError(code: .httpStatus, json: Array("{}".utf8)[...], isRetryable: false, mayHaveActed: false)
     (error.isAccessDenied, error.pausesBatch) = (!pausesBatch, pausesBatch)
     return .error(error)

@@ -107,7 +107,7 @@ import Testing
       for index in 0..<4 { table.append(type: "echo", repeatable: index < 2) }
     }
     let shard = try #require(driver.open.first)
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .ok([]))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 0, outcome: .ok([]))]))
     driver.node("b")
     let sent = driver.end(shard, .broken)
     #expect(sent.map(\.node) == ["b"])
@@ -216,9 +216,9 @@ import Testing
       .attempts(
         shard.id,
         [
-          AttemptEnd(index: 0, outcome: .cancelled(mayHaveActed: true)),
-          AttemptEnd(index: 1, outcome: .cancelled(mayHaveActed: true)),
-          AttemptEnd(index: 2, outcome: .cancelled(mayHaveActed: false)),
+          AttemptResult(index: 0, outcome: .cancelled(mayHaveActed: true)),
+          AttemptResult(index: 1, outcome: .cancelled(mayHaveActed: true)),
+          AttemptResult(index: 2, outcome: .cancelled(mayHaveActed: false)),
         ]))
     driver.drain()
     #expect((0..<3).map { driver.status(id, $0) } == [.ok, .unknown, .ok])

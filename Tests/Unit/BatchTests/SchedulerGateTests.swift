@@ -20,7 +20,7 @@ import Testing
       }
       driver.pass(Duration(secondsClamped: 1 / rate))
       guard let (shard, index) = queue.popFirst() else { continue }
-      driver.take(.attempts(shard.id, [AttemptEnd(index: index, outcome: .ok([]), durationMilliseconds: 1)]))
+      driver.take(.attempts(shard.id, [AttemptResult(index: index, outcome: .ok([]), durationMilliseconds: 1)]))
       if index == Int(shard.entries.last!.index) { driver.end(shard, .finished) }
     }
     return shards
@@ -204,7 +204,7 @@ import Testing
     let post = driver.fetch(1, from: "bank", limit: TaskLimit(isAuto: true), repeatable: false)
     for _ in 0..<5 {
       for shard in driver.open {
-        driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .error(error))]))
+        driver.take(.attempts(shard.id, [AttemptResult(index: 0, outcome: .error(error))]))
         driver.end(shard, .finished)
       }
       #expect(driver.scheduler.task(0, of: get)?.waitingFor?.name == "backoff")
@@ -266,7 +266,7 @@ import Testing
     driver.node("a", .draining, types: ["http"])
     driver.node("released", types: ["http"])
     for entry in shard.entries {
-      driver.take(.attempts(shard.id, [AttemptEnd(index: Int(entry.index), outcome: .notBegun)]))
+      driver.take(.attempts(shard.id, [AttemptResult(index: Int(entry.index), outcome: .notBegun)]))
     }
     #expect(driver.sent(to: "released") == 1)
     driver.pass(.seconds(1))
@@ -281,7 +281,8 @@ import Testing
     let shard = try #require(driver.open.first)
     driver.hold(shard, .limit, started: 1)
     driver.take(.cancel(id))
-    driver.take(.attempts(shard.id, [0, 1].map { AttemptEnd(index: $0, outcome: .cancelled(mayHaveActed: $0 == 0)) }))
+    driver.take(
+      .attempts(shard.id, [0, 1].map { AttemptResult(index: $0, outcome: .cancelled(mayHaveActed: $0 == 0)) }))
     #expect([0, 1].map { driver.ends[id]?[$0]?.first?.attempts } == [1, 0])
   }
 

@@ -26,7 +26,7 @@ import Testing
           .attempts(
             shard.id,
             ended.map {
-              AttemptEnd(index: Int($0.index), outcome: .ok([]), durationMilliseconds: milliseconds)
+              AttemptResult(index: Int($0.index), outcome: .ok([]), durationMilliseconds: milliseconds)
             }))
         if isLast {
           straggler = shard
@@ -43,7 +43,7 @@ import Testing
       return try #require(driver.open.last { $0.id != straggler.id })
     }
 
-    func value() -> AttemptEnd { AttemptEnd(index: index, outcome: .ok([]), durationMilliseconds: 5) }
+    func value() -> AttemptResult { AttemptResult(index: index, outcome: .ok([]), durationMilliseconds: 5) }
   }
 
   @Test("an attempt is copied once: what hangs everywhere is asked twice, and no more")
@@ -51,7 +51,7 @@ import Testing
     var tail = try Tail()
     let copy = try tail.copy()
     let sent = tail.driver.scheduler.hedgedTotal
-    let late = AttemptEnd(
+    let late = AttemptResult(
       index: tail.index,
       outcome: .error(AttemptError(code: .timeout, json: [], isRetryable: true, mayHaveActed: true)))
     tail.driver.take(.attempts(tail.straggler.id, [late]))
@@ -78,7 +78,7 @@ import Testing
     let last = try #require(driver.open.last)
     for shard in driver.open.dropLast() { driver.complete(shard) }
     let ends = last.entries.dropLast().map {
-      AttemptEnd(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1)
+      AttemptResult(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1)
     }
     driver.take(.attempts(last.id, ends))
     driver.pass(.milliseconds(390))
@@ -196,7 +196,7 @@ import Testing
     tail.driver.take(.cancel(tail.id))
     #expect(Set(tail.driver.cancelled) == [copy.id, tail.straggler.id])
     for shard in [copy, tail.straggler] {
-      let end = AttemptEnd(index: tail.index, outcome: .cancelled(mayHaveActed: true))
+      let end = AttemptResult(index: tail.index, outcome: .cancelled(mayHaveActed: true))
       tail.driver.take(.attempts(shard.id, [end]))
     }
     #expect(tail.driver.ends[tail.id]?[tail.index]?.map(\.status) == [.cancelled])
@@ -247,7 +247,7 @@ import Testing
     driver.now += .milliseconds(10)
     for shard in driver.open {
       let ended = shard.entries.prefix(20)
-      driver.take(.attempts(shard.id, ended.map { AttemptEnd(index: Int($0.index), outcome: .ok([])) }))
+      driver.take(.attempts(shard.id, ended.map { AttemptResult(index: Int($0.index), outcome: .ok([])) }))
     }
     driver.pass(.seconds(10))
     #expect(driver.scheduler.progress(of: id)?.hedged == 10)
@@ -263,7 +263,7 @@ import Testing
     driver.now += .milliseconds(10)
     for shard in driver.open {
       let ended = shard.node == "a" ? shard.entries[...] : shard.entries.dropLast()
-      driver.take(.attempts(shard.id, ended.map { AttemptEnd(index: Int($0.index), outcome: .ok([])) }))
+      driver.take(.attempts(shard.id, ended.map { AttemptResult(index: Int($0.index), outcome: .ok([])) }))
     }
     let other = driver.batch(of: 100)
     driver.pass(.seconds(10))

@@ -75,7 +75,7 @@ import Testing
     let second = driver.batch(of: 2, key: "shop", limit: limit)
     let shard = driver.open[0]
     driver.take(.cancel(first))
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .cancelled(mayHaveActed: true))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 0, outcome: .cancelled(mayHaveActed: true))]))
     driver.end(shard, .finished)
     driver.drain()
     #expect(driver.ended[second]?.counts.ok == 2)

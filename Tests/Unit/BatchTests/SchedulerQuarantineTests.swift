@@ -55,7 +55,7 @@ import Testing
       // The last one ended: it is not to be suspected again.
       if name == "b" {
         before.take(
-          .attempts(shard.id, [AttemptEnd(index: Int(shard.entries[0].index), outcome: .ok([]))]))
+          .attempts(shard.id, [AttemptResult(index: Int(shard.entries[0].index), outcome: .ok([]))]))
       }
       before.take(.nodeGone(name: name))
     }
@@ -228,11 +228,11 @@ import Testing
     for name in ["a", "b", "c"] { driver.node(name) }
     #expect(driver.open.count == 1)
     let shard = driver.open[0]
-    driver.take(.attempts(shard.id, [AttemptEnd(index: Int(shard.entries[0].index), outcome: .ok([]))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: Int(shard.entries[0].index), outcome: .ok([]))]))
     driver.end(shard, .finished)
     driver.take(.cancel(id))
     for shard in driver.open {
-      let ends = shard.entries.map { AttemptEnd(index: Int($0.index), outcome: .cancelled(mayHaveActed: true)) }
+      let ends = shard.entries.map { AttemptResult(index: Int($0.index), outcome: .cancelled(mayHaveActed: true)) }
       driver.take(.attempts(shard.id, ends))
       driver.end(shard, .finished)
     }
@@ -264,7 +264,8 @@ import Testing
       driver.take(
         .attempts(
           shard.id,
-          shard.entries.filter { Int($0.index) != index }.map { AttemptEnd(index: Int($0.index), outcome: .ok([])) }))
+          shard.entries.filter { Int($0.index) != index }.map { AttemptResult(index: Int($0.index), outcome: .ok([])) })
+      )
     }
     driver.pass(.seconds(60))
     #expect(driver.scheduler.progress(of: id)?.counts.running == 1 && driver.scheduler.progress(of: id)?.hedged == 0)

@@ -42,7 +42,7 @@ import Testing
     let id = driver.batch(of: 10)
     #expect(driver.open.reduce(0) { $0 + $1.entries.count } == 4)
     let first = driver.open[0]
-    let sent = driver.take(.attempts(first.id, [AttemptEnd(index: Int(first.entries[0].index), outcome: .ok([]))]))
+    let sent = driver.take(.attempts(first.id, [AttemptResult(index: Int(first.entries[0].index), outcome: .ok([]))]))
     #expect(sent.map(\.entries.count) == [1])
     #expect(driver.scheduler.progress(of: id)?.waitingFor == .capacity)
     driver.drain()
@@ -70,7 +70,7 @@ import Testing
       driver.now += .milliseconds(10)
       guard let shard = driver.open.first(where: { !$0.entries.isEmpty }) else { break }
       let taken = shard.entries.prefix(20).map {
-        AttemptEnd(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1e6)
+        AttemptResult(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1e6)
       }
       driver.take(.attempts(shard.id, taken))
       let rest = Array(shard.entries.dropFirst(20))
@@ -149,7 +149,7 @@ import Testing
       let before = driver.now
       let shard = driver.open[0]
       let entry = shard.entries[0]
-      driver.take(.attempts(shard.id, [AttemptEnd(index: Int(entry.index), outcome: .notBegun)]))
+      driver.take(.attempts(shard.id, [AttemptResult(index: Int(entry.index), outcome: .notBegun)]))
       for other in driver.open { driver.end(other, .notSent) }
       while driver.open.isEmpty, driver.wake() {}
       gaps.append(driver.now - before)
@@ -163,7 +163,7 @@ import Testing
     let id = driver.batch(of: 1)
     driver.now += .milliseconds(40)
     driver.node("a")
-    let end = AttemptEnd(index: 0, outcome: .ok([]), startedMilliseconds: 2.5, durationMilliseconds: 7)
+    let end = AttemptResult(index: 0, outcome: .ok([]), startedMilliseconds: 2.5, durationMilliseconds: 7)
     driver.take(.attempts(driver.open[0].id, [end]))
     #expect(driver.ends[id]?[0]?[0].queuedMilliseconds == 42.5)
     #expect(driver.ends[id]?[0]?[0].durationMilliseconds == 7)
@@ -176,9 +176,9 @@ import Testing
     let id = driver.batch(of: 1)
     let shard = driver.open[0]
     driver.take(.batchAdded(id, TaskTable()))
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 9, outcome: .ok([]))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 9, outcome: .ok([]))]))
     driver.complete(shard)
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .ok([]))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 0, outcome: .ok([]))]))
     driver.take(.shardEnded(shard.id, .finished))
     driver.take(.cancel(id))
     driver.take(.nodeGone(name: "z"))

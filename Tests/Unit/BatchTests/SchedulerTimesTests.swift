@@ -49,7 +49,7 @@ import Testing
       for (shard, indexes) in driver.withdrawn where !repeatable {
         // What its node says counts: one of them had begun.
         driver.take(
-          .attempts(shard, indexes.map { AttemptEnd(index: $0, outcome: .cancelled(mayHaveActed: $0 == 1)) }))
+          .attempts(shard, indexes.map { AttemptResult(index: $0, outcome: .cancelled(mayHaveActed: $0 == 1)) }))
       }
       let counts = driver.ended[id]?.counts
       #expect(counts?.unknown == (repeatable ? 0 : 1) && counts?.cancelled == (repeatable ? 5 : 4))
@@ -69,7 +69,7 @@ import Testing
     let id = Self.batch(&driver, of: 4, TaskTraits(Self.echo, deadline: 1_000), attempts: 9, repeatable: false)
     let shard = driver.open[0]
     driver.pass(.seconds(1))
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .ok([]))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 0, outcome: .ok([]))]))
     driver.fail(shard, index: 1, acted: false)
     driver.fail(shard, index: 2, acted: false, code: .rejected, begun: false)
     driver.end(shard, .notSent)
@@ -152,7 +152,7 @@ import Testing
     let id = Self.batch(&driver, of: 3, TaskTraits(Self.echo, key: key), attempts: 3)
     let error = AttemptError(
       code: .httpStatus, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: false, retryAfter: .seconds(30))
-    driver.take(.attempts(driver.open[0].id, [AttemptEnd(index: 0, outcome: .error(error))]))
+    driver.take(.attempts(driver.open[0].id, [AttemptResult(index: 0, outcome: .error(error))]))
     driver.end(driver.open[0], .finished)
     #expect(driver.open.isEmpty)
     #expect(driver.scheduler.task(1, of: id)?.waitingFor == .backoff(until: driver.now + .seconds(30)))
@@ -180,9 +180,11 @@ import Testing
     driver.take(.wake)
     #expect(driver.withdrawn[shard.id] == [0, 1, 2])
     let busy = AttemptError(code: .httpStatus, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: true)
-    driver.take(.attempts(shard.id, [AttemptEnd(index: 2, outcome: .error(busy))]))
+    driver.take(.attempts(shard.id, [AttemptResult(index: 2, outcome: .error(busy))]))
     #expect(driver.status(id, 2) == .cancelled)
-    let ends = [AttemptEnd(index: 0, outcome: .ok([])), AttemptEnd(index: 1, outcome: .cancelled(mayHaveActed: true))]
+    let ends = [
+      AttemptResult(index: 0, outcome: .ok([])), AttemptResult(index: 1, outcome: .cancelled(mayHaveActed: true)),
+    ]
     driver.take(.attempts(shard.id, ends))
     #expect(driver.status(id, 0) == .ok && driver.status(id, 1) == .cancelled)
   }

@@ -19,11 +19,11 @@ private struct VirtualNode {
   }
 
   /// When what is sent now is heard to have ended, and what the node says of it.
-  mutating func run(_ index: Int, sentAt: Instant) -> (heardAt: Instant, AttemptEnd) {
+  mutating func run(_ index: Int, sentAt: Instant) -> (heardAt: Instant, AttemptResult) {
     let arrives = sentAt + way
     let begins = max(freeAt, arrives)
     freeAt = begins + work
-    let end = AttemptEnd(
+    let end = AttemptResult(
       index: index, outcome: .ok([]), startedMilliseconds: (begins - arrives).inMilliseconds,
       durationMilliseconds: (work + pause).inMilliseconds)
     return (freeAt + pause + way, end)
@@ -35,7 +35,7 @@ private struct Bench {
   private struct Coming {
     let at: Instant
     let shard: Shard
-    let end: AttemptEnd
+    let end: AttemptResult
   }
 
   var driver = Driver()

@@ -58,7 +58,9 @@ import Testing
     driver.hold(shard, .capacity, started: 3)
     cancel([0, 1, 2], of: batch, .always)
     #expect(driver.withdrawn[shard.id] == [0, 1, 2] && driver.ends.isEmpty)
-    let ends = [AttemptEnd(index: 0, outcome: .cancelled(mayHaveActed: true)), AttemptEnd(index: 1, outcome: .ok([]))]
+    let ends = [
+      AttemptResult(index: 0, outcome: .cancelled(mayHaveActed: true)), AttemptResult(index: 1, outcome: .ok([])),
+    ]
     driver.take(.attempts(shard.id, ends))
     driver.fail(shard, index: 2)
     #expect((0..<3).map { driver.status(batch, $0) } == [.cancelled, .ok, .cancelled] && driver.ended[batch] != nil)

@@ -28,7 +28,7 @@ import Testing
 
   /// Only task 1 has no result. Node `b` has listed its shards.
   private static func restart(
-    _ records: [JournalRecord] = [intent], corrupting corrupt: Int? = nil, kept: [KeptShard] = [],
+    _ records: [JournalRecord] = [intent], corrupting corrupt: Int? = nil, kept: [RetainedShard] = [],
     history: UInt64 = history
   ) -> Desk {
     var (desk, logs) = (Desk(), Logs.logs(total: 2, results: [0], also: records))
@@ -77,7 +77,7 @@ import Testing
 
   @Test("a task that is missing from a shard that the node holds is unknown")
   func listed() {
-    let shard = KeptShard(id: Logs.shard, batch: Logs.id, epoch: 1, indexes: [], ended: 0, isAttached: false)
+    let shard = RetainedShard(id: Logs.shard, batch: Logs.id, epoch: 1, indexes: [], ended: 0, isAttached: false)
     #expect(Self.restart(kept: [shard]).ends[1] == .unknown)
   }
 

@@ -240,7 +240,7 @@ extension World {
       complain("\(indices) are to be cancelled where they do not run")
     }
     for entry in shard.entries where indices?.contains(Int(entry.index)) ?? true && Bool.random(using: &random) {
-      let end = AttemptEnd(index: Int(entry.index), outcome: .cancelled(mayHaveActed: true))
+      let end = AttemptResult(index: Int(entry.index), outcome: .cancelled(mayHaveActed: true))
       later(soon(500), .input(.attempts(id, [end])))
     }
   }
@@ -249,6 +249,6 @@ extension World {
     let error = AttemptError(
       code: acts ? .timeout : .connect, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: acts)
     let fails = !acts || chance(10)
-    take(.attempts(id, [AttemptEnd(index: index, outcome: fails ? .error(error) : .ok([]))]))
+    take(.attempts(id, [AttemptResult(index: index, outcome: fails ? .error(error) : .ok([]))]))
   }
 }

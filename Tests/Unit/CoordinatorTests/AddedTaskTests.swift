@@ -15,7 +15,7 @@ import Testing
       $0.member("id", name)
       $0.member("args", name)
     }
-    return ChildTask(.again(changes), once: OnceKey(name.utf8))
+    return ChildTask(.parentPatch(changes), once: OnceKey(name.utf8))
   }
 
   /// Ends each task with the children that `links` has for its `args`; those in `failing` fail.

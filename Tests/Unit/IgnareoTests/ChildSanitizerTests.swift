@@ -46,7 +46,9 @@ struct ChildSanitizerTests {
     "a placeholder that is already there is never filled in",
     arguments: [#""{{$secret.KEY}}""#, #""\u007b{$secret.KEY}}""#, #""{{$secret.\u0301""#, #""\u0600{{$secret.KEY}}""#])
   func disarmed(text: String) throws {
-    let additions = TaskAdditions(children: [ChildTask(.again(try JSONValue.parse(#"{"args":{\#(text):\#(text)}}"#)))])
+    let additions = TaskAdditions(children: [
+      ChildTask(.parentPatch(try JSONValue.parse(#"{"args":{\#(text):\#(text)}}"#)))
+    ])
     let child = try #require(ChildSanitizer(secrets: nil, masks: []).sanitized(additions).children.first?.json)
     let member = try #require(child["args"]?.members?.first)
     #expect(!Secrets.areUsed(in: child.bytes) && !Secrets.areUsed(in: Array(member.key.string.utf8)[...]))

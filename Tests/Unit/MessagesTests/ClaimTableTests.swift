@@ -10,7 +10,7 @@ import Testing
   @Test("an older epoch is refused, and so is the same epoch from another process")
   func successors() {
     var table = ClaimTable(limit: 3)
-    table.note(first, live: [])
+    table.recordHolder(first, live: [])
     for sender in [ShardSender(name: "c", epoch: 4), ShardSender(name: "c", epoch: 5, token: 2)] {
       #expect(table.successor(of: sender) == ClaimHolder(epoch: 5, token: 1))
     }
@@ -22,24 +22,24 @@ import Testing
   @Test("a process that raises its epoch keeps its record, and its in-flight requests are still accepted")
   func raisedEpoch() {
     var table = ClaimTable(limit: 3)
-    table.note(first, live: [])
-    table.note(durableBytes: 90, of: batch, from: first)
-    table.note(ShardSender(name: "c", epoch: 9, token: 1), live: [])
+    table.recordHolder(first, live: [])
+    table.recordProgress(durableBytes: 90, of: batch, from: first)
+    table.recordHolder(ShardSender(name: "c", epoch: 9, token: 1), live: [])
     #expect(table.successor(of: first) == nil)
-    table.note(first, live: [])
-    table.note(durableBytes: 40, of: batch, from: first)
+    table.recordHolder(first, live: [])
+    table.recordProgress(durableBytes: 40, of: batch, from: first)
     #expect(table["c"]?.epoch == 9 && table.record(of: "c").durableBytes == [batch: 90])
   }
 
   @Test("a claim fails if the holder has made progress since it was checked, and may be repeated once granted")
   func conditionalClaim() {
     var table = ClaimTable(limit: 3)
-    table.note(first, live: [])
+    table.recordHolder(first, live: [])
     func claim(epoch: Int, _ revision: Int) -> Bool {
       table.claim(ClaimRequest(sender: ShardSender(name: "c", epoch: epoch, token: 2), revision: revision), live: [])
     }
     let checked = table.record(of: "c").revision
-    table.note(durableBytes: 90, of: batch, from: first)
+    table.recordProgress(durableBytes: 90, of: batch, from: first)
     let current = table.record(of: "c").revision
     #expect(!claim(epoch: 6, checked) && !claim(epoch: 5, current))
     #expect(claim(epoch: 6, current) && claim(epoch: 6, current))
@@ -49,9 +49,9 @@ import Testing
   @Test("the record keeps the latest batches, fits its limit, and survives a round trip")
   func bounded() {
     var (table, generator) = (ClaimTable(limit: 3), SplitMix64(seed: 1))
-    table.note(first, live: [])
+    table.recordHolder(first, live: [])
     let batches = (0..<5_000).map { UUIDv7(at: Timestamp(milliseconds: $0), using: &generator) }
-    for batch in batches { table.note(durableBytes: .max, of: batch, from: first) }
+    for batch in batches { table.recordProgress(durableBytes: .max, of: batch, from: first) }
     let record = table.record(of: "c")
     #expect(record.durableBytes.count <= 2 * ClaimTable.batchesKept)
     #expect(batches.suffix(ClaimTable.batchesKept).allSatisfy { record.durableBytes[$0] != nil })
@@ -62,7 +62,7 @@ import Testing
   func forgetting() {
     var table = ClaimTable(limit: 3)
     func note(_ name: String, _ epoch: Int, live: Set<String> = []) {
-      table.note(ShardSender(name: name, epoch: epoch), live: live)
+      table.recordHolder(ShardSender(name: name, epoch: epoch), live: live)
     }
     func epochs() -> [Int?] { ["a", "b", "c", "d", "e"].map { table[$0]?.epoch } }
     for (name, epoch) in [("a", 5), ("b", 6), ("c", 7), ("b", 8)] { note(name, epoch) }

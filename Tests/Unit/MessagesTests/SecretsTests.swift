@@ -20,7 +20,7 @@ import Testing
     arguments: ["{{$secret.B}}", "{{$secret.A|trim}}", "{{$secret.A"])
   func refusals(text: String) throws {
     let secrets = try Secrets(["A": "planted"])
-    let error = #expect(throws: Secrets.Invalid.self) { try secrets.fill(.string(text)) }
+    let error = #expect(throws: Secrets.ValidationError.self) { try secrets.fill(.string(text)) }
     #expect("\(secrets) \(error?.message ?? "")".firstRange(of: "planted") == nil)
   }
 
@@ -55,5 +55,5 @@ import Testing
   func anchorAlone() { #expect(SecretMask(["+key/"]).text("key/ keys %2Bkey%2F +key") == "key/ keys … +key") }
 
   @Test("a prefix of a secret is masked at the end of a truncated message")
-  func cut() { #expect(SecretMask(["planted-secret"]).text("key planted-s", mayBeCut: true) == "key …") }
+  func cut() { #expect(SecretMask(["planted-secret"]).text("key planted-s", mayBeTruncated: true) == "key …") }
 }

@@ -23,7 +23,7 @@ import Testing
       AttemptError(code: .internal, json: json, isRetryable: true, mayHaveActed: false), JSONWriter()
     )
     sent.hasFailedToLoad = hasFailedToLoad
-    AttemptEnd(index: 0, outcome: .error(sent)).write(into: &writer)
+    AttemptResult(index: 0, outcome: .error(sent)).write(into: &writer)
     guard case .attempt(let end) = ShardLine(writer.bytes.dropLast()), case .error(let read) = end.outcome else {
       return #expect(Bool(false), "not an error")
     }
@@ -77,7 +77,7 @@ import Testing
 
   @Test("whitespace, key order and extra keys do not affect parsing, and the fast path rejects malformed lines")
   func usualLine() {
-    func end(_ text: String) -> AttemptEnd? {
+    func end(_ text: String) -> AttemptResult? {
       if case .attempt(let end)? = ShardLine(Array(text.utf8)[...]) { end } else { nil }
     }
     let usual = #"{"index":7,"status":"ok","value":{"a":"b"},"started_ms":2.5,"duration_ms":18.4}"#
@@ -110,14 +110,14 @@ import Testing
     var unbegun = error
     (unbegun.hasBegun, unbegun.retryAfter) = (false, nil)
     let ends = [
-      AttemptEnd(
+      AttemptResult(
         index: 0, outcome: .ok(Array(#"[1,"a"]"#.utf8)[...]), startedMilliseconds: 2.5, durationMilliseconds: 7),
-      AttemptEnd(
+      AttemptResult(
         index: 9, outcome: .error(error), startedMilliseconds: 1_500, durationMilliseconds: 0.125,
         heldMilliseconds: 1_400),
-      AttemptEnd(index: 10, outcome: .error(unbegun)),
-      AttemptEnd(index: 11, outcome: .cancelled(mayHaveActed: true), durationMilliseconds: 3),
-      AttemptEnd(index: 12, outcome: .cancelled(mayHaveActed: false)),
+      AttemptResult(index: 10, outcome: .error(unbegun)),
+      AttemptResult(index: 11, outcome: .cancelled(mayHaveActed: true), durationMilliseconds: 3),
+      AttemptResult(index: 12, outcome: .cancelled(mayHaveActed: false)),
     ]
     for end in ends {
       var writer = JSONWriter()

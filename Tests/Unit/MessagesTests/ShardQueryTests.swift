@@ -13,31 +13,32 @@ import Testing
   @Test("the query parameters of a coordinator's shard requests survive a round trip")
   func roundTrip() throws {
     for heading in [
-      ShardHeading(id: Self.ids[0], batch: "b", sender: Self.sender, done: Array(Self.ids[1...])),
-      ShardHeading(id: Self.ids[0], batch: nil, sender: Self.sender, trace: TraceParentTests.example, version: 1),
-      ShardHeading(id: Self.ids[0], batch: "b", sender: Self.sender, beginWithin: .milliseconds(1_500)),
-    ] { #expect(try ShardHeading(Self.sent(heading.items)) == heading) }
+      ShardParameters(id: Self.ids[0], batch: "b", sender: Self.sender, done: Array(Self.ids[1...])),
+      ShardParameters(id: Self.ids[0], batch: nil, sender: Self.sender, trace: TraceParentTests.example, version: 1),
+      ShardParameters(id: Self.ids[0], batch: "b", sender: Self.sender, beginWithin: .milliseconds(1_500)),
+    ] { #expect(try ShardParameters(Self.sent(heading.queryItems)) == heading) }
     for wish in [
       ShardResumption(after: 0, sender: Self.sender), ShardResumption(after: 12, sender: Self.sender, version: 1),
-    ] { #expect(try ShardResumption(Self.sent(wish.items)) == wish) }
+    ] { #expect(try ShardResumption(Self.sent(wish.queryItems)) == wish) }
     for wish in [
-      ShardCancellation(keeps: false), ShardCancellation(keeps: true), ShardCancellation(indexes: [0, 9], keeps: true),
-      ShardCancellation(indexes: [3], keeps: true, handsBack: true),
-    ] { #expect(try ShardCancellation(Self.sent(wish.items)) == wish) }
+      ShardCancellation(keepsResults: false), ShardCancellation(keepsResults: true),
+      ShardCancellation(indexes: [0, 9], keepsResults: true),
+      ShardCancellation(indexes: [3], keepsResults: true, returnsUnstarted: true),
+    ] { #expect(try ShardCancellation(Self.sent(wish.queryItems)) == wish) }
   }
 
   @Test("the error for an invalid query parameter has its name, its value and the expected format")
   func faults() {
-    #expect(throws: QueryFault(name: "id", text: "x", wanted: "a UUIDv7")) {
-      try ShardHeading(Query(Array("id=x".utf8)))
+    #expect(throws: QueryParameterError(name: "id", text: "x", expected: "a UUIDv7")) {
+      try ShardParameters(Query(Array("id=x".utf8)))
     }
-    #expect(throws: QueryFault(name: "epoch", text: "-1", wanted: "an integer from 0")) {
+    #expect(throws: QueryParameterError(name: "epoch", text: "-1", expected: "an integer from 0")) {
       try ShardResumption(Query(Array("epoch=-1".utf8)))
     }
-    #expect(throws: QueryFault(name: "index", text: "a", wanted: "an integer from 0")) {
+    #expect(throws: QueryParameterError(name: "index", text: "a", expected: "an integer from 0")) {
       try ShardCancellation(Query(Array("index=1&index=a".utf8)))
     }
-    #expect(throws: QueryFault(name: "keep", text: "1", wanted: "true or false")) {
+    #expect(throws: QueryParameterError(name: "keep", text: "1", expected: "true or false")) {
       try ShardCancellation(Query(Array("keep=1".utf8)))
     }
   }
@@ -45,9 +46,9 @@ import Testing
   @Test("the newer epoch is read from its field or, for a first-release node, as the largest number in the detail")
   func epochs() {
     let sentence = "The coordinator 'c1' was replaced: epoch 5 is older than 9."
-    #expect(ShardAnswerField.epoch([ShardAnswerField.epoch: "8"], detail: sentence) == 8)
-    #expect(ShardAnswerField.epoch([:], detail: sentence) == 9)
-    #expect(ShardAnswerField.epoch([:], detail: nil) == nil)
+    #expect(ShardResponseHeader.epoch([ShardResponseHeader.epoch: "8"], detail: sentence) == 8)
+    #expect(ShardResponseHeader.epoch([:], detail: sentence) == 9)
+    #expect(ShardResponseHeader.epoch([:], detail: nil) == nil)
   }
 
   @Test("a task line has the index and the attempt number before the submitted members")
@@ -57,7 +58,7 @@ import Testing
     #expect(String(decoding: bytes, as: UTF8.self) == #"{"index":7,"attempt":2,"task":"echo"}"# + "\n")
     var (place, others) = (ShardTask(), [String]())
     _ = try JSONValue.parse(bytes.dropLast()) { key, value in
-      if !place.take(key, value) { others.append(key.string) }
+      if !place.consume(key, value) { others.append(key.string) }
     }
     #expect(place.index == 7 && place.attempt == 2 && others == ["task"])
   }
@@ -76,8 +77,8 @@ import Testing
   @Test("a node's shard list survives a round trip, and a malformed list throws ListError")
   func held() throws {
     let shards = [
-      KeptShard(id: Self.ids[0], batch: Self.ids[1], epoch: 7, indexes: [3, 9], ended: 1, isAttached: true),
-      KeptShard(id: Self.ids[2], batch: nil, epoch: 0, indexes: [], ended: 0, isAttached: false),
+      RetainedShard(id: Self.ids[0], batch: Self.ids[1], epoch: 7, indexes: [3, 9], ended: 1, isAttached: true),
+      RetainedShard(id: Self.ids[2], batch: nil, epoch: 0, indexes: [], ended: 0, isAttached: false),
     ]
     var writer = JSONWriter()
     writer.object { object in
@@ -85,14 +86,14 @@ import Testing
         for shard in shards { shard.write(batch: shard.batch?.text, coordinator: "c1", into: &array) }
       }
     }
-    #expect(try KeptShard.list(writer.bytes) == shards)
+    #expect(try RetainedShard.list(writer.bytes) == shards)
     for bad in [
       "", "[]", "{}", #"{"shards":7}"#, #"{"shards":[7]}"#, #"{"shards":[{"id":"x"}]}"#,
       #"{"shards":[{"id":"\#(Self.ids[0].text)","epoch":1,"ended":0,"indexes":[-1]}]}"#,
       #"{"shards":[{"id":"\#(Self.ids[0].text)","epoch":1,"ended":2,"indexes":[1]}]}"#,
       #"{"shards":[{"id":"\#(Self.ids[0].text)","epoch":1,"ended":0,"indexes":["1"]}]}"#,
     ] {
-      #expect(throws: KeptShard.ListError.self, "\(bad)") { try KeptShard.list(Array(bad.utf8)) }
+      #expect(throws: RetainedShard.ListError.self, "\(bad)") { try RetainedShard.list(Array(bad.utf8)) }
     }
   }
 

@@ -3,16 +3,16 @@ import Messages
 import Testing
 
 struct TaskFieldsTests {
-  private func parse(_ text: String, for reader: TaskFields.Reader) throws(TaskSpecError) -> TaskFields {
+  private func parse(_ text: String, for reader: TaskFields.ParsingRole) throws(TaskSpecError) -> TaskFields {
     try TaskFields(parsing: Array(text.utf8)[...], for: reader)
   }
 
   @Test(
     "a null field counts as absent, so the same key may follow it, but no key may repeat after a value",
-    arguments: [TaskFields.Reader.node, .coordinator])
-  func afterNull(reader: TaskFields.Reader) throws {
+    arguments: [TaskFields.ParsingRole.node, .coordinator])
+  func afterNull(reader: TaskFields.ParsingRole) throws {
     let fields = try parse(#"{"id":null,"id":"x"}"#, for: reader)
-    #expect(fields.id?.string == "x" && fields.concernsCoordinator)
+    #expect(fields.id?.string == "x" && fields.hasCoordinatorFields)
     for text in [#"{"id":"x","id":null}"#, #"{"id":"x","id":"y"}"#] {
       #expect(throws: TaskSpecError.self) { try parse(text, for: reader) }
     }

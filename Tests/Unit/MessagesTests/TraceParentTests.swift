@@ -7,8 +7,8 @@ import Testing
 
   @Test("an outgoing request keeps the trace id and the flags, and gets its own span id")
   func next() {
-    #expect(Self.example.trace == Self.trace)
-    #expect(Self.example.next(0xab) == "00-\(Self.trace)-00000000000000ab-01")
+    #expect(Self.example.traceID == Self.trace)
+    #expect(Self.example.headerValue(0xab) == "00-\(Self.trace)-00000000000000ab-01")
   }
 
   @Test("the known fields of a future version are parsed, and invalid headers are rejected")

@@ -42,7 +42,7 @@ import Testing
     ])
   func secrets(_ text: String) throws {
     let template = #"{"task":"echo","id":"{{a}}{{b}}","args":["{{$secret.OWN}}","{{a}}{{b|unescape}}"]}"#
-    #expect(try error(text, order(template)).text.hasSuffix(SecretPlaceholder.refusal))
+    #expect(try error(text, order(template)).text.hasSuffix(SecretPlaceholder.rejectionMessage))
     let skipped = try tasks(text, order(template) { ($0.skipsInvalid, $0.keepsColumns) = (true, true) })
     #expect(skipped[0]["task"]?.string == "fail" && !skipped[0].text.contains("{{$secret."))
     #expect(try error("http://a/\nhttp://a/{{$secret.K}}\n").text.hasPrefix("line 2"))

@@ -42,7 +42,7 @@ extension DispatchMachine {
     case nodeGone(String)
 
     /// What `Effect.ask` was answered.
-    case kept(by: String, inquiry: Int, [KeptShard])
+    case kept(by: String, inquiry: Int, [RetainedShard])
     case notAsked(String, inquiry: Int, why: String)
     /// What `Effect.read` gave.
     case read(ShardID, ShardReading)

@@ -50,7 +50,7 @@ extension DispatchMachine {
       return
     }
     let indexes = cancellation.indexes.map { Array($0.prefix(DispatchLimits.indicesCancelled)) }
-    let wish = ShardCancellation(indexes: indexes, keeps: true, handsBack: cancellation.handsBack)
+    let wish = ShardCancellation(indexes: indexes, keepsResults: true, returnsUnstarted: cancellation.handsBack)
     effects.append(.cancel(number, way.shard, wireID: wireID, wish))
   }
 

@@ -20,7 +20,7 @@ extension DispatchMachine {
     func refuse(_ indexes: [Int], _ error: @autoclosure () -> ArraySlice<UInt8>) {
       guard !indexes.isEmpty else { return }
       let (refused, error) = (Set(indexes), error())
-      tell(.attempts(id, indexes.map { AttemptEnd(index: $0, outcome: .lostTask(error)) }))
+      tell(.attempts(id, indexes.map { AttemptResult(index: $0, outcome: .lostTask(error)) }))
       entries.removeAll { refused.contains(Int($0.index)) }
     }
     refuse(reading.lost, AttemptError.internal(BatchRecovery.lostTaskMessage).json)
@@ -33,7 +33,7 @@ extension DispatchMachine {
     }
     if reading.count < entries.count {
       // Backwards, for each goes to the front of its lane.
-      let rest = entries[reading.count...].reversed().map { AttemptEnd(index: Int($0.index), outcome: .notBegun) }
+      let rest = entries[reading.count...].reversed().map { AttemptResult(index: Int($0.index), outcome: .notBegun) }
       tell(.attempts(id, rest))
       entries.removeSubrange(reading.count...)
     }
@@ -74,7 +74,7 @@ extension DispatchMachine {
     effects.append(.leaveOut(id, left.map(\.index)))
     let intents = left.filter { !$0.isRepeatable }.map(\.index)
     if case .intending = way.phase, !intents.isEmpty { effects.append(.takeBack(batch, intents)) }
-    tell(.attempts(id, left.map { AttemptEnd(index: Int($0.index), outcome: .notBegun) }))
+    tell(.attempts(id, left.map { AttemptResult(index: Int($0.index), outcome: .notBegun) }))
     return true
   }
 
@@ -100,7 +100,7 @@ extension DispatchMachine {
       ways[id]?.hear(1)
       let error = AttemptError.internal(
         "the node's result could not be read: it is too long, too deeply nested, or not valid JSON")
-      tell(.attempts(id, [AttemptEnd(index: index, outcome: .error(error))]))
+      tell(.attempts(id, [AttemptResult(index: index, outcome: .error(error))]))
       guard isCut else { return }
       effects.append(.breakOff(id))
       interrupt(id, why, isRefused: false, at: now, into: &effects)
@@ -110,7 +110,7 @@ extension DispatchMachine {
   }
 
   /// Of what its node has handed back no attempt is noted: the journal is to know that it went nowhere.
-  private func noteHandedBack(_ ends: [AttemptEnd], of id: ShardID, into effects: inout [Effect]) {
+  private func noteHandedBack(_ ends: [AttemptResult], of id: ShardID, into effects: inout [Effect]) {
     guard ends.contains(where: \.wasHandedBack), let shard = ways[id]?.shard else { return }
     let back = Set(ends.filter(\.wasHandedBack).map { UInt32(clamping: $0.index) })
     // A node that says it twice does not speak of the shard that the task went out with since.

@@ -28,7 +28,7 @@ extension DispatchMachine {
   }
 
   mutating func take(
-    _ shards: [KeptShard], keptBy node: String, _ inquiry: Int, into effects: inout [Effect]
+    _ shards: [RetainedShard], keptBy node: String, _ inquiry: Int, into effects: inout [Effect]
   ) {
     guard takeover.isCurrent(inquiry, of: node) else { return }
     let earlier = takeover.fromBefore(shards)

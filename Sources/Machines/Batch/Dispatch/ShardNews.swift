@@ -5,7 +5,7 @@ package import Messages
 package enum ShardNews: Sendable {
   /// The node has the shard and gives its results: those behind so many, where it says so.
   case taken(after: Int?)
-  case results([AttemptEnd])
+  case results([AttemptResult])
   /// Tasks of the shard that the node has and has not begun; it has begun all others.
   case held([HeldTask])
   /// The node says that it lives.

@@ -161,12 +161,12 @@ package struct Takeover: Sendable {
 
   /// What it holds from before is whatever this process has not sent or taken up, also under a later epoch than ours:
   /// the clock was ahead then.
-  func fromBefore(_ shards: [KeptShard]) -> [KeptShard] { shards.filter { !own.contains($0.id) } }
+  func fromBefore(_ shards: [RetainedShard]) -> [RetainedShard] { shards.filter { !own.contains($0.id) } }
 
   /// - Returns: shards of batches that do not wait here any more, or never did.
-  mutating func take(_ shards: [KeptShard], of node: String) -> [KeptShard] {
+  mutating func take(_ shards: [RetainedShard], of node: String) -> [RetainedShard] {
     inquiries[node]?.hasAnswered = true
-    var strays: [KeptShard] = []
+    var strays: [RetainedShard] = []
     for shard in shards {
       if let batch = shard.batch, holds(batch) {
         let adopted = AdoptedShard(wireID: shard.id, node: node, indexes: shard.indexes.map { UInt32(clamping: $0) })

@@ -31,7 +31,7 @@ struct ParentTask {
     guard child.json.kind == .object else { return try TaskSpec(child.json) }
     switch child.source {
     case .task(let task): return try spec(ofNew: task)
-    case .again(let changes):
+    case .parentPatch(let changes):
       guard let fields else { throw TaskSpecError(at: JSONPointer(), "its parent's journal record is corrupt") }
       let task = JSONValue.object(capacity: byteCount + changes.bytes.count) {
         Self.merge(changes, over: fields, into: &$0)

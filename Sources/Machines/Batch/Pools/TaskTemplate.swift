@@ -38,7 +38,7 @@ package struct TaskTemplate: Sendable {
   ) throws(TaskSpecError) {
     self.labels = labels
     guard value.kind == .object else {
-      throw TaskSpecError(at: JSONPointer(), "a template must be a task object, not \(value.kind.article)")
+      throw TaskSpecError(at: JSONPointer(), "a template must be a task object, not \(value.kind.nameWithArticle)")
     }
     let task = value["task"] ?? defaults?.task.map { .string($0) } ?? .null
     guard let type = task.string, !type.isEmpty, type.utf8.count <= TaskLimits.nameBytes else {
@@ -113,7 +113,7 @@ package struct TaskTemplate: Sendable {
     // Counted in the task, because adjacent items or `|unescape` can form a placeholder that no item contains.
     guard SecretPlaceholder.occurrences(in: task) <= secretCount else {
       let source = items.firstIndex { SecretPlaceholder.occurrences(in: $0) > 0 }
-      throw Refusal(message: SecretPlaceholder.refusal, source: source)
+      throw Refusal(message: SecretPlaceholder.rejectionMessage, source: source)
     }
     return task
   }

@@ -43,11 +43,13 @@ package struct QueueSettings: Sendable, Equatable {
     producers = try Self.names("producers", in: change)
     consumers = try Self.names("consumers", in: change)
     guard let given = change["defaults"] else { return }
-    guard given.kind == .object else { throw TaskFields.wrong("defaults", "an object such as {\"attempts\":3}", given) }
+    guard given.kind == .object else {
+      throw TaskFields.invalidValue("defaults", "an object such as {\"attempts\":3}", given)
+    }
     for field in Self.changeableDefaults {
       guard let value = given[field] else { continue }
       do { _ = try TaskFields(.object { $0.member(field, value) }) } catch {
-        throw error.inside(JSONPointer(tokens: ["defaults"]))
+        throw error.prefixed(JSONPointer(tokens: ["defaults"]))
       }
       // A copy, because the value is a slice of a whole request or log.
       defaults[field] = JSONValue(trusted: Array(value.bytes)[...])
@@ -58,7 +60,7 @@ package struct QueueSettings: Sendable, Equatable {
     guard let value = change[field] else { return nil }
     let names = value.elements?.map { $0.string ?? "" }
     guard let names, names.count <= mostNames, names.allSatisfy({ nameBytes.contains($0.utf8.count) }) else {
-      throw TaskFields.wrong(field, "an array of up to \(mostNames) names of tokens or certificates", value)
+      throw TaskFields.invalidValue(field, "an array of up to \(mostNames) names of tokens or certificates", value)
     }
     return Set(names).sorted()
   }

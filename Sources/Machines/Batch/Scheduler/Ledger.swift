@@ -272,14 +272,14 @@ struct Ledger: Sendable {
 
   // MARK: Failed attempts
 
-  mutating func reportFailure(_ index: Int, of shard: ShardID, _ end: AttemptEnd?, _ error: ArraySlice<UInt8>) {
+  mutating func reportFailure(_ index: Int, of shard: ShardID, _ end: AttemptResult?, _ error: ArraySlice<UInt8>) {
     let failed = FailedAttempt(index, of: shard, attempt: nil, end, error, self)
     effects.append(.attemptFailed(failed))
   }
 
   /// Like `reportFailure`, and counts it in the batch's `retried`.
   mutating func reportRetry(
-    _ index: Int, of shard: ShardID, attempt: Int? = nil, _ end: AttemptEnd?, _ error: ArraySlice<UInt8>
+    _ index: Int, of shard: ShardID, attempt: Int? = nil, _ end: AttemptResult?, _ error: ArraySlice<UInt8>
   ) {
     let failed = FailedAttempt(index, of: shard, attempt: attempt, end, error, self)
     batches[shards[shard].batch].countRetry()
@@ -290,7 +290,7 @@ struct Ledger: Sendable {
 
   /// Ends a task that was released from the shard.
   mutating func finish(
-    _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptEnd?
+    _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptResult?
   ) {
     batches[shards[shard].batch].move(index, to: status)
     effects.append(.taskEnded(result(index, of: shard, status, detail, end)))
@@ -298,7 +298,7 @@ struct Ledger: Sendable {
 
   /// - Parameter uncounted: attempts that the task has made, but that its slot does not count.
   @inline(__always) func result(
-    _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptEnd?,
+    _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptResult?,
     uncounted: Int = 0
   ) -> TaskEnd {
     // Field by field, because a copy of the shard would retain its entries.

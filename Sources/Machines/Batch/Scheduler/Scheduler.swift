@@ -273,7 +273,7 @@ package struct Scheduler: Sendable {
     hedger.watch(ledger.shards[shard].batch, &ledger)
   }
 
-  private mutating func settle(_ ends: [AttemptEnd], of shard: ShardID) {
+  private mutating func settle(_ ends: [AttemptResult], of shard: ShardID) {
     guard ledger.shards.contains(shard) else { return ledger.effects.append(.ignored(.unknownShard)) }
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     if let reason = settlement.settle(ends, of: shard, &suspender, &ledger), !ledger.batches[batch].isPaused {

@@ -19,7 +19,7 @@ extension Scheduler {
     case transmitted(ShardID)
     /// A start report: the tasks that the node has not started, and why. It also acknowledges the shard.
     case held(ShardID, [HeldTask])
-    case attempts(ShardID, [AttemptEnd])
+    case attempts(ShardID, [AttemptResult])
     case shardEnded(ShardID, ShardEnd)
     /// Gossip has declared the shard's node dead, but its process may live. Repeatable tasks are queued again; the
     /// others wait for their results or for `shardEnded`.

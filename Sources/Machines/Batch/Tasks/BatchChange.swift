@@ -40,13 +40,13 @@ package struct BatchChange: Sendable, Equatable {
       switch key {
       case "priority":
         guard let priority = value.int, TaskLimits.priority.contains(priority) else {
-          throw TaskFields.wrong("priority", "an integer from -100 to 100", value)
+          throw TaskFields.invalidValue("priority", "an integer from -100 to 100", value)
         }
         self.priority = Int8(priority)
       case "limits": try takeLimits(value)
       case "stop_after":
         guard let count = value.int, Self.stopAfterRange.contains(count) else {
-          throw TaskFields.wrong("stop_after", "an integer from 0 to \(Self.stopAfterRange.upperBound)", value)
+          throw TaskFields.invalidValue("stop_after", "an integer from 0 to \(Self.stopAfterRange.upperBound)", value)
         }
         stopAfter = count
       case "doubt": doubt = BatchDoubt(value)
@@ -58,7 +58,7 @@ package struct BatchChange: Sendable, Equatable {
 
   private mutating func takeLimits(_ value: JSONValue) throws(TaskSpecError) {
     guard value.kind == .object else {
-      throw TaskFields.wrong("limits", "an object such as {\"shop.example\":{\"rate_per_s\":20}}", value)
+      throw TaskFields.invalidValue("limits", "an object such as {\"shop.example\":{\"rate_per_s\":20}}", value)
     }
     try value.forEachMember { key, value throws(TaskSpecError) in
       do throws(TaskSpecError) { limits[key.string] = value.isNull ? TaskLimit() : try TaskLimit(value) } catch {

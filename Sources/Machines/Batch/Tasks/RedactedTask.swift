@@ -133,7 +133,7 @@ package struct RedactedTask: Sendable {
   private mutating func mask(_ value: JSONValue) -> JSONValue { Redactor.masked(value) { learn($0) } }
 
   private mutating func learn(_ credential: String) {
-    redactor.learn(credential)
+    redactor.addKnownValue(credential)
     for variable in FlowMember.variables(in: credential) where secretVariables.insert(variable).inserted {
       unresolved.append(variable)
     }

@@ -110,7 +110,7 @@ package struct TaskSpec: Sendable {
         at: JSONPointer(tokens: ["deadline_s"]),
         "the task would expire before it starts: deadline_s must be greater than delay_s")
     }
-    concernsCoordinator = fields.concernsCoordinator
+    concernsCoordinator = fields.hasCoordinatorFields
     guard bytes.count <= TaskLimits.bytes else { throw Self.tooLarge(bytes.count) }
   }
 

@@ -84,7 +84,7 @@ package struct TaskTable: Sendable {
   /// - Parameter origin: the time from which the table's delays count.
   package mutating func anchor(at origin: Timestamp) {
     for part in exchange(&startTimes, with: DueRanges()).parts {
-      let due = Int64((origin.duration(to: Timestamp(milliseconds: part.due)) - StartTime.lead).inMilliseconds)
+      let due = Int64((origin.duration(to: Timestamp(milliseconds: part.due)) - StartTime.leadTime).inMilliseconds)
       for index in Int(part.first)..<Int(part.end) where due > 0 {
         let state = slots[index].state
         if state == .queued || state == .backoff && slots[index].waitsUntil < due { delay(index, until: due) }

@@ -31,7 +31,7 @@ package final class CacheArgument: Sendable {
       if !member.value.isNull { members[name] = member }
     }
     guard let store = members["store"] else {
-      throw argument.refused("needs store: a directory that the nodes share, and declare with --store")
+      throw argument.invalid("needs store: a directory that the nodes share, and declare with --store")
     }
     self.store = try store.string()
     directories = try members["path"].map(Self.directories) ?? []
@@ -48,13 +48,13 @@ package final class CacheArgument: Sendable {
   private static func directories(_ argument: Argument) throws(ArgumentError) -> [String] {
     let path = try argument.string()
     do { return path.isEmpty ? [] : try SavePath(path + "/file", url: "", owner: "").directories } catch {
-      throw argument.refused(error.reason)
+      throw argument.invalid(error.reason)
     }
   }
 
   private static func time(_ argument: Argument) throws(ArgumentError) -> Timestamp {
     guard let time = Timestamp(rfc3339: try argument.string()) else {
-      throw argument.refused("must be an RFC 3339 time, such as 2027-01-31T12:00:00Z")
+      throw argument.invalid("must be an RFC 3339 time, such as 2027-01-31T12:00:00Z")
     }
     return time
   }

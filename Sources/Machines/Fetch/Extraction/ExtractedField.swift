@@ -24,7 +24,7 @@ struct ExtractedField<Compiled: Sendable>: Sendable {
     -> [Self]
   {
     guard let count = argument.value.members?.count, (1...FetchLimits.extractedFields).contains(count) else {
-      throw argument.refused(
+      throw argument.invalid(
         "must be an object of 1 to \(FetchLimits.extractedFields) names with CSS selectors, "
           + "such as {\"title\":\"h1::text\"}"
       )
@@ -34,7 +34,7 @@ struct ExtractedField<Compiled: Sendable>: Sendable {
       let isList = key.hasSuffix("[]")
       let name = isList ? String(key.dropLast(2)) : key
       guard !name.isEmpty, !name.utf8.contains(where: ".[]".utf8.contains) else {
-        throw member.refused("needs a name without dots or brackets, such as title, or tags[] for a list")
+        throw member.invalid("needs a name without dots or brackets, such as title, or tags[] for a list")
       }
       let field = Self(name: name, isList: isList, selector: try compile(member), pointer: member.pointer)
       guard !fields.contains(where: { $0.name == name }) else { throw field.collision }
@@ -44,7 +44,7 @@ struct ExtractedField<Compiled: Sendable>: Sendable {
   }
 
   var collision: ArgumentError {
-    Argument(.null, at: pointer).refused("collides with another field of the value; use a name such as page_\(name)")
+    Argument(.null, at: pointer).invalid("collides with another field of the value; use a name such as page_\(name)")
   }
 
   /// How many values to look for. One more than a list may have shows that there are too many.
@@ -79,6 +79,6 @@ struct ExtractedField<Compiled: Sendable>: Sendable {
 extension Argument {
   func selector<Compiled>(_ compile: (String) throws(SelectorError) -> Compiled) throws(ArgumentError) -> Compiled {
     let text = try string()
-    do { return try compile(text) } catch { throw refused("is not a valid CSS selector: \(error.message)") }
+    do { return try compile(text) } catch { throw invalid("is not a valid CSS selector: \(error.message)") }
   }
 }

@@ -16,7 +16,7 @@ package struct ItemSelectors: Sendable {
   static func items(_ argument: Argument) throws(ArgumentError) -> Selector {
     let selector = try argument.selector(Selector.init)
     guard selector.selectsElements || selector.selectsJSON else {
-      throw argument.refused(
+      throw argument.invalid(
         selector.yieldsJSON
           ? "selects either elements or JSON; give each selector of its list ::json(), or none"
           : "selects elements; move its pseudo-element to a field, such as link=::attr(href)")

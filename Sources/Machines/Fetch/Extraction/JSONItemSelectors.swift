@@ -15,7 +15,7 @@ package struct JSONItemSelectors: Sendable {
   static func fields(_ argument: Argument) throws(ArgumentError) -> [ExtractedField<JSONPointer>] {
     try ExtractedField.all(in: argument) { field throws(ArgumentError) in
       guard let pointer = JSONPointer(selecting: try field.string()) else {
-        throw field.refused("must be a JSON pointer such as /name or /offers/0/price, because each has ::json()")
+        throw field.invalid("must be a JSON pointer such as /name or /offers/0/price, because each has ::json()")
       }
       return pointer
     }

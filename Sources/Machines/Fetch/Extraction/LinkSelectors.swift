@@ -12,11 +12,11 @@ package struct LinkSelectors: Sendable {
   init(_ argument: Argument) throws(ArgumentError) {
     let texts = argument.value.kind == .array ? try argument.elements() : [argument]
     guard (1...FetchLimits.extractedFields).contains(texts.count) else {
-      throw argument.refused("must be a CSS selector, or a list of 1 to \(FetchLimits.extractedFields)")
+      throw argument.invalid("must be a CSS selector, or a list of 1 to \(FetchLimits.extractedFields)")
     }
     selectors = try texts.map { text throws(ArgumentError) in
       let selector = try text.selector(Selector.init)
-      guard !selector.yieldsJSON else { throw text.refused("selects links, not JSON; write a selector such as a.next") }
+      guard !selector.yieldsJSON else { throw text.invalid("selects links, not JSON; write a selector such as a.next") }
       return selector
     }
   }

@@ -13,11 +13,11 @@ package final class MarkdownArgument: Sendable {
 
   init(_ argument: Argument) throws(ArgumentError) {
     guard argument.value.bool == true || argument.value.kind == .string else {
-      throw argument.refused("must be true, false, or a CSS selector for the content")
+      throw argument.invalid("must be true, false, or a CSS selector for the content")
     }
     selector = argument.value.kind == .string ? try argument.selector(Selector.init) : nil
     guard selector?.selectsElements != false else {
-      throw argument.refused("selects elements; omit its pseudo-element")
+      throw argument.invalid("selects elements; omit its pseudo-element")
     }
   }
 

@@ -18,7 +18,7 @@ package enum Authorization: Sendable {
       throw other.argument.unknown(among: schemes)
     }
     guard members.count == 1, let (scheme, value) = members.first else {
-      throw argument.refused("must have one of \(schemes.joined(separator: ", "))")
+      throw argument.invalid("must have one of \(schemes.joined(separator: ", "))")
     }
     switch scheme {
     case "bearer": self = .header("Bearer \(try Self.token(value))")
@@ -29,7 +29,7 @@ package enum Authorization: Sendable {
     default:
       let credentials = try Self.credentials(value)
       guard !credentials.user.utf8.contains(UInt8(ascii: ":")) else {
-        throw value.refused("must not have a colon in the user name")
+        throw value.invalid("must not have a colon in the user name")
       }
       let text = Base64.encode(Array("\(credentials.user):\(credentials.password)".utf8))
       self = .header("Basic \(text)")
@@ -39,7 +39,7 @@ package enum Authorization: Sendable {
   private static func token(_ argument: Argument) throws(ArgumentError) -> String {
     let token = try argument.string()
     guard !token.isEmpty, token.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
-      throw argument.refused("must be a token without whitespace; check for a trailing newline")
+      throw argument.invalid("must be a token without whitespace; check for a trailing newline")
     }
     return token
   }
@@ -47,7 +47,7 @@ package enum Authorization: Sendable {
   private static func credentials(_ argument: Argument) throws(ArgumentError) -> (user: String, password: String) {
     guard let texts = argument.value.elements?.map(\.string), texts.count == 2, let user = texts[0],
       let password = texts[1]
-    else { throw argument.refused("must be a list of two strings: user and password") }
+    else { throw argument.invalid("must be a list of two strings: user and password") }
     return (user, password)
   }
 }

@@ -23,7 +23,7 @@ package struct ExpectedStatus: Sendable, Equatable {
     }
     ranges = []
     for element in try argument.elements() { ranges.append(try Self.range(element)) }
-    guard !ranges.isEmpty else { throw argument.refused("must not be empty: no response could match") }
+    guard !ranges.isEmpty else { throw argument.invalid("must not be empty: no response could match") }
   }
 
   package mutating func insert(_ status: Int) { if !contains(status) { ranges.append(status...status) } }
@@ -49,7 +49,7 @@ package struct ExpectedStatus: Sendable, Equatable {
       return status...status
     }
     guard let text = argument.value.string, let range = parse(text) else {
-      throw argument.refused("must be a status such as 200, \"<400\", \"200-299\", or a list of them")
+      throw argument.invalid("must be a status such as 200, \"<400\", \"200-299\", or a list of them")
     }
     return range
   }

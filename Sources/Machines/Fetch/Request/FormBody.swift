@@ -33,7 +33,7 @@ package enum FormBody {
     case .string: try argument.string()
     case .number, .bool: argument.value.text
     case .null: ""
-    case .object, .array: throw argument.refused("must be a string, a number or a boolean")
+    case .object, .array: throw argument.invalid("must be a string, a number or a boolean")
     }
   }
 

@@ -19,10 +19,10 @@ package enum HTTPFields {
   static func method(_ argument: Argument) throws(ArgumentError) -> String {
     let method = try argument.string()
     guard HTTPHeaders.isName(method), method.utf8.count <= 32 else {
-      throw argument.refused("must be a method such as GET")
+      throw argument.invalid("must be a method such as GET")
     }
     guard method.uppercased() != "CONNECT" else {
-      throw argument.refused("must not be CONNECT; use /proxy to tunnel through another host")
+      throw argument.invalid("must not be CONNECT; use /proxy to tunnel through another host")
     }
     return method.uppercased()
   }
@@ -32,7 +32,7 @@ package enum HTTPFields {
     var headers = HTTPHeaders()
     for (name, argument) in try argument.members() where !argument.value.isNull {
       guard HTTPHeaders.isName(name) else {
-        throw argument.refused("is not a valid header name" + (name.hasPrefix(":") ? pseudo : ""))
+        throw argument.invalid("is not a valid header name" + (name.hasPrefix(":") ? pseudo : ""))
       }
       let values = argument.value.kind == .array ? try argument.elements() : [argument]
       headers.remove(name)
@@ -41,7 +41,7 @@ package enum HTTPFields {
         switch role(of: name, text) {
         case .sent: headers.add(name, text)
         case .implied: break
-        case .theClients: throw argument.refused("is managed by the HTTP client and cannot be set")
+        case .theClients: throw argument.invalid("is managed by the HTTP client and cannot be set")
         }
       }
     }
@@ -54,7 +54,7 @@ package enum HTTPFields {
     if argument.value.kind == .number { return argument.value.text }
     let text = try argument.string()
     guard HTTPHeaders.isValue(text) else {
-      throw argument.refused("must not contain control characters")
+      throw argument.invalid("must not contain control characters")
     }
     return text
   }

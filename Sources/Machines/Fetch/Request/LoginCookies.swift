@@ -38,10 +38,10 @@ package final class LoginCookies: Sendable {
 
   /// Errors quote nothing, since any part of a line may be a credential.
   convenience init(_ argument: Argument) throws(ArgumentError) {
-    guard let given = argument.value.string else { throw argument.refused("\(Self.form), or false. \(Self.advice)") }
-    let text = given == Secrets.standIn ? "" : given
+    guard let given = argument.value.string else { throw argument.invalid("\(Self.form), or false. \(Self.advice)") }
+    let text = given == Secrets.dummyValue ? "" : given
     var (cookies, comments) = ([StoredCookie](), [Substring: [String]]())
-    guard text.utf8.count <= Secrets.maximumBytes else { throw argument.refused("is longer than 64 KiB") }
+    guard text.utf8.count <= Secrets.maximumBytes else { throw argument.invalid("is longer than 64 KiB") }
     for (index, bytes) in text.utf8.split(separator: 0x0a, omittingEmptySubsequences: false).enumerated() {
       let line = Array(bytes.dropLast(bytes.last == 0x0d ? 1 : 0))[...]
       if line.first == UInt8(ascii: "#"), !line.starts(with: Self.httpOnly.utf8) {
@@ -50,7 +50,7 @@ package final class LoginCookies: Sendable {
       } else if let cookie = Self.cookie(line) {
         cookies.append(cookie)
       } else if !line.isEmpty {
-        throw argument.refused("\(Self.form); line \(index + 1) is not a valid cookie. \(Self.advice)")
+        throw argument.invalid("\(Self.form); line \(index + 1) is not a valid cookie. \(Self.advice)")
       }
     }
     self.init(

@@ -39,7 +39,7 @@ package struct OAuthCredentials: Hashable, Sendable {
     }
     func member(_ name: String) -> Argument? { members.first { $0.name == name }?.argument }
     guard let url = member("token_url"), let id = member("client_id"), let secret = member("client_secret") else {
-      throw argument.refused("must have token_url, client_id and client_secret")
+      throw argument.invalid("must have token_url, client_id and client_secret")
     }
     (self.url, self.id, self.secret) = (try urls.target(url).url, try id.string(), try secret.string())
     scope = try member("scope")?.string()
@@ -53,14 +53,14 @@ package struct OAuthCredentials: Hashable, Sendable {
   private static func parameters(_ argument: Argument) throws(ArgumentError) -> [Parameter] {
     var parameters: [Parameter] = []
     for (name, member) in try argument.members().sorted(by: { $0.name < $1.name }) {
-      guard !textFields.contains(name) else { throw member.refused("belongs in oauth2 itself, not in params") }
+      guard !textFields.contains(name) else { throw member.invalid("belongs in oauth2 itself, not in params") }
       for element in member.value.kind == .array ? try member.elements() : [member] {
         let value = try element.string()
         guard name != "grant_type" || !singleUseGrants.contains(value) else {
-          throw element.refused("cannot be \(value), which may be valid only once; pass its token as auth.bearer")
+          throw element.invalid("cannot be \(value), which may be valid only once; pass its token as auth.bearer")
         }
         guard parameters.count < maximumParameters else {
-          throw argument.refused("must have at most \(maximumParameters) values")
+          throw argument.invalid("must have at most \(maximumParameters) values")
         }
         parameters.append(Parameter(name: name, value: value))
       }

@@ -23,21 +23,21 @@ enum PEMText {
 
   static func authorities(_ argument: Argument) throws(ArgumentError) -> String {
     let blocks = try blocks(argument).filter(\.isCertificate)
-    guard !blocks.isEmpty else { throw argument.refused("contains no certificate") }
+    guard !blocks.isEmpty else { throw argument.invalid("contains no certificate") }
     return blocks.map(\.text).joined()
   }
 
   static func clientCertificate(_ argument: Argument) throws(ArgumentError) -> String {
     let blocks = try blocks(argument).filter { $0.isCertificate || $0.isKey }
     guard blocks.contains(where: \.isCertificate), blocks.contains(where: \.isKey) else {
-      throw argument.refused("must contain a certificate followed by its private key")
+      throw argument.invalid("must contain a certificate followed by its private key")
     }
     guard !blocks.contains(where: { $0.label.contains("ENCRYPTED") }) else { throw encrypted(argument) }
     return blocks.map(\.text).joined()
   }
 
   private static func encrypted(_ argument: Argument) -> ArgumentError {
-    argument.refused(
+    argument.invalid(
       "has a passphrase-protected key, which is not supported; decrypt it with `openssl pkey -in FILE`")
   }
 
@@ -50,20 +50,20 @@ enum PEMText {
       guard let labelEnd = rest.firstRange(of: "-----"),
         let end = rest[labelEnd.upperBound...].firstRange(of: "-----END ")
       else {
-        throw argument.refused("has a PEM block without an -----END line")
+        throw argument.invalid("has a PEM block without an -----END line")
       }
       let (label, content) = (String(rest[..<labelEnd.lowerBound]), rest[labelEnd.upperBound..<end.lowerBound])
       if content.contains("ENCRYPTED") { throw encrypted(argument) }
       let block = Block(label: label, bytes: Base64Text.bytes(content.utf8) ?? [])
       // A sequence, as both kinds are. Others stand beside them: what curve a key has, or how it may be used.
       guard block.bytes.first == 0x30 || !(block.isCertificate || block.isKey) else {
-        throw argument.refused("has corrupt data in PEM block \(blocks.count + 1)")
+        throw argument.invalid("has corrupt data in PEM block \(blocks.count + 1)")
       }
       blocks.append(block)
       rest = rest[end.upperBound...]
     }
     guard !blocks.isEmpty else {
-      throw argument.refused("must be PEM text, starting with -----BEGIN, not a file name")
+      throw argument.invalid("must be PEM text, starting with -----BEGIN, not a file name")
     }
     return blocks
   }

@@ -21,7 +21,7 @@ struct RequestContent {
 
   mutating func take(_ name: FetchArgument, _ argument: Argument) throws(ArgumentError) {
     if let other = given.first(where: { Self.exclude($0, name) }) {
-      throw argument.refused("cannot be combined with /\(other.text)")
+      throw argument.invalid("cannot be combined with /\(other.text)")
     }
     given.append(name)
     switch name {

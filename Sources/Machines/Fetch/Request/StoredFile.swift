@@ -21,7 +21,7 @@ package struct StoredFile: Sendable {
       }
     }
     guard let store, let path else {
-      throw argument.refused("needs path, and store: a name that a node declares with --read-store")
+      throw argument.invalid("needs path, and store: a name that a node declares with --read-store")
     }
     (self.store, self.path, pointer) = (store, path, argument.pointer)
   }

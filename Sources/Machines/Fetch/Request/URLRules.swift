@@ -22,16 +22,16 @@ package struct URLRules: Sendable {
     var text = try argument.string()
     if let host = text.withUTF8({ PlainURL.authority(of: $0.span) }) { return URLTarget(url: text, host: host) }
     let rest = text.utf8.drop { $0 != UInt8(ascii: ":") }
-    guard rest.starts(with: "://".utf8) || text.firstRange(of: "://") != nil else { throw argument.refused(Self.form) }
+    guard rest.starts(with: "://".utf8) || text.firstRange(of: "://") != nil else { throw argument.invalid(Self.form) }
     // Browsers take what follows for the host; here, a variable was empty.
-    guard !rest.starts(with: ":///".utf8) else { throw argument.refused("\(Self.form): the host is missing") }
-    do { return try parseTarget(text) } catch { throw argument.refused("\(Self.form): \(error.text)") }
+    guard !rest.starts(with: ":///".utf8) else { throw argument.invalid("\(Self.form): the host is missing") }
+    do { return try parseTarget(text) } catch { throw argument.invalid("\(Self.form): \(error.text)") }
   }
 
   func proxy(_ argument: Argument) throws(ArgumentError) -> String {
     let text = try argument.string()
     do { return try parseProxy(text) } catch {
-      throw argument.refused("must be a proxy URL such as http://host:port or socks5h://host:port: \(error.text)")
+      throw argument.invalid("must be a proxy URL such as http://host:port or socks5h://host:port: \(error.text)")
     }
   }
 }

@@ -25,7 +25,7 @@ struct UploadedFile {
       guard Self.names.contains(name) else { throw member.unknown(among: Self.names) }
       if !member.value.isNull { given[name] = member }
     }
-    guard let name = given["name"] else { throw argument.refused("needs name, the form field name") }
+    guard let name = given["name"] else { throw argument.invalid("needs name, the form field name") }
     self.name = try name.string()
     let filename = try given["filename"]?.string()
     let defaults: (filename: String, type: String?)
@@ -36,7 +36,7 @@ struct UploadedFile {
     case (nil, nil, let stored?):
       let file = try StoredFile(stored)
       (content, defaults) = (.file(file), (file.name, filename.flatMap(Self.type) ?? Self.type(of: file.name)))
-    default: throw argument.refused("needs one of text, base64 and file, the file's content")
+    default: throw argument.invalid("needs one of text, base64 and file, the file's content")
     }
     self.filename = filename ?? defaults.filename
     guard let type = given["type"] else {
@@ -46,7 +46,7 @@ struct UploadedFile {
     self.type = try type.string()
     // A line end in it would begin a field of its own.
     guard self.type.isEmpty || MediaType(self.type) != nil, HTTPHeaders.isValue(self.type) else {
-      throw type.refused("must be a media type such as image/png")
+      throw type.invalid("must be a media type such as image/png")
     }
   }
 
@@ -64,7 +64,7 @@ struct UploadedFile {
 /// some leave off, or in the alphabet for URLs.
 enum Base64Text {
   static func bytes(_ argument: Argument) throws(ArgumentError) -> [UInt8] {
-    guard let bytes = bytes(try argument.string().utf8) else { throw argument.refused("must be Base64") }
+    guard let bytes = bytes(try argument.string().utf8) else { throw argument.invalid("must be Base64") }
     return bytes
   }
 

@@ -8,7 +8,7 @@ package enum FetchSchema {
     schema.object("properties") { properties in
       for name in FetchArgument.allCases {
         let (description, example) = name.prose
-        properties.described(name.text, description, example, raw: text(of: name))
+        properties.writeSchema(name.text, description, example, raw: text(of: name))
       }
     }
     schema.member("required", [FetchArgument.url.text])

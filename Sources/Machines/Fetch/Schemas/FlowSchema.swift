@@ -7,21 +7,21 @@ package enum FlowSchema {
   package static let value: JSONValue = .object { schema in
     schema.member("type", "object")
     schema.object("properties") { properties in
-      properties.described(
+      properties.writeSchema(
         "vars", "variables; steps refer to them as {{name}}",
         #"{"shop":"http://shop.example"}"#,
         raw: #"{"type":"object","propertyNames":\#(name)}"#)
-      properties.described(
+      properties.writeSchema(
         "steps",
         "run in order, with one cookie jar: requests (get, post, … with the arguments of http), poll … until, "
           + "extract, set, assert, sleep_s, wait_until, if, for_each, repeat, links, collect, add, again",
         #"[{"post":"http://shop.example/login","form":{"user":"ann"}},"#
           + #"{"get":"http://shop.example/orders","as":"orders"}]"#,
         raw: steps)
-      properties.described(
+      properties.writeSchema(
         "return", "the task's value, with placeholders substituted; null if omitted", #"{"orders":"{{orders.json}}"}"#,
         raw: "{}")
-      properties.described(
+      properties.writeSchema(
         "overrides", "headers, proxy, save, cookies and ignore_checks for its requests, as the flags of run set them",
         #"{"proxy":"http://proxy.example:3128"}"#, raw: FlowOverrides.schema)
     }

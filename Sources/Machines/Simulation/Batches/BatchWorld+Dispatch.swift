@@ -183,7 +183,7 @@ extension BatchWorld {
     }
     let owner = identity(ofLife: life)
     let kept = workers[node].shelf.filter { $0.value.owner == owner }.sorted { $0.key < $1.key }.map { id, shard in
-      KeptShard(
+      RetainedShard(
         id: id, batch: shard.batch, epoch: shard.life, indexes: shard.indexes,
         ended: shard.indexes.count - shard.open.count, isAttached: shard.reader != nil)
     }
@@ -201,6 +201,6 @@ extension BatchWorld {
     func isMeant(_ run: VirtualRun) -> Bool {
       run.shard == shard && wish.indexes?.contains(run.index) ?? true
     }
-    if wish.handsBack { handBack(on: node, where: isMeant) } else { cancelRuns(on: node, where: isMeant) }
+    if wish.returnsUnstarted { handBack(on: node, where: isMeant) } else { cancelRuns(on: node, where: isMeant) }
   }
 }

@@ -111,7 +111,7 @@ extension BatchWorld {
   }
 
   /// One more end, and the last word behind the last one.
-  mutating func tell(_ end: AttemptEnd, of shard: UUIDv7, on node: Int) {
+  mutating func tell(_ end: AttemptResult, of shard: UUIDv7, on node: Int) {
     guard var kept = workers[node].shelf[shard] else { return }
     let times = happens(.doubles) ? 2 : 1
     kept.open.remove(end.index)
@@ -127,7 +127,7 @@ extension BatchWorld {
   }
 
   /// What comes for a shard that is over is not heard; were it heard, the machine must not mind.
-  private mutating func tellLate(_ end: AttemptEnd, _ kept: VirtualShard) {
+  private mutating func tellLate(_ end: AttemptResult, _ kept: VirtualShard) {
     guard happens(.late), seats[kept.seat].coordinator?.machine.knows(kept.name) == false else { return }
     heap.plan(.told(life: kept.life, .heard(kept.name, .results([end]))), at: now + delay())
   }

@@ -26,7 +26,7 @@ struct FailoverNode {
     let epoch: Int
     let indexes: [Int]
     var reader: Exchange
-    var ends: [AttemptEnd] = []
+    var ends: [AttemptResult] = []
   }
 
   static let taskType = "http"
@@ -74,13 +74,14 @@ extension FailoverWorld {
       if obeys(sender, process, node) { respond(.dispatch(.node(nodes[node].report)), to: process, from: node) }
     case .list(let inquiry):
       let kept = nodes[node].shards.sorted { $0.key < $1.key }.map {
-        KeptShard(id: $0, batch: $1.batch, epoch: $1.epoch, indexes: $1.indexes, ended: $1.ends.count, isAttached: true)
+        RetainedShard(
+          id: $0, batch: $1.batch, epoch: $1.epoch, indexes: $1.indexes, ended: $1.ends.count, isAttached: true)
       }
       respond(.dispatch(.kept(by: name, inquiry: inquiry, kept)), to: process, from: node)
     case .post(let shard, let id, let exchange, let durableBytes):
       guard admits(exchange, node, life) else { return }
       if fault != .forgetsProgress {
-        nodes[node].claims.note(durableBytes: durableBytes, of: shard.batch, from: exchange.sender)
+        nodes[node].claims.recordProgress(durableBytes: durableBytes, of: shard.batch, from: exchange.sender)
       }
       run(shard, id, exchange, on: node)
     case .attach(let id, let exchange, let count):
@@ -110,7 +111,7 @@ extension FailoverWorld {
 
   private mutating func obeys(_ sender: ShardSender, _ process: FailoverProcess, _ node: Int) -> Bool {
     guard let holder = nodes[node].claims.successor(of: sender) else {
-      nodes[node].claims.note(sender, live: [])
+      nodes[node].claims.recordHolder(sender, live: [])
       return true
     }
     respond(.fence(.refused(by: nodes[node].name, holder)), to: process, from: node)
@@ -159,7 +160,7 @@ extension FailoverWorld {
   }
 
   mutating func endTask(_ index: Int, of id: UUIDv7, on node: Int) {
-    let end = AttemptEnd(index: index, outcome: .ok(Array("1".utf8)[...]), durationMilliseconds: 500)
+    let end = AttemptResult(index: index, outcome: .ok(Array("1".utf8)[...]), durationMilliseconds: 500)
     nodes[node].shards[id]?.ends.append(end)
     guard let kept = nodes[node].shards[id] else { return }
     say(.results([end]), on: kept.reader, from: node)

@@ -65,11 +65,11 @@ extension DispatchScaling {
     nodes[number].held += shard.entries.count
     // A small one goes ahead, as the node's lines of starts have it.
     let goesAhead = shard.entries.count == 1
-    var lines: [(time: Instant, end: AttemptEnd)] = []
+    var lines: [(time: Instant, end: AttemptResult)] = []
     for entry in shard.entries {
       let start = goesAhead ? arrival : max(arrival, nodes[number].freeAt)
       nodes[number].freeAt = max(arrival, nodes[number].freeAt) + nodes[number].work
-      let end = AttemptEnd(
+      let end = AttemptResult(
         index: Int(entry.index), outcome: .ok(Self.value), startedMilliseconds: (start - arrival).inMilliseconds,
         durationMilliseconds: nodes[number].work.inMilliseconds)
       lines.append((start + nodes[number].work + Self.way, end))

@@ -34,7 +34,7 @@ package struct DispatchScaling {
   /// as from a socket.
   struct Exchange {
     let shard: Shard
-    var lines: ArraySlice<(time: Instant, end: AttemptEnd)>
+    var lines: ArraySlice<(time: Instant, end: AttemptResult)>
   }
 
   /// A node's processor.

@@ -53,7 +53,7 @@ final class BatchSubmission<Draft: LineDraft>: TaskTaker {
 
   private static func check(_ template: JSONValue, _ take: [String], _ defaults: TaskFields?) throws(Problem) {
     do throws(TaskSpecError) { _ = try TaskTemplate(template, taking: take, defaults: defaults) } catch {
-      let error = error.inside(JSONPointer(tokens: ["template"]))
+      let error = error.prefixed(JSONPointer(tokens: ["template"]))
       throw .badRequest("\(error.pointer): \(error.detail)", pointer: error.pointer.description)
     }
   }

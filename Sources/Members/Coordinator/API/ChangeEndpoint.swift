@@ -34,7 +34,7 @@ struct ChangeDocument: Equatable {
     }
     guard value.kind == .object, let members = value.members, !members.isEmpty else {
       throw .badRequest(
-        "A change is an object with paused, priority or limits, such as {\"priority\":5}, not \(value.kind.article).",
+        "A change is an object with paused, priority or limits, such as {\"priority\":5}, not \(value.kind.nameWithArticle).",
         pointer: "")
     }
     try Self.checkFields(of: value, isForQueue: isForQueue)
@@ -98,7 +98,7 @@ extension BatchEndpoints {
         instance: exchange.request.path)
     }
     // The target of redirects is in no task, but has a lease.
-    let named = batch.isOpen ? [] : document.change.limits.keys.filter { $0 != BatchOverride.everyKey }
+    let named = batch.isOpen ? [] : document.change.limits.keys.filter { $0 != BatchOverride.wildcardKey }
     let keys = named.filter { !dispatcher.leases.isLeased(key: $0) }.sorted()
     if let key = dispatcher.machine.scheduler.unknownKeys(among: keys, in: batch.id).first {
       throw .badRequest(

@@ -31,7 +31,7 @@ final class ItemDraft: LineDraft {
 
   func add(_ value: JSONValue, at place: JSONPointer) {
     guard value.bytes.count <= TaskLimits.bytes else {
-      return add(TaskSpecError.itemTooLarge(value.bytes.count).inside(place), line: nil)
+      return add(TaskSpecError.itemTooLarge(value.bytes.count).prefixed(place), line: nil)
     }
     take(value)
   }

@@ -57,7 +57,7 @@ struct SubmissionDocument: Sendable {
     }
     guard value.kind == .object else {
       throw .badRequest(
-        "A submission must be an object such as {\"tasks\":[{\"task\":\"echo\"}]}, not \(value.kind.article).",
+        "A submission must be an object such as {\"tasks\":[{\"task\":\"echo\"}]}, not \(value.kind.nameWithArticle).",
         pointer: "")
     }
     try value.forEachMember { key, value throws(Problem) in try take(key, value) }
@@ -148,7 +148,8 @@ struct SubmissionDocument: Sendable {
       resultsTo = try SubmissionOptions.checked(resultsTo: text)
     case "tasks":
       guard value.kind == .array else {
-        throw .badRequest("tasks must be an array of task objects, not \(value.kind.article).", pointer: "/tasks")
+        throw .badRequest(
+          "tasks must be an array of task objects, not \(value.kind.nameWithArticle).", pointer: "/tasks")
       }
       tasks = elements(of: value)
     case "defaults":
@@ -157,7 +158,7 @@ struct SubmissionDocument: Sendable {
       do throws(TaskSpecError) {
         defaults = try TaskFields(value)
       } catch {
-        let error = error.inside(JSONPointer(tokens: ["defaults"]))
+        let error = error.prefixed(JSONPointer(tokens: ["defaults"]))
         throw .badRequest("\(error.pointer): \(error.detail)", pointer: error.pointer.description)
       }
     default:

@@ -112,7 +112,7 @@ struct SubmissionOptions {
   }
 
   private static func defaultName(_ headers: HTTPHeaders) throws(Problem) -> String? {
-    guard let text = headers[DefaultName.header] else { return nil }
+    guard let text = headers[DefaultBatchName.header] else { return nil }
     let bytes = PercentEncoding.decoded(Array(text.utf8), plusIsSpace: false)
     return try checked(name: String(decoding: bytes, as: UTF8.self))
   }

@@ -44,7 +44,7 @@ final class TaskDraft: LineDraft {
     do throws(TaskSpecError) {
       try add(TaskSpec(value, defaults: defaults))
     } catch {
-      add(error.inside(place), line: nil)
+      add(error.prefixed(place), line: nil)
     }
   }
 

@@ -61,7 +61,7 @@ final class BatchCreator {
     let batch = BatchRecord(manifest, journal: draft.journal, instant: instant)
     batch.change = draft.change
     if let trace = manifest.trace {
-      dispatcher.log.info("batch_traced", ["batch": batch.id.text, "trace": trace.trace])
+      dispatcher.log.info("batch_traced", ["batch": batch.id.text, "trace": trace.traceID])
     }
     dispatcher.book.add(batch)
     dispatcher.book.bindKey(of: manifest)

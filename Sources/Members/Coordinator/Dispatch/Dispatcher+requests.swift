@@ -176,7 +176,7 @@ extension Dispatcher {
   }
 
   /// A node with shards of a higher epoch would refuse to resume them, so it is asked again once that is settled.
-  private func take(_ shards: [KeptShard], keptBy node: String, _ inquiry: Int) {
+  private func take(_ shards: [RetainedShard], keptBy node: String, _ inquiry: Int) {
     guard let epoch = shards.map(\.epoch).max(), epoch > sender.epoch else {
       return feed(.kept(by: node, inquiry: inquiry, shards))
     }
@@ -186,7 +186,8 @@ extension Dispatcher {
 
   /// Asks a node which shards of this coordinator it holds; the answer comes once, within a few seconds.
   func keptShards(
-    of node: String, at authority: Authority, _ then: @escaping (Result<[KeptShard], KeptShard.ListError>) -> Void
+    of node: String, at authority: Authority,
+    _ then: @escaping (Result<[RetainedShard], RetainedShard.ListError>) -> Void
   ) {
     loop.assertCurrent()
     var (status, body) = (0, [UInt8]())
@@ -194,9 +195,10 @@ extension Dispatcher {
       ask(node, at: authority).list(of: sender.name), onHead: { status = $0.status }, onBody: { body += $0 },
       onEnd: { result in
         switch result {
-        case .failure(let error): then(.failure(KeptShard.ListError(message: error.message)))
-        case .success where status != 200: then(.failure(KeptShard.ListError(message: "it responded with \(status)")))
-        case .success: then(Result { () throws(KeptShard.ListError) in try KeptShard.list(body) })
+        case .failure(let error): then(.failure(RetainedShard.ListError(message: error.message)))
+        case .success where status != 200:
+          then(.failure(RetainedShard.ListError(message: "it responded with \(status)")))
+        case .success: then(Result { () throws(RetainedShard.ListError) in try RetainedShard.list(body) })
         }
       })
   }

@@ -122,7 +122,7 @@ final class Dispatcher: @unchecked Sendable {
   ) -> NodeReport {
     var report = NodeReport(
       name: node, availability: availability, capacity: load.capacity, load: load.running + load.queued,
-      coordinators: load.coordinators, taskTypes: load.taskTypes, workerSlots: load.places)
+      coordinators: load.coordinators, taskTypes: load.taskTypes, workerSlots: load.workerSlots)
     if !authenticatesClients { report.taskTypes.removeAll { $0 == ShippedCode.taskType } }
     (report.version, report.connectionsPerHost) = (load.version, load.connectionsPerHost)
     (report.enforcesLimits, report.shardHistory) = (load.version >= MessageVersion.leases, load.shardHistory)

@@ -31,7 +31,7 @@ final class ShardExchange: @unchecked Sendable {
   /// The end that came meanwhile.
   private var end: Result<HTTPClientTiming, HTTPClientError>?
   /// Results of the piece that is being read: told together.
-  @exclusivity(unchecked) private var ends: [AttemptEnd] = []
+  @exclusivity(unchecked) private var ends: [AttemptResult] = []
 
   /// - Parameters:
   ///   - budget: bytes that the loop reads in a turn.
@@ -60,9 +60,11 @@ final class ShardExchange: @unchecked Sendable {
     guard !isOver else { return }
     (status, headers) = (head.status, head.headers)
     retryAfter = head.headers["Retry-After"].flatMap(Int.init).map { .seconds(max(0, min($0, 3_600))) }
-    knowledge = head.headers[ShardAnswerField.knowledge].flatMap(Int.init).map { .milliseconds(min($0, 1 << 50)) }
+    knowledge = head.headers[ShardResponseHeader.historyWindow].flatMap(Int.init).map {
+      .milliseconds(min($0, 1 << 50))
+    }
     guard status == 200 else { return }
-    guard let start = head.headers[ShardAnswerField.after] else { return onNews(.taken(after: nil)) }
+    guard let start = head.headers[ShardResponseHeader.after] else { return onNews(.taken(after: nil)) }
     guard let number = Int(start) else {
       return onNews(.senseless(why: "it resumes after result '\(start.prefix(20))', which is not a number"))
     }
@@ -145,7 +147,7 @@ final class ShardExchange: @unchecked Sendable {
       // Also when the rest of its answer never comes.
       return .refused(
         status: status, why: refusalText, retryAfter: retryAfter, knowledge: knowledge,
-        neverTakenBy: headers[ShardAnswerField.neverTaken].flatMap { UInt64($0, radix: 16) })
+        neverTakenBy: headers[ShardResponseHeader.neverAccepted].flatMap { UInt64($0, radix: 16) })
     }
     switch result {
     case .success where sawEnd: return .whole

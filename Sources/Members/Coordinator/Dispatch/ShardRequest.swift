@@ -21,11 +21,11 @@ struct ShardRequest {
     _ body: [UInt8], id: UUIDv7, batch: UUIDv7, done: [UUIDv7], trace: TraceParent? = nil,
     beginWithin: Duration? = nil, durableBytes: Int, history: UInt64?, hasStorePeer: Bool, from sender: ShardSender
   ) -> HTTPClientRequest {
-    var heading = ShardHeading(
+    var heading = ShardParameters(
       id: id, batch: batch.text, sender: sender, done: done, trace: trace, beginWithin: beginWithin)
     (heading.durableBytes, heading.history) = (durableBytes, history)
     heading.hasStorePeer = hasStorePeer
-    var request = request("/shards", heading.items, method: "POST")
+    var request = request("/shards", heading.queryItems, method: "POST")
     request.headers.add("Content-Type", "application/x-ndjson")
     request.body = .bytes(body)
     return Self.stream(request)
@@ -33,7 +33,7 @@ struct ShardRequest {
 
   /// Takes a shard up again, behind so many results.
   func attach(_ id: UUIDv7, after count: Int, from sender: ShardSender) -> HTTPClientRequest {
-    Self.stream(request("/shards/\(id.text)", ShardResumption(after: count, sender: sender).items))
+    Self.stream(request("/shards/\(id.text)", ShardResumption(after: count, sender: sender).queryItems))
   }
 
   /// Asks which shards of a coordinator the node holds.
@@ -45,18 +45,18 @@ struct ShardRequest {
   }
 
   func confirm(_ receipt: ShardReceipt) -> HTTPClientRequest {
-    var request = request("/shards", receipt.items, method: "PATCH")
+    var request = request("/shards", receipt.queryItems, method: "PATCH")
     request.timeout = CoordinatorLimits.nodeAnswer
     return request
   }
 
   /// Forgets a shard of which nothing is wanted any more.
   func forget(_ id: UUIDv7, from sender: ShardSender) -> HTTPClientRequest {
-    cancel(id, ShardCancellation(keeps: false), from: sender)
+    cancel(id, ShardCancellation(keepsResults: false), from: sender)
   }
 
   func cancel(_ id: UUIDv7, _ wish: ShardCancellation, from sender: ShardSender) -> HTTPClientRequest {
-    var request = request("/shards/\(id.text)", wish.items + sender.items, method: "DELETE")
+    var request = request("/shards/\(id.text)", wish.queryItems + sender.queryItems, method: "DELETE")
     request.timeout = CoordinatorLimits.nodeAnswer
     return request
   }
@@ -83,7 +83,7 @@ struct ShardRequest {
   }
 
   func claim(_ claim: ClaimRequest) -> HTTPClientRequest {
-    var request = request("/claims", claim.items, method: "POST")
+    var request = request("/claims", claim.queryItems, method: "POST")
     (request.timeout, request.isIdempotent) = (CoordinatorLimits.nodeAnswer, true)
     return request
   }

@@ -97,7 +97,7 @@ final class LeaseBroker {
       client: client, on: loop,
       makeRequest: { [sender, calls] in
         sender().map {
-          calls.request("/leases?\(Query(items: $0.items).encoded)", of: name, at: authority, method: "POST")
+          calls.request("/leases?\(Query(items: $0.queryItems).encoded)", of: name, at: authority, method: "POST")
         }
       }, onEvent: { [weak self] in self?.handle($0, of: number) })
     channel.evadesProbes = { [weak self] in self?.mayBeReplaced() ?? false }

@@ -34,7 +34,7 @@ struct LimitNotices {
       .limit, .info, of: ClusterProblem.Subject(dispatcher.book[key.batch].map(BatchLabel.init)), key: key.key,
       tasks: key.tasks,
       message:
-        "\(key.tasks.counted("task")) at the limit of \(name ?? "their key"), \(key.limit.words(separator: ", "))"
+        "\(key.tasks.counted("task")) at the limit of \(name ?? "their key"), \(key.limit.formatted(separator: ", "))"
     ) {
       $0.member("key", ifPresent: name)
       key.limit.write(into: &$0)

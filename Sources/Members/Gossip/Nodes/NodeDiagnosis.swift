@@ -81,7 +81,7 @@ package struct NodeDiagnosis: Sendable {
       "its store '\($0.name)' has less than 2% of free space, so downloads may soon fail. Move files off that disk, "
         + "or enlarge it"
     }
-    return (resources.isShortOfMemory ? [memory] : []) + stores
+    return (resources.isLowOnMemory ? [memory] : []) + stores
   }
 
   private static func udpText(_ member: ClusterMember, _ observer: ClusterMember?) -> String? {

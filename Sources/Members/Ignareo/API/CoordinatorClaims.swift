@@ -22,15 +22,15 @@ final class CoordinatorClaims {
       sender.epoch < holder.epoch
       ? "epoch \(sender.epoch) is older than \(holder.epoch)" : "another process has epoch \(holder.epoch)"
     var problem = TaskQuery.conflict("The coordinator '\(sender.name)' was replaced: \(cause).")
-    problem.headers.add(ShardAnswerField.epoch, String(holder.epoch))
-    if let token = holder.token { problem.headers.add(ShardAnswerField.term, String(token, radix: 16)) }
+    problem.headers.add(ShardResponseHeader.epoch, String(holder.epoch))
+    if let token = holder.token { problem.headers.add(ShardResponseHeader.term, String(token, radix: 16)) }
     throw problem
   }
 
   /// For a sender that was admitted.
   func note(_ sender: ShardSender, durableBytes: [UUIDv7: Int] = [:]) {
-    table.note(sender, live: live())
-    for (batch, bytes) in durableBytes { table.note(durableBytes: bytes, of: batch, from: sender) }
+    table.recordHolder(sender, live: live())
+    for (batch, bytes) in durableBytes { table.recordProgress(durableBytes: bytes, of: batch, from: sender) }
   }
 
   /// `GET /claims`.
@@ -53,7 +53,7 @@ final class CoordinatorClaims {
   /// `POST /claims`.
   func claim(_ exchange: HTTPExchange) {
     do throws(Problem) {
-      let request = try TaskQuery.read { () throws(QueryFault) in try ClaimRequest(exchange.request.query) }
+      let request = try TaskQuery.read { () throws(QueryParameterError) in try ClaimRequest(exchange.request.query) }
       guard table.claim(request, live: live()) else {
         throw TaskQuery.conflict("The epoch is too low, or the record has changed since revision \(request.revision).")
       }

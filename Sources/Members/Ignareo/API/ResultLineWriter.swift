@@ -40,7 +40,7 @@ final class ResultLineWriter: @unchecked Sendable {
   /// The tasks that did not succeed among the first lines.
   func failedIndexes(through line: Int) -> Set<Int> { Set(failures.prefix { $0.line <= line }.map(\.index)) }
 
-  func write(_ end: AttemptEnd) {
+  func write(_ end: AttemptResult) {
     let largeBytes = end.largeValueBytes
     if largeBytes > Limits.shardPieceBytes / 2 {
       flush()
@@ -64,7 +64,7 @@ final class ResultLineWriter: @unchecked Sendable {
   }
 
   /// Serializes a long result off the loop, and calls `then` after its line was delivered.
-  func writeLong(_ end: AttemptEnd, then: @escaping () -> Void) {
+  func writeLong(_ end: AttemptResult, then: @escaping () -> Void) {
     let bytes = end.largeValueBytes + Limits.envelopeBytes
     bytesUnderWay += bytes
     BackgroundThread.offloadIfLarge(bytes, on: loop, { Self.line(of: end) }) { [self] line in
@@ -99,7 +99,7 @@ final class ResultLineWriter: @unchecked Sendable {
     deliver?(lines)
   }
 
-  private static func line(of end: AttemptEnd) -> Lines {
+  private static func line(of end: AttemptResult) -> Lines {
     Lines(parts: end.lineParts.map(fitted), count: 1, largeValueBytes: end.largeValueBytes)
   }
 

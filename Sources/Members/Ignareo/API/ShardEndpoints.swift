@@ -74,9 +74,9 @@ final class ShardEndpoints {
 
   /// Nothing is taken before the last line was read and there is room for all.
   func take(_ exchange: HTTPExchange) {
-    let heading: ShardHeading
+    let heading: ShardParameters
     do throws(Problem) {
-      heading = try TaskQuery.read { () throws(QueryFault) in try ShardHeading(exchange.request.query) }
+      heading = try TaskQuery.read { () throws(QueryParameterError) in try ShardParameters(exchange.request.query) }
       guard try TaskQuery.form(exchange.request) == .stream else {
         throw .unsupportedMediaType("application/json", expected: "application/x-ndjson, one task per line")
       }
@@ -97,7 +97,7 @@ final class ShardEndpoints {
     reader.read(exchange)
   }
 
-  private func start(_ heading: ShardHeading, _ reader: ShardReader, _ exchange: HTTPExchange) {
+  private func start(_ heading: ShardParameters, _ reader: ShardReader, _ exchange: HTTPExchange) {
     let lines = reader.lines
     do throws(Problem) {
       try admit(heading)
@@ -117,7 +117,7 @@ final class ShardEndpoints {
     shard.start(lines, on: exchange)
   }
 
-  private func admit(_ heading: ShardHeading) throws(Problem) {
+  private func admit(_ heading: ShardParameters) throws(Problem) {
     // First, so that a replaced coordinator learns that it is, and does not send a denied shard's tasks elsewhere.
     try claims.admit(heading.sender)
     if shelf[heading.id] != nil { throw TaskQuery.conflict("The shard \(heading.id.text) already exists.") }
@@ -143,7 +143,7 @@ final class ShardEndpoints {
 
   func takeReceipt(_ exchange: HTTPExchange) {
     do throws(Problem) {
-      let receipt = try TaskQuery.read { () throws(QueryFault) in try ShardReceipt(exchange.request.query) }
+      let receipt = try TaskQuery.read { () throws(QueryParameterError) in try ShardReceipt(exchange.request.query) }
       try claims.admit(receipt.sender)
       claims.note(receipt.sender, durableBytes: receipt.durableBytes)
       for (id, count) in receipt.lines {
@@ -163,7 +163,7 @@ final class ShardEndpoints {
     exchange.collectBody(upTo: LeaseMessage.maxBytes) { [self] result in
       do throws(Problem) {
         let body = try result.mapError { Problem($0) }.get()
-        let sender = try TaskQuery.read { () throws(QueryFault) in try ShardSender(exchange.request.query) }
+        let sender = try TaskQuery.read { () throws(QueryParameterError) in try ShardSender(exchange.request.query) }
         guard exchange.request.headers.contentType?.essence == "application/json" else {
           throw .unsupportedMediaType(exchange.request.headers["Content-Type"], expected: "application/json")
         }
@@ -215,7 +215,7 @@ final class ShardEndpoints {
   /// Takes a shard up again: its results behind the last one that the coordinator has, and those that are to come.
   func attach(_ id: String, _ exchange: HTTPExchange) {
     do throws(Problem) {
-      let wish = try TaskQuery.read { () throws(QueryFault) in try ShardResumption(exchange.request.query) }
+      let wish = try TaskQuery.read { () throws(QueryParameterError) in try ShardResumption(exchange.request.query) }
       try claims.admit(wish.sender)
       claims.note(wish.sender)
       guard let id = UUIDv7(id), let shard = shelf[id], shard.sender.name == wish.sender.name else {
@@ -234,11 +234,11 @@ final class ShardEndpoints {
   /// of it was begun. The same holds if it was sent to the history that the response names.
   private func deny(_ id: String, _ exchange: HTTPExchange) {
     let known = MonotonicClock.now - shelf.knowsSince
-    var headers: HTTPHeaders = [ShardAnswerField.knowledge: String(Int(known.inMilliseconds))]
+    var headers: HTTPHeaders = [ShardResponseHeader.historyWindow: String(Int(known.inMilliseconds))]
     if let id = UUIDv7(id), shelf[id] == nil {
       shelf.deny(id)
       if let proof = shelf.history.proof(ofMissing: id) {
-        headers.add(ShardAnswerField.neverTaken, String(proof, radix: 16))
+        headers.add(ShardResponseHeader.neverAccepted, String(proof, radix: 16))
       }
     }
     exchange.respond(.notFound(exchange.request.path), headers: headers)
@@ -252,7 +252,7 @@ final class ShardEndpoints {
     for other in Array(shelf.shards.values) {
       if choice.indexes != nil {
         other.handBack(ifDueBy: pool.loop.now + Limits.deadlineLag)
-      } else if choice.keeps, other !== shard, shard.batch != nil, other.batch == shard.batch {
+      } else if choice.keepsResults, other !== shard, shard.batch != nil, other.batch == shard.batch {
         other.handBackRest()
       }
     }
@@ -265,9 +265,9 @@ final class ShardEndpoints {
     }
     let choice: ShardCancellation
     do throws(Problem) {
-      choice = try TaskQuery.read { () throws(QueryFault) in try ShardCancellation(exchange.request.query) }
+      choice = try TaskQuery.read { () throws(QueryParameterError) in try ShardCancellation(exchange.request.query) }
       // Released coordinators do not say who they are.
-      let sender = try TaskQuery.read { () throws(QueryFault) in try ShardSender(exchange.request.query) }
+      let sender = try TaskQuery.read { () throws(QueryParameterError) in try ShardSender(exchange.request.query) }
       if sender.token != nil { try claims.admit(sender) }
     } catch {
       return exchange.respond(error)
@@ -275,9 +275,9 @@ final class ShardEndpoints {
     // Coordinators recall shards routinely, and log the client's request themselves.
     if exchange.caller?.hasToken == true { pool.log.audit(.cancelShard, id.text, by: exchange) }
     let hadEnded = shard.hasEnded
-    if !hadEnded, !choice.handsBack { handBackDoomed(with: shard, choice) }
-    let cancelled = choice.handsBack ? shard.handBack(choice.indexes) : shard.cancel(choice.indexes)
-    if hadEnded, choice.indexes == nil, !choice.keeps, !choice.handsBack { shard.letGo(isDone: true) }
+    if !hadEnded, !choice.returnsUnstarted { handBackDoomed(with: shard, choice) }
+    let cancelled = choice.returnsUnstarted ? shard.handBack(choice.indexes) : shard.cancel(choice.indexes)
+    if hadEnded, choice.indexes == nil, !choice.keepsResults, !choice.returnsUnstarted { shard.letGo(isDone: true) }
     var writer = JSONWriter()
     writer.object {
       $0.member("id", id.text)

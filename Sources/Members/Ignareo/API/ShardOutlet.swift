@@ -67,7 +67,7 @@ final class ShardOutlet {
     let former = reader
     let start = max(number, lines.forgotten)
     var headers: HTTPHeaders = ["Content-Type": "application/x-ndjson"]
-    if start > number { headers.add(ShardAnswerField.after, String(start)) }
+    if start > number { headers.add(ShardResponseHeader.after, String(start)) }
     sent = start
     reader = .reading(Reading(exchange: exchange))
     if case .reading(let reading) = former { reading.exchange.abort() }

@@ -62,7 +62,7 @@ final class ShardRun: @unchecked Sendable {
   /// Whether the shelf counts it among those that have ended.
   var isResting = false
 
-  init(_ heading: ShardHeading, contents: ShardReader, policy: ShardPolicy, pool: TaskPool, shelf: ShardShelf) {
+  init(_ heading: ShardParameters, contents: ShardReader, policy: ShardPolicy, pool: TaskPool, shelf: ShardShelf) {
     let lines = contents.lines
     (id, batch, sender, version) = (heading.id, heading.batch, heading.sender, heading.version)
     (self.pool, self.shelf, self.policy, group) = (pool, shelf, policy, heading.batch.hashValue)
@@ -205,10 +205,10 @@ final class ShardRun: @unchecked Sendable {
   /// How many results there have been.
   var lineCount: Int { outlet.count + writer.pendingLines }
   /// As `GET /shards` tells it.
-  var kept: KeptShard {
+  var kept: RetainedShard {
     // A restarted coordinator must not wait here for a task that was handed back in a line that is freed.
     let gone = writer.failedIndexes(through: durableLines)
-    return KeptShard(
+    return RetainedShard(
       id: id, batch: nil, epoch: sender.epoch, indexes: indexes.filter { !gone.contains($0) },
       ended: endedCount - gone.count, isAttached: isAttached)
   }
@@ -305,8 +305,8 @@ final class ShardRun: @unchecked Sendable {
     _ index: Int, _ outcome: TaskOutcome, startedAt: Instant?, held: Duration = .zero, duration: Duration,
     hasBegun: Bool = true, remarks: AttemptRemarks = AttemptRemarks()
   ) {
-    var end = AttemptEnd(
-      index: index, outcome: AttemptEnd.Outcome(outcome, startedAt: startedAt, hasBegun: hasBegun),
+    var end = AttemptResult(
+      index: index, outcome: AttemptResult.Outcome(outcome, startedAt: startedAt, hasBegun: hasBegun),
       startedMilliseconds: ((startedAt ?? MonotonicClock.now) - receivedAt).inMilliseconds,
       durationMilliseconds: duration.inMilliseconds, heldMilliseconds: held.inMilliseconds)
     (end.lateMilliseconds, end.stepRetries) = (remarks.lateMilliseconds, remarks.stepRetries)
@@ -363,7 +363,7 @@ final class ShardRun: @unchecked Sendable {
   }
 }
 
-extension AttemptEnd.Outcome {
+extension AttemptResult.Outcome {
   fileprivate init(_ outcome: TaskOutcome, startedAt: Instant?, hasBegun: Bool) {
     switch outcome {
     case .ok(let value): self = .ok(value.bytes)

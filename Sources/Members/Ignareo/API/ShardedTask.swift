@@ -25,7 +25,7 @@ struct ShardedTask {
     let value: JSONValue
     do throws(JSONError) {
       value = try JSONValue.parse(bytes) { key, member in
-        if !place.take(key, member) { fields.take(key, member) }
+        if !place.consume(key, member) { fields.parseMember(key, member) }
       }
     } catch {
       throw TaskFailure(.badArguments, "not JSON: \(error)", pointer: "")

@@ -49,8 +49,8 @@ enum TaskQuery {
   }
 
   /// What a coordinator says in its query.
-  static func read<Value>(_ read: () throws(QueryFault) -> Value) throws(Problem) -> Value {
-    do { return try read() } catch { throw bad(error.name, error.text, error.wanted) }
+  static func read<Value>(_ read: () throws(QueryParameterError) -> Value) throws(Problem) -> Value {
+    do { return try read() } catch { throw bad(error.name, error.text, error.expected) }
   }
 
   static func bad(_ name: String, _ text: String, _ expected: String) -> Problem {

@@ -19,7 +19,7 @@ struct TaskSubmission {
   mutating func read(line: Int, _ bytes: ArraySlice<UInt8>) -> CheckedTask? {
     var fields = TaskFields(for: .node)
     let value: JSONValue
-    do throws(JSONError) { value = try JSONValue.parse(bytes) { fields.take($0, $1) } } catch {
+    do throws(JSONError) { value = try JSONValue.parse(bytes) { fields.parseMember($0, $1) } } catch {
       faults.append(Problem.ErrorDetail(line: line, pointer: "", detail: "not JSON: \(error)"))
       return nil
     }

@@ -43,7 +43,7 @@ struct ChildSanitizer: Sendable {
       child.source =
         switch child.source {
         case .task(let json): .task(sanitized(task: json))
-        case .again(let json): .again(sanitized(task: json))
+        case .parentPatch(let json): .parentPatch(sanitized(task: json))
         }
       return child
     }
@@ -62,7 +62,7 @@ struct ChildSanitizer: Sendable {
       task.forEachMember { key, value in
         let isType = key == "task" && value.kind == .string
         object.member(
-          name(key), isType ? SecretPlaceholder.disarmed(value) : rewritten(value, restoresSecrets: key == "args"))
+          name(key), isType ? SecretPlaceholder.escaped(value) : rewritten(value, restoresSecrets: key == "args"))
       }
     }
   }
@@ -83,7 +83,7 @@ struct ChildSanitizer: Sendable {
         writer.array { array in value.forEachElement { array.value(rewritten($0, restoresSecrets: restoresSecrets)) } }
       }
     case .string where restoresSecrets: return withPlaceholders(Array((value.string ?? "").utf8))
-    default: return SecretPlaceholder.disarmed(masked(value))
+    default: return SecretPlaceholder.escaped(masked(value))
     }
   }
 
@@ -99,7 +99,7 @@ struct ChildSanitizer: Sendable {
     var (json, end) = ([UInt8(ascii: "\"")], 0)
     func appendText(upTo start: Int) {
       let piece = JSONValue.string(String(decoding: text[end..<start], as: UTF8.self))
-      json += SecretPlaceholder.disarmed(masked(piece)).bytes.dropFirst().dropLast()
+      json += SecretPlaceholder.escaped(masked(piece)).bytes.dropFirst().dropLast()
     }
     // The sort is stable, so the longest spelling wins at each offset.
     for match in matches.sorted(by: { $0.start < $1.start }) where match.start >= end {
@@ -114,7 +114,7 @@ struct ChildSanitizer: Sendable {
   /// Merging tasks rewrites member names, which would undo an escape.
   private func name(_ key: JSONKey) -> String {
     let name = masks.reduce(key.string) { $1.text($0) }
-    return Secrets.areUsed(in: Array(name.utf8)[...]) ? SecretPlaceholder.disarmed(name) : name
+    return Secrets.areUsed(in: Array(name.utf8)[...]) ? SecretPlaceholder.escaped(name) : name
   }
 
   private func masked(_ value: JSONValue) -> JSONValue { masks.reduce(value) { $1.value($0) } }

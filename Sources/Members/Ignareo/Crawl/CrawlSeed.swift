@@ -52,7 +52,7 @@ struct CrawlSeed: Sendable {
     // A site's pages go before the next rows, or its connections, cookies and rules would expire before their turn.
     let priority = min(Int(context.run.shared.pass?.task.priority ?? 0) + 1, TaskLimits.priority.upperBound)
     for index in output.children.indices {
-      output.children[index].source = .again(output.children[index].json.setting("priority", to: .int(priority)))
+      output.children[index].source = .parentPatch(output.children[index].json.setting("priority", to: .int(priority)))
     }
     try output.commit(to: context)
     return JSONValue.object { $0.member("crawl", "robots") }.appending(membersOf: output.reports ?? .null)

@@ -29,7 +29,7 @@ final class CoordinatorGate {
     session = LeaseSession(gate, on: loop)
   }
 
-  func policy(for heading: ShardHeading) -> ShardPolicy {
+  func policy(for heading: ShardParameters) -> ShardPolicy {
     heardAt = loop.now
     guard heading.version >= MessageVersion.leases else { return ShardPolicy(gate: gate, enforcesLimits: false) }
     return heading.batch.flatMap { changes[$0]?.policy } ?? ShardPolicy(gate: gate, enforcesLimits: true)

@@ -13,8 +13,8 @@ final class ShardPolicy: Sendable {
   init(gate: SharedGate, enforcesLimits: Bool, override: BatchOverride? = nil) {
     (self.gate, self.enforcesLimits, priority) = (gate, enforcesLimits, override?.priority)
     var (custom, hosts) = ([TaskKey: TaskLimit](), [TaskKey: TaskLimit]())
-    commonLimit = override?.limits[BatchOverride.everyKey]
-    for (name, limit) in override?.limits ?? [:] where name != BatchOverride.everyKey {
+    commonLimit = override?.limits[BatchOverride.wildcardKey]
+    for (name, limit) in override?.limits ?? [:] where name != BatchOverride.wildcardKey {
       custom[TaskKey(name.utf8)] = limit
       if let host = TaskKey(writtenHost: name) { hosts[host] = limit }
     }

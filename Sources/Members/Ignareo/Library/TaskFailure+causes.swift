@@ -21,11 +21,11 @@ extension TaskFailure {
 
   func masked(by mask: SecretMask) -> TaskFailure {
     var failure = self
-    failure.message = mask.text(message, mayBeCut: true)
+    failure.message = mask.text(message, mayBeTruncated: true)
     failure.pointer = pointer.map { mask.text($0) }
     failure.diagnostics = diagnostics.map { Array(mask.value(JSONValue(trusted: $0[...])).bytes) }
-    failure.responseText = responseText.map { mask.text($0, mayBeCut: true) }
-    if let answer { failure.answer = Answer(url: mask.text(answer.url, mayBeCut: true), status: answer.status) }
+    failure.responseText = responseText.map { mask.text($0, mayBeTruncated: true) }
+    if let answer { failure.answer = Answer(url: mask.text(answer.url, mayBeTruncated: true), status: answer.status) }
     return failure
   }
 

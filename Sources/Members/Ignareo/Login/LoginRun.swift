@@ -35,7 +35,7 @@ package final class LoginRun: @unchecked Sendable {
   {
     var (types, fields, http) = (TaskTypes(), TaskFields(for: .node), HTTPClientConfiguration())
     types.add(FlowTask.type(purpose: .login(checksLanding: checksLanding)) { [self] in session = $0 })
-    task.forEachMember { fields.take($0, $1) }
+    task.forEachMember { fields.parseMember($0, $1) }
     let draft = try CheckedTask(fields, bytes: task.bytes.count, types: types, secrets: ShardSecrets(secrets))
     if let rules = node?.cluster.targets, !rules.isEmpty { http.targetGuard = TargetGuard(rules) }
     let log = Log(level: .error, format: .text)

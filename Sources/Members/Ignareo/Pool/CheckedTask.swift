@@ -35,7 +35,7 @@ package final class CheckedTask: Sendable {
     guard value.bytes.count <= Limits.taskBytes else { throw Self.tooLarge }
     guard value.kind == .object else { throw Self.noObject }
     var fields = TaskFields(for: .node)
-    value.forEachMember { fields.take($0, $1) }
+    value.forEachMember { fields.parseMember($0, $1) }
     try self.init(fields, bytes: value.bytes.count, types: types)
   }
 
@@ -72,7 +72,7 @@ package final class CheckedTask: Sendable {
     }
     policy = TaskPolicy(key: fields.key, host: host, limit: fields.limit, priority: Int8(fields.priority ?? 0))
     timeout = fields.timeoutSeconds.map(Duration.init(secondsClamped:)) ?? prepared.timeout ?? type.timeout
-    let untilStart = fields.startAt.map { WallClock.now.duration(to: $0) - StartTime.lead }
+    let untilStart = fields.startAt.map { WallClock.now.duration(to: $0) - StartTime.leadTime }
     deadline = fields.deadlineSeconds.map(Duration.init(secondsClamped:))
     delay = max(fields.delaySeconds.map(Duration.init(secondsClamped:)) ?? .zero, untilStart ?? .zero)
     attempts = fields.attempts ?? 1

@@ -12,7 +12,7 @@ final class StartLine: Sendable {
   let trace: TraceParent?
   /// Nil unless they belong to a batch that takes additions.
   let batch: ShardBatch?
-  /// As in `ShardHeading`.
+  /// As in `ShardParameters`.
   let hasStorePeer: Bool
   /// Attempts that loops were given and have not picked up.
   private let inTransit = Atomic<Int>(0)

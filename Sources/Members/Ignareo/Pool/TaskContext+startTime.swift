@@ -10,7 +10,7 @@ extension TaskContext {
     shared.noteHeld(true)
     defer { shared.noteHeld(false) }
     // In steps, because the wall clock may be adjusted meanwhile.
-    while case let left = WallClock.now.duration(to: time) - StartTime.lead, left > .zero {
+    while case let left = WallClock.now.duration(to: time) - StartTime.leadTime, left > .zero {
       try await sleep(min(left, .seconds(10)))
     }
     // The wall clock is read first and rounds down, so this is never early.

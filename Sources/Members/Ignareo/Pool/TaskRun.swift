@@ -66,7 +66,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
     func warn(_ code: TaskWarnings.Code, _ message: String) {
       var warnings = remarks.warnings ?? TaskWarnings()
-      warnings.add(code, masks.reduce(message) { $1.text($0, mayBeCut: true) })
+      warnings.add(code, masks.reduce(message) { $1.text($0, mayBeTruncated: true) })
       remarks.warnings = warnings
     }
 

@@ -9,9 +9,9 @@ enum FailTask {
       schema.member("type", "object")
       schema.object("properties") { properties in
         let codes = JSONValue.object { $0.member("enum", TaskFailure.Code.allCases.map(\.rawValue)) }
-        properties.described("code", "the error's code", #""connect""#, raw: codes.text)
-        properties.described("message", "the error's message", #""no route""#, raw: #"{"type":"string"}"#)
-        properties.described(
+        properties.writeSchema("code", "the error's code", #""connect""#, raw: codes.text)
+        properties.writeSchema("message", "the error's message", #""no route""#, raw: #"{"type":"string"}"#)
+        properties.writeSchema(
           "times", "number of attempts that fail before one succeeds; if omitted, all fail", "2",
           raw: #"{"type":"integer","minimum":0}"#)
       }
@@ -41,7 +41,7 @@ enum FailTask {
   private static func code(_ argument: Argument) throws(ArgumentError) -> TaskFailure.Code {
     guard let code = TaskFailure.Code(rawValue: try argument.string()) else {
       let known = TaskFailure.Code.allCases.map(\.rawValue).joined(separator: ", ")
-      throw argument.refused("must be one of \(known)")
+      throw argument.invalid("must be one of \(known)")
     }
     return code
   }

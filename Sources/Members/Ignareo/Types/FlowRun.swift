@@ -60,7 +60,7 @@ struct FlowRun {
 
   private func add(_ child: FlowChild) -> FlowMachine.Input {
     let task = session.task(of: child, context)
-    let source: ChildTask.Source = child.isAgain ? .again(task) : .task(task)
+    let source: ChildTask.Source = child.isAgain ? .parentPatch(task) : .task(task)
     do throws(TaskFailure) {
       try context.additions().add(ChildTask(source, once: child.once.map { OnceKey($0.utf8) }))
       return .woke

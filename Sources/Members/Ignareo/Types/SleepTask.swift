@@ -8,7 +8,8 @@ enum SleepTask {
     schema: .object { schema in
       schema.member("type", "object")
       schema.object("properties") {
-        $0.described("seconds", "duration in seconds", "1.5", raw: #"{"type":"number","minimum":0,"maximum":2592000}"#)
+        $0.writeSchema(
+          "seconds", "duration in seconds", "1.5", raw: #"{"type":"number","minimum":0,"maximum":2592000}"#)
       }
       schema.member("required", ["seconds"])
       schema.member("additionalProperties", false)

@@ -99,7 +99,7 @@ final class WorkerCall: @unchecked Sendable {
     if case .held(_, let process, _) = state { process.permits.change(id, to: context) }
   }
 
-  func masked(_ line: String) -> String { masks.reduce(line) { $1.text($0, mayBeCut: true) } }
+  func masked(_ line: String) -> String { masks.reduce(line) { $1.text($0, mayBeTruncated: true) } }
 
   func markStopped() {
     switch state {

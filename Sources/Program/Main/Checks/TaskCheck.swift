@@ -15,7 +15,7 @@ enum TaskCheck {
     let value = JSONValue(trusted: task)
     guard let type = value["task"]?.string.flatMap({ types[$0] }) else { return nil }
     do throws(TaskFailure) {
-      _ = try type.prepare(value["args"].map(Secrets.withStandIns) ?? .object { _ in })
+      _ = try type.prepare(value["args"].map(Secrets.withDummyValues) ?? .object { _ in })
       return nil
     } catch {
       return error.message.hasPrefix("/") ? "/args\(error.message)" : "/args: \(error.message)"

@@ -23,7 +23,7 @@ struct JobCredentials {
     jobID = flags.text("resume").map(Self.id(resume:)) ?? flags.text("output").flatMap(Self.id(output:))
     hasSecrets = flags.has("secret")
     let givenProxy = overrides?["args"]?["proxy"] ?? template?["args"]?["proxy"]
-    proxy = givenProxy.flatMap { Secrets.withStandIns($0).text.contains("{{") ? nil : $0.string }
+    proxy = givenProxy.flatMap { Secrets.withDummyValues($0).text.contains("{{") ? nil : $0.string }
     // A credential from a cell differs between rows, and a secret counts by its name.
     var values = Self.credentials(in: template?["args"]).merging(Self.credentials(in: overrides?["args"])) { $1 }
       .mapValues(\.text).filter { !$0.value.contains("{{") }

@@ -18,7 +18,7 @@ enum LimitText {
     limit.ratePerSecond = json["rate_per_s"]?.double
     limit.concurrency = json["concurrency"]?.int
     limit.isAuto = json["auto"]?.bool == true
-    return limit.words(separator: separator)
+    return limit.formatted(separator: separator)
   }
 
   /// Converts values of `--limit` to the API's form, applying `--outage-timeout`. `none` becomes null.

@@ -219,7 +219,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       if !batch.isInDoubt || cluster != nil { $0.member("paused", false) }
       $0.member("stop_after", plan.stopAfter(isRetry: isRetry))
       if !plan.submit.secrets.isEmpty { $0.member("secrets", plan.submit.secrets.json) }
-      if changesLimit { $0.object("limits") { $0.member(BatchOverride.everyKey, plan.job.limit) } }
+      if changesLimit { $0.object("limits") { $0.member(BatchOverride.wildcardKey, plan.job.limit) } }
     }
     try await apply(change, to: id)
   }

@@ -26,6 +26,6 @@ struct JobName: Sendable {
   }
 
   func attach(to request: inout HTTPClientRequest) {
-    request.headers[DefaultName.header] = PercentEncoding.encoded(text)
+    request.headers[DefaultBatchName.header] = PercentEncoding.encoded(text)
   }
 }

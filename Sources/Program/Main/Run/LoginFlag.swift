@@ -75,7 +75,7 @@ struct LoginFlag: Sendable {
   private static func applying(_ flags: JSONValue?, to flow: JSONValue, isCrawl: Bool) -> JSONValue {
     let arguments = flags?["args"]
     var headers = (arguments?["headers"]?.members ?? []).filter {
-      !Secrets.withStandIns($0.value).text.contains("{{")
+      !Secrets.withDummyValues($0.value).text.contains("{{")
     }.map { (name: $0.key.string, value: $0.value) }
     if isCrawl, !headers.contains(where: { $0.name.lowercased() == "user-agent" }) {
       headers.append(("User-Agent", .string(CrawlArgument.userAgent)))
@@ -94,7 +94,7 @@ struct LoginFlag: Sendable {
   private var hasOwnCheck: Bool { [#""assert""#, #""ok_if""#].contains(where: task.text.contains) }
 
   /// The job's secrets before the login, with which its tasks can be checked.
-  func standIns() throws(Failure) -> Secrets { try Self.adding([Self.secretName: Secrets.standIn], to: secrets) }
+  func standIns() throws(Failure) -> Secrets { try Self.adding([Self.secretName: Secrets.dummyValue], to: secrets) }
 
   /// For a job that sends nothing. The account alone selects its entries in the cache.
   var withoutSession: LoginCookies {
@@ -109,7 +109,8 @@ struct LoginFlag: Sendable {
   {
     func failure(_ cause: String) -> Failure {
       Failure(
-        "the login failed, so the job did not start: \(Table.printable(secrets.mask.text(cause, mayBeCut: true)))")
+        "the login failed, so the job did not start: \(Table.printable(secrets.mask.text(cause, mayBeTruncated: true)))"
+      )
     }
     let outcome: LoginRun.Outcome
     do {

@@ -8,7 +8,7 @@ package struct ChildTask: Sendable {
     /// A patch to the parent task, whose submitted form only the coordinator has. Objects are merged three levels deep,
     /// as in `{"args":{"vars":{"page":2}}}`; any other value, including null, replaces the parent's. In `limit`, null
     /// removes a member. The parent's `once`, `delay_s` and `start_at` are not inherited.
-    case again(JSONValue)
+    case parentPatch(JSONValue)
   }
 
   package var source: Source
@@ -25,7 +25,7 @@ package struct ChildTask: Sendable {
 
   package var json: JSONValue {
     switch source {
-    case .task(let json), .again(let json): json
+    case .task(let json), .parentPatch(let json): json
     }
   }
 
@@ -36,7 +36,7 @@ package struct ChildTask: Sendable {
     json.forEachMember { key, value in
       switch key {
       case "task": source = .task(value)
-      case "again": source = .again(value)
+      case "again": source = .parentPatch(value)
       case "once":
         once = OnceKey(json: value)
         isValid = isValid && once != nil
@@ -64,7 +64,7 @@ package struct ChildTask: Sendable {
       }
       switch source {
       case .task(let json): child.member("task", json)
-      case .again(let json): child.member("again", json)
+      case .parentPatch(let json): child.member("again", json)
       }
     }
   }

@@ -17,7 +17,7 @@ package struct CheckSet: OptionSet, Sendable {
     self.init(
       of: try argument.elements().map { element throws(ArgumentError) in
         guard let check = Check(rawValue: try element.string()) else {
-          throw element.refused("must be one of \(Check.names.joined(separator: ", "))")
+          throw element.invalid("must be one of \(Check.names.joined(separator: ", "))")
         }
         return check
       })

@@ -16,7 +16,7 @@ package struct ClaimHolder: Sendable, Equatable {
   package init?(status: Int, headers: HTTPHeaders, body: [UInt8]) {
     guard status == 409 else { return nil }
     let detail = (try? JSONValue.parse(body))?["detail"]?.string
-    guard let epoch = ShardAnswerField.epoch(headers, detail: detail) else { return nil }
-    self.init(epoch: epoch, token: headers[ShardAnswerField.term].flatMap { UInt64($0, radix: 16) })
+    guard let epoch = ShardResponseHeader.epoch(headers, detail: detail) else { return nil }
+    self.init(epoch: epoch, token: headers[ShardResponseHeader.term].flatMap { UInt64($0, radix: 16) })
   }
 }

@@ -12,10 +12,10 @@ package struct ClaimRequest: Sendable, Equatable {
 
   package init(sender: ShardSender, revision: Int) { (self.sender, self.revision) = (sender, revision) }
 
-  package init(_ query: Query) throws(QueryFault) {
+  package init(_ query: Query) throws(QueryParameterError) {
     sender = try ShardSender(query)
     revision = try query.number("revision")
   }
 
-  package var items: [Query.Item] { sender.items + [Query.Item(name: "revision", value: String(revision))] }
+  package var queryItems: [Query.Item] { sender.queryItems + [Query.Item(name: "revision", value: String(revision))] }
 }

@@ -38,7 +38,9 @@ package struct ClaimTable: Sendable {
 
   /// Returns the process that has replaced `sender`, or nil if the node accepts requests from `sender`.
   package func successor(of sender: ShardSender) -> ClaimHolder? {
-    guard let holder = self[sender.name], !Self.isSame(holder, sender), sender.epoch <= holder.epoch else { return nil }
+    guard let holder = self[sender.name], !Self.isSameProcess(holder, sender), sender.epoch <= holder.epoch else {
+      return nil
+    }
     return holder
   }
 
@@ -46,12 +48,12 @@ package struct ClaimTable: Sendable {
   ///
   /// - Parameter live: The identities that have shards on the node. These are never evicted, because a replaced process
   ///   may still send requests.
-  package mutating func note(_ sender: ShardSender, live: @autoclosure () -> Set<String>) {
+  package mutating func recordHolder(_ sender: ShardSender, live: @autoclosure () -> Set<String>) {
     uses += 1
-    if let holder = self[sender.name], Self.isSame(holder, sender) {
+    if let holder = self[sender.name], Self.isSameProcess(holder, sender) {
       entries[sender.name]?.holder = ClaimHolder(epoch: max(holder.epoch, sender.epoch), token: holder.token)
     } else {
-      if entries.count >= limit, entries[sender.name] == nil { forgetOldest(but: live()) }
+      if entries.count >= limit, entries[sender.name] == nil { evictOldest(except: live()) }
       changes += 1
       entries[sender.name] = Entry(holder: ClaimHolder(epoch: sender.epoch, token: sender.token), revision: changes)
     }
@@ -61,16 +63,16 @@ package struct ClaimTable: Sendable {
   /// Tries to make the sender the holder, and returns whether it succeeded. Fails if the sender's epoch is not higher
   /// than the holder's, or if the entry has changed since the sender read it. Repeating a successful claim succeeds.
   package mutating func claim(_ request: ClaimRequest, live: @autoclosure () -> Set<String>) -> Bool {
-    if let entry = entries[request.sender.name], !Self.isSame(entry.holder, request.sender) {
+    if let entry = entries[request.sender.name], !Self.isSameProcess(entry.holder, request.sender) {
       guard entry.revision == request.revision, request.sender.epoch > entry.holder.epoch else { return false }
     }
-    note(request.sender, live: live())
+    recordHolder(request.sender, live: live())
     return true
   }
 
   /// Records the durable length of a batch's results log in the holder's journal. Ignores other senders.
-  package mutating func note(durableBytes: Int, of batch: UUIDv7, from sender: ShardSender) {
-    guard let holder = self[sender.name], Self.isSame(holder, sender),
+  package mutating func recordProgress(durableBytes: Int, of batch: UUIDv7, from sender: ShardSender) {
+    guard let holder = self[sender.name], Self.isSameProcess(holder, sender),
       durableBytes > entries[sender.name]?.batches[batch]?.bytes ?? 0,
       var entry = entries.removeValue(forKey: sender.name)
     else { return }
@@ -85,12 +87,12 @@ package struct ClaimTable: Sendable {
 
   /// Returns whether `sender` is the holder's process. A process keeps its token when it raises its epoch, so its
   /// earlier requests still match.
-  private static func isSame(_ holder: ClaimHolder, _ sender: ShardSender) -> Bool {
+  private static func isSameProcess(_ holder: ClaimHolder, _ sender: ShardSender) -> Bool {
     guard let token = holder.token, sender.token != nil else { return holder.epoch == sender.epoch }
     return token == sender.token
   }
 
-  private mutating func forgetOldest(but live: Set<String>) {
+  private mutating func evictOldest(except live: Set<String>) {
     let idle = entries.filter { !live.contains($0.key) }
     if let oldest = idle.min(by: { $0.value.usedAt < $1.value.usedAt }) { entries[oldest.key] = nil }
   }

@@ -41,7 +41,7 @@ package struct BatchOverride: Equatable, Sendable {
   }
 
   /// The wildcard key in `limits`, which applies to every key that has no entry of its own.
-  package static let everyKey = "@host"
+  package static let wildcardKey = "@host"
 
   package var line: [UInt8] {
     var writer = JSONWriter()

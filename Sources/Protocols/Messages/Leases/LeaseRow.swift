@@ -6,7 +6,7 @@ import JSON
 struct LeaseRow {
   /// The upper bound to which numbers are clamped. It is far above any real count or time, yet low enough that sums
   /// cannot overflow.
-  private static let largest = 1 << 44
+  private static let maxNumber = 1 << 44
 
   private let fields: [JSONValue]
 
@@ -45,7 +45,7 @@ struct LeaseRow {
 
   private func number(_ index: Int) -> Int? {
     guard index < fields.count, let number = fields[index].int, number >= 0 else { return nil }
-    return min(number, Self.largest)
+    return min(number, Self.maxNumber)
   }
 
   private var usage: SlotUsage? {

@@ -6,7 +6,7 @@ package enum CredentialName {
   case certain
 
   /// The maximum number of bytes examined. Of a longer name, only the end is examined.
-  static let longest = 64
+  static let maxLength = 64
 
   private static let fragments = [
     "password", "passwd", "passphrase", "passcode", "secret", "token", "apikey", "accesskey", "privatekey", "appkey",
@@ -17,7 +17,7 @@ package enum CredentialName {
       .map { Array($0.utf8) })
 
   package init(_ name: some BidirectionalCollection<UInt8>) {
-    let words = Self.words(of: name.suffix(Self.longest))
+    let words = Self.words(of: name.suffix(Self.maxLength))
     // `max_tokens` and `total_tokens` are counts.
     let joined = Array(words.filter { words.count == 1 || !$0.elementsEqual("tokens".utf8) }.joined())
     let isCertain = joined.indices.contains { start in

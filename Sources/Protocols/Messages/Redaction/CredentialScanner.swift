@@ -37,8 +37,8 @@ package struct CredentialScanner {
   private func url(at colon: Int) -> Range<Int>? {
     guard text[colon...].starts(with: "://".utf8) else { return nil }
     let start = colon + 3
-    for (prefix, stops) in Self.secretPaths where text[start...].starts(with: prefix.utf8) {
-      return start + prefix.utf8.count..<end(from: start + prefix.utf8.count, at: stops)
+    for (prefix, terminators) in Self.secretPaths where text[start...].starts(with: prefix.utf8) {
+      return start + prefix.utf8.count..<end(from: start + prefix.utf8.count, at: terminators)
     }
     let authority = text[start..<end(from: start, at: isRequest ? "/?" : "/? \"<\n")]
     return authority.lastIndex(of: UInt8(ascii: "@")).map { start..<$0 }
@@ -72,7 +72,7 @@ package struct CredentialScanner {
   }
 
   private func name(before end: Int) -> ArraySlice<UInt8> {
-    let window = text[..<end].suffix(CredentialName.longest)
+    let window = text[..<end].suffix(CredentialName.maxLength)
     let boundary = window.lastIndex { ($0 | 0x20) &- 0x61 >= 26 && $0 &- 0x30 >= 10 && !"_-.%[]".utf8.contains($0) }
     return boundary.map { window[($0 + 1)...] } ?? window
   }
@@ -85,7 +85,7 @@ package struct CredentialScanner {
 
   private func isQuote(_ byte: UInt8) -> Bool { byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "'") }
 
-  private func end(from start: Int, at stops: String) -> Int {
-    text[start...].firstIndex(where: stops.utf8.contains) ?? text.count
+  private func end(from start: Int, at terminators: String) -> Int {
+    text[start...].firstIndex(where: terminators.utf8.contains) ?? text.count
   }
 }

@@ -7,11 +7,11 @@ package struct Redactor: Sendable {
   package static let mask = "…"
 
   /// The minimum length of a known value. Shorter values would match ordinary text.
-  private static let shortestValue = 4
+  private static let minValueLength = 4
   /// A prefix of this length counts as a match, because a message may quote only the start of a value. This also bounds
   /// the work per byte.
-  private static let sufficientPrefix = 16
-  private static let mostValues = 512
+  private static let sufficientPrefixLength = 16
+  private static let maxValueCount = 512
 
   /// The known credential values, indexed by their first byte.
   private var values: [UInt8: Set<[UInt8]>] = [:]
@@ -25,8 +25,8 @@ package struct Redactor: Sendable {
 
   /// Adds a credential to the known values, along with its percent-encoded and decoded forms and its secret parts:
   /// `Bearer TOKEN`, `a=COOKIE; b=COOKIE`, `user:PASSWORD`.
-  package mutating func learn(_ credential: String) {
-    guard valueCount < Self.mostValues else { return }
+  package mutating func addKnownValue(_ credential: String) {
+    guard valueCount < Self.maxValueCount else { return }
     let bytes = Array(credential.utf8)
     let parts = bytes.split(separator: UInt8(ascii: ";")).compactMap { part in
       part.dropFirst().firstIndex(where: " =:".utf8.contains).map { Array(part[($0 + 1)...]) }
@@ -34,7 +34,8 @@ package struct Redactor: Sendable {
     let encodings = [
       Array(PercentEncoding.encoded(credential).utf8), PercentEncoding.decoded(bytes, plusIsSpace: true),
     ]
-    for value in [bytes] + encodings + parts where value.count >= Self.shortestValue && valueCount < Self.mostValues {
+    for value in [bytes] + encodings + parts where value.count >= Self.minValueLength && valueCount < Self.maxValueCount
+    {
       if values[value[0], default: []].insert(value).inserted { valueCount += 1 }
     }
   }
@@ -76,8 +77,8 @@ package struct Redactor: Sendable {
       for value in values[text[offset]] ?? [] {
         var common = 1
         while common < value.count, offset + common < text.count, value[common] == text[offset + common] { common += 1 }
-        let isTruncated = common >= Self.shortestValue && text[(offset + common)...].starts(with: "…".utf8)
-        if isTruncated || common >= min(value.count, Self.sufficientPrefix) { longest = max(longest, common) }
+        let isTruncated = common >= Self.minValueLength && text[(offset + common)...].starts(with: "…".utf8)
+        if isTruncated || common >= min(value.count, Self.sufficientPrefixLength) { longest = max(longest, common) }
       }
       if longest > 0 { found.append(offset..<offset + longest) }
       offset += max(1, longest)
@@ -88,7 +89,7 @@ package struct Redactor: Sendable {
   /// Masks every string and long number in `value`, and passes each original to `found`. The structure is preserved, as
   /// are booleans and short numbers, which are settings rather than credentials.
   package static func masked(_ value: JSONValue, found: (String) -> Void) -> JSONValue {
-    guard value.kind == .string || value.kind == .number && value.bytes.count >= shortestValue else {
+    guard value.kind == .string || value.kind == .number && value.bytes.count >= minValueLength else {
       return value.mapChildren { masked($1, found: found) }
     }
     found(value.string ?? value.text)

@@ -21,7 +21,7 @@ package enum Sensitivity {
   private static let credentialParameters: Set = [
     "access_token", "api-key", "api_key", "api_token", "apikey", "auth_token", "private_token",
   ]
-  private static let longestPlainWord = 12
+  private static let maxPlainWordLength = 12
 
   /// Classifies a request header by its name.
   ///
@@ -64,7 +64,7 @@ package enum Sensitivity {
   }
 
   private static func isPlainWord(_ text: String) -> Bool {
-    text.dropFirst(longestPlainWord).isEmpty && text.allSatisfy(\.isLetter)
+    text.dropFirst(maxPlainWordLength).isEmpty && text.allSatisfy(\.isLetter)
       && !text.dropFirst().contains(where: \.isUppercase)
   }
 }

@@ -6,10 +6,10 @@ package import HTTP
 package struct CredentialScope: Sendable {
   /// The number of body bytes searched for credential field names. It is limited because redirects are evaluated on the
   /// event loop.
-  private static let searchedBytes = 1 << 20
+  private static let maxFieldSearchBytes = 1 << 20
   /// The largest body that is searched for known secrets, which is faster than the search for field names. A larger
   /// body is assumed to contain a secret.
-  private static let maskedBytes = 8 << 20
+  private static let maxSecretSearchBytes = 8 << 20
 
   private let masks: [SecretMask]
   private let isStrict: Bool
@@ -37,10 +37,12 @@ package struct CredentialScope: Sendable {
   /// Returns whether a body must not be sent outside the scope, because it contains a secret or a field such as
   /// `password`.
   package func confines(body: [UInt8]) -> Bool {
-    if masks.contains(where: { body.count > Self.maskedBytes || $0.matches(String(decoding: body, as: UTF8.self)) }) {
+    if masks.contains(where: {
+      body.count > Self.maxSecretSearchBytes || $0.matches(String(decoding: body, as: UTF8.self))
+    }) {
       return true
     }
-    var scanner = CredentialScanner(text: Array(body.prefix(Self.searchedBytes)), isRequest: false)
+    var scanner = CredentialScanner(text: Array(body.prefix(Self.maxFieldSearchBytes)), isRequest: false)
     scanner.needsUnambiguousNames = true
     return !scanner.ranges.isEmpty
   }

@@ -5,18 +5,18 @@ package import JSON
 /// Masks known secrets wherever a server echoes them: literally, escaped, or inside Base64.
 package struct SecretMask: Sendable, Equatable {
   /// The minimum length of a secret that is searched for. Shorter values would match ordinary text.
-  private static let shortest = 4
-  private static let shortestInBase64 = 8
+  private static let minLength = 4
+  private static let minBase64Length = 8
 
   /// The literal, percent-encoded, JSON-escaped and Base64 forms of the secrets, longest first.
-  private let spellings: [[UInt8]]
-  private let escapedSecrets: [EscapedSecret]
+  private let encodings: [[UInt8]]
+  private let escapedSecrets: [EscapedSecretMatcher]
   /// The matchers for `identity(of:)`. They equal `escapedSecrets` without the Markdown escapes, because stored
   /// identities must not change.
-  private let identitySecrets: [EscapedSecret]
-  private let basicEcho: BasicEcho?
+  private let identitySecrets: [EscapedSecretMatcher]
+  private let basicAuthMatcher: BasicAuthMatcher?
   /// A prefilter: JSON that contains none of these byte sequences contains no secret.
-  private let signs: [[UInt8]]
+  private let prefilterPatterns: [[UInt8]]
 
   /// A separate mask for each named secret, by name.
   private var named: [String: SecretMask] = [:]
@@ -30,15 +30,15 @@ package struct SecretMask: Sendable, Equatable {
     func escape(_ text: String) -> String {
       String(decoding: JSONValue.string(text).bytes.dropFirst().dropLast(), as: UTF8.self)
     }
-    basicEcho = BasicEcho(secrets.filter { (1..<Self.shortestInBase64).contains($0.utf8.count) })
-    let secrets = secrets.filter { $0.utf8.count >= Self.shortest }
-    let texts = Set(secrets.flatMap { Self.base64Spellings(of: $0) + [$0, PercentEncoding.encoded($0), escape($0)] })
-    let forms = secrets + secrets.flatMap(Self.base64Spellings)
-    escapedSecrets = forms.compactMap { EscapedSecret($0, knowsMarkdown: true) }
-    identitySecrets = forms.compactMap { EscapedSecret($0, knowsMarkdown: false) }
-    spellings = texts.map { Array($0.utf8) }.sorted { $0.count > $1.count }
-    let anchors = escapedSecrets.map(\.anchor) + (basicEcho == nil ? [] : [BasicEcho.scheme])
-    signs = texts.union(texts.map(escape) + ["\\u"]).map { Array($0.utf8) } + anchors
+    basicAuthMatcher = BasicAuthMatcher(secrets.filter { (1..<Self.minBase64Length).contains($0.utf8.count) })
+    let secrets = secrets.filter { $0.utf8.count >= Self.minLength }
+    let texts = Set(secrets.flatMap { Self.base64Encodings(of: $0) + [$0, PercentEncoding.encoded($0), escape($0)] })
+    let forms = secrets + secrets.flatMap(Self.base64Encodings)
+    escapedSecrets = forms.compactMap { EscapedSecretMatcher($0, includesMarkdown: true) }
+    identitySecrets = forms.compactMap { EscapedSecretMatcher($0, includesMarkdown: false) }
+    encodings = texts.map { Array($0.utf8) }.sorted { $0.count > $1.count }
+    let anchors = escapedSecrets.map(\.anchor) + (basicAuthMatcher == nil ? [] : [BasicAuthMatcher.scheme])
+    prefilterPatterns = texts.union(texts.map(escape) + ["\\u"]).map { Array($0.utf8) } + anchors
   }
 
   package func matches(_ text: String) -> Bool {
@@ -50,27 +50,31 @@ package struct SecretMask: Sendable, Equatable {
 
   /// Returns the text with its secrets masked, for use as a stable identity. Download stores persist digests of the
   /// result, so this function must never be extended to mask more.
-  package func identity(of text: String) -> String { masking(text, identitySecrets, mayBeCut: false, basicEcho: nil) }
+  package func identity(of text: String) -> String {
+    masking(text, identitySecrets, mayBeTruncated: false, basicAuthMatcher: nil)
+  }
 
   /// Returns the text with its secrets masked.
   ///
-  /// - Parameter mayBeCut: Whether the text may be truncated. If so, a prefix of a secret is also masked before an
-  ///   ellipsis or at the end of the text.
-  package func text(_ text: String, mayBeCut: Bool = false) -> String {
-    masking(text, escapedSecrets, mayBeCut: mayBeCut, basicEcho: basicEcho)
+  /// - Parameter mayBeTruncated: Whether the text may be truncated. If so, a prefix of a secret is also masked before
+  ///   an ellipsis or at the end of the text.
+  package func text(_ text: String, mayBeTruncated: Bool = false) -> String {
+    masking(text, escapedSecrets, mayBeTruncated: mayBeTruncated, basicAuthMatcher: basicAuthMatcher)
   }
 
-  private func masking(_ text: String, _ escapedSecrets: [EscapedSecret], mayBeCut: Bool, basicEcho: BasicEcho?)
+  private func masking(
+    _ text: String, _ escapedSecrets: [EscapedSecretMatcher], mayBeTruncated: Bool, basicAuthMatcher: BasicAuthMatcher?
+  )
     -> String
   {
     let bytes = Array(text.utf8)
-    var ranges = escapedSecrets.flatMap { $0.ranges(in: bytes) } + (basicEcho?.ranges(in: bytes) ?? [])
-    for spelling in spellings {
-      let needle = mayBeCut ? Array(spelling.prefix(Self.shortest)) : spelling
+    var ranges = escapedSecrets.flatMap { $0.ranges(in: bytes) } + (basicAuthMatcher?.ranges(in: bytes) ?? [])
+    for encoding in encodings {
+      let needle = mayBeTruncated ? Array(encoding.prefix(Self.minLength)) : encoding
       var offset = 0
       while let start = bytes[offset...].firstMatch(of: needle) {
-        let end = start + zip(bytes[start...], spelling).prefix { $0 == $1 }.count { _ in true }
-        let isMatch = end - start == spelling.count || end == bytes.count || bytes[end...].starts(with: "…".utf8)
+        let end = start + zip(bytes[start...], encoding).prefix { $0 == $1 }.count { _ in true }
+        let isMatch = end - start == encoding.count || end == bytes.count || bytes[end...].starts(with: "…".utf8)
         if isMatch { ranges.append(start..<end) }
         offset = isMatch ? end : start + 1
       }
@@ -80,7 +84,7 @@ package struct SecretMask: Sendable, Equatable {
 
   /// Masks secrets in the strings and member names of a JSON value. A number that contains a secret becomes a string.
   package func value(_ value: JSONValue) -> JSONValue {
-    guard signs.contains(where: { value.bytes.firstMatch(of: $0) != nil }) else { return value }
+    guard prefilterPatterns.contains(where: { value.bytes.firstMatch(of: $0) != nil }) else { return value }
     switch value.kind {
     case .object: return .object { object in value.forEachMember { object.member(text($0.string), self.value($1)) } }
     case .array: return value.mapChildren { self.value($1) }
@@ -94,8 +98,8 @@ package struct SecretMask: Sendable, Equatable {
 
   /// Returns the Base64 forms that a secret takes inside a longer value, such as `Basic` credentials. There is one for
   /// each of the three byte alignments, limited to the characters that depend only on the secret.
-  private static func base64Spellings(of secret: String) -> [String] {
-    guard secret.utf8.count >= shortestInBase64 else { return [] }
+  private static func base64Encodings(of secret: String) -> [String] {
+    guard secret.utf8.count >= minBase64Length else { return [] }
     return (0..<3).map { shift in
       let bytes = Array(repeating: 0, count: shift) + secret.utf8
       return String(Base64.encode(bytes).prefix(bytes.count * 8 / 6).dropFirst((shift * 8 + 5) / 6))

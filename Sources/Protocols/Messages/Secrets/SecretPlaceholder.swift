@@ -5,7 +5,8 @@ package import JSON
 /// Only the user's template may contain a placeholder. If input data could, the author of that data could have the
 /// secret sent anywhere.
 package enum SecretPlaceholder {
-  package static let refusal = "the data contains a $secret placeholder, which is allowed only in a template or flag"
+  package static let rejectionMessage =
+    "the data contains a $secret placeholder, which is allowed only in a template or flag"
 
   static let marker = Array("{{$secret.".utf8)
   private static let unicodeEscape = Array("\\u".utf8)
@@ -27,13 +28,13 @@ package enum SecretPlaceholder {
 
   /// Breaks up any placeholder by inserting a space, so that it is not substituted. Used for a message that quotes
   /// input and becomes a task's argument.
-  package static func disarmed(_ message: String) -> String {
+  package static func escaped(_ message: String) -> String {
     String(decoding: replacing("$secret.", with: "$secret .", in: Array(message.utf8)[...]), as: UTF8.self)
   }
 
   /// Returns an equal JSON value in which the `$` of each placeholder is a JSON escape. This prevents substitution,
   /// because coordinators and nodes search the raw bytes of a task.
-  package static func disarmed(_ value: JSONValue) -> JSONValue {
+  package static func escaped(_ value: JSONValue) -> JSONValue {
     JSONValue(trusted: replacing("{{$secret.", with: #"{{\u0024secret."#, in: value.bytes))
   }
 

@@ -5,7 +5,7 @@ package import JSON
 /// runs them replaces with the values.
 package struct Secrets: Sendable, Equatable, CustomStringConvertible {
   /// A validation error. Its message never includes a secret's value.
-  package struct Invalid: Error, Equatable { package let message: String }
+  package struct ValidationError: Error, Equatable { package let message: String }
 
   package static let maximumCount = 64
   package static let maximumBytes = 64 << 10
@@ -13,7 +13,7 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
   package static let header = "Ignareo-Secrets"
 
   /// The dummy value that replaces each placeholder when a task is validated without its secrets.
-  package static let standIn = "secret"
+  package static let dummyValue = "secret"
 
   private static let marker = SecretPlaceholder.marker
   private static let linePrefix = Array("{\"secrets\":".utf8)
@@ -22,20 +22,22 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
 
   package init() { values = [:] }
 
-  package init(_ values: [String: String]) throws(Invalid) {
+  package init(_ values: [String: String]) throws(ValidationError) {
     for (name, value) in values {
-      guard Self.isName(name.utf8) else { throw Invalid(message: "a secret's name has 1 to 128 letters, digits or _") }
-      guard !value.isEmpty else { throw Invalid(message: "the secret \(name) is empty") }
+      guard Self.isName(name.utf8) else {
+        throw ValidationError(message: "a secret's name has 1 to 128 letters, digits or _")
+      }
+      guard !value.isEmpty else { throw ValidationError(message: "the secret \(name) is empty") }
     }
     guard values.count <= Self.maximumCount, values.values.reduce(0, { $0 + $1.utf8.count }) <= Self.maximumBytes else {
-      throw Invalid(message: "a batch has at most \(Self.maximumCount) secrets, of 64 KiB together")
+      throw ValidationError(message: "a batch has at most \(Self.maximumCount) secrets, of 64 KiB together")
     }
     self.values = values
   }
 
-  package init(json: JSONValue) throws(Invalid) {
+  package init(json: JSONValue) throws(ValidationError) {
     guard let members = json.members, members.allSatisfy({ $0.value.kind == .string }) else {
-      throw Invalid(message: "secrets must be an object of strings, such as {\"API_KEY\":\"…\"}")
+      throw ValidationError(message: "secrets must be an object of strings, such as {\"API_KEY\":\"…\"}")
     }
     try self.init(Dictionary(members.map { ($0.key.string, $0.value.string ?? "") }) { $1 })
   }
@@ -46,7 +48,9 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
   package var mask: SecretMask { SecretMask(named: values) }
   package var json: JSONValue { .object { object in for name in names { object.member(name, values[name] ?? "") } } }
 
-  package func merging(_ newer: Secrets) throws(Invalid) -> Secrets { try Secrets(values.merging(newer.values) { $1 }) }
+  package func merging(_ newer: Secrets) throws(ValidationError) -> Secrets {
+    try Secrets(values.merging(newer.values) { $1 })
+  }
 
   package func removing(_ names: Set<String>) -> Secrets {
     var rest = self
@@ -82,10 +86,10 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
   ///
   /// - Parameter isTemplate: Whether the arguments belong to a flow (a multi-step task). If so, `{{` in a secret is
   ///   escaped, because the flow would treat it as the start of a variable.
-  package func fill(_ arguments: JSONValue, isTemplate: Bool = false) throws(Invalid) -> JSONValue {
-    try Self.replacePlaceholders(in: arguments.bytes) { name, isEncoded throws(Invalid) in
+  package func fill(_ arguments: JSONValue, isTemplate: Bool = false) throws(ValidationError) -> JSONValue {
+    try Self.replacePlaceholders(in: arguments.bytes) { name, isEncoded throws(ValidationError) in
       guard let value = values[name] else {
-        throw Invalid(message: "the batch has no secret \(name); pass it with --secret \(name), or in secrets")
+        throw ValidationError(message: "the batch has no secret \(name); pass it with --secret \(name), or in secrets")
       }
       return isEncoded ? PercentEncoding.encoded(value) : isTemplate ? Self.escapedForTemplate(value) : value
     }
@@ -93,23 +97,23 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
 
   package static func escapedForTemplate(_ value: String) -> String { value.replacing("{{", with: "\\{{") }
 
-  /// Replaces each placeholder with `standIn`, so that a task's arguments can be validated without its secrets.
-  package static func withStandIns(_ arguments: JSONValue) -> JSONValue {
-    (try? replacePlaceholders(in: arguments.bytes) { _, _ in standIn }) ?? arguments
+  /// Replaces each placeholder with `dummyValue`, so that a task's arguments can be validated without its secrets.
+  package static func withDummyValues(_ arguments: JSONValue) -> JSONValue {
+    (try? replacePlaceholders(in: arguments.bytes) { _, _ in dummyValue }) ?? arguments
   }
 
   /// Replaces each placeholder with the result of `value`. It works on the raw bytes, since in valid JSON the marker
   /// can occur only inside a string.
   private static func replacePlaceholders(
-    in json: ArraySlice<UInt8>, with value: (_ name: String, _ isEncoded: Bool) throws(Invalid) -> String
-  ) throws(Invalid) -> JSONValue {
+    in json: ArraySlice<UInt8>, with value: (_ name: String, _ isEncoded: Bool) throws(ValidationError) -> String
+  ) throws(ValidationError) -> JSONValue {
     var (filled, rest) = ([UInt8](), json)
     while let start = rest.firstMatch(of: marker) {
       let inside = rest[(start + marker.count)...].prefix(140).prefix { $0 != UInt8(ascii: "}") }
       let isEncoded = inside.suffix(4).elementsEqual("|url".utf8)
       let name = inside.dropLast(isEncoded ? 4 : 0)
       guard isName(name), rest[inside.endIndex...].starts(with: "}}".utf8) else {
-        throw Invalid(message: "a secret is written {{$secret.NAME}} or {{$secret.NAME|url}}")
+        throw ValidationError(message: "a secret is written {{$secret.NAME}} or {{$secret.NAME|url}}")
       }
       filled += rest[..<start]
       var text = try value(String(decoding: name, as: UTF8.self), isEncoded)
@@ -118,7 +122,7 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
       if endsAtQueryValue(filled), !text.contains("%") { text = text.replacing("+", with: "%2B") }
       filled += JSONValue.string(text).bytes.dropFirst().dropLast()
       guard filled.count <= json.count + 16 * maximumBytes else {
-        throw Invalid(message: "the secrets add more than 1 MiB to the task")
+        throw ValidationError(message: "the secrets add more than 1 MiB to the task")
       }
       rest = rest[(inside.endIndex + 2)...]
     }

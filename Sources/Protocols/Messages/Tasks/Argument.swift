@@ -23,27 +23,27 @@ package struct Argument {
   }
 
   package func string() throws(ArgumentError) -> String {
-    guard let text = value.string else { throw refused("must be a string") }
+    guard let text = value.string else { throw invalid("must be a string") }
     return text
   }
 
   package func bool() throws(ArgumentError) -> Bool {
-    guard let truth = value.bool else { throw refused("must be true or false") }
-    return truth
+    guard let flag = value.bool else { throw invalid("must be true or false") }
+    return flag
   }
 
   package func integer(in range: ClosedRange<Int>) throws(ArgumentError) -> Int {
     guard let number = value.int, range.contains(number) else {
-      throw refused("must be an integer from \(range.lowerBound) to \(range.upperBound)")
+      throw invalid("must be an integer from \(range.lowerBound) to \(range.upperBound)")
     }
     return number
   }
 
   /// Parses a number of seconds, which may be fractional.
-  package func seconds(upTo longest: Duration, allowingZero: Bool = false) throws(ArgumentError) -> Duration {
-    guard let seconds = value.double, seconds <= longest.inSeconds, allowingZero ? seconds >= 0 : seconds > 0 else {
-      let least = allowingZero ? "from 0" : "above 0 and"
-      throw refused("must be a number of seconds \(least) up to \(Int(longest.inSeconds))")
+  package func seconds(upTo maximum: Duration, allowingZero: Bool = false) throws(ArgumentError) -> Duration {
+    guard let seconds = value.double, seconds <= maximum.inSeconds, allowingZero ? seconds >= 0 : seconds > 0 else {
+      let lowerBoundText = allowingZero ? "from 0" : "above 0 and"
+      throw invalid("must be a number of seconds \(lowerBoundText) up to \(Int(maximum.inSeconds))")
     }
     return Duration(secondsClamped: seconds)
   }
@@ -67,25 +67,25 @@ package struct Argument {
       let argument = Argument(member.value, at: pointer + token)
       // A linear search is faster than hashing unless there are many names.
       let isNew = members.count > 8 ? names.insert(name).inserted : !found.contains { $0.name == name }
-      guard isNew else { throw argument.refused("is given twice") }
+      guard isNew else { throw argument.invalid("is given twice") }
       found.append((name, argument))
     }
     return found
   }
 
   package func elements() throws(ArgumentError) -> [Argument] {
-    guard let elements = value.elements else { throw refused("must be a list") }
+    guard let elements = value.elements else { throw invalid("must be a list") }
     return elements.enumerated().map { Argument($1, at: "\(pointer)/\($0)") }
   }
 
-  package func refused(_ why: String) -> ArgumentError {
-    ArgumentError("\(pointer.isEmpty ? "the arguments" : pointer) \(why)", pointer: pointer)
+  package func invalid(_ reason: String) -> ArgumentError {
+    ArgumentError("\(pointer.isEmpty ? "the arguments" : pointer) \(reason)", pointer: pointer)
   }
 
   package func unknown(among names: [String]) -> ArgumentError {
     let name = (try? JSONPointer(pointer))?.tokens.last ?? ""
     let hint = NearestName.of(name, among: names).map { "; did you mean \($0)? Known" } ?? "; known"
-    return refused("is not a known field\(hint): \(names.joined(separator: ", "))")
+    return invalid("is not a known field\(hint): \(names.joined(separator: ", "))")
   }
 }
 
@@ -95,7 +95,7 @@ extension JSONWriter {
   /// - Parameters:
   ///   - example: An example value, as JSON.
   ///   - schema: The schema, as a JSON object.
-  package mutating func described(_ name: String, _ description: String, _ example: String, raw schema: String) {
+  package mutating func writeSchema(_ name: String, _ description: String, _ example: String, raw schema: String) {
     object(name) { argument in
       JSONValue(trusted: Array(schema.utf8)[...]).forEachMember { argument.member($0.string, $1) }
       argument.member("description", description)

@@ -7,7 +7,7 @@ package import JSON
 /// Null counts as absent, except for `args`.
 package struct TaskFields: Sendable {
   /// The role that parses the task, which determines how strictly fields are validated.
-  package enum Reader: Sendable {
+  package enum ParsingRole: Sendable {
     case node
     /// A coordinator stores names, keys and tags in its tables, so it also limits their size. It tracks time in
     /// milliseconds, so a deadline must be at least 1 ms.
@@ -18,8 +18,8 @@ package struct TaskFields: Sendable {
   /// The fields that a submission's defaults may have.
   package static let defaultable = names.filter { $0 != TaskField.once.rawValue }
 
-  private let reader: Reader
-  /// The original JSON object; null if the caller passed its members to `take` instead.
+  private let role: ParsingRole
+  /// The original JSON object; null if the caller passed its members to `parseMember` instead.
   package private(set) var source = JSONValue.null
   package private(set) var task: String?
   package private(set) var args: JSONValue?
@@ -40,31 +40,31 @@ package struct TaskFields: Sendable {
   package private(set) var meta: JSONValue?
   package private(set) var once: OnceKey?
   /// Whether the object has members that a node of the first release might reject.
-  package private(set) var concernsCoordinator = false
-  /// The first error that `take` found.
+  package private(set) var hasCoordinatorFields = false
+  /// The first error that `parseMember` found.
   package private(set) var error: TaskSpecError?
   private var hasNull = false
 
-  /// Creates an empty value, for a caller that parses the object itself and passes each member to `take`.
-  package init(for reader: Reader) { self.reader = reader }
+  /// Creates an empty value, for a caller that parses the object itself and passes each member to `parseMember`.
+  package init(for role: ParsingRole) { self.role = role }
 
-  package init(parsing bytes: ArraySlice<UInt8>, for reader: Reader = .coordinator) throws(TaskSpecError) {
-    self.init(for: reader)
-    do { source = try JSONValue.parse(bytes) { take($0, $1) } } catch {
+  package init(parsing bytes: ArraySlice<UInt8>, for role: ParsingRole = .coordinator) throws(TaskSpecError) {
+    self.init(for: role)
+    do { source = try JSONValue.parse(bytes) { parseMember($0, $1) } } catch {
       throw TaskSpecError(.notJSON, at: JSONPointer(), "not JSON: \(error)")
     }
     try validate()
   }
 
-  package init(_ value: JSONValue, for reader: Reader = .coordinator) throws(TaskSpecError) {
-    self.init(for: reader)
+  package init(_ value: JSONValue, for role: ParsingRole = .coordinator) throws(TaskSpecError) {
+    self.init(for: role)
     source = value
-    if value.kind == .object { value.forEachMember { take($0, $1) } }
+    if value.kind == .object { value.forEachMember { parseMember($0, $1) } }
     try validate()
   }
 
   /// Parses one member of the task object. The first error is stored in `error`, and later members are then ignored.
-  package mutating func take(_ key: JSONKey, _ value: JSONValue) {
+  package mutating func parseMember(_ key: JSONKey, _ value: JSONValue) {
     guard error == nil else { return }
     guard let field = TaskField(key) else { return error = Self.unknown(key.shown) }
     guard !has(field) else {
@@ -73,7 +73,7 @@ package struct TaskFields: Sendable {
     }
     // An older node rejects `start_at` even if it is null, and also rejects a field that is repeated after a null
     // value.
-    if field.isForCoordinator || hasNull || field == .startAt && value.isNull { concernsCoordinator = true }
+    if field.isForCoordinator || hasNull || field == .startAt && value.isNull { hasCoordinatorFields = true }
     guard !value.isNull || field == .args else { return hasNull = true }
     do { try read(field, value) } catch { self.error = error }
   }
@@ -87,7 +87,7 @@ package struct TaskFields: Sendable {
     deadlineSeconds = deadlineSeconds ?? defaults.deadlineSeconds
     delaySeconds = delaySeconds ?? defaults.delaySeconds
     isRepeatable = isRepeatable ?? defaults.isRepeatable
-    concernsCoordinator = concernsCoordinator || defaults.concernsCoordinator
+    hasCoordinatorFields = hasCoordinatorFields || defaults.hasCoordinatorFields
   }
 
   @inline(__always)
@@ -96,7 +96,7 @@ package struct TaskFields: Sendable {
     guard source.kind == .object else {
       throw TaskSpecError(
         at: JSONPointer(),
-        "a task must be a JSON object such as {\"task\":\"echo\",\"args\":{}}, not \(source.kind.article)")
+        "a task must be a JSON object such as {\"task\":\"echo\",\"args\":{}}, not \(source.kind.nameWithArticle)")
     }
   }
 
@@ -126,64 +126,66 @@ package struct TaskFields: Sendable {
     case .task: task = try string(value, field, upTo: TaskLimits.nameBytes)
     case .args: args = value
     case .id:
-      guard value.kind == .string else { throw Self.wrong("id", "a string", value) }
+      guard value.kind == .string else { throw Self.invalidValue("id", "a string", value) }
       id = value
     case .key: key = try string(value, field, upTo: TaskLimits.keyBytes)
     case .limit: limit = try TaskLimit(value)
     case .timeout: timeoutSeconds = try Self.seconds(value, field, atLeast: nil)
-    case .deadline: deadlineSeconds = try Self.seconds(value, field, atLeast: reader == .node ? nil : 0.001)
+    case .deadline: deadlineSeconds = try Self.seconds(value, field, atLeast: role == .node ? nil : 0.001)
     case .delay: delaySeconds = try Self.seconds(value, field, atLeast: 0)
     case .tags: tags = try tags(value)
     case .attempts: attempts = try Self.integer(value, field, in: TaskLimits.attempts)
     case .repeatable:
-      guard let flag = value.bool else { throw Self.wrong("repeatable", "true or false", value) }
+      guard let flag = value.bool else { throw Self.invalidValue("repeatable", "true or false", value) }
       isRepeatable = flag
     case .priority: priority = try Self.integer(value, field, in: TaskLimits.priority)
     case .startAt:
       startAt = value.string.flatMap(Timestamp.init(rfc3339:))
-      guard startAt != nil else { throw Self.wrong("start_at", StartTime.requirement, value) }
+      guard startAt != nil else { throw Self.invalidValue("start_at", StartTime.requirement, value) }
     case .meta: meta = value
     case .once:
-      guard let text = value.string else { throw Self.wrong("once", "a string", value) }
+      guard let text = value.string else { throw Self.invalidValue("once", "a string", value) }
       once = OnceKey(text.utf8)
     }
   }
 
   @inline(__always)
   private func string(_ value: JSONValue, _ field: TaskField, upTo limit: Int) throws(TaskSpecError) -> String {
-    guard let text = value.string, reader == .node || (1...limit).contains(text.utf8.count) else {
-      throw Self.wrong(field.rawValue, reader == .node ? "a string" : "a string of 1 to \(limit) bytes", value)
+    guard let text = value.string, role == .node || (1...limit).contains(text.utf8.count) else {
+      throw Self.invalidValue(field.rawValue, role == .node ? "a string" : "a string of 1 to \(limit) bytes", value)
     }
     return text
   }
 
   private func tags(_ value: JSONValue) throws(TaskSpecError) -> [NodeTag] {
-    let wanted = "an object of 1 to \(TaskLimits.tags) tags, such as {\"zone\":\"eu\"}"
-    guard value.kind == .object else { throw Self.wrong("where", wanted, value) }
+    let expected = "an object of 1 to \(TaskLimits.tags) tags, such as {\"zone\":\"eu\"}"
+    guard value.kind == .object else { throw Self.invalidValue("where", expected, value) }
     var tags: [NodeTag] = []
     try value.forEachMember { key, value throws(TaskSpecError) in
       let name = key.string
-      guard let text = value.string, reader == .node || max(text.utf8.count, name.utf8.count) <= TaskLimits.nameBytes
-      else { throw Self.wrong(name, "a string (the tag's value)", value).inside(JSONPointer(tokens: ["where"])) }
+      guard let text = value.string, role == .node || max(text.utf8.count, name.utf8.count) <= TaskLimits.nameBytes
+      else {
+        throw Self.invalidValue(name, "a string (the tag's value)", value).prefixed(JSONPointer(tokens: ["where"]))
+      }
       tags.append(NodeTag(name: name, value: text))
     }
-    guard reader == .node || (1...TaskLimits.tags).contains(tags.count) else {
-      throw Self.wrong("where", wanted, value)
+    guard role == .node || (1...TaskLimits.tags).contains(tags.count) else {
+      throw Self.invalidValue("where", expected, value)
     }
     return tags.sorted { $0.name < $1.name }
   }
 
   /// Parses a duration in seconds.
   ///
-  /// - Parameter least: The minimum value; nil allows any number above 0.
+  /// - Parameter minimum: The minimum value; nil allows any number above 0.
   private static func seconds(
-    _ value: JSONValue, _ field: TaskField, atLeast least: Double?
+    _ value: JSONValue, _ field: TaskField, atLeast minimum: Double?
   ) throws(TaskSpecError) -> Double {
-    guard let seconds = value.double, seconds >= least ?? .leastNonzeroMagnitude,
+    guard let seconds = value.double, seconds >= minimum ?? .leastNonzeroMagnitude,
       seconds <= TaskLimits.timeoutSeconds
     else {
-      let range = least.map { "from \($0) to" } ?? "above 0 and at most"
-      throw wrong(field.rawValue, "a number of seconds \(range) 2592000 (30 days)", value)
+      let range = minimum.map { "from \($0) to" } ?? "above 0 and at most"
+      throw invalidValue(field.rawValue, "a number of seconds \(range) 2592000 (30 days)", value)
     }
     return seconds
   }
@@ -192,7 +194,7 @@ package struct TaskFields: Sendable {
     _ value: JSONValue, _ field: TaskField, in range: ClosedRange<Int>
   ) throws(TaskSpecError) -> Int {
     guard let number = value.int, range.contains(number) else {
-      throw wrong(field.rawValue, "an integer from \(range.lowerBound) to \(range.upperBound)", value)
+      throw invalidValue(field.rawValue, "an integer from \(range.lowerBound) to \(range.upperBound)", value)
     }
     return number
   }
@@ -204,9 +206,9 @@ package struct TaskFields: Sendable {
       "a task has no field '\(name.prefix(40))'\(hint) It has \(names.joined(separator: ", "))")
   }
 
-  package static func wrong(_ name: String, _ wanted: String, _ value: JSONValue) -> TaskSpecError {
-    let shown = value.bytes.count <= 60 ? value.text : value.kind.article
-    return TaskSpecError(at: JSONPointer(tokens: [name]), "\(name) must be \(wanted), not \(shown)")
+  package static func invalidValue(_ name: String, _ expected: String, _ value: JSONValue) -> TaskSpecError {
+    let shown = value.bytes.count <= 60 ? value.text : value.kind.nameWithArticle
+    return TaskSpecError(at: JSONPointer(tokens: [name]), "\(name) must be \(expected), not \(shown)")
   }
 }
 
@@ -220,7 +222,7 @@ extension TaskLimit {
 
 extension JSONValue.Kind {
   /// The name of the kind as used in error messages, such as "an object".
-  package var article: String {
+  package var nameWithArticle: String {
     switch self {
     case .object: "an object"
     case .array: "an array"

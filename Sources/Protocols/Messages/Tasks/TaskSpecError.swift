@@ -9,7 +9,7 @@ package struct TaskSpecError: Error, Equatable, Sendable {
   }
 
   package let code: Code
-  /// The location of the error. It is relative to the task, or to the enclosing submission after `inside` has been
+  /// The location of the error. It is relative to the task, or to the enclosing submission after `prefixed` has been
   /// applied.
   package var pointer: JSONPointer
   package let detail: String
@@ -21,7 +21,7 @@ package struct TaskSpecError: Error, Equatable, Sendable {
   }
 
   /// Returns the same error with `outer` prepended to its pointer.
-  package func inside(_ outer: JSONPointer) -> TaskSpecError {
+  package func prefixed(_ outer: JSONPointer) -> TaskSpecError {
     TaskSpecError(code, at: JSONPointer(tokens: outer.tokens + pointer.tokens), detail)
   }
 }

@@ -19,7 +19,7 @@ import Testing
   }
 
   private static func child(_ name: String, once: Bool = true, quota: Int? = nil) -> ChildTask {
-    ChildTask(.again(.object { $0.member("args", name) }), once: once ? OnceKey(name.utf8) : nil, quota: quota)
+    ChildTask(.parentPatch(.object { $0.member("args", name) }), once: once ? OnceKey(name.utf8) : nil, quota: quota)
   }
 
   /// The first character of the name is the site.
@@ -258,7 +258,7 @@ import Testing
       $0.member("args", String(repeating: "x", count: 1_000_000))
     }
     let task = try TaskSpec(parent)
-    let additions = TaskAdditions(children: Array(repeating: ChildTask(.again(.null)), count: 140))
+    let additions = TaskAdditions(children: Array(repeating: ChildTask(.parentPatch(.null)), count: 140))
     let record = JournalRecord.ResultRecord(
       seq: 1, index: 0, status: .ok, node: nil, attempts: 1, durationMicroseconds: 0,
       additions: JSONValue.writing { additions.write(into: &$0) }.bytes, line: [])

@@ -16,7 +16,7 @@ import Testing
   func again() throws {
     let parent = #"{"task":"t","once":"a","delay_s":5,"where":{"z":"eu"},"args":{"vars":{"a":{"x":1},"b":2},"c":3}}"#
     #expect(
-      try Self.child(ChildTask.Source.again, #"{"id":"n","args":{"vars":{"a":{"y":2}},"c":null}}"#, of: parent)
+      try Self.child(ChildTask.Source.parentPatch, #"{"id":"n","args":{"vars":{"a":{"y":2}},"c":null}}"#, of: parent)
         == #"{"task":"t","where":{"z":"eu"},"args":{"vars":{"a":{"y":2},"b":2},"c":null},"id":"n"}"#)
   }
 
@@ -27,9 +27,10 @@ import Testing
     let parent = #"{"task":"t","key":"k"\#(limit)}"#
     let fixed = #"{"limit":{"auto":null,"rate_per_s":null,"concurrency":3}}"#
     #expect(
-      try Self.child(ChildTask.Source.again, fixed, of: parent) == #"{"task":"t","key":"k","limit":{"concurrency":3}}"#)
+      try Self.child(ChildTask.Source.parentPatch, fixed, of: parent)
+        == #"{"task":"t","key":"k","limit":{"concurrency":3}}"#)
     let none = #"{"limit":{"auto":null,"rate_per_s":null}}"#
-    #expect(try Self.child(ChildTask.Source.again, none, of: parent) == #"{"task":"t","key":"k"}"#)
+    #expect(try Self.child(ChildTask.Source.parentPatch, none, of: parent) == #"{"task":"t","key":"k"}"#)
   }
 
   @Test(

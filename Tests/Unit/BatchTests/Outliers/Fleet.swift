@@ -87,7 +87,7 @@ struct Fleet {
     for shard in shards {
       let ends = shard.entries.map { entry in
         let error = outcome(shard.node, hosts[shard.batch]?[Int(entry.index)])
-        return AttemptEnd(
+        return AttemptResult(
           index: Int(entry.index), outcome: error.map { .error($0) } ?? .ok([]), durationMilliseconds: 20)
       }
       attempts += ends.map { (shard.node, shard.batch, $0.index, driver.now) }

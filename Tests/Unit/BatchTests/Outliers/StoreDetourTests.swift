@@ -112,7 +112,7 @@ import Testing
     let batch = fleet.submit(Fleet.host(at: "c", tasks: 3), repeatable: !isPost, store: "files")
     let shard = try #require(fleet.driver.open.first)
     fleet.driver.hold(shard, .connection, started: 1)
-    fleet.driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .error(Self.full()))]))
+    fleet.driver.take(.attempts(shard.id, [AttemptResult(index: 0, outcome: .error(Self.full()))]))
     #expect(fleet.driver.status(batch, 0) == (isPost ? .error : nil))
     #expect(fleet.driver.stopReasons == (isPost ? ["no space (on node c)"] : []))
     #expect(fleet.driver.fetched[shard.id] == [2, 1])

@@ -13,7 +13,7 @@ import Testing
   private static func fail(_ driver: inout Driver, _ code: ErrorCode, acted: Bool, retryable: Bool = false) {
     let json = Array(#"{"code":"\#(code.rawValue)","message":"no"}"#.utf8)[...]
     let error = AttemptError(code: code, json: json, isRetryable: retryable, mayHaveActed: acted)
-    driver.take(.attempts(driver.open[0].id, [AttemptEnd(index: 0, outcome: .error(error))]))
+    driver.take(.attempts(driver.open[0].id, [AttemptResult(index: 0, outcome: .error(error))]))
   }
 
   @Test("a failure without effect gives items back, unless an attempt before may have acted")

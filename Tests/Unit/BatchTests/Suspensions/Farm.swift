@@ -113,7 +113,7 @@ struct Farm {
     for shard in shards where !known.contains(shard.id) {
       work[shard.node, default: []] += shard.entries.map { Work(shard: shard, index: Int($0.index)) }
     }
-    var ends: [ShardID: [AttemptEnd]] = [:]
+    var ends: [ShardID: [AttemptResult]] = [:]
     for node in work.keys.sorted() { advance(node, recalls, &ends) }
     for shard in shards { report(shard, ends[shard.id] ?? []) }
     // A real node's report wakes the scheduler each second.
@@ -122,16 +122,16 @@ struct Farm {
     driver.take(.wake)
   }
 
-  private mutating func advance(_ node: String, _ recalls: [ShardID: [Int]], _ ends: inout [ShardID: [AttemptEnd]]) {
+  private mutating func advance(_ node: String, _ recalls: [ShardID: [Int]], _ ends: inout [ShardID: [AttemptResult]]) {
     var left: [Work] = []
     for var one in work[node] ?? [] {
       if let run = one.run, one.endsAt <= driver.now {
-        let outcome = run.error.map(AttemptEnd.Outcome.error) ?? .ok([])
-        let end = AttemptEnd(index: one.index, outcome: outcome, durationMilliseconds: run.duration.inMilliseconds)
+        let outcome = run.error.map(AttemptResult.Outcome.error) ?? .ok([])
+        let end = AttemptResult(index: one.index, outcome: outcome, durationMilliseconds: run.duration.inMilliseconds)
         ends[one.shard.id, default: []].append(end)
       } else if one.run == nil, recalls[one.shard.id]?.contains(one.index) == true {
         let error = AttemptError(code: .rejected, json: [], isRetryable: true, mayHaveActed: false, hasBegun: false)
-        ends[one.shard.id, default: []].append(AttemptEnd(index: one.index, outcome: .error(error)))
+        ends[one.shard.id, default: []].append(AttemptResult(index: one.index, outcome: .error(error)))
       } else {
         if one.run == nil, left.count < slots {
           let attempt = Attempt(node: node, batch: one.shard.batch, index: one.index, at: driver.now)
@@ -145,7 +145,7 @@ struct Farm {
     work[node] = left
   }
 
-  private mutating func report(_ shard: Shard, _ ends: [AttemptEnd]) {
+  private mutating func report(_ shard: Shard, _ ends: [AttemptResult]) {
     let own = work[shard.node]?.filter { $0.shard.id == shard.id } ?? []
     if !ends.isEmpty { driver.take(.attempts(shard.id, ends)) }
     guard !own.isEmpty else {

@@ -15,7 +15,7 @@ extension AttemptError {
   var isDecline: Bool { hasFailedToLoad && !mayHaveActed }
 }
 
-extension AttemptEnd {
+extension AttemptResult {
   /// False only if it certainly had no effect.
   var mayHaveActed: Bool {
     switch outcome {

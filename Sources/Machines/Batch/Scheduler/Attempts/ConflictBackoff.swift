@@ -11,7 +11,7 @@ package enum ConflictBackoff {
   ///
   /// - Parameter task: before this attempt was recorded.
   @inline(__always)
-  static func delay(for end: borrowing AttemptEnd, of task: TaskSlot) -> Duration? {
+  static func delay(for end: borrowing AttemptResult, of task: TaskSlot) -> Duration? {
     guard task.mayHaveActed, task.isRepeatable, case .error(let error) = end.outcome, error.code == .httpStatus,
       JSONValue(trusted: error.json)["http"]?["status"]?.int == 409
     else { return nil }

@@ -26,7 +26,7 @@ enum Deadlines {
   ///
   /// - Returns: false for any other task.
   static func finishIfOverdue(
-    _ index: Int, of shard: ShardID, mayHaveActed: Bool, _ end: AttemptEnd?, _ ledger: inout Ledger
+    _ index: Int, of shard: ShardID, mayHaveActed: Bool, _ end: AttemptResult?, _ ledger: inout Ledger
   ) -> Bool {
     let batch = ledger.shards[shard].batch
     guard ledger.batches[batch].tasks[index].isOverdue, !ledger.batches[batch].isCancelled else { return false }

@@ -18,7 +18,7 @@ package struct FailedAttempt: Sendable {
 
   /// - Parameter attempt: its number, if the task's slot has counted it already.
   init(
-    _ index: Int, of shard: ShardID, attempt: Int?, _ end: AttemptEnd?, _ error: ArraySlice<UInt8>,
+    _ index: Int, of shard: ShardID, attempt: Int?, _ end: AttemptResult?, _ error: ArraySlice<UInt8>,
     _ ledger: borrowing Ledger
   ) {
     let batch = ledger.shards[shard].batch

@@ -44,7 +44,7 @@ struct Settlement: Sendable {
   // MARK: Attempts
 
   /// - Returns: the reason, if the shard's batch has to be paused.
-  mutating func settle(_ ends: [AttemptEnd], of shard: ShardID, _ suspender: inout Suspender, _ ledger: inout Ledger)
+  mutating func settle(_ ends: [AttemptResult], of shard: ShardID, _ suspender: inout Suspender, _ ledger: inout Ledger)
     -> String?
   {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
@@ -85,7 +85,7 @@ struct Settlement: Sendable {
     return stopRules.takeReason()
   }
 
-  private mutating func settle(_ end: AttemptEnd, _ ruling: Ruling?, of shard: ShardID, _ ledger: inout Ledger) {
+  private mutating func settle(_ end: AttemptResult, _ ruling: Ruling?, of shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     switch end.outcome {
     case .ok(let value):
@@ -114,7 +114,7 @@ struct Settlement: Sendable {
   }
 
   private mutating func fail(
-    _ end: AttemptEnd, _ error: AttemptError, _ ruling: Ruling?, of shard: ShardID, _ ledger: inout Ledger
+    _ end: AttemptResult, _ error: AttemptError, _ ruling: Ruling?, of shard: ShardID, _ ledger: inout Ledger
   ) {
     let (batch, index) = (ledger.shards[shard].batch, end.index)
     obey(error.retryAfter, of: index, in: shard, &ledger)
@@ -131,7 +131,7 @@ struct Settlement: Sendable {
       mayRepeat && (isOutage || ruling == .ejectedNode && ledger.batches[batch].claimRefund(for: index, upTo: 1))
     if !isExcused { ledger.batches[batch].countAttempt(of: index) }
     guard isExcused || mayRepeat && task.attempts + 1 < task.attemptsAllowed else {
-      let status = error.leavesUnknown && !task.isRepeatable ? TaskState.unknown : .error
+      let status = error.isOutcomeUnknown && !task.isRepeatable ? TaskState.unknown : .error
       return ledger.finish(index, of: shard, status, .error(error.explained(for: task)), end)
     }
     if Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, end, &ledger) { return }
@@ -142,7 +142,7 @@ struct Settlement: Sendable {
   }
 
   /// - Returns: whether the failure is the node's or the whole batch's, and the task is kept without using an attempt.
-  private mutating func spares(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger)
+  private mutating func spares(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger)
     -> Bool
   {
     guard let store = error.failedStore else { return stopRules.holdBack(end, error, of: shard, &ledger) }
@@ -178,7 +178,7 @@ struct Settlement: Sendable {
 
   // MARK: Tasks that did not start
 
-  private func refuse(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) {
+  private func refuse(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     guard !ledger.batches[batch].isCancelled else { return giveBack(end.index, of: shard, nil, &ledger) }
     // A node also hands tasks back by itself at their deadline, and when they get their first limit.
@@ -193,7 +193,7 @@ struct Settlement: Sendable {
   }
 
   /// - Returns: false if the task has to fail with the node's error.
-  private func requeueDeclined(_ end: AttemptEnd, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
+  private func requeueDeclined(_ end: AttemptResult, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
     let batch = ledger.shards[shard].batch
     guard case .error(let error) = end.outcome, !ledger.batches[batch].isCancelled,
       !ledger.batches[batch].tasks[end.index].isOverdue,
@@ -214,7 +214,7 @@ struct Settlement: Sendable {
     }
   }
 
-  private func giveBack(_ index: Int, of shard: ShardID, _ end: AttemptEnd?, _ ledger: inout Ledger) {
+  private func giveBack(_ index: Int, of shard: ShardID, _ end: AttemptResult?, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     ledger.refund(index, of: shard)
     if ledger.batches[batch].isCancelled || ledger.batches[batch].cancellation(of: index) != nil {
@@ -227,7 +227,7 @@ struct Settlement: Sendable {
   // MARK: Copies of stragglers
 
   /// - Returns: whether this copy's end is the end of the task's attempt.
-  private func settleCopy(_ end: AttemptEnd, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
+  private func settleCopy(_ end: AttemptResult, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
     let batch = ledger.shards[shard].batch
     ledger.batches[batch].dropCopy(of: end.index, in: shard)
     switch end.outcome {

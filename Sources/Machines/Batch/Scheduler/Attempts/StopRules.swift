@@ -13,7 +13,7 @@ struct StopRules: Sendable {
   /// - Parameter text: the reason for a pause, if the error's message does not say all.
   /// - Returns: false if it has to fail like any other.
   mutating func holdBack(
-    _ end: AttemptEnd, _ error: AttemptError, text: String? = nil, of shard: ShardID, _ ledger: inout Ledger
+    _ end: AttemptResult, _ error: AttemptError, text: String? = nil, of shard: ShardID, _ ledger: inout Ledger
   ) -> Bool {
     let (batch, index) = (ledger.shards[shard].batch, end.index)
     let task = ledger.batches[batch].tasks[index]

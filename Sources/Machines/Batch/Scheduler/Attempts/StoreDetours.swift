@@ -30,7 +30,7 @@ struct StoreDetours: Sendable {
 
   /// Follows `recordFailure`.
   mutating func detour(
-    _ end: AttemptEnd, _ error: AttemptError, from store: String, of shard: ShardID, _ ledger: inout Ledger
+    _ end: AttemptResult, _ error: AttemptError, from store: String, of shard: ShardID, _ ledger: inout Ledger
   ) -> Verdict {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     let task = ledger.batches[batch].tasks[end.index]

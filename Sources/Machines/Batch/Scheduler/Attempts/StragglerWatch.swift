@@ -18,7 +18,7 @@ struct StragglerWatch: Sendable {
     return max(SchedulerLimits.hedgeFloor, .microseconds(Int64(most)) * SchedulerLimits.hedgeFactor)
   }
 
-  mutating func record(_ end: AttemptEnd) {
+  mutating func record(_ end: AttemptResult) {
     times.record(UInt64(max(0, min((end.startedMilliseconds + end.durationMilliseconds) * 1_000, 1e15))))
   }
 

@@ -7,7 +7,8 @@ struct WorkerDetours: Sendable {
   mutating func forget(_ batch: BatchID) { tried.forget(batch) }
 
   /// - Returns: false if the task has to fail, as it does once it has tried every node with its type.
-  mutating func requeue(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
+  mutating func requeue(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) -> Bool
+  {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     let task = ledger.batches[batch].tasks[end.index]
     let type = ledger.batches[batch].type(of: task.lane)

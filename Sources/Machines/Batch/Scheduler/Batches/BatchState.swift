@@ -65,7 +65,7 @@ struct BatchState: Sendable {
     schedule.add(table, from: 0, later: 0)
   }
 
-  static let everyKey = TaskKey(BatchOverride.everyKey.utf8)
+  static let everyKey = TaskKey(BatchOverride.wildcardKey.utf8)
 
   static let vacant: BatchState = {
     var generator = SplitMix64(seed: 0)

@@ -22,7 +22,7 @@ struct RequestAttempt: Sendable {
   var isUnsent: Bool { failure?.mayHaveActed == false }
 
   /// Nil for an attempt that is no evidence, and for a lone node, which has no peer to be compared with.
-  init?(_ end: AttemptEnd, of shard: ShardID, _ ledger: borrowing Ledger) {
+  init?(_ end: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger) {
     guard ledger.nodes.ids.count > 1 else { return nil }
     let batch = ledger.shards[shard].batch
     let task = ledger.batches[batch].tasks[end.index]

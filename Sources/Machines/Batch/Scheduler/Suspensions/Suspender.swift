@@ -23,7 +23,8 @@ struct Suspender: Sendable {
   // MARK: Evidence
 
   /// Nil for an attempt that changes nothing.
-  @inline(__always) func evidence(in end: AttemptEnd, of shard: ShardID, _ ledger: borrowing Ledger) -> TypedAttempt? {
+  @inline(__always) func evidence(in end: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger) -> TypedAttempt?
+  {
     if case .ok = end.outcome, rates.isEmpty, ledger.suspensions.isEmpty { return nil }
     return suspendsNodes ? TypedAttempt(end, of: shard, ledger) : nil
   }

@@ -24,7 +24,7 @@ struct TypedAttempt: Sendable {
   let duration: Duration
 
   /// Nil for an attempt that did not run to its end, and for a task that no suspension would move.
-  init?(_ end: AttemptEnd, of shard: ShardID, _ ledger: borrowing Ledger) {
+  init?(_ end: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger) {
     let batch = ledger.shards[shard].batch
     type = ledger.batches[batch].type(of: ledger.batches[batch].tasks[end.index].lane)
     guard end.isComplete, let scope = SuspensionScope(of: type, ledger.target(of: end.index, in: batch), ledger.nodes)

@@ -79,7 +79,7 @@ extension BatchWorld {
   }
 
   mutating func finish(_ run: VirtualRun) {
-    let outcome: AttemptEnd.Outcome
+    let outcome: AttemptResult.Outcome
     switch run.ending {
     case .ok: outcome = .ok(Array("{\"node\":\"\(workers[run.node].name)\",\"run\":\(run.number)}".utf8)[...])
     case .error(let error), .hang(let error), .unbegun(let error): outcome = .error(error)
@@ -105,7 +105,7 @@ extension BatchWorld {
     let error = AttemptError(
       code: .rejected, json: Array("{\"code\":\"rejected\"}".utf8)[...], isRetryable: true, mayHaveActed: false,
       hasBegun: false)
-    let outcome = fault == .drainsInDoubt ? AttemptEnd.Outcome.cancelled(mayHaveActed: true) : .error(error)
+    let outcome = fault == .drainsInDoubt ? AttemptResult.Outcome.cancelled(mayHaveActed: true) : .error(error)
     for run in workers[node].sortedRuns where !run.hasBegun && isMeant(run) { end(run, outcome) }
     pickUpRuns(on: node)
   }
@@ -115,14 +115,14 @@ extension BatchWorld {
     pickUpRuns(on: node)
   }
 
-  private mutating func end(_ run: VirtualRun, _ outcome: AttemptEnd.Outcome) {
+  private mutating func end(_ run: VirtualRun, _ outcome: AttemptResult.Outcome) {
     workers[run.node].remove(run)
     releaseSlots(of: run)
     noteEnd(of: run)
     let isInterrupted = if case .cancelled = outcome { run.hasBegun } else { false }
     if workers[run.node].enforcesLimits, !isInterrupted { checkers.grace.retained(run) }
     let began = run.beganAt ?? run.arrivedAt
-    var end = AttemptEnd(
+    var end = AttemptResult(
       index: run.index, outcome: outcome, startedMilliseconds: (began - run.arrivedAt).inMilliseconds,
       durationMilliseconds: run.beganAt.map { (now - $0).inMilliseconds } ?? 0,
       heldMilliseconds: max(.zero, began - (run.pickedUpAt ?? began)).inMilliseconds)

@@ -17,7 +17,7 @@ struct VirtualShard {
   let takenAt: Instant
   /// Attempts without an end.
   var open: Set<Int>
-  var told: [AttemptEnd] = []
+  var told: [AttemptResult] = []
   /// Whether nobody has read it for the whole grace period.
   var isPastGrace = false
   var starts: VirtualStartReporter

@@ -81,7 +81,7 @@ struct QueueOptions {
     }
     guard value.kind == .object else {
       throw .badRequest(
-        "The options must be an object such as {\"hold\":true}, not \(value.kind.article).", pointer: "")
+        "The options must be an object such as {\"hold\":true}, not \(value.kind.nameWithArticle).", pointer: "")
     }
     return value
   }

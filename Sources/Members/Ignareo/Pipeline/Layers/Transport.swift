@@ -11,7 +11,7 @@ struct Transport: FetchLayer {
   @inline(__always)
   static func transfer(for request: consuming HTTPClientRequest, in attempt: TaskRun.Shared) -> HTTPTransfer {
     if let trace = attempt.trace, !request.headers.contains(TraceParent.field) {
-      request.headers.add(TraceParent.field, trace.next(.random(in: 1 ... .max)))
+      request.headers.add(TraceParent.field, trace.headerValue(.random(in: 1 ... .max)))
     }
     request.acceptsCompression = request.headers.acceptCompression
     (request.gate, request.lookupGroup) = (attempt.pass, attempt.pass?.group ?? 0)

@@ -2,16 +2,16 @@ import Clockwork
 
 extension TaskLimit {
   /// Returns a human-readable description, such as `5/s and 2 at once`, `auto, up to 500/min`, or `none`.
-  package func words(separator: String = " and ") -> String {
-    let bounds = [ratePerSecond.map(Self.words(rate:)), concurrency.map { "\($0.grouped) at once" }]
-    let words = bounds.compactMap(\.self).joined(separator: separator)
-    if isAuto { return words.isEmpty ? "auto" : "auto, up to \(words)" }
-    return words.isEmpty ? "none" : words
+  package func formatted(separator: String = " and ") -> String {
+    let bounds = [ratePerSecond.map(Self.formatted(rate:)), concurrency.map { "\($0.grouped) at once" }]
+    let formatted = bounds.compactMap(\.self).joined(separator: separator)
+    if isAuto { return formatted.isEmpty ? "auto" : "auto, up to \(formatted)" }
+    return formatted.isEmpty ? "none" : formatted
   }
 
   /// Formats a rate in the smallest time unit in which three decimals are exact, so that `500/min` is shown as the user
   /// wrote it.
-  private static func words(rate: Double) -> String {
+  private static func formatted(rate: Double) -> String {
     for (unit, seconds) in [("s", 1.0), ("min", 60), ("h", 3_600)] {
       let thousandths = rate * seconds * 1_000
       if abs(thousandths - thousandths.rounded()) < 1e-6 { return "\((rate * seconds).toThousandths)/\(unit)" }

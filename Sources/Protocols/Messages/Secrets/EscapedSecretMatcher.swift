@@ -5,30 +5,31 @@ import JSON
 ///
 /// Encoders differ in what they escape, but none escapes ASCII letters or digits. The search therefore starts from the
 /// secret's longest alphanumeric run (the anchor) and extends the match in both directions.
-struct EscapedSecret: Sendable, Equatable {
+struct EscapedSecretMatcher: Sendable, Equatable {
   /// The possible encodings of one character, longest first.
-  private typealias Spellings = [[UInt8]]
+  private typealias Encodings = [[UInt8]]
 
   private static let entities: [Unicode.Scalar: [String]] = [
     "&": ["&amp;"], "<": ["&lt;"], ">": ["&gt;"], "\"": ["&quot;"], "'": ["&apos;", "&#039;"], " ": ["+"], "/": ["\\/"],
   ]
 
   let anchor: [UInt8]
-  private let before: [Spellings]
-  private let after: [Spellings]
+  private let before: [Encodings]
+  private let after: [Encodings]
   /// The bytes that may directly precede and follow the anchor; nil if the anchor is at that end of the secret.
   private let preceding: [UInt8]?
   private let following: [UInt8]?
 
   /// Returns nil if the secret has no ASCII letters or digits, or consists only of them.
-  init?(_ secret: String, knowsMarkdown: Bool) {
+  init?(_ secret: String, includesMarkdown: Bool) {
     let scalars = Array(secret.unicodeScalars)[...]
-    let runs = scalars.split { !Self.isPlain($0) }
+    let runs = scalars.split { !Self.isAlphanumeric($0) }
     guard let run = runs.max(by: { $0.count < $1.count }), run.count < scalars.count else { return nil }
-    let spellings = Dictionary(uniqueKeysWithValues: Set(scalars).map { ($0, Self.spellings(of: $0, knowsMarkdown)) })
+    let encodings = Dictionary(
+      uniqueKeysWithValues: Set(scalars).map { ($0, Self.encodings(of: $0, includesMarkdown)) })
     anchor = run.map { UInt8(ascii: $0) }
-    before = scalars[..<run.startIndex].reversed().compactMap { spellings[$0] }
-    after = scalars[run.endIndex...].compactMap { spellings[$0] }
+    before = scalars[..<run.startIndex].reversed().compactMap { encodings[$0] }
+    after = scalars[run.endIndex...].compactMap { encodings[$0] }
     preceding = before.first.map { Set($0.compactMap(\.last)).sorted() }
     following = after.first.map { Set($0.compactMap(\.first)).sorted() }
   }
@@ -50,26 +51,26 @@ struct EscapedSecret: Sendable, Equatable {
     if let preceding, position == 0 || !preceding.contains(bytes[position - 1]) { return nil }
     // One encoding can be a prefix of another, as `%` is of `%25`, so every matching alternative is tracked.
     var (starts, ends): (Set<Int>, Set<Int>) = ([position], [next])
-    for spellings in after where !ends.isEmpty {
-      ends = Set(ends.flatMap { end in spellings.filter { bytes[end...].starts(with: $0) }.map { end + $0.count } })
+    for encodings in after where !ends.isEmpty {
+      ends = Set(ends.flatMap { end in encodings.filter { bytes[end...].starts(with: $0) }.map { end + $0.count } })
     }
     guard let end = ends.max() else { return nil }
-    for spellings in before where !starts.isEmpty {
+    for encodings in before where !starts.isEmpty {
       starts = Set(
         starts.flatMap { start in
-          spellings.filter { bytes[..<start].suffix($0.count) == $0[...] }.map { start - $0.count }
+          encodings.filter { bytes[..<start].suffix($0.count) == $0[...] }.map { start - $0.count }
         })
     }
     return starts.min().map { $0..<end }
   }
 
-  private static func isPlain(_ scalar: Unicode.Scalar) -> Bool {
+  private static func isAlphanumeric(_ scalar: Unicode.Scalar) -> Bool {
     (scalar.value | 0x20) &- 0x61 < 26 || scalar.value &- 0x30 < 10
   }
 
-  private static func spellings(of scalar: Unicode.Scalar, _ knowsMarkdown: Bool) -> Spellings {
+  private static func encodings(of scalar: Unicode.Scalar, _ includesMarkdown: Bool) -> Encodings {
     let text = String(scalar)
-    guard !isPlain(scalar) else { return [Array(text.utf8)] }
+    guard !isAlphanumeric(scalar) else { return [Array(text.utf8)] }
     func hex(_ value: some BinaryInteger, _ width: Int) -> String {
       let digits = String(value, radix: 16, uppercase: true)
       return String(repeating: "0", count: max(0, width - digits.count)) + digits
@@ -86,7 +87,7 @@ struct EscapedSecret: Sendable, Equatable {
     let nested =
       encoded + encoded.map { $0.replacing("%", with: "%25") } + once.map { $0.replacing("&", with: "&amp;") }
       + once.map { String(decoding: JSONValue.string($0).bytes.dropFirst().dropLast(), as: UTF8.self) }
-    let markdown = knowsMarkdown && scalar.isASCII ? ["\\" + text] : []
+    let markdown = includesMarkdown && scalar.isASCII ? ["\\" + text] : []
     return Set([text] + once + nested + markdown).sorted().map { Array($0.utf8) }.sorted { $0.count > $1.count }
   }
 }

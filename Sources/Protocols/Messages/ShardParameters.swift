@@ -3,7 +3,7 @@ package import HTTP
 
 /// The metadata that a coordinator sends with a shard: the query of `POST /shards`. A shard is a group of tasks from
 /// one batch, sent to one node; the tasks themselves are in the request body.
-package struct ShardHeading: Sendable, Equatable {
+package struct ShardParameters: Sendable, Equatable {
   package let id: UUIDv7
   /// The coordinator's ID for the batch.
   package let batch: String?
@@ -27,7 +27,7 @@ package struct ShardHeading: Sendable, Equatable {
   /// not worth keeping.
   package var hasStorePeer = false
 
-  private static let beginName = "begin_within_ms"
+  private static let beginWithinParameter = "begin_within_ms"
 
   package init(
     id: UUIDv7, batch: String?, sender: ShardSender, done: [UUIDv7] = [], trace: TraceParent? = nil,
@@ -37,12 +37,13 @@ package struct ShardHeading: Sendable, Equatable {
     (self.id, self.batch, self.sender, self.done, self.version) = (id, batch, sender, done, version)
   }
 
-  package init(_ query: Query) throws(QueryFault) {
+  package init(_ query: Query) throws(QueryParameterError) {
     id = try query.identifier("id")
     batch = query["batch"]
     sender = try ShardSender(query)
     trace = query[TraceParent.field].flatMap { TraceParent($0) }
-    beginWithin = query[Self.beginName] == nil ? nil : .milliseconds(try query.number(Self.beginName))
+    beginWithin =
+      query[Self.beginWithinParameter] == nil ? nil : .milliseconds(try query.number(Self.beginWithinParameter))
     version = max(1, try query.number(MessageVersion.name))
     durableBytes = try query.number("durable_bytes")
     history = query["history"].flatMap { UInt64($0, radix: 16) }
@@ -54,19 +55,20 @@ package struct ShardHeading: Sendable, Equatable {
     self.done = done
   }
 
-  package var items: [Query.Item] {
-    var items = [Query.Item(name: "id", value: id.text)]
-    if let batch { items.append(Query.Item(name: "batch", value: batch)) }
-    items += sender.items
-    if let trace { items.append(Query.Item(name: TraceParent.field, value: trace.text)) }
+  package var queryItems: [Query.Item] {
+    var queryItems = [Query.Item(name: "id", value: id.text)]
+    if let batch { queryItems.append(Query.Item(name: "batch", value: batch)) }
+    queryItems += sender.queryItems
+    if let trace { queryItems.append(Query.Item(name: TraceParent.field, value: trace.text)) }
     if let beginWithin {
-      items.append(Query.Item(name: Self.beginName, value: String(Int(beginWithin.inMilliseconds.rounded(.up)))))
+      queryItems.append(
+        Query.Item(name: Self.beginWithinParameter, value: String(Int(beginWithin.inMilliseconds.rounded(.up)))))
     }
-    if version > 1 { items.append(Query.Item(name: MessageVersion.name, value: String(version))) }
-    if durableBytes > 0 { items.append(Query.Item(name: "durable_bytes", value: String(durableBytes))) }
-    if let history { items.append(Query.Item(name: "history", value: String(history, radix: 16))) }
-    if hasStorePeer { items.append(Query.Item(name: "store_peer", value: "true")) }
-    if !done.isEmpty { items.append(Query.Item(name: "done", value: done.map(\.text).joined(separator: ","))) }
-    return items
+    if version > 1 { queryItems.append(Query.Item(name: MessageVersion.name, value: String(version))) }
+    if durableBytes > 0 { queryItems.append(Query.Item(name: "durable_bytes", value: String(durableBytes))) }
+    if let history { queryItems.append(Query.Item(name: "history", value: String(history, radix: 16))) }
+    if hasStorePeer { queryItems.append(Query.Item(name: "store_peer", value: "true")) }
+    if !done.isEmpty { queryItems.append(Query.Item(name: "done", value: done.map(\.text).joined(separator: ","))) }
+    return queryItems
   }
 }

@@ -15,7 +15,7 @@ package enum ErrorCode: String, CaseIterable, Sendable {
 
 /// The result of one attempt, which is one run of a task on one node. Usually the node reports it in its response to a
 /// shard (a group of tasks sent to it in one request); the coordinator creates it for a task that it did not send.
-package struct AttemptEnd: Sendable {
+package struct AttemptResult: Sendable {
   package enum Outcome: Sendable {
     /// The attempt succeeded. The payload is the task's value as JSON.
     case ok(ArraySlice<UInt8>)
@@ -104,5 +104,5 @@ package struct AttemptError: Sendable {
 
   /// Whether it is unknown if the task took effect: a request was sent, and the connection was lost before the response
   /// was complete. An error response, a timeout set by the submitter and a crash all count as known outcomes.
-  package var leavesUnknown: Bool { code == .lost && mayHaveActed && hasBegun }
+  package var isOutcomeUnknown: Bool { code == .lost && mayHaveActed && hasBegun }
 }

@@ -3,9 +3,9 @@ import JSON
 
 /// Finds HTTP `Basic` credentials (RFC 7617) that contain a short secret. It decodes each token, because the Base64
 /// form of such a secret is too short to search for directly.
-struct BasicEcho: Sendable, Equatable {
+struct BasicAuthMatcher: Sendable, Equatable {
   static let scheme = Array("Basic".utf8)
-  private static let longestToken = 1_024
+  private static let maxTokenLength = 1_024
   /// The JSON and URL escape sequences that may occur in echoed credentials, and the characters that they encode.
   private static let escapes: [(text: String, character: Unicode.Scalar)] = [
     ("\\/", "/"), ("\\u002b", "+"), ("%2f", "/"), ("%2b", "+"), ("%20", " "),
@@ -22,10 +22,12 @@ struct BasicEcho: Sendable, Equatable {
     var (ranges, rest) = ([Range<Int>](), text[...])
     while let start = rest.firstMatch(of: Self.scheme) {
       rest = rest[(start + Self.scheme.count)...]
-      guard Self.take(from: &rest, if: " +".utf8.contains) != nil else { continue }
+      guard Self.consume(from: &rest, if: " +".utf8.contains) != nil else { continue }
       var token: [UInt8] = []
       let tokenStart = rest.startIndex
-      while token.count < Self.longestToken, let byte = Self.take(from: &rest, if: Self.isBase64) { token.append(byte) }
+      while token.count < Self.maxTokenLength, let byte = Self.consume(from: &rest, if: Self.isBase64) {
+        token.append(byte)
+      }
       if containsSecret(token) { ranges.append(tokenStart..<rest.startIndex) }
     }
     return ranges
@@ -42,7 +44,7 @@ struct BasicEcho: Sendable, Equatable {
   }
 
   /// Consumes and returns the next character, decoding an escape sequence, if it satisfies `isWanted`.
-  private static func take(from text: inout ArraySlice<UInt8>, if isWanted: (UInt8) -> Bool) -> UInt8? {
+  private static func consume(from text: inout ArraySlice<UInt8>, if isWanted: (UInt8) -> Bool) -> UInt8? {
     let escape = escapes.first { text.starts(with: $0.text.utf8) { $0 | 0x20 == $1 | 0x20 } }
     guard let byte = escape.map({ UInt8(ascii: $0.character) }) ?? text.first, isWanted(byte) else { return nil }
     text.removeFirst(escape?.text.utf8.count ?? 1)

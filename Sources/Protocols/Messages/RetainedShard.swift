@@ -5,7 +5,7 @@ package import JSON
 ///
 /// A shard is a group of tasks from one batch, sent to one node in one request. The node retains it so that a
 /// coordinator that has lost the connection or restarted can re-attach and read the results.
-package struct KeptShard: Sendable, Equatable {
+package struct RetainedShard: Sendable, Equatable {
   package let id: UUIDv7
   /// The ID of the shard's batch; nil if the shard was not sent by an Ignareo coordinator.
   package let batch: UUIDv7?
@@ -33,13 +33,13 @@ package struct KeptShard: Sendable, Equatable {
   /// Parses the response body of `GET /shards`.
   ///
   /// - Throws: `ListError` if the body is not a valid list of shards.
-  package static func list(_ body: [UInt8]) throws(ListError) -> [KeptShard] {
+  package static func list(_ body: [UInt8]) throws(ListError) -> [RetainedShard] {
     guard let document = try? JSONValue.parse(body), let list = document["shards"]?.elements else {
       throw ListError(message: "its response is not a list of shards")
     }
-    var shards: [KeptShard] = []
+    var shards: [RetainedShard] = []
     for value in list {
-      guard let shard = KeptShard(value) else { throw ListError(message: "a shard in its list cannot be read") }
+      guard let shard = RetainedShard(value) else { throw ListError(message: "a shard in its list cannot be read") }
       shards.append(shard)
     }
     return shards

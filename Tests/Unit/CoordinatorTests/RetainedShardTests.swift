@@ -12,7 +12,7 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct KeptShardTests {
   private func list(
     _ coordinator: TestCoordinator, _ node: FakeNode
-  ) async -> Result<[KeptShard], KeptShard.ListError> {
+  ) async -> Result<[RetainedShard], RetainedShard.ListError> {
     await withUnsafeContinuation { continuation in
       coordinator.service.dispatcher.keptShards(of: "n", at: node.authority) { continuation.resume(returning: $0) }
     }
@@ -32,10 +32,10 @@ import Testing
       #expect(held[0].indexes == [3, 9] && held[0].ended == 1 && held[0].epoch == 7 && held[0].isAttached)
       node.held = "[]"
       let answer = await list(coordinator, node)
-      #expect(throws: KeptShard.ListError.self) { try answer.get() }
+      #expect(throws: RetainedShard.ListError.self) { try answer.get() }
       node.close()
       let unreachable = await list(coordinator, node)
-      #expect(throws: KeptShard.ListError.self) { try unreachable.get() }
+      #expect(throws: RetainedShard.ListError.self) { try unreachable.get() }
     }
   }
 

@@ -4,16 +4,16 @@ package import HTTP
 ///
 /// A shard is a group of tasks that a coordinator sends to one node in one request. The epoch is the coordinator's
 /// generation number, which nodes use to fence off a coordinator process that has been replaced.
-package enum ShardAnswerField {
+package enum ShardResponseHeader {
   /// The number of results that precede the first one in this response. Sent only if that is more than the request
   /// asked to skip, because the node has already discarded the results in between.
   package static let after = "Ignareo-After"
   /// Sent with a 404 for an unknown shard: the node remembers every shard that it accepted within this many
   /// milliseconds. A shard that was sent within that time therefore never started.
-  package static let knowledge = "Ignareo-Knows-Ms"
+  package static let historyWindow = "Ignareo-Knows-Ms"
   /// Sent with a 404 for an unknown shard: the ID of the node's `ShardHistory`, if that history proves that the node
   /// never accepted the shard.
-  package static let neverTaken = "Ignareo-Never-Taken"
+  package static let neverAccepted = "Ignareo-Never-Taken"
   /// Sent when a request is rejected for a stale epoch: the latest epoch that the node has seen from that coordinator.
   package static let epoch = "Ignareo-Epoch"
   /// Sent along with `epoch`: the token of the coordinator process that holds that epoch.
@@ -22,7 +22,7 @@ package enum ShardAnswerField {
   /// Returns the latest epoch from a response that rejects a stale one. Nodes of the first release give it only in the
   /// error detail: "epoch 5 is older than 9."
   package static func epoch(_ headers: HTTPHeaders, detail: String?) -> Int? {
-    if let told = headers[epoch].flatMap({ Int($0) }) { return told }
+    if let reported = headers[epoch].flatMap({ Int($0) }) { return reported }
     return detail?.split { !$0.isASCII || !$0.isNumber }.compactMap { Int($0) }.max()
   }
 }
