@@ -11,16 +11,16 @@ struct Decimal: Equatable {
   init(_ span: Span<UInt8>) {
     negative = span[0] == ASCII.minus
     var seenDot = false
-    var place = negative ? 1 : 0
-    while place < span.count, span[place] | 0x20 != UInt8(ascii: "e") {
-      if span[place] == ASCII.dot {
+    var offset = negative ? 1 : 0
+    while offset < span.count, span[offset] | 0x20 != UInt8(ascii: "e") {
+      if span[offset] == ASCII.dot {
         seenDot = true
       } else {
-        let digit = span[place] &- ASCII.zero
+        let digit = span[offset] &- ASCII.zero
         if !digits.isEmpty || digit != 0 { digits.append(digit) }
         if seenDot { exponent -= 1 }
       }
-      place += 1
+      offset += 1
     }
     while digits.last == 0 {
       digits.removeLast()
@@ -28,8 +28,8 @@ struct Decimal: Equatable {
     }
     if digits.isEmpty {
       (negative, exponent) = (false, 0)
-    } else if place < span.count {
-      exponent += Self.exponent(span, from: place + 1)
+    } else if offset < span.count {
+      exponent += Self.exponent(span, from: offset + 1)
     }
   }
 
@@ -37,8 +37,8 @@ struct Decimal: Equatable {
   /// enough digits to offset.
   private static func exponent(_ span: Span<UInt8>, from start: Int) -> Int {
     var value = 0
-    for place in start..<span.count where ASCII.isDigit(span[place]) {
-      value = min(value * 10 + Int(span[place] &- ASCII.zero), Int.max / 40)
+    for offset in start..<span.count where ASCII.isDigit(span[offset]) {
+      value = min(value * 10 + Int(span[offset] &- ASCII.zero), Int.max / 40)
     }
     return span[start] == ASCII.minus ? -value : value
   }

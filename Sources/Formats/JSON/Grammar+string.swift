@@ -9,17 +9,17 @@ extension Grammar {
 
   @inline(never)
   private static func restOfString(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
-    var place = start
+    var offset = start
     while true {
-      place = StringScan.plainRun(bytes, from: place)
-      guard place < bytes.count else { throw JSONError(.unexpectedEnd, at: place) }
-      switch bytes[place] {
-      case ASCII.quote: return place + 1
-      case ASCII.backslash: place = try escape(bytes, from: place)
-      case 0..<0x20: throw JSONError(.controlCharacter, at: place)
-      default: place = try multibyte(bytes, from: place)
+      offset = StringScan.plainRun(bytes, from: offset)
+      guard offset < bytes.count else { throw JSONError(.unexpectedEnd, at: offset) }
+      switch bytes[offset] {
+      case ASCII.quote: return offset + 1
+      case ASCII.backslash: offset = try escape(bytes, from: offset)
+      case 0..<0x20: throw JSONError(.controlCharacter, at: offset)
+      default: offset = try multibyte(bytes, from: offset)
       }
-      place = StringScan.validate(bytes, from: place)
+      offset = StringScan.validate(bytes, from: offset)
     }
   }
 
@@ -48,9 +48,9 @@ extension Grammar {
   /// Returns the UTF-16 code unit given by the four hexadecimal digits of the `\u` escape at `start`.
   static func codeUnit(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> UInt32 {
     var unit: UInt32 = 0
-    for place in start + 2..<start + 6 {
-      guard place < bytes.count else { throw JSONError(.unexpectedEnd, at: place) }
-      guard let digit = ASCII.hexValue(bytes[place]) else { throw JSONError(.badEscape, at: start) }
+    for offset in start + 2..<start + 6 {
+      guard offset < bytes.count else { throw JSONError(.unexpectedEnd, at: offset) }
+      guard let digit = ASCII.hexValue(bytes[offset]) else { throw JSONError(.badEscape, at: start) }
       unit = unit << 4 | digit
     }
     return unit

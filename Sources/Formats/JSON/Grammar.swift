@@ -4,10 +4,10 @@
 enum Grammar {
   /// Validates a complete JSON text and returns the range of its value, without the surrounding whitespace.
   static func document(_ bytes: Span<UInt8>, depthLimit: Int) throws(JSONError) -> Range<Int> {
-    let start = beginning(bytes)
+    let start = valueStart(bytes)
     if bytes.count > 1, bytes[0] ^ bytes[1] == 1, bytes[0] >= 0xfe { throw JSONError(.utf16, at: 0) }
     let end = try value(bytes, from: start, depth: depthLimit)
-    let rest = space(bytes, from: end)
+    let rest = skipWhitespace(bytes, from: end)
     guard rest == bytes.count else { throw JSONError(.trailingBytes, at: rest) }
     return start..<end
   }
@@ -37,16 +37,16 @@ enum Grammar {
   /// Returns the offset of the first byte after a UTF-8 byte order mark, if any, and leading whitespace. Windows
   /// editors write the mark, and RFC 8259, section 8.1, allows a parser to ignore it.
   @inline(__always)
-  static func beginning(_ bytes: Span<UInt8>) -> Int {
-    let isMarked = bytes.count > 2 && bytes[0] == 0xef && bytes[1] == 0xbb && bytes[2] == 0xbf
-    return space(bytes, from: isMarked ? 3 : 0)
+  static func valueStart(_ bytes: Span<UInt8>) -> Int {
+    let hasByteOrderMark = bytes.count > 2 && bytes[0] == 0xef && bytes[1] == 0xbb && bytes[2] == 0xbf
+    return skipWhitespace(bytes, from: hasByteOrderMark ? 3 : 0)
   }
 
   @inline(__always)
-  static func space(_ bytes: Span<UInt8>, from start: Int) -> Int {
-    var place = start
-    while place < bytes.count, ASCII.isSpace(bytes[place]) { place &+= 1 }
-    return place
+  static func skipWhitespace(_ bytes: Span<UInt8>, from start: Int) -> Int {
+    var offset = start
+    while offset < bytes.count, ASCII.isSpace(bytes[offset]) { offset &+= 1 }
+    return offset
   }
 
   private static func object(_ bytes: Span<UInt8>, from start: Int, depth: Int) throws(JSONError) -> Int {
@@ -61,37 +61,37 @@ enum Grammar {
     _ bytes: Span<UInt8>, from start: Int, depth: Int, member: (Range<Int>, Range<Int>) -> Void
   ) throws(JSONError) -> Int {
     guard depth > 0 else { throw JSONError(.tooDeep, at: start) }
-    var place = space(bytes, from: start + 1)
-    if place < bytes.count, bytes[place] == ASCII.closeBrace { return place + 1 }
+    var offset = skipWhitespace(bytes, from: start + 1)
+    if offset < bytes.count, bytes[offset] == ASCII.closeBrace { return offset + 1 }
     while true {
-      guard place < bytes.count else { throw JSONError(.unexpectedEnd, at: place) }
-      guard bytes[place] == ASCII.quote else { throw JSONError(.expectedKey, at: place) }
-      let name = place + 1
-      let nameEnd = try string(bytes, from: place)
-      place = space(bytes, from: nameEnd)
-      guard place < bytes.count else { throw JSONError(.unexpectedEnd, at: place) }
-      guard bytes[place] == ASCII.colon else { throw JSONError(.expectedColon, at: place) }
-      let start = space(bytes, from: place + 1)
+      guard offset < bytes.count else { throw JSONError(.unexpectedEnd, at: offset) }
+      guard bytes[offset] == ASCII.quote else { throw JSONError(.expectedKey, at: offset) }
+      let name = offset + 1
+      let nameEnd = try string(bytes, from: offset)
+      offset = skipWhitespace(bytes, from: nameEnd)
+      guard offset < bytes.count else { throw JSONError(.unexpectedEnd, at: offset) }
+      guard bytes[offset] == ASCII.colon else { throw JSONError(.expectedColon, at: offset) }
+      let start = skipWhitespace(bytes, from: offset + 1)
       let end = try value(bytes, from: start, depth: depth - 1)
       member(name..<nameEnd - 1, start..<end)
-      place = space(bytes, from: end)
-      guard place < bytes.count else { throw JSONError(.unexpectedEnd, at: place) }
-      if bytes[place] == ASCII.closeBrace { return place + 1 }
-      guard bytes[place] == ASCII.comma else { throw JSONError(.expectedCommaOrBrace, at: place) }
-      place = space(bytes, from: place + 1)
+      offset = skipWhitespace(bytes, from: end)
+      guard offset < bytes.count else { throw JSONError(.unexpectedEnd, at: offset) }
+      if bytes[offset] == ASCII.closeBrace { return offset + 1 }
+      guard bytes[offset] == ASCII.comma else { throw JSONError(.expectedCommaOrBrace, at: offset) }
+      offset = skipWhitespace(bytes, from: offset + 1)
     }
   }
 
   private static func array(_ bytes: Span<UInt8>, from start: Int, depth: Int) throws(JSONError) -> Int {
     guard depth > 0 else { throw JSONError(.tooDeep, at: start) }
-    var place = space(bytes, from: start + 1)
-    if place < bytes.count, bytes[place] == ASCII.closeBracket { return place + 1 }
+    var offset = skipWhitespace(bytes, from: start + 1)
+    if offset < bytes.count, bytes[offset] == ASCII.closeBracket { return offset + 1 }
     while true {
-      place = space(bytes, from: try value(bytes, from: place, depth: depth - 1))
-      guard place < bytes.count else { throw JSONError(.unexpectedEnd, at: place) }
-      if bytes[place] == ASCII.closeBracket { return place + 1 }
-      guard bytes[place] == ASCII.comma else { throw JSONError(.expectedCommaOrBracket, at: place) }
-      place = space(bytes, from: place + 1)
+      offset = skipWhitespace(bytes, from: try value(bytes, from: offset, depth: depth - 1))
+      guard offset < bytes.count else { throw JSONError(.unexpectedEnd, at: offset) }
+      if bytes[offset] == ASCII.closeBracket { return offset + 1 }
+      guard bytes[offset] == ASCII.comma else { throw JSONError(.expectedCommaOrBracket, at: offset) }
+      offset = skipWhitespace(bytes, from: offset + 1)
     }
   }
 
@@ -99,36 +99,36 @@ enum Grammar {
     _ word: StaticString, _ bytes: Span<UInt8>, from start: Int
   ) throws(JSONError) -> Int {
     // The pointer is to a string literal, which lives as long as the process.
-    let letters = UnsafeBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
-    for (step, letter) in letters.enumerated() {
+    let expected = UnsafeBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
+    for (step, byte) in expected.enumerated() {
       guard start + step < bytes.count else { throw JSONError(.unexpectedEnd, at: start + step) }
-      guard bytes[start + step] == letter else { throw JSONError(.badLiteral, at: start) }
+      guard bytes[start + step] == byte else { throw JSONError(.badLiteral, at: start) }
     }
-    return start + letters.count
+    return start + expected.count
   }
 
   /// Validates a number: `-? (0 | [1-9][0-9]*) (. [0-9]+)? ([eE] [+-]? [0-9]+)?`.
   static func number(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
-    var place = bytes[start] == ASCII.minus ? start + 1 : start
-    let first = place
-    place = try digits(bytes, from: place)
-    guard place == first + 1 || bytes[first] != ASCII.zero else { throw JSONError(.leadingZero, at: first) }
-    if place < bytes.count, bytes[place] == ASCII.dot { place = try digits(bytes, from: place + 1) }
-    if place < bytes.count, bytes[place] | 0x20 == UInt8(ascii: "e") {
-      place += 1
-      if place < bytes.count, bytes[place] == ASCII.plus || bytes[place] == ASCII.minus { place += 1 }
-      place = try digits(bytes, from: place)
+    var offset = bytes[start] == ASCII.minus ? start + 1 : start
+    let first = offset
+    offset = try digits(bytes, from: offset)
+    guard offset == first + 1 || bytes[first] != ASCII.zero else { throw JSONError(.leadingZero, at: first) }
+    if offset < bytes.count, bytes[offset] == ASCII.dot { offset = try digits(bytes, from: offset + 1) }
+    if offset < bytes.count, bytes[offset] | 0x20 == UInt8(ascii: "e") {
+      offset += 1
+      if offset < bytes.count, bytes[offset] == ASCII.plus || bytes[offset] == ASCII.minus { offset += 1 }
+      offset = try digits(bytes, from: offset)
     }
-    return place
+    return offset
   }
 
   @inline(__always)
   private static func digits(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
-    var place = start
-    while place < bytes.count, ASCII.isDigit(bytes[place]) { place &+= 1 }
-    guard place > start else {
-      throw JSONError(place < bytes.count ? .expectedDigit : .unexpectedEnd, at: place)
+    var offset = start
+    while offset < bytes.count, ASCII.isDigit(bytes[offset]) { offset &+= 1 }
+    guard offset > start else {
+      throw JSONError(offset < bytes.count ? .expectedDigit : .unexpectedEnd, at: offset)
     }
-    return place
+    return offset
   }
 }

@@ -3,14 +3,14 @@ package struct JSONElements: Sendable {
   private enum State: Sendable { case start, elements, end }
 
   private let bytes: ArraySlice<UInt8>
-  private var place = 0
+  private var offset = 0
   private var state = State.start
 
   package init(_ bytes: [UInt8]) { self.bytes = bytes[...] }
 
   /// Whether the text starts with `[`. The rest of it is not validated.
   package var isArray: Bool {
-    let start = Grammar.beginning(bytes.span)
+    let start = Grammar.valueStart(bytes.span)
     return start < bytes.count && bytes.span[start] == ASCII.openBracket
   }
 
@@ -22,29 +22,29 @@ package struct JSONElements: Sendable {
     let span = bytes.span
     switch state {
     case .start:
-      place = Grammar.beginning(span)
-      guard place < span.count else { throw JSONError(.unexpectedEnd, at: place) }
-      guard span[place] == ASCII.openBracket else { throw JSONError(.expectedValue, at: place) }
-      place = Grammar.space(span, from: place + 1)
+      offset = Grammar.valueStart(span)
+      guard offset < span.count else { throw JSONError(.unexpectedEnd, at: offset) }
+      guard span[offset] == ASCII.openBracket else { throw JSONError(.expectedValue, at: offset) }
+      offset = Grammar.skipWhitespace(span, from: offset + 1)
       state = .elements
-      if place < span.count, span[place] == ASCII.closeBracket { return try end() }
+      if offset < span.count, span[offset] == ASCII.closeBracket { return try end() }
     case .elements:
-      place = Grammar.space(span, from: place)
-      guard place < span.count else { throw JSONError(.unexpectedEnd, at: place) }
-      if span[place] == ASCII.closeBracket { return try end() }
-      guard span[place] == ASCII.comma else { throw JSONError(.expectedCommaOrBracket, at: place) }
-      place = Grammar.space(span, from: place + 1)
+      offset = Grammar.skipWhitespace(span, from: offset)
+      guard offset < span.count else { throw JSONError(.unexpectedEnd, at: offset) }
+      if span[offset] == ASCII.closeBracket { return try end() }
+      guard span[offset] == ASCII.comma else { throw JSONError(.expectedCommaOrBracket, at: offset) }
+      offset = Grammar.skipWhitespace(span, from: offset + 1)
     case .end: return nil
     }
-    let start = place
-    place = try Grammar.value(span, from: start, depth: JSONLimits.depth - 1)
-    return JSONValue(trusted: bytes[bytes.startIndex + start..<bytes.startIndex + place])
+    let start = offset
+    offset = try Grammar.value(span, from: start, depth: JSONLimits.depth - 1)
+    return JSONValue(trusted: bytes[bytes.startIndex + start..<bytes.startIndex + offset])
   }
 
   private mutating func end() throws(JSONError) -> JSONValue? {
     state = .end
-    place = Grammar.space(bytes.span, from: place + 1)
-    guard place == bytes.count else { throw JSONError(.trailingBytes, at: place) }
+    offset = Grammar.skipWhitespace(bytes.span, from: offset + 1)
+    guard offset == bytes.count else { throw JSONError(.trailingBytes, at: offset) }
     return nil
   }
 }

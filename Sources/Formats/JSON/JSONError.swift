@@ -58,7 +58,7 @@ package struct JSONPosition: Equatable, Sendable, CustomStringConvertible {
   /// module, and a document can be as large as 64 MiB.
   package init(offset: Int, in bytes: [UInt8]) {
     var (line, start) = (1, 0)
-    for place in 0..<min(offset, bytes.count) where bytes[place] == 0x0a { (line, start) = (line + 1, place + 1) }
+    for index in 0..<min(offset, bytes.count) where bytes[index] == 0x0a { (line, start) = (line + 1, index + 1) }
     (self.line, column) = (line, min(offset, bytes.count) - start + 1)
   }
 

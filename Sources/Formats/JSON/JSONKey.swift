@@ -31,15 +31,15 @@
     return raw.withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// The name for use in error messages, truncated to `shownBytes` because a name can be megabytes long.
-  package var shown: String {
-    guard raw.count > Self.shownBytes else { return string }
-    var end = raw.startIndex + Self.shownBytes
+  /// The name for use in error messages, truncated to `maxDisplayBytes` because a name can be megabytes long.
+  package var truncated: String {
+    guard raw.count > Self.maxDisplayBytes else { return string }
+    var end = raw.startIndex + Self.maxDisplayBytes
     while raw[end] & 0xc0 == 0x80 { end -= 1 }
     return String(decoding: raw[..<end], as: UTF8.self) + "…"
   }
 
-  private static let shownBytes = 200
+  private static let maxDisplayBytes = 200
 
   @inlinable @inline(__always)
   package static func == (key: JSONKey, text: StaticString) -> Bool {
@@ -62,36 +62,36 @@
   package static func ~= (pattern: StaticString, key: JSONKey) -> Bool { key == pattern }
 
   @usableFromInline
-  func equals(_ text: UnsafeBufferPointer<UInt8>) -> Bool { Self.names(raw.span, hasEscape: hasEscape, text) }
+  func equals(_ text: UnsafeBufferPointer<UInt8>) -> Bool { Self.matches(raw.span, hasEscape: hasEscape, text) }
 
   /// Returns whether `raw`, the contents of a JSON string, equals `text` after unescaping. `text` is plain UTF-8.
   @inline(__always)
-  static func names(_ raw: Span<UInt8>, hasEscape: Bool, _ text: UnsafeBufferPointer<UInt8>) -> Bool {
-    if hasEscape { return escaped(raw, names: text) }
+  static func matches(_ raw: Span<UInt8>, hasEscape: Bool, _ text: UnsafeBufferPointer<UInt8>) -> Bool {
+    if hasEscape { return escaped(raw, equals: text) }
     guard raw.count == text.count else { return false }
     for offset in raw.indices where raw[offset] != text[offset] { return false }
     return true
   }
 
   @inline(never)
-  private static func escaped(_ raw: Span<UInt8>, names text: UnsafeBufferPointer<UInt8>) -> Bool {
+  private static func escaped(_ raw: Span<UInt8>, equals text: UnsafeBufferPointer<UInt8>) -> Bool {
     raw.count > text.count && unescaped(raw).elementsEqual(text)
   }
 
   /// Decodes the escape sequences in the contents of a validated JSON string and returns the result as UTF-8.
   static func unescaped(_ span: Span<UInt8>) -> [UInt8] {
     [UInt8](unsafeUninitializedCapacity: span.count) { buffer, count in
-      var place = 0
-      while place < span.count {
-        let byte = span[place]
+      var offset = 0
+      while offset < span.count {
+        let byte = span[offset]
         guard byte == ASCII.backslash else {
           buffer[count] = byte
           count += 1
-          place += 1
+          offset += 1
           continue
         }
         let scalar: UInt32
-        (scalar, place) = unescape(span, at: place)
+        (scalar, offset) = unescape(span, at: offset)
         // An escape is never shorter than the UTF-8 of the character it encodes, so the buffer cannot overflow.
         for unit in UTF8.encode(Unicode.Scalar(scalar) ?? "\u{fffd}")! {
           buffer[count] = unit
@@ -127,7 +127,7 @@ extension StaticString {
 extension Span<UInt8> {
   @inline(__always)
   func contains(_ byte: UInt8) -> Bool {
-    for place in indices where self[place] == byte { return true }
+    for offset in indices where self[offset] == byte { return true }
     return false
   }
 }

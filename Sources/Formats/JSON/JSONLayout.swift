@@ -6,11 +6,11 @@
 package struct JSONLayout {
   private let bytes: ArraySlice<UInt8>
   /// The offset of the next unread byte, relative to the start of `bytes`.
-  private var place = 0
+  private var offset = 0
 
   package init(_ bytes: ArraySlice<UInt8>) { self.bytes = bytes }
 
-  package var isAtEnd: Bool { place == bytes.count }
+  package var isAtEnd: Bool { offset == bytes.count }
 
   /// Consumes `text` if it comes next, and returns whether it did.
   package mutating func skip(_ text: StaticString) -> Bool { skip(text.bytes) }
@@ -19,17 +19,17 @@ package struct JSONLayout {
 
   @inline(__always)
   private mutating func skip(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
-    guard StringScan.has(text, at: place, in: bytes.span) else { return false }
-    place += text.count
+    guard StringScan.has(text, at: offset, in: bytes.span) else { return false }
+    offset += text.count
     return true
   }
 
   /// Reads an ASCII string without escapes. Returns nil if anything else comes next.
   package mutating func plainString() -> JSONValue? {
-    guard place < bytes.count, bytes.span[place] == ASCII.quote else { return nil }
-    let end = StringScan.plainRun(bytes.span, from: place + 1)
+    guard offset < bytes.count, bytes.span[offset] == ASCII.quote else { return nil }
+    let end = StringScan.plainRun(bytes.span, from: offset + 1)
     guard end < bytes.count, bytes.span[end] == ASCII.quote else { return nil }
-    return JSONValue(trusted: bytes[offsets: exchange(&place, with: end + 1)..<end + 1])
+    return JSONValue(trusted: bytes[offsets: exchange(&offset, with: end + 1)..<end + 1])
   }
 
   /// Reads a non-negative integer of up to 18 digits. Returns nil if there is no digit or there is a leading zero.
@@ -37,26 +37,26 @@ package struct JSONLayout {
     let bytes = bytes
     let span = bytes.span
     var value = 0
-    let start = place
-    while place < span.count, ASCII.isDigit(span[place]), place - start < 18 {
-      value = value &* 10 &+ Int(span[place] &- ASCII.zero)
-      place += 1
+    let start = offset
+    while offset < span.count, ASCII.isDigit(span[offset]), offset - start < 18 {
+      value = value &* 10 &+ Int(span[offset] &- ASCII.zero)
+      offset += 1
     }
-    guard place > start, place == start + 1 || span[start] != ASCII.zero else { return nil }
+    guard offset > start, offset == start + 1 || span[start] != ASCII.zero else { return nil }
     return value
   }
 
   package mutating func number() -> Double? {
-    guard place < bytes.count, let end = try? Grammar.number(bytes.span, from: place) else { return nil }
-    let range = exchange(&place, with: end)..<end
+    guard offset < bytes.count, let end = try? Grammar.number(bytes.span, from: offset) else { return nil }
+    let range = exchange(&offset, with: end)..<end
     if let exact = JSONValue.exactDouble(bytes.span.extracting(range)) { return exact }
     return JSONValue(trusted: bytes[offsets: range]).double
   }
 
   /// Reads and validates a value of any type. Returns nil if it is not valid.
   package mutating func value(depthLimit: Int) -> JSONValue? {
-    guard let end = try? Grammar.value(bytes.span, from: place, depth: depthLimit) else { return nil }
-    defer { place = end }
-    return JSONValue(trusted: bytes[bytes.startIndex + place..<bytes.startIndex + end])
+    guard let end = try? Grammar.value(bytes.span, from: offset, depth: depthLimit) else { return nil }
+    defer { offset = end }
+    return JSONValue(trusted: bytes[bytes.startIndex + offset..<bytes.startIndex + end])
   }
 }

@@ -5,20 +5,20 @@ extension JSONValue {
     let span = bytes.span
     // Each level takes two brackets, so most values are too short to need a scan.
     guard span.count > 2 * limit else { return false }
-    var place = 0
-    var open = 0
-    while place < span.count {
-      switch span[place] {
+    var offset = 0
+    var depth = 0
+    while offset < span.count {
+      switch span[offset] {
       case ASCII.quote:
-        place = Skip.string(span, from: place)
+        offset = Skip.string(span, from: offset)
         continue
       case ASCII.openBrace, ASCII.openBracket:
-        open += 1
-        if open > limit { return true }
-      case ASCII.closeBrace, ASCII.closeBracket: open -= 1
+        depth += 1
+        if depth > limit { return true }
+      case ASCII.closeBrace, ASCII.closeBracket: depth -= 1
       default: break
       }
-      place += 1
+      offset += 1
     }
     return false
   }

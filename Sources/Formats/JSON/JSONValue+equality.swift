@@ -24,10 +24,10 @@ extension JSONValue: Equatable {
 private struct ComparedText {
   /// The byte offset of a value, and the number of arrays and objects that were opened before it.
   struct Cursor {
-    var place: Int
+    var offset: Int
     var opened: Int
 
-    static let start = Cursor(place: 0, opened: 0)
+    static let start = Cursor(offset: 0, opened: 0)
   }
 
   private let bytes: ArraySlice<UInt8>
@@ -42,114 +42,115 @@ private struct ComparedText {
   private static func ends(_ span: Span<UInt8>) -> [Cursor] {
     var ends: [Cursor] = []
     var open: [Int] = []
-    var place = 0
-    while place < span.count {
-      switch span[place] {
+    var offset = 0
+    while offset < span.count {
+      switch span[offset] {
       case ASCII.quote:
-        place = Skip.string(span, from: place)
+        offset = Skip.string(span, from: offset)
         continue
       case ASCII.openBrace, ASCII.openBracket:
         open.append(ends.count)
         ends.append(.start)
       case ASCII.closeBrace, ASCII.closeBracket:
-        if let opening = open.popLast() { ends[opening] = Cursor(place: place + 1, opened: ends.count) }
+        if let opening = open.popLast() { ends[opening] = Cursor(offset: offset + 1, opened: ends.count) }
       default: break
       }
-      place += 1
+      offset += 1
     }
     return ends
   }
 
-  /// Compares the value at `place` with the value at `there` in `other`. Returns the positions after both if they are
-  /// equal, or nil if they are not.
+  /// Compares the value at `start` with the value at `otherStart` in `other`. Returns the positions after both if they
+  /// are equal, or nil if they are not.
   func isEqual(
-    at place: Cursor, to other: ComparedText, at there: Cursor
+    at start: Cursor, to other: ComparedText, at otherStart: Cursor
   ) -> (here: Cursor, there: Cursor)? {
     let (span, otherSpan) = (bytes.span, other.bytes.span)
-    switch (span[place.place], otherSpan[there.place]) {
-    case (ASCII.openBracket, ASCII.openBracket): return elements(at: place, equal: other, at: there)
-    case (ASCII.openBrace, ASCII.openBrace): return members(at: place, equal: other, at: there)
+    switch (span[start.offset], otherSpan[otherStart.offset]) {
+    case (ASCII.openBracket, ASCII.openBracket): return elements(at: start, equal: other, at: otherStart)
+    case (ASCII.openBrace, ASCII.openBrace): return members(at: start, equal: other, at: otherStart)
     case (ASCII.openBracket, _), (_, ASCII.openBracket), (ASCII.openBrace, _), (_, ASCII.openBrace): return nil
     default:
-      let (end, otherEnd) = (behind(place), other.behind(there))
-      let (left, right) = (place.place..<end.place, there.place..<otherEnd.place)
+      let (end, otherEnd) = (skipValue(start), other.skipValue(otherStart))
+      let (left, right) = (start.offset..<end.offset, otherStart.offset..<otherEnd.offset)
       return Self.scalarsEqual(span.extracting(left), otherSpan.extracting(right)) ? (end, otherEnd) : nil
     }
   }
 
-  private func behind(_ cursor: Cursor) -> Cursor {
-    switch bytes.span[cursor.place] {
+  private func skipValue(_ cursor: Cursor) -> Cursor {
+    switch bytes.span[cursor.offset] {
     case ASCII.openBrace, ASCII.openBracket: ends[cursor.opened]
-    default: Cursor(place: Skip.value(bytes.span, from: cursor.place), opened: cursor.opened)
+    default: Cursor(offset: Skip.value(bytes.span, from: cursor.offset), opened: cursor.opened)
     }
   }
 
   /// Returns the position of the next element or member, or of the closing bracket or brace if there is none.
   private func next(after cursor: Cursor) -> Cursor {
     let span = bytes.span
-    let place = Grammar.space(span, from: cursor.place)
+    let offset = Grammar.skipWhitespace(span, from: cursor.offset)
     return Cursor(
-      place: span[place] == ASCII.comma ? Grammar.space(span, from: place + 1) : place, opened: cursor.opened)
+      offset: span[offset] == ASCII.comma ? Grammar.skipWhitespace(span, from: offset + 1) : offset,
+      opened: cursor.opened)
   }
 
   private func inside(_ cursor: Cursor) -> Cursor {
-    Cursor(place: Grammar.space(bytes.span, from: cursor.place + 1), opened: cursor.opened + 1)
+    Cursor(offset: Grammar.skipWhitespace(bytes.span, from: cursor.offset + 1), opened: cursor.opened + 1)
   }
 
   private func isEnd(_ cursor: Cursor) -> Bool {
-    bytes.span[cursor.place] == ASCII.closeBracket || bytes.span[cursor.place] == ASCII.closeBrace
+    bytes.span[cursor.offset] == ASCII.closeBracket || bytes.span[cursor.offset] == ASCII.closeBrace
   }
 
   private func elements(
-    at place: Cursor, equal other: ComparedText, at there: Cursor
+    at start: Cursor, equal other: ComparedText, at otherStart: Cursor
   ) -> (here: Cursor, there: Cursor)? {
-    var (left, right) = (inside(place), other.inside(there))
+    var (left, right) = (inside(start), other.inside(otherStart))
     while !isEnd(left), !other.isEnd(right) {
-      guard let behind = isEqual(at: left, to: other, at: right) else { return nil }
-      (left, right) = (next(after: behind.here), other.next(after: behind.there))
+      guard let after = isEqual(at: left, to: other, at: right) else { return nil }
+      (left, right) = (next(after: after.here), other.next(after: after.there))
     }
-    return isEnd(left) && other.isEnd(right) ? (ends[place.opened], other.ends[there.opened]) : nil
+    return isEnd(left) && other.isEnd(right) ? (ends[start.opened], other.ends[otherStart.opened]) : nil
   }
 
   private func members(
-    at place: Cursor, equal other: ComparedText, at there: Cursor
+    at start: Cursor, equal other: ComparedText, at otherStart: Cursor
   ) -> (here: Cursor, there: Cursor)? {
     // Pair this object's members with those of `other` by name. On both sides, the last duplicate wins.
-    var numbers: [MemberName: Int] = [:]
+    var indexByName: [MemberName: Int] = [:]
     var values: [Cursor] = []
-    forEachMember(at: place) { name, value in
-      if let known = numbers[name] { return values[known] = value }
-      numbers[name] = values.count
+    forEachMember(at: start) { name, value in
+      if let known = indexByName[name] { return values[known] = value }
+      indexByName[name] = values.count
       values.append(value)
     }
     var matches = [Cursor?](repeating: nil, count: values.count)
-    var isStranger = false
-    other.forEachMember(at: there) { name, value in
-      if let number = numbers[name] { matches[number] = value } else { isStranger = true }
+    var hasExtraMember = false
+    other.forEachMember(at: otherStart) { name, value in
+      if let index = indexByName[name] { matches[index] = value } else { hasExtraMember = true }
     }
-    if isStranger { return nil }
+    if hasExtraMember { return nil }
     for (value, match) in zip(values, matches) {
       guard let match, isEqual(at: value, to: other, at: match) != nil else { return nil }
     }
-    return (ends[place.opened], other.ends[there.opened])
+    return (ends[start.opened], other.ends[otherStart.opened])
   }
 
-  private func forEachMember(at place: Cursor, _ body: (MemberName, Cursor) -> Void) {
+  private func forEachMember(at start: Cursor, _ body: (MemberName, Cursor) -> Void) {
     let span = bytes.span
-    var cursor = inside(place)
+    var cursor = inside(start)
     while !isEnd(cursor) {
-      let nameEnd = Skip.string(span, from: cursor.place)
-      let name = MemberName(bytes[bytes.startIndex + cursor.place + 1..<bytes.startIndex + nameEnd - 1])
-      let colon = Grammar.space(span, from: nameEnd)
-      cursor.place = Grammar.space(span, from: colon + 1)
+      let nameEnd = Skip.string(span, from: cursor.offset)
+      let name = MemberName(bytes[bytes.startIndex + cursor.offset + 1..<bytes.startIndex + nameEnd - 1])
+      let colon = Grammar.skipWhitespace(span, from: nameEnd)
+      cursor.offset = Grammar.skipWhitespace(span, from: colon + 1)
       body(name, cursor)
-      cursor = next(after: behind(cursor))
+      cursor = next(after: skipValue(cursor))
     }
   }
 
   private static func same(_ left: Span<UInt8>, _ right: Span<UInt8>) -> Bool {
     guard left.count == right.count else { return false }
-    for place in left.indices where left[place] != right[place] { return false }
+    for offset in left.indices where left[offset] != right[offset] { return false }
     return true
   }
 

@@ -24,9 +24,9 @@ extension JSONValue {
     let negative = span[0] == ASCII.minus
     guard !negative || Integer.isSigned else { return nil }
     var value: Integer = 0
-    for place in (negative ? 1 : 0)..<span.count {
-      guard ASCII.isDigit(span[place]) else { return nil }
-      let digit = Integer(truncatingIfNeeded: span[place] &- ASCII.zero)
+    for offset in (negative ? 1 : 0)..<span.count {
+      guard ASCII.isDigit(span[offset]) else { return nil }
+      let digit = Integer(truncatingIfNeeded: span[offset] &- ASCII.zero)
       let (product, overflow) = value.multipliedReportingOverflow(by: 10)
       let (sum, overflowed) =
         negative ? product.subtractingReportingOverflow(digit) : product.addingReportingOverflow(digit)
@@ -43,8 +43,8 @@ extension JSONValue {
     var mantissa: UInt64 = 0
     var (digits, fraction) = (0, 0)
     var seenDot = false
-    for place in (span[0] == ASCII.minus ? 1 : 0)..<span.count {
-      let byte = span[place]
+    for offset in (span[0] == ASCII.minus ? 1 : 0)..<span.count {
+      let byte = span[offset]
       if byte == ASCII.dot {
         seenDot = true
         continue

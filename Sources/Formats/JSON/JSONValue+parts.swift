@@ -16,11 +16,11 @@ extension JSONValue {
   /// Calls `body` for each element in order. Does nothing if the value is not an array.
   package func forEachElement<Failure: Error>(_ body: (JSONValue) throws(Failure) -> Void) throws(Failure) {
     guard kind == .array else { return }
-    var place = Grammar.space(bytes.span, from: 1)
-    while bytes.span[place] != ASCII.closeBracket {
-      let end = Skip.value(bytes.span, from: place)
-      try body(JSONValue(trusted: bytes[offsets: place..<end]))
-      place = Skip.comma(bytes.span, from: end)
+    var offset = Grammar.skipWhitespace(bytes.span, from: 1)
+    while bytes.span[offset] != ASCII.closeBracket {
+      let end = Skip.value(bytes.span, from: offset)
+      try body(JSONValue(trusted: bytes[offsets: offset..<end]))
+      offset = Skip.comma(bytes.span, from: end)
     }
   }
 

@@ -30,13 +30,13 @@
     _ bytes: ArraySlice<UInt8>, depthLimit: Int = JSONLimits.depth, eachMember member: (JSONKey, JSONValue) -> Void
   ) throws(JSONError) -> JSONValue {
     let span = bytes.span
-    let start = Grammar.beginning(span)
+    let start = Grammar.valueStart(span)
     guard start < span.count, span[start] == ASCII.openBrace else { return try parse(bytes, depthLimit: depthLimit) }
     let end = try Grammar.object(span, from: start, depth: depthLimit) { name, value in
       let hasEscape = StringScan.plainRun(span, from: name.lowerBound, isUTF8: true) < name.upperBound
       member(JSONKey(raw: bytes[offsets: name], hasEscape: hasEscape), JSONValue(trusted: bytes[offsets: value]))
     }
-    let rest = Grammar.space(span, from: end)
+    let rest = Grammar.skipWhitespace(span, from: end)
     guard rest == span.count else { throw JSONError(.trailingBytes, at: rest) }
     return JSONValue(trusted: bytes[offsets: start..<end])
   }
@@ -82,7 +82,7 @@
     guard case .string = kind else { return false }
     let span = bytes.span
     let hasEscape = StringScan.plainRun(span, from: 1, isUTF8: true) < span.count - 1
-    return JSONKey.names(span.extracting(1..<span.count - 1), hasEscape: hasEscape, text.bytes)
+    return JSONKey.matches(span.extracting(1..<span.count - 1), hasEscape: hasEscape, text.bytes)
   }
 
   /// A copy with its own storage, which does not keep the source buffer alive.
@@ -90,13 +90,13 @@
 
   /// A copy without the whitespace between tokens.
   package var compacted: JSONValue {
-    var (isText, isEscaped) = (false, false)
+    var (isInString, isEscaped) = (false, false)
     let tokens = bytes.filter { byte in
       defer {
-        isText = byte == UInt8(ascii: "\"") && !isEscaped ? !isText : isText
+        isInString = byte == UInt8(ascii: "\"") && !isEscaped ? !isInString : isInString
         isEscaped = byte == UInt8(ascii: "\\") && !isEscaped
       }
-      return isText || byte > 0x20
+      return isInString || byte > 0x20
     }
     return JSONValue(trusted: tokens[...])
   }

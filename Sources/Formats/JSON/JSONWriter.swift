@@ -13,7 +13,7 @@ package struct JSONWriter: Sendable {
 
   package var bytes: [UInt8] = []
   /// Whether the next value or member must be preceded by a comma.
-  private var follows = false
+  private var isCommaPending = false
 
   package init() {}
 
@@ -25,10 +25,10 @@ package struct JSONWriter: Sendable {
   ) throws(Failure) {
     begin()
     bytes.append(ASCII.openBrace)
-    follows = false
+    isCommaPending = false
     try body(&self)
     bytes.append(ASCII.closeBrace)
-    follows = true
+    isCommaPending = true
   }
 
   package mutating func array<Failure: Error>(
@@ -36,10 +36,10 @@ package struct JSONWriter: Sendable {
   ) throws(Failure) {
     begin()
     bytes.append(ASCII.openBracket)
-    follows = false
+    isCommaPending = false
     try body(&self)
     bytes.append(ASCII.closeBracket)
-    follows = true
+    isCommaPending = true
   }
 
   /// Writes a member name. Exactly one value must follow.
@@ -50,13 +50,13 @@ package struct JSONWriter: Sendable {
   package mutating func key(_ name: String) {
     string(name)
     bytes.append(ASCII.colon)
-    follows = false
+    isCommaPending = false
   }
 
   /// Writes a member name given as a literal, which must not contain characters that need escaping.
   package mutating func key(_ name: StaticString) {
     write(named: name.bytes, capacity: 0) { _ in }
-    follows = false
+    isCommaPending = false
   }
 
   package mutating func string(_ value: String) { string(value, named: nil) }
@@ -101,14 +101,14 @@ package struct JSONWriter: Sendable {
       return nil
     }
     bytes.append(ASCII.quote)
-    follows = true
+    isCommaPending = true
     return repertoire
   }
 
   package mutating func int(_ value: some BinaryInteger & CustomStringConvertible) {
     begin()
     bytes.append(contentsOf: value.description.utf8)
-    follows = true
+    isCommaPending = true
   }
 
   package mutating func int(_ value: Int) { int(value, named: nil) }
@@ -149,7 +149,7 @@ package struct JSONWriter: Sendable {
   package mutating func raw(_ value: some Collection<UInt8>) {
     begin()
     bytes.append(contentsOf: value)
-    follows = true
+    isCommaPending = true
   }
 
   package mutating func raw(_ value: ArraySlice<UInt8>) { raw(value, named: nil) }
@@ -164,23 +164,23 @@ package struct JSONWriter: Sendable {
   /// Ends a line of NDJSON. The next value is not preceded by a comma.
   package mutating func endLine() {
     bytes.append(0x0a)
-    follows = false
+    isCommaPending = false
   }
 
   private mutating func begin() {
-    if follows { bytes.append(ASCII.comma) }
+    if isCommaPending { bytes.append(ASCII.comma) }
   }
 
   private mutating func floating(_ value: some BinaryFloatingPoint & LosslessStringConvertible) {
     bytes.append(contentsOf: value.isFinite ? value.description.utf8 : "null".utf8)
     if bytes.suffix(2).elementsEqual([ASCII.dot, ASCII.zero]) { bytes.removeLast(2) }
-    follows = true
+    isCommaPending = true
   }
 
   /// Appends a comma if one is needed, the member name if there is one, and a value of at most `capacity` bytes.
   @inline(__always)
   private mutating func write(named name: Name?, capacity: Int, _ value: (inout TokenBuffer) -> Void) {
-    let needsComma = exchange(&follows, with: true)
+    let needsComma = exchange(&isCommaPending, with: true)
     bytes.append(addingCapacity: (name.map { $0.count + 3 } ?? 0) + capacity + 1) { output in
       output.withUnsafeMutableBufferPointer { space, count in
         var buffer = TokenBuffer(UnsafeMutableBufferPointer(rebasing: space[count...]))

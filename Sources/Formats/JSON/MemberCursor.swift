@@ -9,25 +9,25 @@ package struct MemberCursor {
 
     /// Returns whether the unescaped name equals `text`, which is plain UTF-8.
     package func isNamed(_ text: UnsafeBufferPointer<UInt8>, in bytes: Span<UInt8>) -> Bool {
-      JSONKey.names(bytes.extracting(name), hasEscape: hasEscape, text)
+      JSONKey.matches(bytes.extracting(name), hasEscape: hasEscape, text)
     }
   }
 
-  private var place: Int
+  private var offset: Int
 
   /// Creates a cursor for the object whose opening brace is at the offset `start`.
   @inline(__always)
-  package init(at start: Int, in bytes: Span<UInt8>) { place = Grammar.space(bytes, from: start &+ 1) }
+  package init(at start: Int, in bytes: Span<UInt8>) { offset = Grammar.skipWhitespace(bytes, from: start &+ 1) }
 
   @inline(__always)
   package mutating func next(in bytes: Span<UInt8>) -> Member? {
-    guard bytes[place] != ASCII.closeBrace else { return nil }
-    let stop = StringScan.plainRun(bytes, from: place &+ 1, isUTF8: true)
+    guard bytes[offset] != ASCII.closeBrace else { return nil }
+    let stop = StringScan.plainRun(bytes, from: offset &+ 1, isUTF8: true)
     let nameEnd = Skip.restOfString(bytes, from: stop)
-    let colon = Grammar.space(bytes, from: nameEnd)
-    let start = Grammar.space(bytes, from: colon &+ 1)
+    let colon = Grammar.skipWhitespace(bytes, from: nameEnd)
+    let start = Grammar.skipWhitespace(bytes, from: colon &+ 1)
     let end = Skip.value(bytes, from: start)
-    defer { place = Skip.comma(bytes, from: end) }
-    return Member(name: place &+ 1..<nameEnd &- 1, hasEscape: stop != nameEnd &- 1, value: start..<end)
+    defer { offset = Skip.comma(bytes, from: end) }
+    return Member(name: offset &+ 1..<nameEnd &- 1, hasEscape: stop != nameEnd &- 1, value: start..<end)
   }
 }

@@ -3,11 +3,11 @@ package enum NearestName {
   /// Returns the entry of `names` that `name` is probably a misspelling of. Returns nil if none is close, because a
   /// wrong hint is worse than no hint.
   package static func of(_ name: String, among names: [String]) -> String? {
-    let letters = Array(name.utf8.prefix(40))
-    let near = names.map { ($0, distance(letters, Array($0.utf8))) }.min { $0.1 < $1.1 }
-    if let (found, distance) = near, distance <= max(1, letters.count / 3) { return found }
+    let bytes = Array(name.utf8.prefix(40))
+    let near = names.map { ($0, distance(bytes, Array($0.utf8))) }.min { $0.1 < $1.1 }
+    if let (found, distance) = near, distance <= max(1, bytes.count / 3) { return found }
     // Fall back to a prefix match, so that `timeout` suggests `timeout_s` and `max_body` suggests `max_body_bytes`.
-    return letters.count > 2 ? names.first { $0.hasPrefix(name) } : nil
+    return bytes.count > 2 ? names.first { $0.hasPrefix(name) } : nil
   }
 
   /// Returns the edit distance (optimal string alignment): each substitution, insertion, deletion or transposition of
@@ -15,14 +15,14 @@ package enum NearestName {
   private static func distance(_ left: [UInt8], _ right: [UInt8]) -> Int {
     var before: [Int] = []
     var last = Array(0...right.count)
-    for (row, letter) in left.enumerated() {
+    for (row, byte) in left.enumerated() {
       var next = [row + 1]
       for (column, other) in right.enumerated() {
-        var least = min(last[column] + (letter == other ? 0 : 1), last[column + 1] + 1, next[column] + 1)
-        if row > 0, column > 0, letter == right[column - 1], left[row - 1] == other {
-          least = min(least, before[column - 1] + 1)
+        var cost = min(last[column] + (byte == other ? 0 : 1), last[column + 1] + 1, next[column] + 1)
+        if row > 0, column > 0, byte == right[column - 1], left[row - 1] == other {
+          cost = min(cost, before[column - 1] + 1)
         }
-        next.append(least)
+        next.append(cost)
       }
       (before, last) = (last, next)
     }

@@ -28,40 +28,40 @@ enum Skip {
   /// bracket or brace.
   @inline(__always)
   static func comma(_ bytes: Span<UInt8>, from end: Int) -> Int {
-    let place = Grammar.space(bytes, from: end)
-    return bytes[place] == ASCII.comma ? Grammar.space(bytes, from: place + 1) : place
+    let offset = Grammar.skipWhitespace(bytes, from: end)
+    return bytes[offset] == ASCII.comma ? Grammar.skipWhitespace(bytes, from: offset + 1) : offset
   }
 
   @inline(never)
   private static func escapes(_ bytes: Span<UInt8>, from start: Int) -> Int {
-    var place = start
-    while bytes[place] != ASCII.quote {
-      place = StringScan.plainRun(bytes, from: StringScan.skip(bytes, from: place + 2), isUTF8: true)
+    var offset = start
+    while bytes[offset] != ASCII.quote {
+      offset = StringScan.plainRun(bytes, from: StringScan.skip(bytes, from: offset + 2), isUTF8: true)
     }
-    return place + 1
+    return offset + 1
   }
 
   private static func container(_ bytes: Span<UInt8>, from start: Int) -> Int {
-    var place = start
-    var open = 0
+    var offset = start
+    var depth = 0
     while true {
-      let byte = bytes[place]
-      place = byte == ASCII.quote ? string(bytes, from: place) : place &+ 1
+      let byte = bytes[offset]
+      offset = byte == ASCII.quote ? string(bytes, from: offset) : offset &+ 1
       // `[` and `]` differ from `{` and `}` only in bit 0x20.
-      if byte | 0x20 == ASCII.openBrace { open &+= 1 }
+      if byte | 0x20 == ASCII.openBrace { depth &+= 1 }
       guard byte | 0x20 == ASCII.closeBrace else { continue }
-      open &-= 1
-      if open == 0 { return place }
+      depth &-= 1
+      if depth == 0 { return offset }
     }
   }
 
   private static func scalar(_ bytes: Span<UInt8>, from start: Int) -> Int {
-    var place = start
-    while place < bytes.count {
-      let byte = bytes[place]
+    var offset = start
+    while offset < bytes.count {
+      let byte = bytes[offset]
       if byte == ASCII.comma || byte == ASCII.closeBrace || byte == ASCII.closeBracket || ASCII.isSpace(byte) { break }
-      place += 1
+      offset += 1
     }
-    return place
+    return offset
   }
 }

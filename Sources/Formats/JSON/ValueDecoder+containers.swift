@@ -65,7 +65,7 @@ struct KeyedValues<Key: CodingKey>: KeyedDecodingContainerProtocol {
   /// Returns the value of the member `name`. Among duplicate names, the last one wins.
   private func find(_ name: String) -> JSONValue? {
     guard index.isEmpty else { return index[name] }
-    for place in members.indices.reversed() where members[place].key == name { return members[place].value }
+    for position in members.indices.reversed() where members[position].key == name { return members[position].value }
     return nil
   }
 

@@ -46,7 +46,7 @@ package struct NextArgument: Sendable {
         guard let state = PageState(json: member) else { throw PagingError("state is set by the previous page only") }
         self.state = state
       default:
-        throw PagingError("has no member '\(key.shown)'; known: \(Self.names.dropLast().joined(separator: ", "))")
+        throw PagingError("has no member '\(key.truncated)'; known: \(Self.names.dropLast().joined(separator: ", "))")
       }
     }
   }

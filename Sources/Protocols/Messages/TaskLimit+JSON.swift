@@ -60,7 +60,7 @@ extension TaskLimit {
       outageTimeout = .seconds(seconds)
     default:
       throw TaskLimitError(
-        field: key.shown,
+        field: key.truncated,
         requirement: "is not a field of a limit; use rate_per_s, concurrency, auto or outage_timeout_s")
     }
   }

@@ -110,15 +110,15 @@ struct SubmissionDocument: Sendable {
   }
 
   private mutating func take(_ key: JSONKey, _ value: JSONValue) throws(Problem) {
-    guard seen.insert(key.shown).inserted else {
+    guard seen.insert(key.truncated).inserted else {
       throw .badRequest(
-        "\(key.shown) appears twice; specify it once.", pointer: JSONPointer(tokens: [key.shown]).description)
+        "\(key.truncated) appears twice; specify it once.", pointer: JSONPointer(tokens: [key.truncated]).description)
     }
     switch key {
     case _ where isAddition && !(key == "tasks" || key == "defaults"):
       throw .badRequest(
-        "\(key.shown) is not allowed here; a request that adds to a batch accepts tasks and defaults.",
-        pointer: JSONPointer(tokens: [key.shown]).description)
+        "\(key.truncated) is not allowed here; a request that adds to a batch accepts tasks and defaults.",
+        pointer: JSONPointer(tokens: [key.truncated]).description)
     case "name" where value.isNull, "defaults" where value.isNull, "callback_url" where value.isNull,
       "results_to" where value.isNull, "open" where value.isNull, "template" where value.isNull,
       "take" where value.isNull, "secrets" where value.isNull, "stop_after" where value.isNull:
@@ -162,7 +162,7 @@ struct SubmissionDocument: Sendable {
         throw .badRequest("\(error.pointer): \(error.detail)", pointer: error.pointer.description)
       }
     default:
-      let name = key.shown
+      let name = key.truncated
       throw .badRequest(
         "\(name) is not a known field; a submission has name, tasks, defaults, callback_url, results_to, open, "
           + "template, take, secrets and stop_after.",

@@ -66,7 +66,7 @@ package struct TaskFields: Sendable {
   /// Parses one member of the task object. The first error is stored in `error`, and later members are then ignored.
   package mutating func parseMember(_ key: JSONKey, _ value: JSONValue) {
     guard error == nil else { return }
-    guard let field = TaskField(key) else { return error = Self.unknown(key.shown) }
+    guard let field = TaskField(key) else { return error = Self.unknown(key.truncated) }
     guard !has(field) else {
       return error = TaskSpecError(
         at: JSONPointer(tokens: [field.rawValue]), "\(field.rawValue) appears twice; specify it once")
