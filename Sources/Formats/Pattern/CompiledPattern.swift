@@ -1,4 +1,4 @@
-/// A regular expression compiled to a program for the Pike VM in `PikeMachine`.
+/// A regular expression compiled to a program for the Pike VM in `PikeVM`.
 struct CompiledPattern: Sendable {
   enum Instruction: Sendable {
     /// Matches the given scalar. This and the next four instructions consume one scalar and continue at the next
@@ -18,7 +18,7 @@ struct CompiledPattern: Sendable {
     case match
 
     /// Returns this instruction relocated by `shift`, with its jump targets adjusted.
-    func moved(by shift: Int32) -> Instruction {
+    func relocated(by shift: Int32) -> Instruction {
       switch self {
       case .split(let first, let second): .split(first + shift, second + shift)
       case .jump(let target): .jump(target + shift)
@@ -34,10 +34,10 @@ struct CompiledPattern: Sendable {
   let asciiSets: [ASCIISet]
   /// The number of instructions plus the number of ranges in all character classes, as a measure of memory use.
   let size: Int
-  /// Whether matching needs the case mappings (`foldsCase`) and the Perl classes (`asksClasses`) of each input
+  /// Whether matching needs the case mappings (`foldsCase`) and the Perl classes (`needsClasses`) of each input
   /// character.
   let foldsCase: Bool
-  let asksClasses: Bool
+  let needsClasses: Bool
   /// The number of instructions at which a thread can wait for input, which is also the maximum number of threads.
   let consumerCount: Int
   /// Whether a match can begin only at the start of the text.
@@ -56,7 +56,7 @@ struct CompiledPattern: Sendable {
     asciiSets = sets.map(\.ascii)
     foldsCase =
       sets.contains(where: \.foldsCase) || instructions.contains { if case .folded = $0 { true } else { false } }
-    asksClasses = sets.contains(where: \.asksClasses)
+    needsClasses = sets.contains(where: \.needsClasses)
     consumerCount = instructions.count { instruction in
       switch instruction {
       case .scalar, .folded, .notLineFeed, .everything, .set, .match: true
@@ -67,20 +67,20 @@ struct CompiledPattern: Sendable {
   }
 
   /// Returns the ASCII characters that `instruction` matches.
-  func asciiTaken(by instruction: Instruction) -> ASCIISet {
-    var taken = ASCIISet([])
+  func asciiMatched(by instruction: Instruction) -> ASCIISet {
+    var matched = ASCIISet([])
     switch instruction {
-    case .scalar(let scalar): taken.insert(scalar...scalar)
+    case .scalar(let scalar): matched.insert(scalar...scalar)
     case .folded(let scalar):
-      taken.insert(scalar...scalar)
-      taken.insertOtherCases()
-    case .set(let number): taken = asciiSets[Int(number)]
-    case .everything: taken.invert()
+      matched.insert(scalar...scalar)
+      matched.insertOtherCases()
+    case .set(let number): matched = asciiSets[Int(number)]
+    case .everything: matched.invert()
     case .notLineFeed:
-      taken.insert(0x0a...0x0a)
-      taken.invert()
+      matched.insert(0x0a...0x0a)
+      matched.invert()
     case .split, .jump, .save, .assert, .match: break
     }
-    return taken
+    return matched
   }
 }

@@ -36,8 +36,8 @@ struct Compiler {
       try emit(.save(Int32(2 * number + 1)))
     case .sequence(let parts): for part in parts { try compile(part) }
     case .alternation(let branches): try alternation(branches)
-    case .repetition(let content, let least, let most, let isGreedy):
-      try repetition(content, least: least, most: most, isGreedy: isGreedy)
+    case .repetition(let content, let minimum, let maximum, let isGreedy):
+      try repetition(content, minimum: minimum, maximum: maximum, isGreedy: isGreedy)
     }
   }
 
@@ -50,23 +50,23 @@ struct Compiler {
       instructions[split] = fork(split, isGreedy: true)
     }
     if let last = branches.last { try compile(last) }
-    for end in ends { instructions[end] = .jump(place) }
+    for end in ends { instructions[end] = .jump(nextPC) }
   }
 
   private mutating func repetition(
-    _ content: PatternNode, least: Int, most: Int?, isGreedy: Bool
+    _ content: PatternNode, minimum: Int, maximum: Int?, isGreedy: Bool
   ) throws(PatternError) {
     var block: Range<Int>?
-    guard let most else {
-      for _ in 0..<max(0, least - 1) { try write(content, &block) }
-      return try loop(content, &block, isOptional: least == 0, isGreedy: isGreedy)
+    guard let maximum else {
+      for _ in 0..<max(0, minimum - 1) { try emitCopy(content, &block) }
+      return try loop(content, &block, isOptional: minimum == 0, isGreedy: isGreedy)
     }
-    for _ in 0..<least { try write(content, &block) }
+    for _ in 0..<minimum { try emitCopy(content, &block) }
     // Each optional copy is nested in the previous one: `x{0,2}` compiles as `(?:x(?:x)?)?`.
     var splits: [Int] = []
-    for _ in least..<most {
+    for _ in minimum..<maximum {
       splits.append(try reserve())
-      try write(content, &block)
+      try emitCopy(content, &block)
     }
     for split in splits { instructions[split] = fork(split, isGreedy: isGreedy) }
   }
@@ -75,7 +75,7 @@ struct Compiler {
   ///
   /// The first call compiles `content` and records the range of its instructions in `block`; later calls copy that
   /// range. A subexpression is thus compiled once regardless of the counts around it, and the copies share its sets.
-  private mutating func write(_ content: PatternNode, _ block: inout Range<Int>?) throws(PatternError) {
+  private mutating func emitCopy(_ content: PatternNode, _ block: inout Range<Int>?) throws(PatternError) {
     guard let block else {
       let start = instructions.count
       try compile(content)
@@ -83,8 +83,8 @@ struct Compiler {
       return
     }
     // All jumps in the block target the block itself or the instruction after it, so one shift relocates them.
-    let shift = place - Int32(block.lowerBound)
-    for at in block { try emit(instructions[at].moved(by: shift)) }
+    let shift = nextPC - Int32(block.lowerBound)
+    for at in block { try emit(instructions[at].relocated(by: shift)) }
   }
 
   /// Emits `x+`, or `x*` as `(?:x+)?` if `isOptional` is true. If `x` can match the empty string, a loop that starts
@@ -93,20 +93,20 @@ struct Compiler {
     _ content: PatternNode, _ block: inout Range<Int>?, isOptional: Bool, isGreedy: Bool
   ) throws(PatternError) {
     let split: Int? = isOptional ? try reserve() : nil
-    let start = place
-    try write(content, &block)
-    let end = place + 1
+    let start = nextPC
+    try emitCopy(content, &block)
+    let end = nextPC + 1
     try emit(isGreedy ? .split(start, end) : .split(end, start))
     if let split { instructions[split] = fork(split, isGreedy: isGreedy) }
   }
 
   /// The index of the next instruction to be emitted.
-  private var place: Int32 { Int32(instructions.count) }
+  private var nextPC: Int32 { Int32(instructions.count) }
 
   /// Returns the instruction for the reserved index `split`, which either enters the code that follows it or skips
   /// everything emitted since. A greedy split prefers to enter.
   private func fork(_ split: Int, isGreedy: Bool) -> CompiledPattern.Instruction {
-    isGreedy ? .split(Int32(split + 1), place) : .split(place, Int32(split + 1))
+    isGreedy ? .split(Int32(split + 1), nextPC) : .split(nextPC, Int32(split + 1))
   }
 
   /// Emits a placeholder for an instruction whose target is not known yet, and returns its index for backpatching.

@@ -7,7 +7,7 @@ struct ByteSet: Sendable {
     words[1] |= set.words.high
   }
 
-  mutating func insertBeyondASCII() { (words[2], words[3]) = (.max, .max) }
+  mutating func insertNonASCII() { (words[2], words[3]) = (.max, .max) }
 
   mutating func insert(_ byte: UInt8) { words[Int(byte >> 6)] |= 1 << UInt64(byte & 63) }
 
@@ -26,24 +26,24 @@ enum FirstBytes {
     var bytes: ByteSet? = ByteSet()
     var isAnchored = true
     var seen = [Bool](repeating: false, count: 2 * program.instructions.count)
-    var open = [(place: 0, isBehindStart: false)]
-    while let (place, isBehindStart) = open.popLast() {
-      let state = 2 * place + (isBehindStart ? 1 : 0)
+    var stack = [(place: 0, isBehindStart: false)]
+    while let (pc, isAfterStartAnchor) = stack.popLast() {
+      let state = 2 * pc + (isAfterStartAnchor ? 1 : 0)
       if seen[state] { continue }
       seen[state] = true
-      switch program.instructions[place] {
+      switch program.instructions[pc] {
       case .split(let first, let second):
-        open += [(Int(first), isBehindStart), (Int(second), isBehindStart)]
-      case .jump(let target): open.append((Int(target), isBehindStart))
-      case .save: open.append((place + 1, isBehindStart))
-      case .assert(.textStart): open.append((place + 1, true))
-      case .assert: open.append((place + 1, isBehindStart))
+        stack += [(Int(first), isAfterStartAnchor), (Int(second), isAfterStartAnchor)]
+      case .jump(let target): stack.append((Int(target), isAfterStartAnchor))
+      case .save: stack.append((pc + 1, isAfterStartAnchor))
+      case .assert(.textStart): stack.append((pc + 1, true))
+      case .assert: stack.append((pc + 1, isAfterStartAnchor))
       case .match:
         bytes = nil
-        isAnchored = isAnchored && isBehindStart
+        isAnchored = isAnchored && isAfterStartAnchor
       case let consuming:
         add(consuming, of: program, to: &bytes)
-        isAnchored = isAnchored && isBehindStart
+        isAnchored = isAnchored && isAfterStartAnchor
       }
     }
     return (bytes, isAnchored)
@@ -52,12 +52,12 @@ enum FirstBytes {
   private static func add(
     _ instruction: CompiledPattern.Instruction, of program: CompiledPattern, to bytes: inout ByteSet?
   ) {
-    if case .scalar(let scalar) = instruction, scalar != Decoded.replacement {
+    if case .scalar(let scalar) = instruction, scalar != DecodedScalar.replacement {
       if let first = Unicode.Scalar(scalar).flatMap({ UTF8.encode($0) })?.first { bytes?.insert(first) }
       return
     }
-    bytes?.insert(program.asciiTaken(by: instruction))
+    bytes?.insert(program.asciiMatched(by: instruction))
     // Conservatively accept all non-ASCII bytes, since a precise set is not worth computing.
-    bytes?.insertBeyondASCII()
+    bytes?.insertNonASCII()
   }
 }

@@ -43,7 +43,7 @@ package struct Pattern: Sendable {
   ) throws(PatternError) -> PatternMatch? {
     precondition(bytes.count < Int(Int32.max) && start <= bytes.count, "a text of \(bytes.count) bytes from \(start)")
     let wanted = min(groups ?? groupCount, groupCount)
-    var machine = PikeMachine(program, slotCount: 2 * (wanted + 1), steps: stepsLeft)
+    var machine = PikeVM(program, slotCount: 2 * (wanted + 1), steps: stepsLeft)
     defer { stepsLeft = machine.stepsLeft }
     return try machine.search(bytes, from: start).map { PatternMatch(slots: $0) }
   }

@@ -10,8 +10,8 @@ indirect enum PatternNode: Sendable {
   case sequence([PatternNode])
   /// Alternatives, in priority order.
   case alternation([PatternNode])
-  /// A quantified subexpression. `most` is nil if there is no upper bound.
-  case repetition(PatternNode, least: Int, most: Int?, isGreedy: Bool)
+  /// A quantified subexpression. `maximum` is nil if there is no upper bound.
+  case repetition(PatternNode, minimum: Int, maximum: Int?, isGreedy: Bool)
 
   /// A zero-width assertion about the position between two scalars.
   enum Assertion: Sendable {
@@ -30,7 +30,7 @@ indirect enum PatternNode: Sendable {
     case .group(_, let content): content.isNullable
     case .sequence(let parts): parts.allSatisfy(\.isNullable)
     case .alternation(let branches): branches.contains(where: \.isNullable)
-    case .repetition(let content, let least, _, _): least == 0 || content.isNullable
+    case .repetition(let content, let minimum, _, _): minimum == 0 || content.isNullable
     }
   }
 }

@@ -1,10 +1,10 @@
 extension PatternParser {
   /// Parses a character class, from after its opening bracket through its closing bracket.
   mutating func set(from start: Int) throws(PatternError) -> PatternNode {
-    let isNegated = take("^")
+    let isNegated = consume("^")
     var members = ScalarSet.Members()
     var isFirst = true
-    while isFirst || !take("]") {
+    while isFirst || !consume("]") {
       guard next != nil else { throw error(.unclosedClass, at: start) }
       try member(into: &members, from: start)
       isFirst = false
@@ -14,14 +14,14 @@ extension PatternParser {
 
   /// Parses one item of a character class: a Perl class such as `\d`, a single character or a range.
   private mutating func member(into members: inout ScalarSet.Members, from start: Int) throws(PatternError) {
-    let first = place
-    if follows("[:") { throw error(.posixClass) }
+    let first = position
+    if isNext("[:") { throw error(.posixClass) }
     guard let low = try classScalar(into: &members, from: start) else {
       // A Perl class cannot be a range endpoint. A hyphen after it is literal only before the closing bracket.
-      if follows("-"), !follows("-]") { throw error(.badRange, at: first) }
+      if isNext("-"), !isNext("-]") { throw error(.badRange, at: first) }
       return
     }
-    guard follows("-"), !follows("-]"), take("-") else {
+    guard isNext("-"), !isNext("-]"), consume("-") else {
       members.ranges.append(low...low)
       return
     }
@@ -37,16 +37,16 @@ extension PatternParser {
   private mutating func classScalar(
     into members: inout ScalarSet.Members, from start: Int
   ) throws(PatternError) -> UInt32? {
-    let first = place
+    let first = position
     let scalar = advance()
     guard scalar == "\\" else { return scalar.value }
-    guard let letter = next else { throw error(.unclosedClass, at: start) }
-    if let (kind, isNegated) = Self.namedClass(letter) {
+    guard let escaped = next else { throw error(.unclosedClass, at: start) }
+    if let (kind, isNegated) = Self.namedClass(escaped) {
       advance()
       members.classes.formUnion(kind.bit(isNegated: isNegated))
       return nil
     }
     // Inside a character class, `\b` is a backspace rather than a word boundary.
-    return take("b") ? 0x08 : try escapedScalar(from: first)
+    return consume("b") ? 0x08 : try escapedScalar(from: first)
   }
 }

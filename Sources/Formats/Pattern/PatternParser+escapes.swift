@@ -1,21 +1,23 @@
 extension PatternParser {
   /// Parses an escape sequence outside a character class. The backslash at `start` has already been consumed.
   mutating func escape(from start: Int) throws(PatternError) -> PatternNode {
-    guard let letter = next else { throw error(.trailingBackslash, at: start) }
-    if let (kind, isNegated) = Self.namedClass(letter) {
+    guard let character = next else { throw error(.trailingBackslash, at: start) }
+    if let (kind, isNegated) = Self.namedClass(character) {
       advance()
       return .set(.named(kind, isNegated: isNegated))
     }
-    if let assertion = Self.assertion(letter) {
+    if let assertion = Self.assertion(character) {
       advance()
       return .assertion(assertion)
     }
-    if ("1"..."9").contains(letter) || letter == "k" || letter == "g" { throw error(.backreference, at: start) }
+    if ("1"..."9").contains(character) || character == "k" || character == "g" {
+      throw error(.backreference, at: start)
+    }
     return literal(try escapedScalar(from: start))
   }
 
-  static func namedClass(_ letter: Unicode.Scalar) -> (ScalarClass, isNegated: Bool)? {
-    switch letter {
+  static func namedClass(_ character: Unicode.Scalar) -> (ScalarClass, isNegated: Bool)? {
+    switch character {
     case "d": (.digit, false)
     case "D": (.digit, true)
     case "w": (.word, false)
@@ -26,8 +28,8 @@ extension PatternParser {
     }
   }
 
-  private static func assertion(_ letter: Unicode.Scalar) -> PatternNode.Assertion? {
-    switch letter {
+  private static func assertion(_ character: Unicode.Scalar) -> PatternNode.Assertion? {
+    switch character {
     case "b": .wordBoundary
     case "B": .noWordBoundary
     case "A": .textStart
@@ -52,17 +54,17 @@ extension PatternParser {
     case "x": return try codePoint(digits: 2, from: start)
     case "u": return try codePoint(digits: 4, from: start)
     case "U": return try codePoint(digits: 8, from: start)
-    case let sign:
-      guard sign.isASCII, !ScalarClass.word.contains(sign.value) || sign == "_" else {
+    case let punctuation:
+      guard punctuation.isASCII, !ScalarClass.word.contains(punctuation.value) || punctuation == "_" else {
         throw error(.unknownEscape, at: start)
       }
-      return sign.value
+      return punctuation.value
     }
   }
 
   /// Parses a code point written as exactly `digits` hexadecimal digits, or as one to eight digits in braces.
   private mutating func codePoint(digits: Int, from start: Int) throws(PatternError) -> UInt32 {
-    let inBraces = take("{")
+    let inBraces = consume("{")
     var value: UInt32 = 0
     var count = 0
     while count < (inBraces ? 8 : digits), let digit = next.flatMap({ Character($0).hexDigitValue }), next!.isASCII {
@@ -70,8 +72,8 @@ extension PatternParser {
       value = value << 4 | UInt32(digit)
       count += 1
     }
-    let isWhole = inBraces ? count > 0 && take("}") : count == digits
-    guard isWhole, Unicode.Scalar(value) != nil else { throw error(.badCodePoint, at: start) }
+    let isComplete = inBraces ? count > 0 && consume("}") : count == digits
+    guard isComplete, Unicode.Scalar(value) != nil else { throw error(.badCodePoint, at: start) }
     return value
   }
 }

@@ -3,19 +3,19 @@ extension PatternParser {
   /// `(?i)` yields an empty node and sets the flags for the rest of the enclosing group.
   mutating func group(from start: Int, depth: Int) throws(PatternError) -> PatternNode {
     let outer = flags
-    guard take("?") else {
+    guard consume("?") else {
       let number = try openGroup(name: nil, from: start)
       return .group(number, try content(from: start, depth: depth, restoring: outer))
     }
-    if take(":") { return try content(from: start, depth: depth, restoring: outer) }
-    try refuseUnsupported(from: start)
-    if take("P<") || take("<") {
+    if consume(":") { return try content(from: start, depth: depth, restoring: outer) }
+    try rejectUnsupported(from: start)
+    if consume("P<") || consume("<") {
       let number = try openGroup(name: try name(), from: start)
       return .group(number, try content(from: start, depth: depth, restoring: outer))
     }
     try readFlags(from: start)
-    if take(")") { return .empty }
-    guard take(":") else { throw error(.unknownGroup, at: start) }
+    if consume(")") { return .empty }
+    guard consume(":") else { throw error(.unknownGroup, at: start) }
     return try content(from: start, depth: depth, restoring: outer)
   }
 
@@ -23,23 +23,23 @@ extension PatternParser {
     from start: Int, depth: Int, restoring outer: Flags
   ) throws(PatternError) -> PatternNode {
     let content = try alternation(depth: depth + 1)
-    guard take(")") else { throw error(.unclosedGroup, at: start) }
+    guard consume(")") else { throw error(.unclosedGroup, at: start) }
     flags = outer
     return content
   }
 
-  private func refuseUnsupported(from start: Int) throws(PatternError) {
-    if follows("=") || follows("!") || follows("<=") || follows("<!") { throw error(.lookAround, at: start) }
-    if follows(">") { throw error(.atomicGroup, at: start) }
-    if follows("P=") { throw error(.backreference, at: start) }
+  private func rejectUnsupported(from start: Int) throws(PatternError) {
+    if isNext("=") || isNext("!") || isNext("<=") || isNext("<!") { throw error(.lookAround, at: start) }
+    if isNext(">") { throw error(.atomicGroup, at: start) }
+    if isNext("P=") { throw error(.backreference, at: start) }
   }
 
   /// Parses the group name after `(?<` or `(?P<`, and consumes the closing `>`.
   private mutating func name() throws(PatternError) -> String {
-    let start = place
+    let start = position
     var name = ""
     while let scalar = next, ScalarClass.word.contains(scalar.value) { name.unicodeScalars.append(advance()) }
-    guard take(">"), let first = name.unicodeScalars.first, !ScalarClass.digit.contains(first.value) else {
+    guard consume(">"), let first = name.unicodeScalars.first, !ScalarClass.digit.contains(first.value) else {
       throw error(.badName, at: start)
     }
     return name
@@ -48,16 +48,16 @@ extension PatternParser {
   /// Parses the flags `i`, `m` and `s`. Flags after a `-` are cleared instead of set.
   private mutating func readFlags(from start: Int) throws(PatternError) {
     var turnsOn = true
-    let first = place
+    let first = position
     while let scalar = next, scalar != ")", scalar != ":" {
       switch advance() {
       case "i": flags.foldsCase = turnsOn
       case "m": flags.isMultiline = turnsOn
-      case "s": flags.dotTakesLineFeed = turnsOn
+      case "s": flags.dotMatchesLineFeed = turnsOn
       case "-" where turnsOn: turnsOn = false
       default: throw error(.unknownGroup, at: start)
       }
     }
-    guard place > first else { throw error(.unknownGroup, at: start) }
+    guard position > first else { throw error(.unknownGroup, at: start) }
   }
 }

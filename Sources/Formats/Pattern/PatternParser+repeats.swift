@@ -1,7 +1,7 @@
 extension PatternParser {
   struct Quantifier {
-    let least: Int
-    let most: Int?
+    let minimum: Int
+    let maximum: Int?
     let start: Int
   }
 
@@ -13,32 +13,32 @@ extension PatternParser {
     case .assertion, .empty: throw error(.nothingToRepeat, at: quantifier.start)
     default: break
     }
-    if let most = quantifier.most, most < quantifier.least { throw error(.badRepeat, at: quantifier.start) }
-    guard max(quantifier.least, quantifier.most ?? 0) <= PatternLimits.repeatCount else {
+    if let maximum = quantifier.maximum, maximum < quantifier.minimum { throw error(.badRepeat, at: quantifier.start) }
+    guard max(quantifier.minimum, quantifier.maximum ?? 0) <= PatternLimits.repeatCount else {
       throw error(.repeatTooLarge, at: quantifier.start)
     }
-    let isGreedy = !take("?")
-    let end = place
-    if isGreedy, take("+") { throw error(.possessive, at: end) }
+    let isGreedy = !consume("?")
+    let end = position
+    if isGreedy, consume("+") { throw error(.possessive, at: end) }
     guard try self.quantifier() == nil else { throw error(.nothingToRepeat, at: end) }
-    return .repetition(part, least: quantifier.least, most: quantifier.most, isGreedy: isGreedy)
+    return .repetition(part, minimum: quantifier.minimum, maximum: quantifier.maximum, isGreedy: isGreedy)
   }
 
   /// Consumes `*`, `+`, `?`, `{m}`, `{m,}`, `{m,n}` or `{,n}`, or returns nil. A brace that starts none of these is
   /// left to be parsed as a literal.
   mutating func quantifier() throws(PatternError) -> Quantifier? {
-    let start = place
-    if take("*") { return Quantifier(least: 0, most: nil, start: start) }
-    if take("+") { return Quantifier(least: 1, most: nil, start: start) }
-    if take("?") { return Quantifier(least: 0, most: 1, start: start) }
-    guard take("{") else { return nil }
-    let least = number()
-    let most = take(",") ? number() : least
-    guard least != nil || most != nil, take("}") else {
-      back(to: start)
+    let start = position
+    if consume("*") { return Quantifier(minimum: 0, maximum: nil, start: start) }
+    if consume("+") { return Quantifier(minimum: 1, maximum: nil, start: start) }
+    if consume("?") { return Quantifier(minimum: 0, maximum: 1, start: start) }
+    guard consume("{") else { return nil }
+    let minimum = number()
+    let maximum = consume(",") ? number() : minimum
+    guard minimum != nil || maximum != nil, consume("}") else {
+      rewind(to: start)
       return nil
     }
-    return Quantifier(least: least ?? 0, most: most, start: start)
+    return Quantifier(minimum: minimum ?? 0, maximum: maximum, start: start)
   }
 
   /// Parses a decimal repeat count. It saturates far above `PatternLimits.repeatCount` to avoid overflow.

@@ -7,11 +7,11 @@ struct PatternParser {
     /// Whether `^` and `$` match at the start and end of every line.
     var isMultiline = false
     /// Whether `.` also matches a line feed.
-    var dotTakesLineFeed = false
+    var dotMatchesLineFeed = false
   }
 
   private let scalars: [Unicode.Scalar]
-  private(set) var place = 0
+  private(set) var position = 0
   var flags = Flags()
   /// The names of the capturing groups by group number. Group 0 is the whole match and has no name.
   private(set) var groupNames: [String?] = [nil]
@@ -33,14 +33,14 @@ struct PatternParser {
   mutating func alternation(depth: Int) throws(PatternError) -> PatternNode {
     guard depth <= PatternLimits.nesting else { throw error(.nestedTooDeep) }
     var branches = [try sequence(depth: depth)]
-    while take("|") { branches.append(try sequence(depth: depth)) }
+    while consume("|") { branches.append(try sequence(depth: depth)) }
     return branches.count == 1 ? branches[0] : .alternation(branches)
   }
 
   private mutating func sequence(depth: Int) throws(PatternError) -> PatternNode {
     var parts: [PatternNode] = []
     while let scalar = next, scalar != "|", scalar != ")" {
-      let start = place
+      let start = position
       guard try quantifier() == nil else { throw error(.nothingToRepeat, at: start) }
       let part = try atom(depth: depth)
       parts.append(try repeated(part))
@@ -49,12 +49,12 @@ struct PatternParser {
   }
 
   private mutating func atom(depth: Int) throws(PatternError) -> PatternNode {
-    let start = place
+    let start = position
     switch advance() {
     case "(": return try group(from: start, depth: depth)
     case "[": return try set(from: start)
     case "\\": return try escape(from: start)
-    case ".": return .any(includingLineFeed: flags.dotTakesLineFeed)
+    case ".": return .any(includingLineFeed: flags.dotMatchesLineFeed)
     case "^": return .assertion(flags.isMultiline ? .lineStart : .textStart)
     case "$": return .assertion(flags.isMultiline ? .lineEnd : .textEndOrLastLineFeed)
     case let scalar: return literal(scalar.value)
@@ -62,31 +62,31 @@ struct PatternParser {
   }
 
   func literal(_ scalar: UInt32) -> PatternNode {
-    let hasCase = flags.foldsCase && (LetterCase.lower(scalar) != scalar || LetterCase.upper(scalar) != scalar)
-    return .scalar(hasCase ? LetterCase.lower(scalar) : scalar, foldsCase: hasCase)
+    let hasCase = flags.foldsCase && (CaseMapping.lower(scalar) != scalar || CaseMapping.upper(scalar) != scalar)
+    return .scalar(hasCase ? CaseMapping.lower(scalar) : scalar, foldsCase: hasCase)
   }
 
   // MARK: Scanning
 
-  var next: Unicode.Scalar? { place < scalars.count ? scalars[place] : nil }
+  var next: Unicode.Scalar? { position < scalars.count ? scalars[position] : nil }
 
-  func follows(_ text: String) -> Bool { scalars[place...].starts(with: text.unicodeScalars) }
+  func isNext(_ text: String) -> Bool { scalars[position...].starts(with: text.unicodeScalars) }
 
   /// Consumes and returns the next scalar. The input must not be at its end.
   @discardableResult
   mutating func advance() -> Unicode.Scalar {
-    defer { place += 1 }
-    return scalars[place]
+    defer { position += 1 }
+    return scalars[position]
   }
 
   /// Consumes `text` if it comes next, and returns whether it did.
-  mutating func take(_ text: String) -> Bool {
-    guard follows(text) else { return false }
-    place += text.unicodeScalars.count
+  mutating func consume(_ text: String) -> Bool {
+    guard isNext(text) else { return false }
+    position += text.unicodeScalars.count
     return true
   }
 
-  mutating func back(to place: Int) { self.place = place }
+  mutating func rewind(to position: Int) { self.position = position }
 
   mutating func openGroup(name: String?, from start: Int) throws(PatternError) -> Int {
     guard groupNames.count <= PatternLimits.groups else { throw error(.tooManyGroups, at: start) }
@@ -96,8 +96,8 @@ struct PatternParser {
   }
 
   /// Returns an error at the given scalar index, or at the current one, converted to a UTF-8 offset.
-  func error(_ code: PatternError.Code, at place: Int? = nil) -> PatternError {
-    let passed = scalars[..<(place ?? self.place)]
+  func error(_ code: PatternError.Code, at position: Int? = nil) -> PatternError {
+    let passed = scalars[..<(position ?? self.position)]
     return PatternError(code, at: passed.reduce(0) { $0 + UTF8.width($1) })
   }
 }

@@ -19,7 +19,7 @@ struct ClassBits: OptionSet, Sendable {
 
   init(of scalar: UInt32) {
     let (isWord, isDigit, isSpace) =
-      scalar < 0x80 ? Self.ascii(UInt8(scalar)) : Self.beyondASCII(Unicode.Scalar(scalar) ?? "\u{fffd}")
+      scalar < 0x80 ? Self.ascii(UInt8(scalar)) : Self.nonASCII(Unicode.Scalar(scalar) ?? "\u{fffd}")
     self = [
       ScalarClass.word.bit(isNegated: !isWord), ScalarClass.digit.bit(isNegated: !isDigit),
       ScalarClass.space.bit(isNegated: !isSpace),
@@ -32,7 +32,7 @@ struct ClassBits: OptionSet, Sendable {
     return (isWord, isDigit, byte == 0x20 || (0x09...0x0d).contains(byte))
   }
 
-  private static func beyondASCII(_ scalar: Unicode.Scalar) -> (isWord: Bool, isDigit: Bool, isSpace: Bool) {
+  private static func nonASCII(_ scalar: Unicode.Scalar) -> (isWord: Bool, isDigit: Bool, isSpace: Bool) {
     let category = scalar.properties.generalCategory
     switch category {
     case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .decimalNumber,

@@ -35,21 +35,21 @@ struct ScalarSet: Sendable {
   var rangeCount: Int { ranges.count }
 
   /// Whether testing a non-ASCII character requires its Perl classes.
-  var asksClasses: Bool { !classes.isEmpty }
+  var needsClasses: Bool { !classes.isEmpty }
 
   /// The cost, in VM steps, of testing a non-ASCII character: the comparisons of its binary searches.
   var steps: Int { (1 + (Int.bitWidth - ranges.count.leadingZeroBitCount)) * (foldsCase ? 3 : 1) }
 
-  func contains(_ letter: Letter) -> Bool {
-    letter.scalar < 0x80 ? ascii.contains(letter.scalar) : isMember(letter) != isNegated
+  func contains(_ character: InputCharacter) -> Bool {
+    character.scalar < 0x80 ? ascii.contains(character.scalar) : isMember(character) != isNegated
   }
 
-  private func isMember(_ letter: Letter) -> Bool {
-    if !classes.isDisjoint(with: foldsCase ? letter.foldedClasses : letter.classes) { return true }
-    if inRanges(letter.scalar) { return true }
+  private func isMember(_ character: InputCharacter) -> Bool {
+    if !classes.isDisjoint(with: foldsCase ? character.foldedClasses : character.classes) { return true }
+    if inRanges(character.scalar) { return true }
     guard foldsCase else { return false }
-    return (letter.lower != letter.scalar && inRanges(letter.lower))
-      || (letter.upper != letter.scalar && inRanges(letter.upper))
+    return (character.lower != character.scalar && inRanges(character.lower))
+      || (character.upper != character.scalar && inRanges(character.upper))
   }
 
   private func inRanges(_ scalar: UInt32) -> Bool {

@@ -18,7 +18,7 @@ private struct NaiveSet {
   }
 
   func contains(_ scalar: UInt32) -> Bool {
-    let cases = foldsCase ? [scalar, LetterCase.lower(scalar), LetterCase.upper(scalar)] : [scalar]
+    let cases = foldsCase ? [scalar, CaseMapping.lower(scalar), CaseMapping.upper(scalar)] : [scalar]
     return cases.contains(where: isMember) != isNegated
   }
 
@@ -66,7 +66,7 @@ struct ScalarSetTests {
         foldsCase: .random(using: &random))
       let set = naive.set
       for scalar in scalars {
-        let letter = Letter(scalar, foldsCase: set.foldsCase, asksClasses: set.asksClasses)
+        let letter = InputCharacter(scalar, foldsCase: set.foldsCase, needsClasses: set.needsClasses)
         let isRight = set.contains(letter) == naive.contains(scalar)
         #expect(isRight, "U+\(String(scalar, radix: 16)) in \(naive), seed \(seed)")
       }
@@ -87,7 +87,7 @@ struct ScalarSetTests {
     let (small, large) = (try steps("[ā]x", text), try steps("[\(scattered)]x", text))
     #expect(large - small >= 1000 * 8 && large - small <= 1000 * 16, "\(small) and \(large)")
     // Case folding costs additional steps for its table lookups.
-    #expect(try steps("(?i)[\(scattered)]x", text) - large >= 1000 * Letter.caseSteps)
+    #expect(try steps("(?i)[\(scattered)]x", text) - large >= 1000 * InputCharacter.caseSteps)
     let ascii = String(repeating: "z", count: 1000)
     #expect(try steps("[\(scattered)]x", ascii) < 200)
   }

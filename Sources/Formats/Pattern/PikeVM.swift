@@ -5,31 +5,31 @@
 /// whatever the pattern. Threads are kept in priority order, and each carries its own capture slots. A step takes a few
 /// nanoseconds. Slower work, such as a Unicode table lookup, is done once per scalar and charged to the budget as an
 /// equivalent number of steps.
-struct PikeMachine {
+struct PikeVM {
   /// The number of bytes that `skip` scans in about the time of one step.
-  private static let skippedForOneStep = 16
+  private static let skippedBytesPerStep = 16
   /// The number of words that can be initialized, or copied for a thread, in about the time of one step.
-  private static let wordsForOneStep = 8
+  private static let wordsPerStep = 8
   /// The fixed setup cost of a search, in steps, which covers about six allocations.
-  private static let stepsToBegin = 32
+  private static let setupSteps = 32
 
   private let program: CompiledPattern
   private let slotCount: Int
   /// The cost, in steps, of copying the capture slots of a thread that is added to `next`.
-  private let stepsForSlots: Int
+  private let slotCopySteps: Int
   /// The remaining step budget of the search.
   private(set) var stepsLeft: Int
   /// The thread lists for the current input position and for the next one (`clist` and `nlist` in Cox's article).
-  private var current: Threads
-  private var next: Threads
+  private var current: ThreadList
+  private var next: ThreadList
   /// For each instruction, the last generation in which a thread reached it. The generation increases with each input
   /// position.
   private var seen: [UInt32]
   private var generation: UInt32 = 1
-  private var open: [Open] = []
+  private var stack: [StackFrame] = []
   /// The cached result of the last lookup in each character class: the generation shifted left by one, with the low bit
   /// set if the character matched.
-  private var answers: [UInt64]
+  private var setResults: [UInt64]
   /// The offset and result of the last word boundary test, cached for other threads at the same offset.
   private var boundary = (place: -1, isThere: false)
   /// The capture slots of the thread being followed, with -1 for an unset slot.
@@ -43,109 +43,112 @@ struct PikeMachine {
   /// - Parameter slotCount: The number of capture slots to track. Each slot adds to the cost of every thread.
   init(_ program: CompiledPattern, slotCount: Int, steps: Int) {
     (self.program, self.slotCount, stepsLeft) = (program, slotCount, steps)
-    current = Threads(most: program.consumerCount, slotCount: slotCount)
+    current = ThreadList(capacity: program.consumerCount, slotCount: slotCount)
     next = current
     seen = [UInt32](repeating: 0, count: program.instructions.count)
     captured = [Int32](repeating: -1, count: slotCount)
     match = captured
-    answers = [UInt64](repeating: 0, count: program.sets.count)
+    setResults = [UInt64](repeating: 0, count: program.sets.count)
     let words = program.instructions.count + 2 * program.sets.count + 2 * program.consumerCount * (1 + slotCount)
-    stepsLeft -= Self.stepsToBegin + words / Self.wordsForOneStep
-    stepsForSlots = slotCount / Self.wordsForOneStep
+    stepsLeft -= Self.setupSteps + words / Self.wordsPerStep
+    slotCopySteps = slotCount / Self.wordsPerStep
   }
 
   /// Returns the capture slots of the leftmost-first (Perl) match, or nil if there is no match.
   mutating func search(_ bytes: Span<UInt8>, from start: Int) throws(PatternError) -> [Int32]? {
     let instructions = program.instructions
     let code = instructions.span
-    var place = start
+    var offset = start
     while true {
       if next.count == 0 {
-        if hasMatched || (program.isAnchored && place > 0) { return hasMatched ? match : nil }
-        place = skip(bytes, from: place)
+        if hasMatched || (program.isAnchored && offset > 0) { return hasMatched ? match : nil }
+        offset = skip(bytes, from: offset)
       }
       if !hasMatched {
         for slot in 0..<slotCount { captured[slot] = -1 }
-        follow(0, at: place, in: bytes, code)
+        follow(0, at: offset, in: bytes, code)
       }
       swap(&current, &next)
       next.count = 0
-      let decoded = place < bytes.count ? Decoded.after(place, in: bytes) : nil
+      let decoded = offset < bytes.count ? DecodedScalar.after(offset, in: bytes) : nil
       generation += 1
-      step(over: decoded.map { letter($0.scalar) }, behind: place + (decoded?.length ?? 0), in: bytes, code)
-      guard stepsLeft > 0 else { throw PatternError(.tooManySteps, at: place) }
+      step(
+        over: decoded.map { inputCharacter($0.scalar) }, nextOffset: offset + (decoded?.length ?? 0), in: bytes, code)
+      guard stepsLeft > 0 else { throw PatternError(.tooManySteps, at: offset) }
       guard let decoded else { return hasMatched ? match : nil }
-      place += decoded.length
+      offset += decoded.length
     }
   }
 
   /// Returns the first offset at or after `start` where a match can begin, judging by the program's `firstBytes`.
   private mutating func skip(_ bytes: Span<UInt8>, from start: Int) -> Int {
     guard let firstBytes = program.firstBytes, !program.isAnchored else { return start }
-    var place = start
-    while place < bytes.count, !firstBytes.contains(bytes[place]) { place &+= 1 }
-    stepsLeft &-= (place - start) / Self.skippedForOneStep
-    return place
+    var offset = start
+    while offset < bytes.count, !firstBytes.contains(bytes[offset]) { offset &+= 1 }
+    stepsLeft &-= (offset - start) / Self.skippedBytesPerStep
+    return offset
   }
 
   @inline(__always)
-  private mutating func letter(_ scalar: UInt32) -> Letter {
+  private mutating func inputCharacter(_ scalar: UInt32) -> InputCharacter {
     if scalar >= 0x80 {
-      if program.foldsCase { stepsLeft &-= Letter.caseSteps }
-      if program.asksClasses { stepsLeft &-= Letter.classSteps * (program.foldsCase ? 3 : 1) }
+      if program.foldsCase { stepsLeft &-= InputCharacter.caseSteps }
+      if program.needsClasses { stepsLeft &-= InputCharacter.classSteps * (program.foldsCase ? 3 : 1) }
     }
-    return Letter(scalar, foldsCase: program.foldsCase, asksClasses: program.asksClasses)
+    return InputCharacter(scalar, foldsCase: program.foldsCase, needsClasses: program.needsClasses)
   }
 
-  /// Advances each thread in `current` over `letter`, which is nil at the end of the text. A thread that does not match
-  /// the character dies. A thread that has reached `match` cuts off all lower-priority threads.
+  /// Advances each thread in `current` over `character`, which is nil at the end of the text. A thread that does not
+  /// match the character dies. A thread that has reached `match` cuts off all lower-priority threads.
   private mutating func step(
-    over letter: Letter?, behind place: Int, in bytes: Span<UInt8>, _ code: Span<CompiledPattern.Instruction>
+    over character: InputCharacter?, nextOffset offset: Int, in bytes: Span<UInt8>,
+    _ code: Span<CompiledPattern.Instruction>
   ) {
     for thread in 0..<current.count {
-      let at = Int(current.places[thread])
+      let at = Int(current.programCounters[thread])
       let slots = thread &* slotCount
       if case .match = code[at] {
         for slot in 0..<slotCount { match[slot] = current.slots[slots &+ slot] }
         hasMatched = true
         return
       }
-      guard let letter, takes(letter, with: code[at]) else { continue }
+      guard let character, matches(character, with: code[at]) else { continue }
       for slot in 0..<slotCount { captured[slot] = current.slots[slots &+ slot] }
-      follow(at + 1, at: place, in: bytes, code)
+      follow(at + 1, at: offset, in: bytes, code)
     }
   }
 
   @inline(__always)
-  private mutating func takes(_ letter: Letter, with instruction: CompiledPattern.Instruction) -> Bool {
+  private mutating func matches(_ character: InputCharacter, with instruction: CompiledPattern.Instruction) -> Bool {
     switch instruction {
-    case .scalar(let wanted): letter.scalar == wanted
-    case .folded(let wanted): letter.lower == wanted
-    case .notLineFeed: letter.scalar != 0x0a
+    case .scalar(let wanted): character.scalar == wanted
+    case .folded(let wanted): character.lower == wanted
+    case .notLineFeed: character.scalar != 0x0a
     case .everything: true
     case .set(let number):
-      letter.scalar < 0x80 ? program.asciiSets[Int(number)].contains(letter.scalar) : ask(Int(number), letter)
+      character.scalar < 0x80
+        ? program.asciiSets[Int(number)].contains(character.scalar) : setContains(Int(number), character)
     case .split, .jump, .save, .assert, .match: false
     }
   }
 
-  /// Returns whether the character class `set` contains `letter`. The result is cached per generation, because many
+  /// Returns whether the character class `set` contains `character`. The result is cached per generation, because many
   /// threads can be at copies of the same class.
-  private mutating func ask(_ set: Int, _ letter: Letter) -> Bool {
-    if answers[set] >> 1 == UInt64(generation) { return answers[set] & 1 == 1 }
+  private mutating func setContains(_ set: Int, _ character: InputCharacter) -> Bool {
+    if setResults[set] >> 1 == UInt64(generation) { return setResults[set] & 1 == 1 }
     stepsLeft &-= program.sets[set].steps
-    let takes = program.sets[set].contains(letter)
-    answers[set] = UInt64(generation) << 1 | (takes ? 1 : 0)
-    return takes
+    let isMember = program.sets[set].contains(character)
+    setResults[set] = UInt64(generation) << 1 | (isMember ? 1 : 0)
+    return isMember
   }
 
-  private mutating func holds(_ assertion: PatternNode.Assertion, at place: Int, in bytes: Span<UInt8>) -> Bool {
+  private mutating func holds(_ assertion: PatternNode.Assertion, at offset: Int, in bytes: Span<UInt8>) -> Bool {
     guard assertion == .wordBoundary || assertion == .noWordBoundary else {
-      return assertion.holds(at: place, in: bytes)
+      return assertion.holds(at: offset, in: bytes)
     }
-    if boundary.place != place {
-      stepsLeft &-= 2 * Letter.classSteps
-      boundary = (place, PatternNode.Assertion.wordBoundary.holds(at: place, in: bytes))
+    if boundary.place != offset {
+      stepsLeft &-= 2 * InputCharacter.classSteps
+      boundary = (offset, PatternNode.Assertion.wordBoundary.holds(at: offset, in: bytes))
     }
     return boundary.isThere == (assertion == .wordBoundary)
   }
@@ -155,19 +158,19 @@ struct PikeMachine {
   /// reached.
   @inline(__always)
   private mutating func follow(
-    _ start: Int, at place: Int, in bytes: Span<UInt8>, _ code: Span<CompiledPattern.Instruction>
+    _ start: Int, at offset: Int, in bytes: Span<UInt8>, _ code: Span<CompiledPattern.Instruction>
   ) {
-    follow(chain: start, at: place, in: bytes, code)
-    while let opened = open.popLast() {
-      switch opened {
+    follow(chain: start, at: offset, in: bytes, code)
+    while let frame = stack.popLast() {
+      switch frame {
       case .restore(let slot, let value): captured[Int(slot)] = value
-      case .follow(let instruction): follow(chain: Int(instruction), at: place, in: bytes, code)
+      case .follow(let instruction): follow(chain: Int(instruction), at: offset, in: bytes, code)
       }
     }
   }
 
   private mutating func follow(
-    chain start: Int, at place: Int, in bytes: Span<UInt8>, _ code: Span<CompiledPattern.Instruction>
+    chain start: Int, at offset: Int, in bytes: Span<UInt8>, _ code: Span<CompiledPattern.Instruction>
   ) {
     var at = start
     while seen[at] != generation {
@@ -176,19 +179,19 @@ struct PikeMachine {
       switch code[at] {
       case .jump(let target): at = Int(target)
       case .split(let preferred, let other):
-        open.append(.follow(other))
+        stack.append(.follow(other))
         at = Int(preferred)
       case .save(let slot):
         if slot < slotCount {
-          open.append(.restore(slot: slot, captured[Int(slot)]))
-          captured[Int(slot)] = Int32(truncatingIfNeeded: place)
+          stack.append(.restore(slot: slot, captured[Int(slot)]))
+          captured[Int(slot)] = Int32(truncatingIfNeeded: offset)
         }
         at += 1
       case .assert(let assertion):
-        guard holds(assertion, at: place, in: bytes) else { return }
+        guard holds(assertion, at: offset, in: bytes) else { return }
         at += 1
       case .scalar, .folded, .notLineFeed, .everything, .set, .match:
-        stepsLeft &-= stepsForSlots
+        stepsLeft &-= slotCopySteps
         next.append(at, captured)
         return
       }
@@ -196,30 +199,30 @@ struct PikeMachine {
   }
 }
 
-extension PikeMachine {
+extension PikeVM {
   /// An entry on the explicit stack that `follow` uses instead of recursion: a branch to explore, or a capture slot to
   /// restore.
-  private enum Open {
+  private enum StackFrame {
     case follow(Int32)
     case restore(slot: Int32, Int32)
   }
 
   /// A list of threads in priority order. The arrays are allocated at their maximum size, so they never grow during a
   /// search.
-  private struct Threads {
+  private struct ThreadList {
     var count = 0
-    private(set) var places: [Int32]
+    private(set) var programCounters: [Int32]
     /// The capture slots of all threads, `slotCount` per thread.
     private(set) var slots: [Int32]
 
-    init(most: Int, slotCount: Int) {
-      places = [Int32](repeating: 0, count: most)
-      slots = [Int32](repeating: 0, count: most * slotCount)
+    init(capacity: Int, slotCount: Int) {
+      programCounters = [Int32](repeating: 0, count: capacity)
+      slots = [Int32](repeating: 0, count: capacity * slotCount)
     }
 
     @inline(__always)
-    mutating func append(_ place: Int, _ captured: [Int32]) {
-      places[count] = Int32(truncatingIfNeeded: place)
+    mutating func append(_ pc: Int, _ captured: [Int32]) {
+      programCounters[count] = Int32(truncatingIfNeeded: pc)
       let start = count &* captured.count
       for slot in 0..<captured.count { slots[start &+ slot] = captured[slot] }
       count += 1
@@ -228,17 +231,17 @@ extension PikeMachine {
 }
 
 extension PatternNode.Assertion {
-  func holds(at place: Int, in bytes: Span<UInt8>) -> Bool {
+  func holds(at offset: Int, in bytes: Span<UInt8>) -> Bool {
     switch self {
-    case .textStart: return place == 0
-    case .textEnd: return place == bytes.count
+    case .textStart: return offset == 0
+    case .textEnd: return offset == bytes.count
     case .textEndOrLastLineFeed:
-      return place == bytes.count || (place == bytes.count - 1 && bytes[place] == 0x0a)
-    case .lineStart: return place == 0 || bytes[place - 1] == 0x0a
-    case .lineEnd: return place == bytes.count || bytes[place] == 0x0a
+      return offset == bytes.count || (offset == bytes.count - 1 && bytes[offset] == 0x0a)
+    case .lineStart: return offset == 0 || bytes[offset - 1] == 0x0a
+    case .lineEnd: return offset == bytes.count || bytes[offset] == 0x0a
     case .wordBoundary, .noWordBoundary:
-      let before = Decoded.before(place, in: bytes).map { ScalarClass.word.contains($0) } ?? false
-      let after = place < bytes.count && ScalarClass.word.contains(Decoded.after(place, in: bytes).scalar)
+      let before = DecodedScalar.before(offset, in: bytes).map { ScalarClass.word.contains($0) } ?? false
+      let after = offset < bytes.count && ScalarClass.word.contains(DecodedScalar.after(offset, in: bytes).scalar)
       return (before != after) == (self == .wordBoundary)
     }
   }

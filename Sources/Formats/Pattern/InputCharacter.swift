@@ -2,7 +2,7 @@
 ///
 /// The properties are looked up once per character and shared by all threads, because a Unicode table lookup takes much
 /// longer than one VM step.
-struct Letter {
+struct InputCharacter {
   /// The steps charged for Unicode table lookups on a non-ASCII character: `caseSteps` for its case mappings, and
   /// `classSteps` for the classes of one scalar.
   static let (caseSteps, classSteps) = (16, 4)
@@ -20,12 +20,12 @@ struct Letter {
   ///
   /// - Parameters:
   ///   - foldsCase: Whether to look up the case mappings.
-  ///   - asksClasses: Whether to look up the Perl classes. This is skipped for ASCII, which sets test with a bitmap.
+  ///   - needsClasses: Whether to look up the Perl classes. This is skipped for ASCII, which sets test with a bitmap.
   @inline(__always)
-  init(_ scalar: UInt32, foldsCase: Bool, asksClasses: Bool) {
+  init(_ scalar: UInt32, foldsCase: Bool, needsClasses: Bool) {
     self.scalar = scalar
-    (lower, upper) = foldsCase ? (LetterCase.lower(scalar), LetterCase.upper(scalar)) : (scalar, scalar)
-    guard asksClasses, scalar >= 0x80 else {
+    (lower, upper) = foldsCase ? (CaseMapping.lower(scalar), CaseMapping.upper(scalar)) : (scalar, scalar)
+    guard needsClasses, scalar >= 0x80 else {
       (classes, foldedClasses) = ([], [])
       return
     }
@@ -38,7 +38,7 @@ struct Letter {
 }
 
 /// One-to-one Unicode case mapping. A scalar that would map to several, such as `ß` in uppercase, maps to itself.
-enum LetterCase {
+enum CaseMapping {
   static func lower(_ scalar: UInt32) -> UInt32 {
     if scalar < 128 { return scalar &- 0x41 < 26 ? scalar | 0x20 : scalar }
     return single(Unicode.Scalar(scalar)?.properties.lowercaseMapping) ?? scalar
