@@ -7,8 +7,8 @@ package enum PercentCode {
   /// are invalid in a URL are encoded. `+` and escapes such as `%20` are preserved, because the text may already be
   /// encoded.
   package static func queryValue(_ text: [UInt8]) -> [UInt8] {
-    encoded(text) { place in
-      text[place] == UInt8(ascii: "%") ? isEscape(text, at: place) : staysInQuery.contains(text[place])
+    encoded(text) { index in
+      text[index] == UInt8(ascii: "%") ? isEscape(text, at: index) : allowedInQuery.contains(text[index])
     }
   }
 
@@ -16,7 +16,7 @@ package enum PercentCode {
   /// that is fully percent-encoded, such as `caf%C3%A9+au+lait`, is assumed to be encoded already and left unchanged.
   package static func queryValue(cell text: [UInt8]) -> [UInt8] {
     if text.contains(UInt8(ascii: "%")), queryValue(text) == text { return text }
-    return encoded(text) { !"+=".utf8.contains(text[$0]) && staysInQuery.contains(text[$0]) }
+    return encoded(text) { !"+=".utf8.contains(text[$0]) && allowedInQuery.contains(text[$0]) }
   }
 
   static func decoded(_ text: [UInt8]) -> [UInt8] {
@@ -45,16 +45,16 @@ package enum PercentCode {
 
   /// The reserved characters that can stay unencoded in a query value. `;` is excluded because older servers treat it
   /// like `&`.
-  private static let staysInQuery = Set("+!$'()*,:@/?=".utf8)
+  private static let allowedInQuery = Set("+!$'()*,:@/?=".utf8)
 
   @inline(__always)
-  private static func encoded(_ text: [UInt8], _ stays: (Int) -> Bool) -> [UInt8] {
+  private static func encoded(_ text: [UInt8], _ isAllowed: (Int) -> Bool) -> [UInt8] {
     let digits = Array("0123456789ABCDEF".utf8)
     var result: [UInt8] = []
     result.reserveCapacity(text.count)
-    for place in text.indices {
-      let byte = text[place]
-      if isUnreserved(byte) || stays(place) {
+    for index in text.indices {
+      let byte = text[index]
+      if isUnreserved(byte) || isAllowed(index) {
         result.append(byte)
       } else {
         result.append(UInt8(ascii: "%"))
@@ -65,8 +65,8 @@ package enum PercentCode {
     return result
   }
 
-  private static func isEscape(_ text: [UInt8], at place: Int) -> Bool {
-    place + 2 < text.count && isHexDigit(text[place + 1]) && isHexDigit(text[place + 2])
+  private static func isEscape(_ text: [UInt8], at index: Int) -> Bool {
+    index + 2 < text.count && isHexDigit(text[index + 1]) && isHexDigit(text[index + 2])
   }
 
   private static func isHexDigit(_ byte: UInt8) -> Bool { byte &- 0x30 < 10 || (byte | 0x20) &- 0x61 < 6 }

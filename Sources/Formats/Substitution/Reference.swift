@@ -20,7 +20,7 @@ package struct Reference: Sendable {
     case badName, badMember
     case badPointer(JSONError)
     case unknownFunction(String)
-    case manyFunctions
+    case tooManyFunctions
   }
 
   /// Parses the text of a placeholder, without its braces.
@@ -28,15 +28,16 @@ package struct Reference: Sendable {
   /// - Parameter extended: Whether to accept functions and the names of generated values, which start with `$`, such as
   ///   `$uuid`.
   package init(_ text: String, extended: Bool = false) throws(Problem) {
-    let (path, functions) = extended ? try Self.cut(text) : (text, [])
-    try self.init(path: path, mayBeDrawn: extended)
+    let (path, functions) = extended ? try Self.splitFunctions(text) : (text, [])
+    try self.init(path: path, allowsGenerated: extended)
     self.functions = functions
   }
 
-  private init(path text: String, mayBeDrawn: Bool) throws(Problem) {
+  private init(path text: String, allowsGenerated: Bool) throws(Problem) {
     let path = text.utf8.prefix { $0 != UInt8(ascii: "/") }
     let parts = path.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-    guard let name = parts.first, Self.isName(name.first == UInt8(ascii: "$") && mayBeDrawn ? name.dropFirst() : name)
+    guard let name = parts.first,
+      Self.isName(name.first == UInt8(ascii: "$") && allowsGenerated ? name.dropFirst() : name)
     else { throw .badName }
     guard parts.dropFirst().allSatisfy({ !$0.isEmpty }) else { throw .badMember }
     (self.name, self.path) = (String(decoding: name, as: UTF8.self), text)
@@ -54,7 +55,7 @@ package struct Reference: Sendable {
 
   /// The reference reparsed with its functions as part of the last member name, because a column can be named
   /// `image|url`. Nil if it has no functions or no member name.
-  package var asOneName: Reference? { functions.isEmpty || tokens.isEmpty ? nil : try? Reference(text) }
+  package var asMemberName: Reference? { functions.isEmpty || tokens.isEmpty ? nil : try? Reference(text) }
 
   /// Returns whether `text` is a valid variable name: an ASCII letter or `_`, followed by ASCII letters, digits, `_`
   /// and `-`.
@@ -71,16 +72,16 @@ extension Reference {
   ///
   /// A variable name cannot contain `|`, but a member name can: `row.min|max` refers to a column. After a member name,
   /// therefore, only a known function name counts as a function, and an obvious misspelling of one is an error.
-  private static func cut(_ text: String) throws(Problem) -> (path: String, [TextFunction]) {
+  private static func splitFunctions(_ text: String) throws(Problem) -> (path: String, [TextFunction]) {
     var parts = text.split(separator: "|", omittingEmptySubsequences: false)
     guard parts.count > 1 else { return (text, []) }
     let mayBeName = parts[0].utf8.contains { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: "/") }
     var functions: [TextFunction] = []
     while parts.count > 1, let word = parts.last.map(trimmed) {
       if let function = TextFunction(rawValue: word) {
-        guard functions.count < TextFunction.most else { throw .manyFunctions }
+        guard functions.count < TextFunction.maxChainLength else { throw .tooManyFunctions }
         functions.insert(function, at: 0)
-      } else if mayBeName, !TextFunction.isMeant(by: word) {
+      } else if mayBeName, !TextFunction.isNearMiss(by: word) {
         break
       } else {
         throw .unknownFunction(word)

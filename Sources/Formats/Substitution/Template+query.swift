@@ -3,10 +3,10 @@ extension Template {
   /// If so, delimiters in its value must be encoded so that they do not end the parameter.
   ///
   /// - Parameter written: The part of the URL that has been rendered so far.
-  package static func isQueryValue(_ place: Int, of pieces: [Piece], after written: [UInt8]) -> Bool {
-    guard place > 0, case .literal = pieces[place - 1], written.last == UInt8(ascii: "=") else { return false }
-    if place + 1 < pieces.count {
-      guard case .literal(let next) = pieces[place + 1], next.utf8.first == UInt8(ascii: "&") || next.hasPrefix("#")
+  package static func isQueryValue(_ index: Int, of pieces: [Piece], after written: [UInt8]) -> Bool {
+    guard index > 0, case .literal = pieces[index - 1], written.last == UInt8(ascii: "=") else { return false }
+    if index + 1 < pieces.count {
+      guard case .literal(let next) = pieces[index + 1], next.utf8.first == UInt8(ascii: "&") || next.hasPrefix("#")
       else { return false }
     }
     guard let mark = written.firstIndex(of: UInt8(ascii: "?")), !written.contains(UInt8(ascii: "#")) else {

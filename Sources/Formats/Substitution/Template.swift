@@ -30,10 +30,10 @@ package indirect enum Template: Sendable {
   /// Splits `text` into literals and placeholders. `\{{` is the escape for a literal `{{`.
   ///
   /// - Parameter extended: Whether to accept functions and `$` names, as in `Reference`.
-  /// - Throws: The error that `refused` creates from a description of the syntax error. The description is a sentence
+  /// - Throws: The error that `makeError` creates from a description of the syntax error. The description is a sentence
   ///   without its subject, such as "has a {{ that is never closed".
   package static func pieces<Failure: Error>(
-    of text: String, extended: Bool = false, _ refused: (String) -> Failure
+    of text: String, extended: Bool = false, _ makeError: (String) -> Failure
   ) throws(Failure) -> [Piece] {
     let bytes = Array(text.utf8)
     var pieces: [Piece] = []
@@ -51,12 +51,12 @@ package indirect enum Template: Sendable {
       while start < rest.endIndex, rest[start] == openBrace { start += 1 }
       literal += rest[..<(start - 2)]
       guard let closing = pair(closeBrace, in: rest[start...]) else {
-        throw refused("has a {{ that is never closed; write literal braces as \\{{")
+        throw makeError("has a {{ that is never closed; write literal braces as \\{{")
       }
       let inside = String(decoding: trimmed(rest[start..<closing]), as: UTF8.self)
       let reference: Reference
       do throws(Reference.Problem) { reference = try Reference(inside, extended: extended) } catch {
-        throw refused(complaint(error, about: "{{\(inside)}}"))
+        throw makeError(errorMessage(error, about: "{{\(inside)}}"))
       }
       if !literal.isEmpty { pieces.append(.literal(String(decoding: literal, as: UTF8.self))) }
       pieces.append(.reference(reference))
@@ -77,7 +77,7 @@ package indirect enum Template: Sendable {
     return (bytes.startIndex..<bytes.endIndex - 1).first { bytes[$0] == byte && bytes[$0 + 1] == byte }
   }
 
-  package static func complaint(_ problem: Reference.Problem, about text: String) -> String {
+  package static func errorMessage(_ problem: Reference.Problem, about text: String) -> String {
     switch problem {
     case .badName: "has '\(text)', which is not a valid variable name: a letter or _, then letters, digits, _ and -"
     case .badMember: "has '\(text)', in which a name is missing before or after a dot"
@@ -85,7 +85,7 @@ package indirect enum Template: Sendable {
     case .unknownFunction(let name):
       "has '\(text)', but there is no function '\(name)': did you mean \(TextFunction.nearest(to: name))? Functions: "
         + TextFunction.allCases.map(\.rawValue).joined(separator: ", ")
-    case .manyFunctions: "has '\(text)': a placeholder has at most \(TextFunction.most) functions"
+    case .tooManyFunctions: "has '\(text)': a placeholder has at most \(TextFunction.maxChainLength) functions"
     }
   }
 

@@ -12,14 +12,14 @@ package enum TextFunction: String, CaseIterable, Sendable {
   case base64
   /// Removes leading and trailing Unicode whitespace, including no-break spaces and U+FEFF.
   case trim
-  /// Parses a number as a web page displays it. See `ShownNumber`.
+  /// Parses a number as a web page displays it. See `LocalizedNumber`.
   case number
   /// Inserts the text into a URL without encoding or validation. See `URLSlot`.
   case raw
 
   /// The maximum number of functions in one placeholder. Each can lengthen the text, so an unbounded chain could grow
   /// it without limit.
-  package static let most = 8
+  package static let maxChainLength = 8
 
   /// An error for input that a function cannot convert. `cause` is a sentence that quotes the input.
   package struct Failure: Error { package let cause: String }
@@ -32,14 +32,14 @@ package enum TextFunction: String, CaseIterable, Sendable {
     case .base64: Array(Base64.encode(text).utf8)
     case .raw: text
     case .trim: Self.trimmed(text)
-    case .number: try ShownNumber.json(of: text)
+    case .number: try LocalizedNumber.json(of: text)
     }
   }
 
   private static func trimmed(_ text: [UInt8]) -> [UInt8] {
-    func isBlank(_ scalar: Unicode.Scalar) -> Bool { scalar.properties.isWhitespace || scalar == "\u{feff}" }
-    var scalars = String(decoding: text, as: UTF8.self).unicodeScalars.drop(while: isBlank)
-    while let last = scalars.last, isBlank(last) { scalars.removeLast() }
+    func isWhitespace(_ scalar: Unicode.Scalar) -> Bool { scalar.properties.isWhitespace || scalar == "\u{feff}" }
+    var scalars = String(decoding: text, as: UTF8.self).unicodeScalars.drop(while: isWhitespace)
+    while let last = scalars.last, isWhitespace(last) { scalars.removeLast() }
     return Array(String(scalars).utf8)
   }
 }
@@ -49,15 +49,15 @@ package enum TextFunction: String, CaseIterable, Sendable {
 extension TextFunction {
   /// Returns the function whose name is most similar to `name`.
   package static func nearest(to name: String) -> TextFunction {
-    func unlikeness(_ function: TextFunction) -> Int {
+    func relativeDistance(_ function: TextFunction) -> Int {
       100 * function.distance(to: name) / max(function.rawValue.utf8.count, name.utf8.count)
     }
-    return allCases.min { unlikeness($0) < unlikeness($1) } ?? .url
+    return allCases.min { relativeDistance($0) < relativeDistance($1) } ?? .url
   }
 
   /// Returns whether `name` is evidently meant to be a function: a misspelling, or a name that other tools use, such as
   /// `urlencode`.
-  static func isMeant(by name: String) -> Bool {
+  static func isNearMiss(by name: String) -> Bool {
     // `raw` is excluded because too many words, such as `row`, are one edit away from it.
     let function = nearest(to: name)
     return function != .raw && function.distance(to: name) <= (name.utf8.count < 5 ? 1 : 2)
@@ -69,12 +69,12 @@ extension TextFunction {
     let (own, other) = (Array(rawValue.utf8), name.utf8.prefix(32).map { $0 | 0x20 })
     if other.count > own.count, other.starts(with: own) { return 1 }
     var rows = [Array(0...other.count)]
-    for (place, letter) in own.enumerated() {
-      var row = [place + 1]
+    for (index, byte) in own.enumerated() {
+      var row = [index + 1]
       for (column, found) in other.enumerated() {
-        var steps = min(rows[place][column] + (letter == found ? 0 : 1), rows[place][column + 1] + 1, row[column] + 1)
-        if place > 0, column > 0, letter == other[column - 1], own[place - 1] == found {
-          steps = min(steps, rows[place - 1][column - 1] + 1)
+        var steps = min(rows[index][column] + (byte == found ? 0 : 1), rows[index][column + 1] + 1, row[column] + 1)
+        if index > 0, column > 0, byte == other[column - 1], own[index - 1] == found {
+          steps = min(steps, rows[index - 1][column - 1] + 1)
         }
         row.append(steps)
       }

@@ -56,8 +56,8 @@ package struct URLSlot {
     guard hasSideEffects || value.contains(where: \.endsPath) else { return value }
     if written.last == .slash, !isNull, !value.isEmpty, value.allSatisfy(\.isAlphanumeric) { return value }
     let slot = URLSlot(written: written, following: pieces[(index + 1)...].prefix(lookahead))
-    let isPath = slot.takesPath(value, name: name())
-    if !isPath, slot.isCertainlyName(value) { return PercentCode.encoded(value) }
+    let isPath = slot.isPathValue(value, name: name())
+    if !isPath, slot.hasLiteralDelimiter(value) { return PercentCode.encoded(value) }
     guard hasSideEffects else { return value }
     switch slot.part {
     case .start: try slot.check(base: value)
@@ -67,7 +67,7 @@ package struct URLSlot {
       try slot.check(path: value, isWhole: isPath, allowsSlashes: value.contains { $0 != .slash } && isFromServer())
       // Servlet containers split a segment at `;`, which starts its matrix parameters.
       guard !isPath, value.contains(.semicolon) else { break }
-      if value.contains(.equals) { try slot.refuse(";", in: value) }
+      if value.contains(.equals) { try slot.reject(";", in: value) }
       return value.flatMap { $0 == .semicolon ? Array("%3B".utf8) : [$0] }
     case .query: try slot.check(query: value)
     case .fragment: break
@@ -76,7 +76,9 @@ package struct URLSlot {
   }
 
   private init(written: [UInt8], following: ArraySlice<Template.Piece>) {
-    let rest = following.flatMap { if case .literal(let text) = $0 { Array(text.utf8) } else { [UInt8.letter] } }
+    let rest = following.flatMap {
+      if case .literal(let text) = $0 { Array(text.utf8) } else { [UInt8.placeholderMask] }
+    }
     after = Self.masked(rest).prefix { $0 != .hash }
     let url = Self.masked(written)
     // A leading placeholder is a base URL that the node substitutes later. It may include a path and a query.
@@ -99,7 +101,7 @@ package struct URLSlot {
     guard text.contains(UInt8(ascii: "{")) else { return text }
     var (masked, rest) = ([UInt8](), text[...])
     while let open = rest.firstRange(of: "{{".utf8), let close = rest[open.upperBound...].firstRange(of: "}}".utf8) {
-      masked += rest[..<open.lowerBound] + [.letter]
+      masked += rest[..<open.lowerBound] + [.placeholderMask]
       rest = rest[close.upperBound...]
     }
     return masked + rest
@@ -112,7 +114,7 @@ package struct URLSlot {
   private var isInUserInfo: Bool { after.prefix { $0 != .slash && $0 != .question }.contains(.at) }
 
   /// Returns whether the value is a path rather than a single path segment.
-  private func takesPath(_ value: [UInt8], name: String) -> Bool {
+  private func isPathValue(_ value: [UInt8], name: String) -> Bool {
     guard part == .path || part == .authority && !isInUserInfo else { return false }
     if followsWord || before.last == UInt8(ascii: "]"), value.first == .slash || value.first == .question {
       return true
@@ -123,7 +125,7 @@ package struct URLSlot {
 
   /// Returns whether a `#` or `?` in the value must be data. As URL syntax, it would start an empty fragment or query,
   /// or cut off the rest of the template's path.
-  private func isCertainlyName(_ value: [UInt8]) -> Bool {
+  private func hasLiteralDelimiter(_ value: [UInt8]) -> Bool {
     guard part == .path, let mark = value.firstIndex(where: \.endsPath), mark > 0, value.first(of: "/\\=%") == nil
     else { return false }
     return pathContinues || mark == value.count - 1 && after.first?.isAlphanumeric != true
@@ -131,18 +133,18 @@ package struct URLSlot {
 
   // MARK: Validation for requests with side effects
 
-  private func refuse(_ delimiters: String, in value: [UInt8], fix: TextFunction? = .url) throws(Ambiguity) {
+  private func reject(_ delimiters: String, in value: [UInt8], fix: TextFunction? = .url) throws(Ambiguity) {
     if let byte = value.first(of: delimiters) { throw Ambiguity(cause: "contains '\(Unicode.Scalar(byte))'", fix: fix) }
   }
 
   /// Rejects a base URL or path that would turn the rest of the template into its fragment or query.
   private func check(base value: [UInt8]) throws(Ambiguity) {
     guard let next = after.first else { return }
-    try refuse("/?.".utf8.contains(next) ? "#?" : "#", in: value, fix: nil)
+    try reject("/?.".utf8.contains(next) ? "#?" : "#", in: value, fix: nil)
   }
 
   private func check(authority value: [UInt8]) throws(Ambiguity) {
-    if isInUserInfo { return try refuse("/\\?#", in: value) }
+    if isInUserInfo { return try reject("/\\?#", in: value) }
     let beginsHost = before.isEmpty || before.last == .at
     // In `https://example.com{{path}}`, a value without a leading slash would extend the host or the port.
     let isForPath = followsWord && after.isEmpty && before.first(of: ".:") != nil
@@ -150,8 +152,8 @@ package struct URLSlot {
       throw Ambiguity(cause: "is empty", fix: nil)
     }
     if isForPath, value.first != .colon { throw Ambiguity(cause: "follows the host without a '/'", fix: nil) }
-    let isBase = beginsHost && after.first.map { $0 == .slash || $0 == .question || $0 == .letter } ?? true
-    if isBase { try check(base: value) } else { try refuse("/\\?#@", in: value, fix: nil) }
+    let isBase = beginsHost && after.first.map { $0 == .slash || $0 == .question || $0 == .placeholderMask } ?? true
+    if isBase { try check(base: value) } else { try reject("/\\?#@", in: value, fix: nil) }
   }
 
   private func check(path value: [UInt8], isWhole: Bool, allowsSlashes: Bool) throws(Ambiguity) {
@@ -165,14 +167,14 @@ package struct URLSlot {
     let path = Array(value.prefix { !$0.endsPath })
     if hasDotSegment(with: path) { throw Ambiguity(cause: "makes a '.' or '..' segment", fix: nil) }
     if !isWhole {
-      try refuse(allowsSlashes ? "\\?#" : "/\\?#", in: value)
+      try reject(allowsSlashes ? "\\?#" : "/\\?#", in: value)
     } else if value.last?.endsPath == true {
-      try refuse("?#", in: value, fix: value.contains(.slash) ? nil : .url)
+      try reject("?#", in: value, fix: value.contains(.slash) ? nil : .url)
     } else if value.first != .slash, value.first != .question {
-      try refuse(value.contains(.equals) ? "#" : "?#", in: value, fix: value.contains(.slash) ? nil : .url)
+      try reject(value.contains(.equals) ? "#" : "?#", in: value, fix: value.contains(.slash) ? nil : .url)
     }
     try check(base: value)
-    if !isWhole, PercentCode.hasAccidentalEscape(path) { try refuse("%", in: path) }
+    if !isWhole, PercentCode.hasAccidentalEscape(path) { try reject("%", in: path) }
   }
 
   /// Returns whether inserting `path` creates a `.` or `..` segment, even a percent-encoded one. nginx decodes `%2F`
@@ -192,14 +194,14 @@ package struct URLSlot {
   private func check(query value: [UInt8]) throws(Ambiguity) {
     let parameter = before[(before.lastIndex(of: .ampersand) ?? before.startIndex)...]
     let isPart = parameter.contains(.equals) && value.first != .ampersand || after.first == .equals
-    try refuse(isPart ? "#&" : "#", in: value, fix: isPart ? .url : nil)
+    try reject(isPart ? "#&" : "#", in: value, fix: isPart ? .url : nil)
   }
 }
 
 extension UInt8 {
   fileprivate static let (slash, question, hash) = (UInt8(ascii: "/"), UInt8(ascii: "?"), UInt8(ascii: "#"))
   fileprivate static let (ampersand, equals, at) = (UInt8(ascii: "&"), UInt8(ascii: "="), UInt8(ascii: "@"))
-  fileprivate static let (dot, colon, letter) = (UInt8(ascii: "."), UInt8(ascii: ":"), UInt8(ascii: "x"))
+  fileprivate static let (dot, colon, placeholderMask) = (UInt8(ascii: "."), UInt8(ascii: ":"), UInt8(ascii: "x"))
   fileprivate static let (plus, percent, semicolon) = (UInt8(ascii: "+"), UInt8(ascii: "%"), UInt8(ascii: ";"))
 
   fileprivate var endsPath: Bool { self == .question || self == .hash }

@@ -193,7 +193,7 @@ struct PlanReader {
       )
     }
     guard case .response(let wanted) = meaning else {
-      if let name = reference.asOneName, isConstant(name) { return name }
+      if let name = reference.asMemberName, isConstant(name) { return name }
       return reference
     }
     let reference = reference.ofAnswer
@@ -204,7 +204,7 @@ struct PlanReader {
     guard let member = ResponseMember(rawValue: first) else {
       // No part of an answer has a | in its name: what stands behind it was meant as a function.
       if let word = first.split(separator: "|").last, first.contains("|") {
-        throw refused(field, Template.complaint(.unknownFunction(String(word)), about: reference.text))
+        throw refused(field, Template.errorMessage(.unknownFunction(String(word)), about: reference.text))
       }
       let members = ResponseMember.allCases.map(\.rawValue).joined(separator: ", ")
       throw refused(field, "asks for '\(reference.text)'; a response has \(members)")

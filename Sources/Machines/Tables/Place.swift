@@ -24,7 +24,9 @@ struct Place: Hashable, Sendable {
   init(_ text: String) {
     var parts = text.split(separator: "|", omittingEmptySubsequences: false)
     var functions: [TextFunction] = []
-    while parts.count > 1, functions.count < TextFunction.most, let name = parts.last.map({ Heading.normal($0.utf8) }) {
+    while parts.count > 1, functions.count < TextFunction.maxChainLength,
+      let name = parts.last.map({ Heading.normal($0.utf8) })
+    {
       if let function = TextFunction(rawValue: name) {
         functions.insert(function, at: 0)
       } else if name == "json" {

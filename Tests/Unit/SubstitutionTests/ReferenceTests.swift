@@ -21,8 +21,8 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
     #expect(try parts("row/a|b|url") == #"row ["a|b"] ["url"]"#)
     #expect(try parts("row/a |b ") == #"row ["a |b "] []"#)
     #expect(try parts("row.a|url", extended: false) == #"row ["a|url"] []"#)
-    #expect(try Reference("row.a|url", extended: true).asOneName?.tokens == ["a|url"])
-    #expect(try Reference("row|url", extended: true).asOneName == nil)
+    #expect(try Reference("row.a|url", extended: true).asMemberName?.tokens == ["a|url"])
+    #expect(try Reference("row|url", extended: true).asMemberName == nil)
   }
 
   @Test(
@@ -33,15 +33,17 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
     ])
   func unknown(_ text: String, _ nearest: String) {
     let problem = #expect(throws: Reference.Problem.self) { try Reference(text, extended: true) }
-    let complaint = problem.map { Template.complaint($0, about: text) } ?? ""
+    let complaint = problem.map { Template.errorMessage($0, about: text) } ?? ""
     #expect(complaint.contains("did you mean \(nearest)?"), "\(complaint)")
   }
 
   @Test("the number of functions in a reference is limited")
   func many() throws {
     let chain = { String(repeating: "|trim", count: $0) }
-    #expect(try Reference("q" + chain(TextFunction.most), extended: true).functions.count == TextFunction.most)
-    for count in [TextFunction.most + 1, 200_000] {
+    #expect(
+      try Reference("q" + chain(TextFunction.maxChainLength), extended: true).functions.count
+        == TextFunction.maxChainLength)
+    for count in [TextFunction.maxChainLength + 1, 200_000] {
       #expect(throws: Reference.Problem.self) { try Reference("q" + chain(count), extended: true) }
     }
   }

@@ -220,14 +220,14 @@ package struct TaskTemplate: Sendable {
       throw Refusal(message: "{{\(reference.text)}} names no pool", source: nil)
     }
     // A column may be called `link|url`.
-    if let column = reference.asOneName, let value = items[source].at(JSONPointer(tokens: column.tokens)) {
+    if let column = reference.asMemberName, let value = items[source].at(JSONPointer(tokens: column.tokens)) {
       return value
     }
     guard let value = items[source].at(JSONPointer(tokens: reference.tokens)) else {
       throw Refusal(message: "{{\(reference.text)}} does not exist", source: source)
     }
     guard !reference.functions.isEmpty else { return value }
-    do throws(TextFunction.Failure) { return try reference.changed(value) } catch {
+    do throws(TextFunction.Failure) { return try reference.applyingFunctions(value) } catch {
       throw Refusal(message: "{{\(reference.text)}}: \(error.cause)", source: source)
     }
   }

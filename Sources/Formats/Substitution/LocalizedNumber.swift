@@ -13,57 +13,61 @@ internal import JSON
 /// - Digit groups have three digits. In the Indian numbering system, groups before the last one have two: `12,34,567`.
 ///
 /// Any other text is rejected, because it is unclear which number is meant by `12k`, `20 %`, `3 for $5` or `12:30`.
-struct ShownNumber {
-  private enum Mark { case point, comma, apostrophe, blank }
+struct LocalizedNumber {
+  private enum Separator { case point, comma, apostrophe, space }
 
-  private static let longest = 100
+  private static let maxBytes = 100
 
-  /// The digit groups. `marks` holds the separator between each two consecutive groups.
+  /// The digit groups. `separators` holds the separator between each two consecutive groups.
   private var groups = [""]
-  private var marks: [Mark] = []
+  private var separators: [Separator] = []
 
   /// Parses `text` and returns it as a JSON number, with all significant digits and no redundant zeros.
   static func json(of text: [UInt8]) throws(TextFunction.Failure) -> [UInt8] {
-    let shown = String(decoding: text.prefix(longest), as: UTF8.self)
-    func refused(_ why: String) -> TextFunction.Failure {
-      TextFunction.Failure(cause: "'\(shown)\(text.count > longest ? "…" : "")' \(why)")
+    let shown = String(decoding: text.prefix(maxBytes), as: UTF8.self)
+    func failure(_ reason: String) -> TextFunction.Failure {
+      TextFunction.Failure(cause: "'\(shown)\(text.count > maxBytes ? "…" : "")' \(reason)")
     }
     let scalars = Array(shown.unicodeScalars)
-    guard text.count <= longest, let first = scalars.firstIndex(where: isDigit),
+    guard text.count <= maxBytes, let first = scalars.firstIndex(where: isDigit),
       let last = scalars.lastIndex(where: isDigit)
-    else { throw refused("is not a number") }
+    else { throw failure("is not a number") }
     // Accept scientific notation such as `1.5e-7` as it is.
     if let value = try? JSONValue.parse(text), value.kind == .number, shown.contains(where: { "eE".contains($0) }) {
       return Array(value.bytes)
     }
-    var number = ShownNumber()
+    var number = LocalizedNumber()
     guard let sign = number.read(before: scalars[..<first]), number.read(scalars[first...last]),
-      number.read(behind: scalars[(last + 1)...])
-    else { throw refused("is not a single number with an optional currency: take that out with a regex") }
-    if let readings = number.readings {
-      throw refused("may be \(readings): take the digits before and after the separator with a regex each")
+      number.read(after: scalars[(last + 1)...])
+    else { throw failure("is not a single number with an optional currency: take that out with a regex") }
+    if let ambiguousInterpretations = number.ambiguousInterpretations {
+      throw failure(
+        "may be \(ambiguousInterpretations): take the digits before and after the separator with a regex each")
     }
-    guard let value = number.value else { throw refused("has invalid digit separators") }
+    guard let value = number.value else { throw failure("has invalid digit separators") }
     return Array((value == "0" ? value : sign + value).utf8)
   }
 
   // MARK: Interpreting separators
 
   /// The two interpretations of an ambiguous number, for the error message, or nil if it is unambiguous.
-  private var readings: String? {
-    guard marks == [.point] || marks == [.comma], groups[1].utf8.count == 3, Self.areThousands(groups[...]) else {
+  private var ambiguousInterpretations: String? {
+    guard separators == [.point] || separators == [.comma], groups[1].utf8.count == 3, Self.areThousands(groups[...])
+    else {
       return nil
     }
     return "\(groups[0])\(groups[1]) or \(groups[0]).\(groups[1])"
   }
 
   private var value: String? {
-    let last = marks.last
-    let hasDecimals = (last == .point || last == .comma) && !marks.dropLast().contains { $0 == last }
-    let whole = groups.dropLast(hasDecimals ? 1 : 0)
-    let parting = marks.dropLast(hasDecimals ? 1 : 0)
-    guard parting.allSatisfy({ $0 == parting.first }), whole.count == 1 || Self.areThousands(whole) else { return nil }
-    let digits = whole.joined().drop { $0 == "0" }
+    let last = separators.last
+    let hasDecimals = (last == .point || last == .comma) && !separators.dropLast().contains { $0 == last }
+    let integerGroups = groups.dropLast(hasDecimals ? 1 : 0)
+    let groupSeparators = separators.dropLast(hasDecimals ? 1 : 0)
+    guard groupSeparators.allSatisfy({ $0 == groupSeparators.first }),
+      integerGroups.count == 1 || Self.areThousands(integerGroups)
+    else { return nil }
+    let digits = integerGroups.joined().drop { $0 == "0" }
     var decimals = hasDecimals ? groups[groups.count - 1][...] : ""
     while decimals.last == "0" { decimals.removeLast() }
     return (digits.isEmpty ? "0" : String(digits)) + (decimals.isEmpty ? "" : ".\(decimals)")
@@ -83,8 +87,8 @@ struct ShownNumber {
     for scalar in scalars {
       if Self.isDigit(scalar) {
         groups[groups.count - 1].unicodeScalars.append(scalar)
-      } else if let mark = Self.mark(scalar) {
-        marks.append(mark)
+      } else if let separator = Self.separator(scalar) {
+        separators.append(separator)
         groups.append("")
       } else {
         return false
@@ -102,21 +106,21 @@ struct ShownNumber {
     if !Self.isCurrency(others[...]) {
       // The number may start with its decimal separator, as in `$.99`.
       guard let last = others.last, last == "." || last == ",", Self.isCurrency(others.dropLast()) else { return nil }
-      marks.append(.point)
+      separators.append(.point)
       groups.append("")
     }
     return signs.isEmpty || signs == ["+"] ? "" : "-"
   }
 
   /// Parses the text after the last digit, and returns whether it is a valid suffix of a number.
-  private mutating func read(behind scalars: ArraySlice<Unicode.Scalar>) -> Bool {
+  private mutating func read(after scalars: ArraySlice<Unicode.Scalar>) -> Bool {
     var rest = scalars
     if let first = rest.first, first == "." || first == "," {
       rest.removeFirst()
       let dashes = rest.prefix { "-\u{2013}\u{2014}".unicodeScalars.contains($0) }
       // `12,-` means zero cents. A point or comma without dashes is punctuation from the surrounding sentence.
       if !dashes.isEmpty {
-        marks.append(first == "." ? .point : .comma)
+        separators.append(first == "." ? .point : .comma)
         groups.append("")
       }
       rest = rest.dropFirst(dashes.count)
@@ -126,12 +130,12 @@ struct ShownNumber {
 
   private static func isDigit(_ scalar: Unicode.Scalar) -> Bool { ("0"..."9").contains(scalar) }
 
-  private static func mark(_ scalar: Unicode.Scalar) -> Mark? {
+  private static func separator(_ scalar: Unicode.Scalar) -> Separator? {
     switch scalar {
     case ".": .point
     case ",": .comma
     case "'", "\u{2019}": .apostrophe
-    default: scalar.properties.generalCategory == .spaceSeparator ? .blank : nil
+    default: scalar.properties.generalCategory == .spaceSeparator ? .space : nil
     }
   }
 

@@ -1,12 +1,12 @@
 package import JSON
 
 /// The value of a template placeholder as it passes through the placeholder's functions, as in `{{price|trim|number}}`.
-package struct Filling: Sendable {
+package struct PlaceholderValue: Sendable {
   package private(set) var text: [UInt8]
   /// Whether the text is known to be a JSON number. If so, `number` does not reparse it, since `1.234` is unambiguous
   /// in JSON.
   private var isNumber: Bool
-  private var keepsType = false
+  private var rendersAsNumber = false
 
   /// Creates a value from `text`: the contents of a string, or the JSON text of any other type.
   package init(_ text: [UInt8], isNumber: Bool) { (self.text, self.isNumber) = (text, isNumber) }
@@ -16,24 +16,24 @@ package struct Filling: Sendable {
   }
 
   package mutating func apply(_ function: TextFunction) throws(TextFunction.Failure) {
-    keepsType = function == .number
+    rendersAsNumber = function == .number
     guard !(isNumber && function == .number) else { return }
-    let changed = try function.applied(to: text)
-    isNumber = function == .number || isNumber && changed == text
-    text = changed
+    let result = try function.applied(to: text)
+    isNumber = function == .number || isNumber && result == text
+    text = result
   }
 
   /// The result: a JSON number if the last function was `number`, and a JSON string otherwise.
   package var value: JSONValue {
-    keepsType ? JSONValue(trusted: text[...]) : .string(String(decoding: text, as: UTF8.self))
+    rendersAsNumber ? JSONValue(trusted: text[...]) : .string(String(decoding: text, as: UTF8.self))
   }
 }
 
 extension Reference {
   /// Returns the result of applying this reference's functions to `value`.
-  package func changed(_ value: JSONValue) throws(TextFunction.Failure) -> JSONValue {
-    var filling = Filling(value)
-    for function in functions { try filling.apply(function) }
-    return filling.value
+  package func applyingFunctions(_ value: JSONValue) throws(TextFunction.Failure) -> JSONValue {
+    var result = PlaceholderValue(value)
+    for function in functions { try result.apply(function) }
+    return result.value
   }
 }
