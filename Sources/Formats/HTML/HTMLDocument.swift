@@ -26,13 +26,13 @@ package struct HTMLDocument: Sendable {
   /// - Parameters:
   ///   - isXML: true for XHTML, where `<script/>` is an empty element. By HTML's rules, it would hide the rest of the
   ///     page.
-  ///   - isEnough: called at a few checkpoints with the partial tree, to which the rest of the page could only append.
-  ///     If it returns true, parsing stops and the partial tree becomes the document.
+  ///   - shouldStop: called at a few checkpoints with the partial tree, to which the rest of the page could only
+  ///     append. If it returns true, parsing stops and the partial tree becomes the document.
   package init(
-    _ utf8: [UInt8], isXML: Bool = false, collectsLinks: Bool = false, until isEnough: ((HTMLDocument) -> Bool)? = nil
+    _ utf8: [UInt8], isXML: Bool = false, collectsLinks: Bool = false, until shouldStop: ((HTMLDocument) -> Bool)? = nil
   ) {
     self = utf8.withUnsafeBufferPointer {
-      TreeBuilder.build($0, isXML: isXML, collectsLinks: collectsLinks, until: isEnough)
+      TreeBuilder.build($0, isXML: isXML, collectsLinks: collectsLinks, until: shouldStop)
     }
   }
 
@@ -68,11 +68,11 @@ package struct HTMLDocument: Sendable {
   package var nodeCount: Int { tree.count }
 
   package func kind(of node: Node) -> Kind { tree[node].kind }
-  package func parent(of node: Node) -> Node? { present(tree[node].parent) }
-  package func firstChild(of node: Node) -> Node? { present(tree[node].firstChild) }
-  package func lastChild(of node: Node) -> Node? { present(tree[node].lastChild) }
-  package func nextSibling(of node: Node) -> Node? { present(tree[node].next) }
-  package func previousSibling(of node: Node) -> Node? { present(tree[node].previous) }
+  package func parent(of node: Node) -> Node? { nilIfAbsent(tree[node].parent) }
+  package func firstChild(of node: Node) -> Node? { nilIfAbsent(tree[node].firstChild) }
+  package func lastChild(of node: Node) -> Node? { nilIfAbsent(tree[node].lastChild) }
+  package func nextSibling(of node: Node) -> Node? { nilIfAbsent(tree[node].next) }
+  package func previousSibling(of node: Node) -> Node? { nilIfAbsent(tree[node].previous) }
 
   /// Returns the element's name. For any other kind of node, returns an ID that matches no name.
   package func name(of node: Node) -> NameID { tree[node].name }
@@ -108,7 +108,7 @@ package struct HTMLDocument: Sendable {
   }
 
   /// Returns the `xml:base` values that apply to an element's URLs, outermost first.
-  func bases(of element: Node, work: inout Int) -> [String] { xmlBases?.around(element, in: self, work: &work) ?? [] }
+  func bases(of element: Node, work: inout Int) -> [String] { xmlBases?.values(element, in: self, work: &work) ?? [] }
 
   /// Parses the text of a feed element as HTML. Returns nil if the element does not contain embedded HTML.
   func embeddedHTML(in element: Node, work: inout Int) -> HTMLDocument? {
@@ -176,5 +176,5 @@ package struct HTMLDocument: Sendable {
     }
   }
 
-  private func present(_ node: Node) -> Node? { node < 0 ? nil : node }
+  private func nilIfAbsent(_ node: Node) -> Node? { node < 0 ? nil : node }
 }

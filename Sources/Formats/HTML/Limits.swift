@@ -4,9 +4,9 @@ enum Limits {
   /// The maximum input size, so that offsets fit in 32 bits. The rest of a longer input is ignored.
   static let inputBytes = 256 << 20
   /// The maximum depth of the stack of open elements, which bounds every search of it. A full stack drops the entries
-  /// at `forgottenElements`: those elements stay in the tree, but no end tag matches them.
+  /// at `droppedElements`: those elements stay in the tree, but no end tag matches them.
   static let openElements = 512
-  static let forgottenElements = 128..<384
+  static let droppedElements = 128..<384
   /// The maximum number of active formatting elements that are reconstructed. The oldest is evicted first.
   static let formattingElements = 32
   /// The input offset at which the caller can first stop the parser. Later checkpoints come each time the offset

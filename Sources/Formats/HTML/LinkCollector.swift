@@ -22,7 +22,7 @@ struct LinkCollector: TagCollector {
     } else if name.equals("frame") || name.equals("iframe") {
       add(tokenizer.attribute("src"), tokenizer)
     } else if name.equals("link") {
-      if tokenizer.lists("next", in: "rel") || tokenizer.lists("prev", in: "rel") {
+      if tokenizer.hasToken("next", in: "rel") || tokenizer.hasToken("prev", in: "rel") {
         add(tokenizer.attribute("href"), tokenizer)
       }
     } else if name.equals("script") {
@@ -30,12 +30,12 @@ struct LinkCollector: TagCollector {
     } else if name.equals("base") {
       base = base ?? tokenizer.attribute("href").map(\.urlText)
     } else if name.equals("meta") {
-      if tokenizer.lists("refresh", in: "http-equiv") {
+      if tokenizer.hasToken("refresh", in: "http-equiv") {
         add(tokenizer.attribute("content").flatMap(refreshTarget), tokenizer)
       }
-      guard tokenizer.lists("robots", in: "name") else { return }
+      guard tokenizer.hasToken("robots", in: "name") else { return }
       isPageNofollow =
-        isPageNofollow || tokenizer.lists("nofollow", in: "content") || tokenizer.lists("none", in: "content")
+        isPageNofollow || tokenizer.hasToken("nofollow", in: "content") || tokenizer.hasToken("none", in: "content")
     }
   }
 
@@ -61,6 +61,6 @@ struct LinkCollector: TagCollector {
   private mutating func add(_ value: Bytes?, _ tokenizer: Tokenizer) {
     guard let value else { return }
     if links.isEmpty { links.reserveCapacity(32) }
-    links.append(.init(href: value.urlText, isNofollow: tokenizer.lists("nofollow", in: "rel")))
+    links.append(.init(href: value.urlText, isNofollow: tokenizer.hasToken("nofollow", in: "rel")))
   }
 }

@@ -49,7 +49,7 @@ private struct ReferenceCollector: TagCollector {
     guard openTemplates == 0, !tokenizer.attributes.isEmpty || name.equals("script") else { return }
     links.startTag(name, tokenizer)
     addAssets(of: name, tokenizer)
-    if name.equals("meta"), tokenizer.lists("refresh", in: "http-equiv") {
+    if name.equals("meta"), tokenizer.hasToken("refresh", in: "http-equiv") {
       isForwarding = isForwarding || tokenizer.attribute("content")?.contains(where: \.isLetter) == true
     }
   }
@@ -65,7 +65,7 @@ private struct ReferenceCollector: TagCollector {
     } else if name.equals("video") {
       add(tokenizer.attribute("src")?.urlText)
       add(tokenizer.attribute("poster")?.urlText)
-    } else if name.equals("input"), tokenizer.lists("image", in: "type") {
+    } else if name.equals("input"), tokenizer.hasToken("image", in: "type") {
       add(tokenizer.attribute("src")?.urlText)
     } else if name.equals("object") {
       add(tokenizer.attribute("data")?.urlText)
@@ -80,7 +80,7 @@ private struct ReferenceCollector: TagCollector {
   }
 
   private static func isAsset(link tokenizer: Tokenizer) -> Bool {
-    func has(_ relation: StaticString) -> Bool { tokenizer.lists(relation, in: "rel") }
+    func has(_ relation: StaticString) -> Bool { tokenizer.hasToken(relation, in: "rel") }
     return has("stylesheet") || !skippedRelations.contains(where: has) && !followedRelations.contains(where: has)
   }
 

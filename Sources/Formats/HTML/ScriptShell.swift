@@ -19,13 +19,13 @@ package struct ScriptShell {
 
   /// Returns whether the page looks like an application shell.
   ///
-  /// - Parameter found: the links of the same page.
-  package static func matches(_ utf8: [UInt8], links found: PageLinks) -> Bool {
-    guard found.hasScript, found.links.count <= linkLimit else { return false }
+  /// - Parameter pageLinks: the links of the same page.
+  package static func matches(_ utf8: [UInt8], links pageLinks: PageLinks) -> Bool {
+    guard pageLinks.hasScript, pageLinks.links.count <= linkLimit else { return false }
     return utf8.withUnsafeBufferPointer { source in
       var shell = ScriptShell(tokenizer: Tokenizer(source))
       guard shell.scan(), shell.hasScript else { return false }
-      return shell.hasEmptyMount || found.links.isEmpty && !shell.hasMedia && isPlaceholder(shell.text[...])
+      return shell.hasEmptyMount || pageLinks.links.isEmpty && !shell.hasMedia && isPlaceholder(shell.text[...])
     }
   }
 
@@ -48,7 +48,7 @@ package struct ScriptShell {
   }
 
   private mutating func startTag(_ name: Bytes, isSelfClosing: Bool) {
-    if name.equals("script") { hasScript = hasScript || tokenizer.attribute("type").map(Self.isData) != true }
+    if name.equals("script") { hasScript = hasScript || tokenizer.attribute("type").map(Self.isJSONType) != true }
     // The text of `noscript` does not count as content.
     if !isSelfClosing { tokenizer.state = name.equals("noscript") ? .rawText : .inside(name) }
     if name.equals("img") || name.equals("video") || name.equals("audio") || name.equals("input") {
@@ -61,7 +61,7 @@ package struct ScriptShell {
   }
 
   /// Returns whether a script's `type` denotes JSON data, such as `application/ld+json`.
-  static func isData(_ type: Bytes) -> Bool { type.count >= 4 && type.has(word: "json", at: type.count - 4) }
+  static func isJSONType(_ type: Bytes) -> Bool { type.count >= 4 && type.has(word: "json", at: type.count - 4) }
 
   /// Returns whether `id` is the mount point's ID in the project templates of React, Vue, Next.js, Nuxt or Gatsby.
   private static func isMountID(_ id: Bytes) -> Bool {

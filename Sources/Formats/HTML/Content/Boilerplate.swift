@@ -42,7 +42,7 @@ enum Boilerplate: Hashable {
   private static let names = regions.union(widgets)
 
   /// Whether a class or an ID is the only evidence.
-  var isName: Bool { if case .region = self { true } else { self == .widget } }
+  var isNameBased: Bool { if case .region = self { true } else { self == .widget } }
   /// Whether this signal applies only to small elements, so that an element with a lot of prose is content in spite of
   /// it.
   var isSmall: Bool { self == .hidden || self == .widget || self == .control }
@@ -74,7 +74,7 @@ enum Boilerplate: Hashable {
       || Self.first(of: Self.roles, in: markup.role) != nil
     {
       self = .declared
-    } else if isNamed, markup.isHidden || markup.isFocusable || element.amounts.buttons > 0,
+    } else if isNamed, markup.isHidden || markup.isFocusable || element.stats.buttons > 0,
       let word = Self.first(of: markup.isHidden ? Self.overlays : Self.dialogs, in: name)
     {
       self = .overlay(word)
@@ -104,10 +104,10 @@ enum Boilerplate: Hashable {
   {
     switch element.tag {
     case .nav, .dialog: true
-    case .aside: element.amounts.codeBlocks == 0
+    case .aside: element.stats.codeBlocks == 0
     // A quotation's footer names its source.
     case .footer: parent.role != .quote
-    case .a: element.amounts.text <= 4 && isPermalink(element.node, in: document)
+    case .a: element.stats.text <= 4 && isPermalink(element.node, in: document)
     default: false
     }
   }

@@ -26,7 +26,7 @@ extension HTMLDocument {
     var scripts: [ArraySlice<UInt8>] = []
     walk(0) { node, visit in
       guard visit == .start, name(of: node) == Tag.script.name else { return true }
-      if attribute(Tag.type.name, of: node)?.withUnsafeBufferPointer(ScriptShell.isData) == true {
+      if attribute(Tag.type.name, of: node)?.withUnsafeBufferPointer(ScriptShell.isJSONType) == true {
         scripts += children(of: node).map(data)
       }
       return false

@@ -1,7 +1,7 @@
 /// The main content of a page, without navigation and other boilerplate.
 package struct MainContent {
   /// The amount of text, in bytes, that a result without a heading must exceed, unless the page has no other prose.
-  private static let leastText = 100
+  private static let minText = 100
 
   private let document: HTMLDocument
   private var roots: [Node] = [0]
@@ -15,12 +15,12 @@ package struct MainContent {
     guard work >= 0 else { return nil }
     document = TabNames.moved(in: StreamedSegments.inserted(into: source, work: &work), below: [0], work: &work)
     let page = PageOutline(document)
-    let declared = ContentChoice(landmarksOf: page)
-    var guessed = declared
-    guessed.applyGuesses()
-    let choice = [guessed, declared].first { choice in
-      let mayHaveMissed = choice.amounts.headings == 0 && choice.amounts.prose < page[0].amounts.prose
-      return choice.amounts.text > (mayHaveMissed ? Self.leastText : 0)
+    let declared = ContentExtractor(landmarksOf: page)
+    var heuristic = declared
+    heuristic.applyHeuristics()
+    let choice = [heuristic, declared].first { choice in
+      let mayHaveMissed = choice.stats.headings == 0 && choice.stats.prose < page[0].stats.prose
+      return choice.stats.text > (mayHaveMissed ? Self.minText : 0)
     }
     var omitted = [Bool](repeating: false, count: document.nodeCount)
     for node in choice?.outline.removedNodes ?? [] { omitted[Int(node)] = true }

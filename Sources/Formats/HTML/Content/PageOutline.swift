@@ -2,12 +2,12 @@
 /// removed.
 struct PageOutline {
   /// The statistics of an element and its remaining descendants. Text is measured in bytes, excluding whitespace.
-  struct Amounts {
+  struct ContentStatistics {
     var text = 0
     var linkText = 0
     /// The text of buttons and labels, outside links.
     var controlText = 0
-    /// The text outside links, in blocks that have at least `leastProse` bytes of it (a sentence or two).
+    /// The text outside links, in blocks that have at least `minProse` bytes of it (a sentence or two).
     var prose = 0
     var links = 0
     /// The number of blocks with more than a separator between their links, as in a sentence or a signature.
@@ -60,13 +60,13 @@ struct PageOutline {
     var hasTextField = false
     var isRemoved = false
     /// The statistics as of the last call to `measure`.
-    var amounts = Amounts()
+    var stats = ContentStatistics()
     /// The amount of text outside links and the number of links, excluding those in nested blocks.
     fileprivate(set) var inlineText = 0
     fileprivate var inlineLinks = 0
   }
 
-  static let leastProse = 80
+  static let minProse = 80
 
   let document: HTMLDocument
   private var elements: [Element] = []
@@ -150,13 +150,13 @@ struct PageOutline {
     let range = root..<elements[root].end
     for index in range {
       let (text, isInLink) = (elements[index].ownText, elements[index].isInLink)
-      elements[index].amounts = Amounts(text: text, linkText: isInLink ? text : 0)
+      elements[index].stats = ContentStatistics(text: text, linkText: isInLink ? text : 0)
       (elements[index].inlineText, elements[index].inlineLinks) = (isInLink ? 0 : text, 0)
     }
     for index in range.reversed() where !elements[index].isRemoved {
-      elements[index].countItself()
+      elements[index].addOwnCounts()
       guard index != root, case let parent = elements[index].parent else { break }
-      elements[parent].amounts += elements[index].amounts
+      elements[parent].stats += elements[index].stats
       guard !elements[index].role.isBlock else { continue }
       elements[parent].inlineText += elements[index].inlineText
       elements[parent].inlineLinks += elements[index].inlineLinks
@@ -165,20 +165,22 @@ struct PageOutline {
 }
 
 extension PageOutline.Element {
-  fileprivate mutating func countItself() {
-    if role == .image, !isInLink { amounts.pictures += 1 }
-    if isControl { (amounts.controlText, amounts.pictures) = (amounts.plainText, 0) }
-    if tag == .button { amounts.buttons += 1 }
-    guard amounts.text > 0 else { return }
-    if role.isBlock, inlineText >= PageOutline.leastProse { amounts.prose += inlineText }
-    if role.isBlock, inlineLinks > 0, inlineText > inlineLinks + 1 { amounts.sentences += 1 }
-    if role == .math { amounts.codeBlocks += 1 }
-    if role == .link, isInLink { (amounts.links, inlineLinks) = (amounts.links + 1, inlineLinks + 1) }
-    if role == .heading { amounts.headings += 1 }
-    if tag == .h1 { amounts.titles += 1 }
-    if isDataTable { amounts.tables += 1 }
+  fileprivate mutating func addOwnCounts() {
+    if role == .image, !isInLink { stats.pictures += 1 }
+    if isControl { (stats.controlText, stats.pictures) = (stats.plainText, 0) }
+    if tag == .button { stats.buttons += 1 }
+    guard stats.text > 0 else { return }
+    if role.isBlock, inlineText >= PageOutline.minProse { stats.prose += inlineText }
+    if role.isBlock, inlineLinks > 0, inlineText > inlineLinks + 1 { stats.sentences += 1 }
+    if role == .math { stats.codeBlocks += 1 }
+    if role == .link, isInLink { (stats.links, inlineLinks) = (stats.links + 1, inlineLinks + 1) }
+    if role == .heading { stats.headings += 1 }
+    if tag == .h1 { stats.titles += 1 }
+    if isDataTable { stats.tables += 1 }
     // Links in code point to definitions, so they do not count as navigation.
-    if role == .preformatted { amounts = PageOutline.Amounts(text: amounts.text, prose: amounts.text, codeBlocks: 1) }
+    if role == .preformatted {
+      stats = PageOutline.ContentStatistics(text: stats.text, prose: stats.text, codeBlocks: 1)
+    }
   }
 }
 

@@ -7,7 +7,7 @@ struct Panels {
 
   private let outline: PageOutline
   /// The boilerplate signal of each element, by outline index.
-  private var signs: [Boilerplate?]
+  private var signals: [Boilerplate?]
   /// The elements that contain a panel or its label.
   private var wrappers: Set<Int> = []
   /// The outline indexes of labels, keyed by the ID of the element they control. A "Show less" control that follows its
@@ -19,21 +19,21 @@ struct Panels {
   /// The latest heading, and the index at which its panel could begin. Nil once visible text has followed the heading.
   private var section: (heading: Int, start: Int)?
 
-  /// Returns `signs` without the signals of panels, their labels and their wrappers.
-  static func clearing(_ signs: [Boilerplate?], in outline: PageOutline, root: Int) -> [Boilerplate?] {
-    var panels = Panels(outline: outline, signs: signs)
+  /// Returns `signals` without the signals of panels, their labels and their wrappers.
+  static func clearing(_ signals: [Boilerplate?], in outline: PageOutline, root: Int) -> [Boilerplate?] {
+    var panels = Panels(outline: outline, signals: signals)
     outline.search(in: root) { index in
-      guard outline[index].amounts.text > 0, outline[index].role != .preformatted else { return false }
+      guard outline[index].stats.text > 0, outline[index].role != .preformatted else { return false }
       panels.visit(index)
       return true
     }
-    return panels.signs
+    return panels.signals
   }
 
   private mutating func visit(_ index: Int) {
     let element = outline[index]
     var (label, isPanel) = (Int?.none, element.tag == .details || outline[element.parent].tag == .details)
-    var (controlledID, isToggle) = (ArraySlice<UInt8>?.none, element.tag == .button && signs[index] == nil)
+    var (controlledID, isToggle) = (ArraySlice<UInt8>?.none, element.tag == .button && signals[index] == nil)
     for (name, value) in outline.document.attributes(of: element.node) {
       switch name {
       case .id where !labels.isEmpty && index >= labelEnd: label = labels.removeValue(forKey: value)
@@ -55,7 +55,7 @@ struct Panels {
     if let heading { clear(heading) }
     guard let label else { return }
     clear(label)
-    for part in label..<outline[label].end where signs[part] == .widget { signs[part] = nil }
+    for part in label..<outline[label].end where signals[part] == .widget { signals[part] = nil }
   }
 
   /// Returns the heading directly before the element at `index`, if that element is a hidden block.
@@ -64,9 +64,11 @@ struct Panels {
   private mutating func heading(before index: Int, isToggle: Bool) -> Int? {
     let element = outline[index]
     let isHeading = element.role == .heading && element.tag != .h1 || element.tag == .dt
-    if isHeading || isToggle && index >= section?.start ?? 0, signs[index] != .hidden { section = (index, element.end) }
+    if isHeading || isToggle && index >= section?.start ?? 0, signals[index] != .hidden {
+      section = (index, element.end)
+    }
     guard let (heading, start) = section, index >= start else { return nil }
-    guard signs[index] == .hidden, element.role.isBlock, element.amounts.text > Self.markerBytes else {
+    guard signals[index] == .hidden, element.role.isBlock, element.stats.text > Self.markerBytes else {
       if element.ownText > Self.markerBytes { section = nil }
       return nil
     }
@@ -88,17 +90,17 @@ struct Panels {
 
   /// Returns whether the element is text rather than a menu, form or dialog, which are revealed in the same ways.
   private func isText(_ index: Int) -> Bool {
-    if case .overlay = signs[index] { return false }
-    let own = outline[index].amounts
+    if case .overlay = signals[index] { return false }
+    let own = outline[index].stats
     let isReference = own.links == 1 && own.sentences == 1
     return (isReference || !own.isMostlyLinksOrControls) && !outline[index].hasTextField
   }
 
   private mutating func clear(_ index: Int) {
-    if signs[index]?.isSmall == true { signs[index] = nil }
+    if signals[index]?.isSmall == true { signals[index] = nil }
     var wrapper = outline[index].parent
     while wrappers.insert(wrapper).inserted {
-      if signs[wrapper] == .widget { signs[wrapper] = nil }
+      if signals[wrapper] == .widget { signals[wrapper] = nil }
       wrapper = outline[wrapper].parent
     }
   }

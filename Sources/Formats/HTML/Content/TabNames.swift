@@ -3,7 +3,7 @@
 /// A page lists all names before the first panel. In that order, a reader could not tell which text belongs to which.
 struct TabNames {
   /// The maximum number of wrapper elements between a tab list and its panels.
-  private static let wrappers = 2
+  private static let maxWrappers = 2
 
   private let document: HTMLDocument
   /// The panel of each tab. A panel always follows its tab, so no move can make a node its own ancestor.
@@ -83,9 +83,9 @@ struct TabNames {
   /// Pairs tabs that have no IDs with panels by position. The counts must match, or a name could end up in the wrong
   /// panel.
   private mutating func pairByPosition(after list: Node, root: Node, work: inout Int) {
-    let outer = sequence(first: list, next: document.parent).prefix(1 + Self.wrappers).prefix { $0 != root }
+    let outer = sequence(first: list, next: document.parent).prefix(1 + Self.maxWrappers).prefix { $0 != root }
     var first = outer.lazy.compactMap(document.nextElement).first
-    for _ in 0..<Self.wrappers where first.map(isPanel) == false { first = first.flatMap(document.firstElement) }
+    for _ in 0..<Self.maxWrappers where first.map(isPanel) == false { first = first.flatMap(document.firstElement) }
     guard let first else { return }
     let found = Array(sequence(first: first, next: document.nextElement).prefix(while: isPanel))
     work -= found.count

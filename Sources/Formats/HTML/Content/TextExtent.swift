@@ -1,7 +1,7 @@
 /// The range of a page's main text, as `PageOutline` indexes.
 struct TextExtent {
   /// The minimum size of a line of text, in bytes. A shorter block is more often a label than a statement.
-  private static let leastLine = 20
+  private static let minLineBytes = 20
 
   /// The range from the first to the last block of prose.
   private var prose: Range<Int>?
@@ -14,9 +14,10 @@ struct TextExtent {
     outline.search(in: root) { index in
       let element = outline[index]
       if element.ownText > 0 { Self.extend(&words, to: index..<index + 1) }
-      guard element.role.isBlock, element.amounts.text > 0 else { return element.amounts.text > 0 }
-      let isProse = element.role == .preformatted || element.inlineText >= PageOutline.leastProse
-      let isLine = element.role == .heading ? lines != nil : element.isDataTable || element.inlineText >= Self.leastLine
+      guard element.role.isBlock, element.stats.text > 0 else { return element.stats.text > 0 }
+      let isProse = element.role == .preformatted || element.inlineText >= PageOutline.minProse
+      let isLine =
+        element.role == .heading ? lines != nil : element.isDataTable || element.inlineText >= Self.minLineBytes
       if isProse { Self.extend(&prose, to: index..<element.end) }
       if isProse || isLine { Self.extend(&lines, to: index..<element.end) }
       return true
@@ -25,10 +26,10 @@ struct TextExtent {
 
   /// Returns whether the element at `index` is within the main text.
   ///
-  /// - Parameter isLong: whether only prose counts, so that a closing line does not turn the comments before it into
+  /// - Parameter proseOnly: whether only prose counts, so that a closing line does not turn the comments before it into
   ///   content.
-  func surrounds(_ index: Int, isLong: Bool) -> Bool {
-    ((isLong ? prose : nil) ?? lines ?? words)?.contains(index) ?? true
+  func surrounds(_ index: Int, proseOnly: Bool) -> Bool {
+    ((proseOnly ? prose : nil) ?? lines ?? words)?.contains(index) ?? true
   }
 
   private static func extend(_ range: inout Range<Int>?, to block: Range<Int>) {

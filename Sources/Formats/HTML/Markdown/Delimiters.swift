@@ -22,13 +22,13 @@ struct Delimiters {
     forms = Array(repeating: .usual, count: line.marks.count)
     if isParagraph { omitAmbiguousCode() }
     var (strong, emphasis) = (Int?.none, Int?.none)
-    for (index, mark) in line.marks.enumerated() where mark.style.isFlanked {
+    for (index, mark) in line.marks.enumerated() where mark.style.followsFlankingRules {
       if mark.style == .strong { strong = mark.start == nil ? index : nil }
       if mark.style == .emphasis { emphasis = mark.start == nil ? index : nil }
       if strong != nil, let emphasis { forms[emphasis] = .alternative }
       guard let start = mark.start else { continue }
       let allowsWord = forms[start] == .usual
-      if line.marks[start].isVoid || followsEnd(start) || !isDelimiter(start, inward: 1, allowsWord)
+      if line.marks[start].isSuppressed || followsEnd(start) || !isDelimiter(start, inward: 1, allowsWord)
         || !isDelimiter(index, inward: -1, allowsWord)
       {
         forms[start] = mark.style.isCosmetic ? .omitted : .alternative
@@ -54,8 +54,10 @@ struct Delimiters {
   /// Returns whether another span ends where this one starts. Its closing delimiter may use the same character, and any
   /// opening delimiters between the two may be omitted.
   private func followsEnd(_ index: Int) -> Bool {
-    line.marks[..<index].reversed().lazy.prefix { $0.style.isFlanked && $0.offset == line.marks[index].offset }
-      .contains { $0.start != nil }
+    line.marks[..<index].reversed().lazy.prefix {
+      $0.style.followsFlankingRules && $0.offset == line.marks[index].offset
+    }
+    .contains { $0.start != nil }
   }
 
   /// Returns whether a parser would read the mark at `index` as a delimiter.
@@ -73,7 +75,7 @@ struct Delimiters {
     let offset = line.marks[index].offset
     var next = index + step
     while line.marks.indices.contains(next), line.marks[next].offset == offset {
-      if !line.marks[next].style.isFlanked, forms[next] != .omitted { return (.punctuation, false) }
+      if !line.marks[next].style.followsFlankingRules, forms[next] != .omitted { return (.punctuation, false) }
       next += step
     }
     let scalars = String(
@@ -100,5 +102,5 @@ struct Delimiters {
 }
 
 extension InlineText.Style {
-  fileprivate var isFlanked: Bool { isCosmetic || self == .strikethrough }
+  fileprivate var followsFlankingRules: Bool { isCosmetic || self == .strikethrough }
 }

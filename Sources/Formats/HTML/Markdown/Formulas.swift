@@ -49,14 +49,14 @@ struct TeXScanner {
     let width = text.has("$", at: start + 1) ? 2 : 1
     let closing = text.find("$", from: start + width)
     let (formula, end) = (text.part((start + width)..<closing), closing + width)
-    guard text.has("$", at: end - 1), Self.isTypical(formula) else { return nil }
+    guard text.has("$", at: end - 1), Self.looksLikeTeX(formula) else { return nil }
     if width == 1, text[start + 1].isSpace || text[closing - 1].isSpace { return nil }
     return end < text.count && (text[end].isAlphanumeric || "_{(".utf8.contains(text[end])) ? nil : end
   }
 
   /// Returns whether the text has a character typical of TeX. An asterisk at the end of a word marks a footnote
   /// instead.
-  private static func isTypical(_ formula: Bytes) -> Bool {
+  private static func looksLikeTeX(_ formula: Bytes) -> Bool {
     formula.contains(where: "\\^_{".utf8.contains)
       || zip(formula, formula.dropFirst()).contains { "*" ~= $0 && $1.isAlphanumeric }
   }

@@ -20,7 +20,7 @@ struct InlineText {
     /// The index of the matching start mark; nil if this is a start mark.
     let start: Int?
     /// Set on the start of a span that must not be written.
-    var isVoid = false
+    var isSuppressed = false
   }
 
   enum Gap: Comparable { case none, space, line }
@@ -35,7 +35,7 @@ struct InlineText {
   /// The start marks of the open spans.
   private var open: [Int] = []
   /// How many of the open spans belong to elements that have not ended since the last content.
-  private var unbroken = 0
+  private var continuingSpanCount = 0
 
   var isEmpty: Bool { text.isEmpty && marks.isEmpty }
 
@@ -54,7 +54,7 @@ struct InlineText {
   mutating func end(_ style: Style) {
     guard let index = styles.lastIndex(of: style) else { return }
     styles.remove(at: index)
-    unbroken = min(unbroken, index)
+    continuingSpanCount = min(continuingSpanCount, index)
   }
 
   mutating func separate(by gap: Gap) { self.gap = max(self.gap, gap) }
@@ -92,7 +92,7 @@ struct InlineText {
   private mutating func prepare(_ wanted: [Style]) {
     var kept = 0
     while kept < min(open.count, wanted.count), marks[open[kept]].style == wanted[kept] { kept += 1 }
-    if gap != .none { kept = min(kept, unbroken) }
+    if gap != .none { kept = min(kept, continuingSpanCount) }
     if gap == .line, kept > 0, wanted[kept - 1] == .code { kept -= 1 }
     if gap == .none, kept < open.count, continueCode(wanted) { return }
     close(keeping: kept)
@@ -101,7 +101,7 @@ struct InlineText {
       open.append(marks.count)
       marks.append(Mark(style: style, offset: text.count, start: nil))
     }
-    (gap, unbroken) = (.none, open.count)
+    (gap, continuingSpanCount) = (.none, open.count)
   }
 
   /// Extends the open code span instead of starting an adjacent one, because their backticks would merge if the
@@ -113,7 +113,7 @@ struct InlineText {
     guard wanted.last == .code, current.filter({ !$0.isCosmetic }) == wanted.filter({ !$0.isCosmetic }) else {
       return false
     }
-    for start in open where !wanted.contains(marks[start].style) { marks[start].isVoid = true }
+    for start in open where !wanted.contains(marks[start].style) { marks[start].isSuppressed = true }
     return true
   }
 

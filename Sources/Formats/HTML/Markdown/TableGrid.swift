@@ -2,7 +2,7 @@
 /// `rowspan`, so spanned slots stay empty.
 struct TableGrid {
   /// Spans and padding end at this column, so that a short input cannot make a huge table.
-  private static let spannedColumns = 64
+  private static let maxSpannedColumns = 64
 
   private var rows: [[(column: Int, markup: [UInt8])]] = []
   private var row: [(column: Int, markup: [UInt8])] = []
@@ -10,16 +10,16 @@ struct TableGrid {
   private var column = 0
   private var width = 0
   /// For each column, the first row that is not covered by a `rowspan` from above.
-  private var freeFrom = [Int](repeating: 0, count: spannedColumns)
+  private var firstFreeRow = [Int](repeating: 0, count: maxSpannedColumns)
 
   /// Adds a cell to the current row. A `rows` value of 0 spans the rest of the row group.
   mutating func addCell(_ markup: [UInt8], columns: Int, rows: Int) {
-    while column < Self.spannedColumns, freeFrom[column] > rowIndex { column += 1 }
+    while column < Self.maxSpannedColumns, firstFreeRow[column] > rowIndex { column += 1 }
     if !markup.isEmpty { row.append((column, markup)) }
     width = max(width, column + 1)
-    let end = max(column + 1, min(column + columns, Self.spannedColumns))
-    for spanned in column..<end where spanned < Self.spannedColumns {
-      freeFrom[spanned] = max(freeFrom[spanned], rows == 0 ? .max : rowIndex + rows)
+    let end = max(column + 1, min(column + columns, Self.maxSpannedColumns))
+    for spanned in column..<end where spanned < Self.maxSpannedColumns {
+      firstFreeRow[spanned] = max(firstFreeRow[spanned], rows == 0 ? .max : rowIndex + rows)
     }
     column = end
   }
@@ -29,7 +29,7 @@ struct TableGrid {
     (row, rowIndex, column) = ([], rowIndex + 1, 0)
   }
 
-  mutating func endSection() { for index in freeFrom.indices { freeFrom[index] = 0 } }
+  mutating func endSection() { for index in firstFreeRow.indices { firstFreeRow[index] = 0 } }
 
   /// Returns the table as Markdown. The first row becomes the header, which the syntax requires. The result is
   /// incomplete if `work` becomes negative.
@@ -49,7 +49,7 @@ struct TableGrid {
         output += " |".utf8
         next = column + 1
       }
-      for _ in next..<max(next, index == 0 ? width : min(width, Self.spannedColumns)) { output += " |".utf8 }
+      for _ in next..<max(next, index == 0 ? width : min(width, Self.maxSpannedColumns)) { output += " |".utf8 }
       if index == 0 { output += "\n|\(String(repeating: " --- |", count: width))".utf8 }
       output.append(0x0A)
     }

@@ -75,8 +75,10 @@ package struct ItemRows {
     let nodes = 0..<HTMLDocument.Node(html.nodeCount)
     guard let root = nodes.first(where: { html.name(of: $0) == name }) else { return nil }
     let shared = Self.sharedNames.compactMap(html.nameID)
-    let namesakes = nodes.filter { shared.contains(html.name(of: $0)) && $0 != root && html.parent(of: $0) != root }
-    return PageItems([root], in: html.edited { tree in for node in namesakes { tree.removeName(of: node) } })
+    let conflictingElements = nodes.filter {
+      shared.contains(html.name(of: $0)) && $0 != root && html.parent(of: $0) != root
+    }
+    return PageItems([root], in: html.edited { tree in for node in conflictingElements { tree.removeName(of: node) } })
   }
 
   private static func removingCDATADelimiters(_ markup: ArraySlice<UInt8>) -> [UInt8] {

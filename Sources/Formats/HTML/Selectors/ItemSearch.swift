@@ -55,7 +55,7 @@ package struct ItemSearch {
   private var matcher: SelectorMatcher
   private var frames: [Frame] = []
   /// Results for nested items, cached by an outer item's search. Without them, unclosed items take quadratic time.
-  private var searched: [InnerSearch: String?] = [:]
+  private var cachedResults: [InnerSearch: String?] = [:]
 
   /// Creates a search that yields at most `limit` values per item.
   package init(_ selector: ItemSelector, in items: PageItems, limit: Int) {
@@ -80,7 +80,7 @@ package struct ItemSearch {
       let inherited = frames.last?.below ?? 0
       guard let node = next, passed | inherited != 0 else {
         guard let frame = frames.popLast() else { break }
-        if values.count == frame.valuesBefore { remember(nil, in: frame, of: item) }
+        if values.count == frame.valuesBefore { cacheResult(nil, in: frame, of: item) }
         (next, passed) = (matcher.document.nextSibling(of: frame.element), frame.after)
         continue
       }
@@ -96,14 +96,14 @@ package struct ItemSearch {
       passed = (steps | enabled) & selector.laterSiblingSteps | enabled & selector.nextSiblingSteps
       if node == item { passed &= selector.anchoredSteps }
       guard values.count < limit, below != 0, let child = matcher.firstChild(of: node) else { continue }
-      if items.contains(node), let known = searched[InnerSearch(item: node, below: below)] {
+      if items.contains(node), let known = cachedResults[InnerSearch(item: node, below: below)] {
         if let value = known { values.append(value) }
       } else {
         frames.append(Frame(element: node, below: below, after: passed, valuesBefore: values.count))
         (next, passed) = (child, 0)
       }
     }
-    while let frame = frames.popLast() { if limit == 1 { remember(values.first, in: frame, of: item) } }
+    while let frame = frames.popLast() { if limit == 1 { cacheResult(values.first, in: frame, of: item) } }
     work = max(0, matcher.work)
     return matcher.work >= 0 ? values : nil
   }
@@ -125,8 +125,8 @@ package struct ItemSearch {
     }
   }
 
-  private mutating func remember(_ value: String?, in frame: Frame, of item: Node) {
+  private mutating func cacheResult(_ value: String?, in frame: Frame, of item: Node) {
     guard frame.element != item, items.contains(frame.element) else { return }
-    searched[InnerSearch(item: frame.element, below: frame.below)] = .some(value)
+    cachedResults[InnerSearch(item: frame.element, below: frame.below)] = .some(value)
   }
 }

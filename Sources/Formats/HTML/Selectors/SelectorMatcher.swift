@@ -75,7 +75,7 @@ struct SelectorMatcher {
       }
     case .any(let subjects): return matches(anyOf: subjects, element)
     case .not(let subjects): return !matches(anyOf: subjects, element)
-    case .related(let axis, let other): return finds(other, along: axis, from: element)
+    case .related(let axis, let other): return hasMatch(other, along: axis, from: element)
     }
   }
 
@@ -88,8 +88,8 @@ struct SelectorMatcher {
     return child == nil
   }
 
-  private mutating func finds(_ compound: Compound, along axis: SelectorProgram.Axis, from element: Node) -> Bool {
-    if axis == .descendant { return finds(compound, below: element) }
+  private mutating func hasMatch(_ compound: Compound, along axis: SelectorProgram.Axis, from element: Node) -> Bool {
+    if axis == .descendant { return hasMatch(compound, below: element) }
     let first = axis == .child ? firstChild(of: element) : step(axis, from: element)
     return search(from: first, along: axis, for: compound) { matcher, node in
       if matcher.matches(compound, node) { return true }
@@ -130,7 +130,7 @@ struct SelectorMatcher {
   }
 
   /// Searches depth first for a matching descendant of `root`. The cache records whether each node has one.
-  private mutating func finds(_ compound: Compound, below root: Node) -> Bool {
+  private mutating func hasMatch(_ compound: Compound, below root: Node) -> Bool {
     guard allocateCache(for: compound) else { return false }
     var node = root
     while work >= 0 {

@@ -258,7 +258,7 @@ struct SelectorParser {
     case "not": return .not(try list())
     case "has": return .any(try list(isRelative: true))
     case "nth-child", "nth-last-child", "nth-of-type", "nth-last-of-type":
-      var position = try formula()
+      var position = try anPlusB()
       (position.isFromEnd, position.isOfType) = (name.hasPrefix("nth-last"), name.hasSuffix("type"))
       return .position(position)
     case "contains":
@@ -284,7 +284,7 @@ struct SelectorParser {
   }
 
   /// Parses `an+b`, `odd` or `even`.
-  private mutating func formula() throws(SelectorError) -> Position {
+  private mutating func anPlusB() throws(SelectorError) -> Position {
     let invalid = scanner.error("expected a position such as 2, odd, even, 2n+1 or -n+3")
     var lookahead = scanner
     if let word = lookahead.keyword(), word == "odd" || word == "even" {

@@ -26,7 +26,7 @@ extension UnsafeBufferPointer<UInt8> {
 
 extension Tokenizer {
   /// Returns whether the last start tag's attribute `name` contains `word` as a space- or comma-separated token.
-  func lists(_ word: StaticString, in name: StaticString) -> Bool {
+  func hasToken(_ word: StaticString, in name: StaticString) -> Bool {
     guard let value = attribute(name) else { return false }
     var start = 0
     var isValue = false

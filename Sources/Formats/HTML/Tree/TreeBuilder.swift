@@ -23,18 +23,18 @@ struct TreeBuilder {
   /// The attributes of repeated `html` and `body` tags, merged at the end because each merge copies them all.
   private var lateAttributes: [Node: [Range<Int>]] = [:]
 
-  static func build(_ source: Bytes, isXML: Bool, collectsLinks: Bool, until isEnough: ((HTMLDocument) -> Bool)?)
+  static func build(_ source: Bytes, isXML: Bool, collectsLinks: Bool, until shouldStop: ((HTMLDocument) -> Bool)?)
     -> HTMLDocument
   {
     var builder = TreeBuilder(source.part(0..<min(source.count, Limits.inputBytes)), collectsLinks: collectsLinks)
     builder.isXML = isXML
-    var checkpoint = isEnough == nil ? Int.max : Limits.firstCheckpoint
+    var checkpoint = shouldStop == nil ? Int.max : Limits.firstCheckpoint
     while builder.processNextToken() {
       guard builder.reader.offset >= checkpoint, builder.mode == .inBody, builder.editor.formatting.indices.isEmpty
       else { continue }
       checkpoint = 2 * builder.reader.offset
       let start = HTMLDocument(builder.editor.tree, openElement: builder.editor.open.current.node)
-      guard builder.isAppendOnly, isEnough?(start) == true else { continue }
+      guard builder.isAppendOnly, shouldStop?(start) == true else { continue }
       guard builder.reader.mayHaveRootTags else { return start }
       checkpoint = .max
     }
@@ -72,7 +72,7 @@ struct TreeBuilder {
       if text.isEmpty { return true }
       token = .text(text)
     case .start where editor.open.count >= Limits.openElements:
-      editor.open.remove(Limits.forgottenElements)
+      editor.open.remove(Limits.droppedElements)
       mode = editor.open.insertionMode
     case .endOfFile:
       finish()

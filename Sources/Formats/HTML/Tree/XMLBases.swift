@@ -19,12 +19,12 @@ struct XMLBases: Sendable {
   /// Returns the bases for a tree that is built from the content of `node`.
   func inside(_ node: Node, of xml: HTMLDocument, work: inout Int) -> XMLBases {
     var inner = self
-    inner.outer = around(node, in: xml, work: &work)
+    inner.outer = values(node, in: xml, work: &work)
     return inner
   }
 
   /// Returns the `xml:base` values of the element's ancestors and of the element itself, outermost first.
-  func around(_ element: Node, in document: HTMLDocument, work: inout Int) -> [String] {
+  func values(_ element: Node, in document: HTMLDocument, work: inout Int) -> [String] {
     var bases = outer
     if let name = document.nameID(Self.attribute) {
       for node in Array(sequence(first: element, next: document.parent)).reversed() {

@@ -2,9 +2,9 @@
 ///
 /// A signal is ignored on a page where it would remove much of the text: on a restaurant's site, the menu is the
 /// content.
-struct Suspects {
+struct BoilerplateCandidates {
   /// The maximum fractions of the landmark's text that one signal may remove.
-  private enum Share {
+  private enum Threshold {
     static let region = 0.5
     static let widgets = 0.3
   }
@@ -14,22 +14,23 @@ struct Suspects {
   private static let smallText = 300
 
   /// The boilerplate signal of each element, by outline index.
-  private var signs: [Boilerplate?]
+  private var signals: [Boilerplate?]
   /// The landmark's statistics before any suspect was removed.
-  private let total: PageOutline.Amounts
+  private let total: PageOutline.ContentStatistics
   private var ignored: Set<Boilerplate> = []
 
-  init(_ signs: [Boilerplate?], in outline: PageOutline, root: Int) {
-    (self.signs, total) = (Panels.clearing(signs, in: outline, root: root), outline[root].amounts)
+  init(_ signals: [Boilerplate?], in outline: PageOutline, root: Int) {
+    (self.signals, total) = (Panels.clearing(signals, in: outline, root: root), outline[root].stats)
     var sums: [Boilerplate: (text: Int, prose: Int)] = [:]
     for index in all(in: outline, root: root) {
-      guard let sign = self.signs[index] else { continue }
-      let (sum, own) = (sums[sign] ?? (0, 0), outline[index].amounts)
-      sums[sign] = (sum.text + own.text, sum.prose + own.prose)
+      guard let signal = self.signals[index] else { continue }
+      let (sum, own) = (sums[signal] ?? (0, 0), outline[index].stats)
+      sums[signal] = (sum.text + own.text, sum.prose + own.prose)
     }
-    for (sign, sum) in sums where isMuch(sum.text, prose: sum.prose, share: sign.isSmall ? Share.widgets : Share.region)
+    for (signal, sum) in sums
+    where isTooMuchToRemove(sum.text, prose: sum.prose, fraction: signal.isSmall ? Threshold.widgets : Threshold.region)
     {
-      ignored.insert(sign)
+      ignored.insert(signal)
     }
   }
 
@@ -41,26 +42,27 @@ struct Suspects {
   func confirmed(in outline: PageOutline, root: Int, text: TextExtent) -> [Int] {
     var classes: Set<ArraySlice<UInt8>> = []
     func name(_ index: Int) -> ArraySlice<UInt8>? { outline.document.attribute(.class, of: outline[index].node) }
-    func isOnlyNamed(_ index: Int) -> Bool {
-      guard let sign = signs[index], sign.isName else { return false }
-      return !sign.isConfirmed(byIDOf: outline[index].node, in: outline.document) && !isOperated(index, in: outline)
+    func hasOnlyNameSignal(_ index: Int) -> Bool {
+      guard let signal = signals[index], signal.isNameBased else { return false }
+      return !signal.isConfirmed(byIDOf: outline[index].node, in: outline.document)
+        && !isInteractive(index, in: outline)
     }
     func isInText(_ index: Int) -> Bool {
-      text.surrounds(index, isLong: signs[index] != .widget && outline[index].amounts.prose > 0)
+      text.surrounds(index, proseOnly: signals[index] != .widget && outline[index].stats.prose > 0)
     }
     _ = find(in: outline, root: root) { index in
-      guard isInText(index), isOnlyNamed(index) else { return false }
+      guard isInText(index), hasOnlyNameSignal(index) else { return false }
       if let name = name(index) { classes.insert(name) }
       return true
     }
     return find(in: outline, root: root) { index in
-      isOnlyNamed(index) && (isInText(index) || name(index).map(classes.contains) == true)
+      hasOnlyNameSignal(index) && (isInText(index) || name(index).map(classes.contains) == true)
     }
   }
 
   /// Returns whether the element is for interaction rather than for reading.
-  private func isOperated(_ index: Int, in outline: PageOutline) -> Bool {
-    let (element, own) = (outline[index], outline[index].amounts)
+  private func isInteractive(_ index: Int, in outline: PageOutline) -> Bool {
+    let (element, own) = (outline[index], outline[index].stats)
     // In a linked card, everything is the text of a link.
     guard !outline[element.parent].isInLink else { return own.isMostlyControls }
     guard own.text > 0 else { return own.pictures == 0 }
@@ -70,8 +72,8 @@ struct Suspects {
   private func find(in outline: PageOutline, root: Int, keeping isKept: (Int) -> Bool) -> [Int] {
     var (found, tableEnd) = ([Int](), 0)
     outline.search(in: root) { index in
-      if let sign = signs[index], !ignored.contains(sign),
-        isRemovable(outline[index], for: sign, isInTable: index < tableEnd, in: outline), !isKept(index)
+      if let signal = signals[index], !ignored.contains(signal),
+        isRemovable(outline[index], for: signal, isInTable: index < tableEnd, in: outline), !isKept(index)
       {
         found.append(index)
         return false
@@ -83,18 +85,19 @@ struct Suspects {
   }
 
   private func isRemovable(
-    _ element: PageOutline.Element, for sign: Boilerplate, isInTable: Bool, in outline: PageOutline
+    _ element: PageOutline.Element, for signal: Boilerplate, isInTable: Bool, in outline: PageOutline
   ) -> Bool {
-    let own = element.amounts
-    guard sign != .declared, !own.isProtected(in: total), !isMuch(own.plainText, prose: own.prose, share: Share.region)
+    let own = element.stats
+    guard signal != .declared, !own.isProtected(in: total),
+      !isTooMuchToRemove(own.plainText, prose: own.prose, fraction: Threshold.region)
     else { return false }
-    if sign.isSmall, own.prose > Self.smallText { return false }
+    if signal.isSmall, own.prose > Self.smallText { return false }
     // A date or an author may be a table's data, or part of a sentence.
     let isInSentence = !element.role.isBlock && max(outline[element.parent].ownText, outline[element.block].ownText) > 3
-    return sign == .hidden || !isInTable && !isInSentence
+    return signal == .hidden || !isInTable && !isInSentence
   }
 
-  private func isMuch(_ text: Int, prose: Int, share: Double) -> Bool {
-    Double(text) > share * Double(total.text) && (prose > 0 || text > Self.smallText)
+  private func isTooMuchToRemove(_ text: Int, prose: Int, fraction: Double) -> Bool {
+    Double(text) > fraction * Double(total.text) && (prose > 0 || text > Self.smallText)
   }
 }

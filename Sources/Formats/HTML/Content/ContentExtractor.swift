@@ -2,9 +2,9 @@
 ///
 /// Losing content is worse than keeping boilerplate. So a heuristic never removes code or the title, and a heuristic is
 /// disabled for a page if it would remove much of that page.
-struct ContentChoice {
+struct ContentExtractor {
   /// Thresholds, as fractions of the text that remains when the rule is applied.
-  private enum Share {
+  private enum Threshold {
     /// The minimum fraction in `main`. A smaller one is an application shell or was closed too early.
     static let main = 0.1
     static let article = 0.5
@@ -18,14 +18,14 @@ struct ContentChoice {
   }
 
   /// A key for grouping siblings. Siblings with the same tag and classes are parts of the same text.
-  private struct Kind: Hashable {
+  private struct SiblingKey: Hashable {
     let parent: Int
     let tag: Tag
     let classes: ArraySlice<UInt8>?
   }
 
   /// The amount of prose, in bytes, that is needed to identify the content column.
-  private static let leastColumnProse = 500
+  private static let minColumnProse = 500
 
   private(set) var outline: PageOutline
   /// The outline index of the content's root element.
@@ -33,34 +33,34 @@ struct ContentChoice {
   /// The outline index of the page's `h1`, if it precedes the root.
   private(set) var title: Int?
   /// The boilerplate signal of each descendant of the main landmark, by outline index.
-  private var signs: [Boilerplate?] = []
+  private var signals: [Boilerplate?] = []
 
-  var amounts: PageOutline.Amounts { outline[root].amounts }
+  var stats: PageOutline.ContentStatistics { outline[root].stats }
   private var document: HTMLDocument { outline.document }
 
   /// Selects the main landmark and removes the elements whose tag or ARIA role declares them to be boilerplate.
   init(landmarksOf page: PageOutline) {
     outline = page
     root = largestMain() ?? 0
-    signs = Array(repeating: nil, count: outline[root].end)
+    signals = Array(repeating: nil, count: outline[root].end)
     var declared: [Int] = []
-    let total = amounts.plainText
+    let total = stats.plainText
     outline.search(in: root) { index in
       let element = outline[index]
       guard element.role != .preformatted, element.role != .code else { return false }
-      signs[index] = Boilerplate(element, parent: outline[element.parent], in: document)
+      signals[index] = Boilerplate(element, parent: outline[element.parent], in: document)
       // An unclosed `nav` contains the rest of the page.
-      guard signs[index] == .declared, element.amounts.plainText < total || total == 0 else { return true }
+      guard signals[index] == .declared, element.stats.plainText < total || total == 0 else { return true }
       declared.append(index)
       return false
     }
     outline.remove(declared, from: root)
-    if root != 0, amounts.titles == 0 { title = titleBeforeMain() }
+    if root != 0, stats.titles == 0 { title = titleBeforeMain() }
   }
 
-  mutating func applyGuesses() {
+  mutating func applyHeuristics() {
     // Comments and sidebars contain prose too, so all suspected boilerplate is removed while the main text is located.
-    let suspects = Suspects(signs, in: outline, root: root)
+    let suspects = BoilerplateCandidates(signals, in: outline, root: root)
     let removed = suspects.all(in: outline, root: root)
     let complete = outline
     outline.remove(removed, from: root)
@@ -74,13 +74,13 @@ struct ContentChoice {
   private func largestMain() -> Int? {
     var largest: Int?
     outline.search(in: 0) { index in
-      let (element, own) = (outline[index], outline[index].amounts)
-      guard Double(own.plainText) > Share.main * Double(amounts.plainText) || own.titles > 0 else { return false }
+      let (element, own) = (outline[index], outline[index].stats)
+      guard Double(own.plainText) > Threshold.main * Double(stats.plainText) || own.titles > 0 else { return false }
       guard element.tag == .main || document.attribute(.role, of: element.node)?.equals("main") == true else {
         return true
       }
       guard document.attribute(.hidden, of: element.node) == nil else { return false }
-      if own.text > largest.map({ outline[$0].amounts.text }) ?? 0 { largest = index }
+      if own.text > largest.map({ outline[$0].stats.text }) ?? 0 { largest = index }
       return true
     }
     return largest
@@ -103,9 +103,9 @@ struct ContentChoice {
     var (article, firstTitle) = (Int?.none, Int?.none)
     outline.search(in: root) { index in
       let element = outline[index]
-      if element.tag == .h1, element.amounts.titles > 0, article == nil { firstTitle = index }
-      guard Double(element.amounts.plainText) > Share.article * Double(amounts.plainText) else {
-        return element.amounts.titles > 0
+      if element.tag == .h1, element.stats.titles > 0, article == nil { firstTitle = index }
+      guard Double(element.stats.plainText) > Threshold.article * Double(stats.plainText) else {
+        return element.stats.titles > 0
       }
       let isBody = document.attribute(.itemProperty, of: element.node)?.equals("articlebody") == true
       if isBody || element.tag == .article && article == nil { article = index }
@@ -113,70 +113,70 @@ struct ContentChoice {
     }
     guard let article, !hasContent(outside: article) else { return }
     root = article
-    if amounts.titles == 0, let firstTitle, outline[firstTitle].end <= article { title = firstTitle }
+    if stats.titles == 0, let firstTitle, outline[firstTitle].end <= article { title = firstTitle }
   }
 
   private func hasContent(outside article: Int) -> Bool {
     let peers = outline.children(of: outline[article].parent).filter {
       $0 != article && (outline[$0].tag == .article || outline[$0].role == .paragraph)
     }
-    return outline[article].amounts.codeBlocks < amounts.codeBlocks
-      || Double(peers.reduce(0) { $0 + outline[$1].amounts.plainText }) > Share.peers * Double(amounts.plainText)
+    return outline[article].stats.codeBlocks < stats.codeBlocks
+      || Double(peers.reduce(0) { $0 + outline[$1].stats.plainText }) > Threshold.peers * Double(stats.plainText)
   }
 
   /// Removes the columns next to the content. Descends while one child has nearly all the prose and its siblings look
   /// like layout rather than sections.
   private mutating func removeOtherColumns() {
-    guard amounts.prose > Self.leastColumnProse else { return }
+    guard stats.prose > Self.minColumnProse else { return }
     var (parent, others) = (root, [Int]())
     // Without an `h1`, any text before the prose may be its title.
-    let hasTitle = title != nil || amounts.titles > 0
+    let hasTitle = title != nil || stats.titles > 0
     while outline[parent].ownText == 0, case let children = outline.children(of: parent),
-      let column = children.first(where: { Double(outline[$0].amounts.prose) >= Share.column * Double(amounts.prose) }),
+      let column = children.first(where: { Double(outline[$0].stats.prose) >= Threshold.column * Double(stats.prose) }),
       outline[column].isLayout
     {
-      let siblings = children.filter { $0 != column && outline[$0].amounts.text > 0 }
+      let siblings = children.filter { $0 != column && outline[$0].stats.text > 0 }
       guard siblings.allSatisfy({ isColumn(outline[$0], beside: outline[column]) }) else { break }
-      others += siblings.filter { outline[$0].amounts.titles == 0 && (hasTitle || $0 > column) }
+      others += siblings.filter { outline[$0].stats.titles == 0 && (hasTitle || $0 > column) }
       parent = column
     }
     outline.remove(others, from: root)
   }
 
   private func isColumn(_ element: PageOutline.Element, beside column: PageOutline.Element) -> Bool {
-    guard element.amounts.codeBlocks + element.amounts.tables == 0, element.tag != .section, element.tag != .table
+    guard element.stats.codeBlocks + element.stats.tables == 0, element.tag != .section, element.tag != .table
     else { return false }
-    return element.tag == .h1 || element.isLayout && kind(of: element) != kind(of: column)
+    return element.tag == .h1 || element.isLayout && siblingKey(of: element) != siblingKey(of: column)
   }
 
   private mutating func removeLinkBlocks() {
     var found: [Int] = []
     // A block of links is content if it is next to a paragraph, or is one of the text's sections, such as "See also".
-    var (hasParagraph, sections) = ([Bool](repeating: false, count: outline[root].end), Set<Kind>())
+    var (hasParagraph, sections) = ([Bool](repeating: false, count: outline[root].end), Set<SiblingKey>())
     outline.search(in: root) { index in
-      let (element, own) = (outline[index], outline[index].amounts)
+      let (element, own) = (outline[index], outline[index].stats)
       if element.role == .paragraph, own.plainText > 0 { hasParagraph[element.parent] = true }
-      if own.headings > 0, own.prose > 0 { sections.insert(kind(of: element)) }
+      if own.headings > 0, own.prose > 0 { sections.insert(siblingKey(of: element)) }
       return own.plainText > 0
     }
     outline.search(in: root) { index in
-      let (element, own) = (outline[index], outline[index].amounts)
+      let (element, own) = (outline[index], outline[index].stats)
       guard own.links > 1, !element.isDataTable, !hasParagraph[element.parent] else { return false }
-      if own.headings > 0, own.prose == 0, sections.contains(kind(of: element)) { return false }
+      if own.headings > 0, own.prose == 0, sections.contains(siblingKey(of: element)) { return false }
       guard element.role == .list || element.role.isBlock && element.isLayout,
         own.prose + own.tables + own.sentences == 0,
-        !own.isProtected(in: amounts),
-        Double(own.linkText) > Share.linkDensity * Double(own.text)
+        !own.isProtected(in: stats),
+        Double(own.linkText) > Threshold.linkDensity * Double(own.text)
       else { return true }
       found.append(index)
       return false
     }
-    let text = found.reduce(0) { $0 + outline[$1].amounts.text }
-    if Double(text) <= Share.linkBlocks * Double(amounts.text) { outline.remove(found, from: root) }
+    let text = found.reduce(0) { $0 + outline[$1].stats.text }
+    if Double(text) <= Threshold.linkBlocks * Double(stats.text) { outline.remove(found, from: root) }
   }
 
-  private func kind(of element: PageOutline.Element) -> Kind {
-    Kind(parent: element.parent, tag: element.tag, classes: document.attribute(.class, of: element.node))
+  private func siblingKey(of element: PageOutline.Element) -> SiblingKey {
+    SiblingKey(parent: element.parent, tag: element.tag, classes: document.attribute(.class, of: element.node))
   }
 }
 
