@@ -78,7 +78,7 @@ package struct Log: Sendable {
   }
 
   private static func needsNoQuoting(_ text: String) -> Bool {
-    !text.isEmpty && text.unicodeScalars.allSatisfy { $0 != " " && $0 != "\"" && !$0.isObeyedByTerminals }
+    !text.isEmpty && text.unicodeScalars.allSatisfy { $0 != " " && $0 != "\"" && !$0.isTerminalControl }
   }
 
   /// Returns `text` as a JSON string. The escaping also prevents log injection through line breaks in a value.
@@ -88,7 +88,7 @@ package struct Log: Sendable {
       switch scalar {
       case "\"", "\\": result += "\\\(scalar)"
       case "\n": result += "\\n"
-      case _ where scalar.isObeyedByTerminals:
+      case _ where scalar.isTerminalControl:
         let digits = String(scalar.value, radix: 16)
         result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
       default: result.unicodeScalars.append(scalar)

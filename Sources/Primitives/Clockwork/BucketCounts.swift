@@ -11,7 +11,7 @@ package struct BucketCounts: Sendable, Equatable {
   package subscript(bucket: Int) -> UInt64 { bucket < counts.count ? counts[bucket] : 0 }
 
   /// The non-empty buckets, in ascending order.
-  package var filled: [(bucket: Int, count: UInt64)] {
+  package var nonEmptyBuckets: [(bucket: Int, count: UInt64)] {
     counts.enumerated().compactMap { $0.element == 0 ? nil : ($0.offset, $0.element) }
   }
 
@@ -27,17 +27,17 @@ package struct BucketCounts: Sendable, Equatable {
     for bucket in other.counts.indices.reversed() { add(other.counts[bucket], to: bucket) }
   }
 
-  /// Returns the 1-based rank of the quantile `part` (0 to 1), by the nearest-rank method.
-  package func rank(of part: Double) -> UInt64 {
-    max(1, UInt64(exactly: (min(1, max(0, part)) * Double(total)).rounded(.up)) ?? total)
+  /// Returns the 1-based rank of the quantile `quantile` (0 to 1), by the nearest-rank method.
+  package func rank(of quantile: Double) -> UInt64 {
+    max(1, UInt64(exactly: (min(1, max(0, quantile)) * Double(total)).rounded(.up)) ?? total)
   }
 
   /// Returns the bucket of the value with the given 1-based rank, or nil if there are fewer values.
   package func bucket(atRank rank: UInt64) -> Int? {
-    var seen: UInt64 = 0
+    var cumulative: UInt64 = 0
     return counts.firstIndex { count in
-      seen += count
-      return seen >= rank
+      cumulative += count
+      return cumulative >= rank
     }
   }
 }

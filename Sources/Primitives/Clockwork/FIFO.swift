@@ -11,9 +11,9 @@ public struct FIFO<Element> {
 
   @inlinable public mutating func append(_ element: Element) { back.append(element) }
 
-  @inlinable public mutating func removeAll(where isUnwanted: (Element) -> Bool) {
-    front.removeAll(where: isUnwanted)
-    back.removeAll(where: isUnwanted)
+  @inlinable public mutating func removeAll(where shouldRemove: (Element) -> Bool) {
+    front.removeAll(where: shouldRemove)
+    back.removeAll(where: shouldRemove)
   }
 
   @inlinable public mutating func popFirst() -> Element? {

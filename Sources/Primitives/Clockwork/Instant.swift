@@ -32,7 +32,7 @@ extension Duration {
   @usableFromInline
   package var inNanoseconds: Int64 {
     // Fast path: below about 9 seconds the attoseconds fit in 64 bits, which avoids a 128-bit division.
-    if let few = Int64(exactly: attoseconds) { return few / 1_000_000_000 }
+    if let narrowAttoseconds = Int64(exactly: attoseconds) { return narrowAttoseconds / 1_000_000_000 }
     return Int64(clamping: attoseconds / 1_000_000_000)
   }
 

@@ -11,12 +11,12 @@
 
   @inlinable package mutating func insert(_ element: Element) {
     elements.append(element)
-    var place = elements.count - 1
-    while place > 0 {
-      let parent = (place - 1) / 2
-      guard elements[place] < elements[parent] else { return }
-      elements.swapAt(place, parent)
-      place = parent
+    var index = elements.count - 1
+    while index > 0 {
+      let parent = (index - 1) / 2
+      guard elements[index] < elements[parent] else { return }
+      elements.swapAt(index, parent)
+      index = parent
     }
   }
 
@@ -29,15 +29,15 @@
 
   @inlinable package mutating func replaceFirst(with element: Element) {
     elements[0] = element
-    var place = 0
+    var index = 0
     while true {
-      var least = place
-      let (left, right) = (2 * place + 1, 2 * place + 2)
-      if left < elements.count, elements[left] < elements[least] { least = left }
-      if right < elements.count, elements[right] < elements[least] { least = right }
-      guard least != place else { return }
-      elements.swapAt(place, least)
-      place = least
+      var smallest = index
+      let (left, right) = (2 * index + 1, 2 * index + 2)
+      if left < elements.count, elements[left] < elements[smallest] { smallest = left }
+      if right < elements.count, elements[right] < elements[smallest] { smallest = right }
+      guard smallest != index else { return }
+      elements.swapAt(index, smallest)
+      index = smallest
     }
   }
 }

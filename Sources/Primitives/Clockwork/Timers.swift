@@ -4,30 +4,32 @@
 /// tracks the wakeup time that was last requested from the shell.
 @usableFromInline package struct Timers<Kind: Sendable>: Sendable {
   @usableFromInline struct Timer: Comparable, Sendable {
-    @usableFromInline let due: Instant
+    @usableFromInline let deadline: Instant
     @usableFromInline let kind: Kind
 
-    @inlinable init(due: Instant, kind: Kind) { (self.due, self.kind) = (due, kind) }
+    @inlinable init(deadline: Instant, kind: Kind) { (self.deadline, self.kind) = (deadline, kind) }
 
-    @inlinable static func < (left: Timer, right: Timer) -> Bool { left.due < right.due }
-    @inlinable static func == (left: Timer, right: Timer) -> Bool { left.due == right.due }
+    @inlinable static func < (left: Timer, right: Timer) -> Bool { left.deadline < right.deadline }
+    @inlinable static func == (left: Timer, right: Timer) -> Bool { left.deadline == right.deadline }
   }
 
   @usableFromInline var heap = MinHeap<Timer>()
   /// The pending wakeup time that was requested from the shell, if any.
-  @usableFromInline var wakesAt: Instant?
+  @usableFromInline var requestedWakeup: Instant?
 
   @inlinable package init() {}
 
   /// The kinds of all pending timers, in no particular order.
   @inlinable package var kinds: [Kind] { heap.elements.map(\.kind) }
 
-  @inlinable package mutating func set(_ due: Instant, _ kind: Kind) { heap.insert(Timer(due: due, kind: kind)) }
+  @inlinable package mutating func set(_ deadline: Instant, _ kind: Kind) {
+    heap.insert(Timer(deadline: deadline, kind: kind))
+  }
 
   /// Removes and returns the earliest expired timer, or nil if none has expired. Call it until it returns nil.
-  @inlinable package mutating func next(at now: Instant) -> Kind? {
-    if let wakesAt, wakesAt <= now { self.wakesAt = nil }
-    guard let first = heap.first, first.due <= now else { return nil }
+  @inlinable package mutating func popExpired(at now: Instant) -> Kind? {
+    if let requestedWakeup, requestedWakeup <= now { self.requestedWakeup = nil }
+    guard let first = heap.first, first.deadline <= now else { return nil }
     return heap.removeFirst()?.kind
   }
 
@@ -35,10 +37,10 @@
   /// by then. A wakeup is only ever moved earlier, because waking too early is harmless.
   ///
   /// - Parameter other: an additional deadline that is not stored here.
-  @inlinable package mutating func wake(or other: Instant? = nil) -> Instant? {
-    guard let due = heap.first.map({ min($0.due, other ?? $0.due) }) ?? other else { return nil }
-    if let wakesAt, wakesAt <= due { return nil }
-    wakesAt = due
-    return due
+  @inlinable package mutating func nextWakeup(or other: Instant? = nil) -> Instant? {
+    guard let deadline = heap.first.map({ min($0.deadline, other ?? $0.deadline) }) ?? other else { return nil }
+    if let requestedWakeup, requestedWakeup <= deadline { return nil }
+    requestedWakeup = deadline
+    return deadline
   }
 }

@@ -15,13 +15,13 @@ package struct Timestamp: Comparable, Hashable, Sendable {
     guard (0...9_999).contains(date.year) else { return "\(date.year)-\(date.month)-\(date.day)" }
     return String(unsafeUninitializedCapacity: 24) { text in
       var end = 0
-      func add(_ value: Int64, _ width: Int, _ next: Unicode.Scalar) {
+      func add(_ value: Int64, _ width: Int, _ separator: Unicode.Scalar) {
         var rest = value
-        for place in (end..<end + width).reversed() {
-          text[place] = UInt8(truncatingIfNeeded: 0x30 + rest % 10)
+        for index in (end..<end + width).reversed() {
+          text[index] = UInt8(truncatingIfNeeded: 0x30 + rest % 10)
           rest /= 10
         }
-        text[end + width] = UInt8(ascii: next)
+        text[end + width] = UInt8(ascii: separator)
         end += width + 1
       }
       add(date.year, 4, "-")

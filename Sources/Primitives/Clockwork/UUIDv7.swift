@@ -32,8 +32,8 @@ package struct UUIDv7: Hashable, Comparable, Sendable {
   private init?(utf8: String.UTF8View) {
     var bits: UInt128 = 0
     var count = 0
-    for (place, byte) in utf8.enumerated() {
-      if place == 8 || place == 13 || place == 18 || place == 23 {
+    for (offset, byte) in utf8.enumerated() {
+      if offset == 8 || offset == 13 || offset == 18 || offset == 23 {
         guard byte == UInt8(ascii: "-") else { return nil }
         continue
       }
@@ -53,18 +53,18 @@ package struct UUIDv7: Hashable, Comparable, Sendable {
   /// The canonical form: lowercase hexadecimal with four hyphens.
   package var text: String {
     String(unsafeUninitializedCapacity: 36) { buffer in
-      var place = 0
+      var offset = 0
       for index in 0..<32 {
         if index == 8 || index == 12 || index == 16 || index == 20 {
-          buffer[place] = UInt8(ascii: "-")
-          place += 1
+          buffer[offset] = UInt8(ascii: "-")
+          offset += 1
         }
         let half = index < 16 ? high : low
         let digit = UInt8(truncatingIfNeeded: half >> UInt64(60 - index % 16 * 4)) & 0xf
-        buffer[place] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
-        place += 1
+        buffer[offset] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
+        offset += 1
       }
-      return place
+      return offset
     }
   }
 

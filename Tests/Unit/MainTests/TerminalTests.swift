@@ -43,7 +43,7 @@ import Testing
   @Test("letters that take two columns are counted so", arguments: [("漢字", 4), ("ä", 1), ("e\u{301}", 1), ("👍", 2)])
   func wide(_ text: String, _ width: Int) {
     #expect(TextWidth.of(text) == width)
-    #expect(TextWidth.cut("漢字漢字", to: 6) == "漢字…")
+    #expect(TextWidth.truncate("漢字漢字", to: 6) == "漢字…")
   }
 
   @Test("explanations are wrapped beside their names, and a long name has a line of its own")
@@ -80,7 +80,7 @@ import Testing
   @Test("of what is printed a terminal obeys nothing that JSON lets pass; all else stays as it is")
   func hidden() {
     func shown(_ text: String) -> String {
-      String(decoding: HiddenControls.shown(Array(text.utf8)[...]), as: UTF8.self)
+      String(decoding: TerminalEscaping.escape(Array(text.utf8)[...]), as: UTF8.self)
     }
     #expect(shown(#"{"a":"Grüße – 漢字 \u{a0}𝄞"}"#) == #"{"a":"Grüße – 漢字 \u{a0}𝄞"}"#)
     #expect(shown("a\u{9b}2J\u{202e}b\u{2066}\u{61c}") == #"a\u009b2J\u202eb\u2066\u061c"#)

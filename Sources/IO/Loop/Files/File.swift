@@ -205,7 +205,7 @@ package final class File: Sendable {
 
   /// Like `write`, but escapes control characters if the file is a terminal, so that it does not interpret them.
   package func writeForDisplay(_ bytes: ArraySlice<UInt8>) throws(FileError) {
-    try write(isatty(descriptor) == 1 ? HiddenControls.shown(bytes) : bytes)
+    try write(isatty(descriptor) == 1 ? TerminalEscaping.escape(bytes) : bytes)
   }
 
   /// Like `write`, but on Linux 6.14 and later the data is dropped from the page cache after writeback

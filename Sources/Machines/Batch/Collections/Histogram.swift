@@ -24,7 +24,7 @@ package struct Histogram: Sendable, Equatable {
   private static let bucketLimit = bucket(of: .max) + 1
 
   /// The buckets that hold something, ascending: what `init(buckets:maximum:)` takes.
-  package var filled: [(bucket: Int, count: UInt64)] { counts.filled }
+  package var filled: [(bucket: Int, count: UInt64)] { counts.nonEmptyBuckets }
 
   package var count: UInt64 { counts.total }
 

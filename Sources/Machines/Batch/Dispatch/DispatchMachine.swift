@@ -103,7 +103,7 @@ package struct DispatchMachine: Sendable {
     case .wake, .deposed: break
     }
     runScheduler(at: now, into: &effects)
-    if let due = timers.wake(or: schedulerWakesAt) { effects.append(.wake(at: due)) }
+    if let due = timers.nextWakeup(or: schedulerWakesAt) { effects.append(.wake(at: due)) }
   }
 
   private mutating func add(_ id: UUIDv7, _ table: consuming TaskTable, _ change: BatchChange) {
@@ -209,7 +209,7 @@ package struct DispatchMachine: Sendable {
   // MARK: Timers
 
   private mutating func fireTimers(at now: Instant, into effects: inout [Effect]) {
-    while let timer = timers.next(at: now) {
+    while let timer = timers.popExpired(at: now) {
       switch timer {
       case .takeUp(let shard): takeUp(shard, at: now, into: &effects)
       case .graceEnds(let shard): endGrace(of: shard, at: now, into: &effects)

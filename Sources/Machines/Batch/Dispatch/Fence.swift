@@ -113,7 +113,7 @@ package struct Fence: Sendable {
     }
     sendsWebhooks = standing == .active || standing == .checking && !doubtsData(at: now)
     if before != (standing, sendsWebhooks, dataDoubt) { effects.append(.changed) }
-    if let due = timers.wake() { effects.append(.wake(at: due)) }
+    if let due = timers.nextWakeup() { effects.append(.wake(at: due)) }
   }
 
   private mutating func take(_ input: Input, at now: Instant, into effects: inout [Effect]) {
@@ -142,7 +142,7 @@ package struct Fence: Sendable {
   }
 
   private mutating func fireTimers(at now: Instant, into effects: inout [Effect]) {
-    while let timer = timers.next(at: now) {
+    while let timer = timers.popExpired(at: now) {
       switch timer {
       case .inspect(let name):
         if case .backingOff(let due)? = nodes[name]?.phase, due <= now { inspect(name, into: &effects) }

@@ -57,9 +57,9 @@ package struct AccusationReview: Sendable {
       recordResponse(of: name, process: process, at: now)
       review(name, at: now, into: &effects)
     case .removed(let name): nodes[name] = nil
-    case .wake: while let name = timers.next(at: now) { review(name, at: now, into: &effects) }
+    case .wake: while let name = timers.popExpired(at: now) { review(name, at: now, into: &effects) }
     }
-    if let due = timers.wake() { effects.append(.wake(due)) }
+    if let due = timers.nextWakeup() { effects.append(.wake(due)) }
   }
 
   /// The state that scheduling uses.

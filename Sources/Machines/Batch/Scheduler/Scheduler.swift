@@ -61,7 +61,7 @@ package struct Scheduler: Sendable {
     }
     handleEvents()
     starts.arm(&ledger)
-    if let due = ledger.timers.wake() { ledger.effects.append(.wake(at: due)) }
+    if let due = ledger.timers.nextWakeup() { ledger.effects.append(.wake(at: due)) }
     assert(Audit.smallBatchesHold(ledger), "the scheduler's counts do not match its tasks")
   }
 
@@ -117,7 +117,7 @@ package struct Scheduler: Sendable {
   }
 
   private mutating func fireTimers() {
-    while let timer = ledger.timers.next(at: ledger.now) {
+    while let timer = ledger.timers.popExpired(at: ledger.now) {
       switch timer {
       case .scheduled(let batch, let kind): Deadlines.fire(kind, of: batch, &ledger)
       case .cancelling(let batch): if ledger.batches.contains(batch) { BatchControl.cancelSlice(of: batch, &ledger) }

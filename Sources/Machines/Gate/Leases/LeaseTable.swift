@@ -135,7 +135,7 @@ package struct LeaseTable: Sendable {
 
   package mutating func wake(at now: Instant, into effects: inout [Effect]) {
     for _ in 0..<GateLimits.timersPerWake {
-      guard let timer = timers.next(at: now) else { break }
+      guard let timer = timers.popExpired(at: now) else { break }
       switch timer {
       case .settled(let key): if let expiry = leases[key]?.expiry, expiry <= now { leases[key] = nil }
       case .remainders:
@@ -190,6 +190,6 @@ package struct LeaseTable: Sendable {
   }
 
   private mutating func requestWakeup(into effects: inout [Effect]) {
-    if let due = timers.wake() { effects.append(.wake(due)) }
+    if let due = timers.nextWakeup() { effects.append(.wake(due)) }
   }
 }

@@ -133,7 +133,7 @@ package struct HostGate: Sendable {
   package mutating func wake(at now: Instant, into effects: inout [Effect]) {
     if let due = nextWakeup, due <= now { nextWakeup = nil }
     for _ in 0..<GateLimits.timersPerWake {
-      guard let key = timers.next(at: now) else { break }
+      guard let key = timers.popExpired(at: now) else { break }
       if let index = indices[key], gates[index].takeAlarm(at: now) { advance(key, index, at: now, into: &effects) }
     }
     requestWakeup(into: &effects)
@@ -200,7 +200,7 @@ package struct HostGate: Sendable {
   }
 
   private mutating func requestWakeup(into effects: inout [Effect]) {
-    guard let due = timers.wake() else { return }
+    guard let due = timers.nextWakeup() else { return }
     nextWakeup = due
     effects.append(.wake(due))
   }

@@ -5,11 +5,11 @@ package enum TextWidth {
   }
 
   /// Returns `text` if it fits in `width` columns, or else truncates it and appends `…`.
-  package static func cut(_ text: String, to width: Int) -> String {
+  package static func truncate(_ text: String, to width: Int) -> String {
     guard of(text) > width else { return text }
-    var (room, end) = (width - 1, text.startIndex)
-    while end < text.endIndex, self.width(of: text[end]) <= room {
-      room -= self.width(of: text[end])
+    var (remainingWidth, end) = (width - 1, text.startIndex)
+    while end < text.endIndex, self.width(of: text[end]) <= remainingWidth {
+      remainingWidth -= self.width(of: text[end])
       end = text.index(after: end)
     }
     return width > 0 ? text[..<end] + "…" : ""

@@ -2,7 +2,7 @@ extension Unicode.Scalar {
   /// Whether a terminal interprets this scalar instead of displaying it: C0 and C1 control characters (including ESC),
   /// DEL, line and paragraph separators, and bidirectional controls. Untrusted text must be shown without them, or its
   /// author could redraw the screen.
-  package var isObeyedByTerminals: Bool {
+  package var isTerminalControl: Bool {
     switch value {
     case ..<0x20, 0x7f...0x9f, 0x2028, 0x2029: true
     case ..<0x600: false
@@ -15,7 +15,7 @@ extension String {
   /// The string with each terminal control character replaced by a space, so that it can neither move the cursor nor
   /// start a new line.
   package var printable: String {
-    guard unicodeScalars.contains(where: \.isObeyedByTerminals) else { return self }
-    return String(UnicodeScalarView(unicodeScalars.map { $0.isObeyedByTerminals ? " " : $0 }))
+    guard unicodeScalars.contains(where: \.isTerminalControl) else { return self }
+    return String(UnicodeScalarView(unicodeScalars.map { $0.isTerminalControl ? " " : $0 }))
   }
 }

@@ -97,13 +97,13 @@ extension Table {
     let lines = (withHeadings && hasHeadings ? [columns.map(\.heading)] : []) + rows
     return lines.map { cells in
       let padded = layout.widths.sorted { $0.key < $1.key }.map { place, width in
-        let cell = columns[place].yielding == .cut ? TextWidth.cut(cells[place], to: width) : cells[place]
+        let cell = columns[place].yielding == .cut ? TextWidth.truncate(cells[place], to: width) : cells[place]
         return Self.pad(cell, width, columns[place].alignment)
       }
       var line =
         String(repeating: " ", count: indent) + padded.joined(separator: String(repeating: " ", count: Self.gap))
       while line.last == " " { line.removeLast() }
-      return TextWidth.cut(line, to: width) + "\n"
+      return TextWidth.truncate(line, to: width) + "\n"
     }.joined()
   }
 }

@@ -27,7 +27,7 @@ enum Terminal {
   /// Says a line to the person in front; a standard error that is closed changes nothing. What it cites of others is
   /// shown without what terminals obey, in a file too: that is read at a terminal later.
   static func say(_ text: String) {
-    draw(String(decoding: HiddenControls.shown(Array(text.utf8)[...]), as: UTF8.self) + "\n")
+    draw(String(decoding: TerminalEscaping.escape(Array(text.utf8)[...]), as: UTF8.self) + "\n")
   }
 
   static func show(_ event: OutputEvent) {

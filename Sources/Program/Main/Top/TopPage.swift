@@ -17,7 +17,7 @@ struct TopPage {
     let table = batches.text(width: width).split(separator: "\n").map(String.init)
     let room = max(0, height - head.count)
     let shown = head + (batches.rows.isEmpty ? ["no batches"] : Array(table.prefix(room)))
-    return shown.prefix(height).map { TextWidth.cut(Table.printable($0), to: width) }
+    return shown.prefix(height).map { TextWidth.truncate(Table.printable($0), to: width) }
   }
 
   // MARK: The verdict

@@ -33,6 +33,6 @@ package struct CheckFailure: Equatable, Sendable {
   /// Truncates any task's error message to `width` for display, but keeps the names of failed checks at its end.
   package static func shortened(_ message: String, to width: Int) -> String {
     let failure = message.count > width ? CheckFailure(message: message) : nil
-    return TextWidth.cut((failure?.cause ?? message).printable, to: width) + (failure?.advice ?? "")
+    return TextWidth.truncate((failure?.cause ?? message).printable, to: width) + (failure?.advice ?? "")
   }
 }

@@ -1,19 +1,19 @@
 /// Escapes control characters in untrusted text before it is shown on a terminal, to prevent escape sequence injection.
-package enum HiddenControls {
+package enum TerminalEscaping {
   /// Returns the text with each terminal control character replaced by its JSON escape (`\uXXXX`). Line breaks (LF or
   /// CRLF) and tabs are kept, because this program's own output formats use them.
-  package static func shown(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+  package static func escape(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     guard bytes.contains(where: { $0 < 0x20 && $0 != 0x0a || $0 >= 0x7f }) else { return bytes }
     var result: [UInt8] = []
     result.reserveCapacity(bytes.count)
     let text = String(decoding: bytes, as: UTF8.self).unicodeScalars
-    var place = text.startIndex
-    while place < text.endIndex {
-      let scalar = text[place]
-      place = text.index(after: place)
+    var index = text.startIndex
+    while index < text.endIndex {
+      let scalar = text[index]
+      index = text.index(after: index)
       // A bare carriage return is escaped, because the text after it would overwrite the start of the line.
-      let isBreak = scalar == "\n" || scalar == "\r" && place < text.endIndex && text[place] == "\n"
-      if isBreak || scalar == "\t" || !scalar.isObeyedByTerminals {
+      let isLineBreak = scalar == "\n" || scalar == "\r" && index < text.endIndex && text[index] == "\n"
+      if isLineBreak || scalar == "\t" || !scalar.isTerminalControl {
         result += UTF8.encode(scalar)!
       } else {
         let digits = String(scalar.value, radix: 16)
