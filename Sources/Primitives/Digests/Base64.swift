@@ -4,7 +4,7 @@ import COpenSSL
 package enum Base64 {
   /// The input size per OpenSSL call, because OpenSSL takes 32-bit lengths. It is a multiple of both 3 and 4, so that
   /// only the last chunk is padded.
-  private static let pieceBytes = 12 << 16
+  private static let chunkBytes = 12 << 16
 
   package static func encode(_ bytes: [UInt8]) -> String {
     // OpenSSL appends a NUL.
@@ -38,8 +38,8 @@ package enum Base64 {
   ) -> Int? {
     guard let source = input.baseAddress, let destination = output.baseAddress else { return 0 }
     var written = 0
-    for start in stride(from: 0, to: input.count, by: pieceBytes) {
-      let count = block(destination + written, source + start, Int32(min(pieceBytes, input.count - start)))
+    for start in stride(from: 0, to: input.count, by: chunkBytes) {
+      let count = block(destination + written, source + start, Int32(min(chunkBytes, input.count - start)))
       guard count >= 0 else { return nil }
       written += Int(count)
     }
