@@ -29,13 +29,17 @@ package final class MemberCredentials: @unchecked Sendable {
   private var timer: LoopTimer?
 
   init(_ files: CredentialFiles, _ loaded: LoadedCredentials, role: MemberRole, on loop: EventLoop, log: Log) {
-    (self.files, self.loaded, self.loop, self.log) = (files, loaded, loop, log)
+    self.files = files
+    self.loaded = loaded
+    self.loop = loop
+    self.log = log
     requestBuilder = MemberRequestBuilder(tlsCredentials: loaded.tlsCredentials)
     let coordinators = Coordinators()
     self.coordinators = coordinators
     // Map client certificates to access roles. A node grants operate to coordinators and read to other members. A
     // coordinator grants read, or operate if it has no tokens and certificates are its only authentication.
-    let (hasMutualTLS, hasTokens) = (loaded.tlsCredentials != nil, loaded.tokens != nil)
+    let hasMutualTLS = loaded.tlsCredentials != nil
+    let hasTokens = loaded.tokens != nil
     authenticator =
       !hasMutualTLS && !hasTokens
       ? nil

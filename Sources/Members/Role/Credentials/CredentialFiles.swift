@@ -35,8 +35,10 @@ package struct CredentialFiles: Sendable, Equatable {
         "is the CA's own directory, which members must not have: use the subdirectory that "
           + "`ignareo certs issue NAME` creates")
     }
-    (certificate, key) = ("\(directory)/\(Name.certificate)", "\(directory)/\(Name.key)")
-    (caBundle, tokens) = ("\(directory)/\(Name.caBundle)", "\(directory)/\(Name.tokens)")
+    certificate = "\(directory)/\(Name.certificate)"
+    key = "\(directory)/\(Name.key)"
+    caBundle = "\(directory)/\(Name.caBundle)"
+    tokens = "\(directory)/\(Name.tokens)"
   }
 
   package var isEmpty: Bool { certificate == nil && tokens == nil }

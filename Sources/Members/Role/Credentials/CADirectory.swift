@@ -234,7 +234,8 @@ package struct CADirectory: Sendable {
   }
 
   private func loadCA() throws(UsageError) -> CertificateAuthority {
-    let (certificate, key) = (try readRequired(Name.caBundle), try readRequired(Name.caKey))
+    let certificate = try readRequired(Name.caBundle)
+    let key = try readRequired(Name.caKey)
     return try Self.withUsageError { () throws(TLSFailure) in
       try CertificateAuthority(certificate: certificate, key: key)
     }

@@ -19,7 +19,14 @@ struct LoadedCredentials: Sendable {
   let tokens: TokenList?
 
   /// Creates the empty credentials of an unauthenticated member.
-  init() { (tls, names, hosts, expiries, tlsCredentials, tokens) = (nil, nil, [], [], nil, nil) }
+  init() {
+    tls = nil
+    names = nil
+    hosts = []
+    expiries = []
+    tlsCredentials = nil
+    tokens = nil
+  }
 
   func hasExpired(at now: Timestamp) -> Bool { expiries.contains { $0.kind == .member && $0.time <= now } }
 
@@ -44,7 +51,11 @@ struct LoadedCredentials: Sendable {
   init(reading files: CredentialFiles) throws(UsageError) {
     tokens = try files.tokens.map { path throws(UsageError) in try Self.tokens(path) }
     guard let certificate = files.certificate, let key = files.key else {
-      (tls, names, hosts, expiries, tlsCredentials) = (nil, nil, [], [], nil)
+      tls = nil
+      names = nil
+      hosts = []
+      expiries = []
+      tlsCredentials = nil
       return
     }
     let identityPEM = try Self.text(certificate) + "\n" + Self.text(key)
@@ -55,7 +66,8 @@ struct LoadedCredentials: Sendable {
       tls = try TLSContext.server(
         as: identity, trusting: authorities, requiresClientCertificate: tokens == nil,
         plaintextResponse: Self.plaintextResponse)
-      (names, hosts) = (identity.names, identity.hosts)
+      names = identity.names
+      hosts = identity.hosts
       let ca = authorities.flatMap(identity.notAfter(ofIssuerIn:)).map { CertificateExpiry(.ca, seconds: $0) }
       expiries = [CertificateExpiry(.member, seconds: identity.notAfter), ca].compactMap(\.self)
     } catch {
