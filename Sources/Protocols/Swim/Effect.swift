@@ -6,10 +6,10 @@ extension Swim {
   package enum Effect: Sendable, Equatable {
     /// Send these messages in one datagram. They fit in `Configuration.packetBytes`, including the shell's overhead.
     case send([Message], to: Address)
-    /// Connect, send this state and read one response, then report `pushPullAnswered` or `exchangeFailed`. The state
+    /// Connect, send this state and read one response, then report `pushPullResponseReceived` or `exchangeFailed`. The state
     /// machine enforces the timeout.
     case openPushPull(OutgoingExchange, to: Address, PushPull)
-    /// Connect, send this ping and read one response, then report `streamPingAnswered` or `exchangeFailed`. The state
+    /// Connect, send this ping and read one response, then report `streamAckReceived` or `exchangeFailed`. The state
     /// machine enforces the timeout.
     case openStreamPing(OutgoingExchange, to: Address, Ping)
     /// Close an outgoing stream and report no further input for it.

@@ -1,0 +1,47 @@
+// # Swim
+//
+// This target decides which members of a cluster are alive. It implements SWIM (Das, Gupta, Motivala, DSN 2002) with
+// the Lifeguard extensions (Dadgar, Phillips, Currey, DSN 2018), and speaks hashicorp/memberlist's wire format.
+//
+// ## The model
+//
+// Every member keeps its own list of members, and no list is authoritative. An entry has a state and an incarnation
+// number:
+//
+//     alive --probe fails--> suspect --suspicion times out--> dead
+//       ^                       |
+//       +-------refutation------+          (a graceful leave goes straight to left)
+//
+// Three mechanisms keep the lists correct and make them converge:
+//
+// - Probing detects failures. In each probe interval, a member pings the next one in round-robin order. Without an
+//   ack, it asks a few others to ping the target too, and tries TCP. If all of that fails, it suspects the target.
+// - Gossip spreads changes. Alive, suspect and dead messages go to a few random members and are piggybacked on probes,
+//   a number of times that grows with the logarithm of the cluster size.
+// - Push/pull repairs what gossip missed. Two members exchange their whole lists over TCP, periodically and to join.
+//
+// A member that learns that it is suspected refutes that by gossiping a higher incarnation. Lifeguard keeps a slow
+// member from blaming healthy ones: it probes more slowly, and a suspicion that nobody confirms lasts longer.
+//
+// ## Invariants
+//
+// - The machine is pure. Time, packets and a random seed go in, and effects come out, so the same inputs always give
+//   the same effects. `Membership` in the Gossip target runs it on sockets, and the simulator on a virtual network.
+// - Only a member itself raises its incarnation. A higher incarnation overrides a lower one. At the same incarnation,
+//   suspect overrides alive, and dead overrides both.
+// - A name belongs to one address. Another address can take it only after its holder has left, or has been dead for
+//   `Configuration.deadNodeReclaimTime`.
+// - `Swim.Limits` bounds the tables, queues and messages, whatever peers send.
+// - Nothing is dropped silently: an input that changes nothing produces `.ignored(reason)`.
+//
+// ## Where to read on
+//
+// Start with `Machine/Swim.swift`, which has the state and the contract with the I/O shell, then `Input` and `Effect`.
+//
+// - `Swim+Probe` detects failures, and `Swim+PingHandling` acks pings and relays indirect probes.
+// - `Swim+StateTransitions` applies messages about other members, and `Swim+Refute` those about the local member.
+// - `Swim+Gossip` disseminates broadcasts, and `Swim+PushPull` merges whole lists.
+// - `Swim+Join` joins the cluster and heals partitions, and `Swim+Leave` leaves it.
+// - `State/` has the data structures, and `Wire/` the message format.
+//
+// The scenarios in `Tests/Simulation/Scenarios` record how whole clusters behave.
