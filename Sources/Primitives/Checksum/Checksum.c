@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-// C, for processors have an instruction for it that Swift cannot name. Where it is missing, eight tables take eight
-// bytes a step ("slicing by 8": Kounavis, Berry, 2005), about 2 GB/s.
+// This is C because Swift cannot use the CPU's CRC instructions. Without them, eight lookup tables process eight bytes
+// per step ("slicing by 8": Kounavis, Berry, 2005), at about 2 GB/s.
 
 static uint32_t castagnoli[8][256], gzip[8][256];
 
