@@ -17,7 +17,7 @@ import Testing
       name: "a", address: address, meta: meta.bytes, incarnation: 1, state: state, versions: .memberlistDefault)
   }
 
-  @Test("of two that started together both sides see the same one as the later; else the listed one stays")
+  @Test("the earlier of two close start times wins on both sides, and otherwise the listed member does")
   func verdicts() {
     let conflict = NameConflict(name: "a", address: Self.here, startMicroseconds: 100_000_000, now: .zero)
     #expect(conflict.verdict(on: rival(started: 99_999_999)) == .weLose)
@@ -44,7 +44,7 @@ import Testing
     #expect(newcomer.handleResponse(incumbent, at: .zero) == [] && newcomer.mustExit)
   }
 
-  @Test("the dead, others and this process itself are no rivals")
+  @Test("dead and departed members and the local member are not rivals")
   func rivals() {
     let conflict = NameConflict(name: "a", address: Self.here, startMicroseconds: 1, now: .zero)
     #expect(conflict.rival(in: [rival(started: 1, .dead), rival(started: 1, .left)]) == nil)
@@ -52,7 +52,7 @@ import Testing
     #expect(conflict.rival(in: [rival(started: 1, .suspect)])?.address == Self.there)
   }
 
-  @Test("a conflict is over once nobody has spoken of the other one for a minute")
+  @Test("a conflict ends once no push/pull has listed the rival for a minute")
   func over() {
     var conflict = NameConflict(name: "a", address: Self.here, startMicroseconds: 1, now: .zero)
     let start = Instant.zero + .seconds(100)
@@ -63,10 +63,10 @@ import Testing
     #expect(conflict.handleResponse([], at: start + .seconds(60)) == [.logResolved] && conflict.problem == nil)
   }
 
-  @Test("the later one learns that it has to go, also where the cluster has heard of it alone")
+  @Test("the later member loses the name, even if the cluster lists only that member")
   func laterGoes() async throws {
     let first = try await Party.start("a")
-    // Unknown to each other, and the cluster joins the later one.
+    // The two do not know each other, and the third member joins only the later one.
     let second = try await Party.start("a")
     let witness = try await Party.start("w", join: [second.gossip])
     try await witness.sees("a", "w")
@@ -80,8 +80,8 @@ import Testing
   }
 }
 
-@Suite("Lives of a member") struct RestartWatchTests {
-  @Test("a start that changes while a member lives is a restart; one that comes back from the dead is not")
+@Suite("Member restarts and timestamps") struct RestartWatchTests {
+  @Test("a new start time counts as a restart for a live member, but not for one that was dead")
   func restarts() {
     var watch = RestartDetector()
     let now = Instant.zero + .seconds(5)
@@ -92,7 +92,7 @@ import Testing
     #expect(!watch.record(.joined, "a", started: 3, at: now) && watch.count == 1)
   }
 
-  @Test("a moment keeps its time however the clocks are read, and follows a clock that was set")
+  @Test("an instant keeps its wall-clock time despite jitter, and follows a step of the system clock")
   func calendar() {
     var calendar = WallClockConverter()
     let moment = Instant(nanoseconds: 5_000_400_000)
