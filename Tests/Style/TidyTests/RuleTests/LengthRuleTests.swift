@@ -4,11 +4,11 @@ import Testing
   private func file(_ text: String) -> TreeFile { TreeFile("Sources/IO/Net/A.swift", text) }
   private func lines(_ count: Int) -> String { Array(repeating: "  x()", count: count).joined(separator: "\n") }
 
-  @Test("a file is long from its 401st line on")
+  @Test("a file is long from its 501st line on")
   func fileLength() {
-    #expect(Lengths.file(file(lines(400))).isEmpty)
-    #expect(Lengths.file(file(lines(400) + "\n")).isEmpty)
-    #expect(Lengths.file(file(lines(401))).map(\.line) == [401])
+    #expect(Lengths.file(file(lines(500))).isEmpty)
+    #expect(Lengths.file(file(lines(500) + "\n")).isEmpty)
+    #expect(Lengths.file(file(lines(501))).map(\.line) == [501])
   }
 
   @Test("a line is long from its 121st column on, counted in characters")
@@ -18,15 +18,15 @@ import Testing
   }
 
   @Test(
-    "a function is long from its 71st line on, whatever kind it is",
+    "a function is long from its 91st line on, whatever kind it is",
     arguments: [
       "func f() {", "init(a: Int = { 1 }()) throws {", "deinit {", "subscript(place: Int) -> Int {", "var sum: Int {",
       "package static func f<T: P>(\n  _ x: T\n) async throws(E) -> [T] where T: Q {",
     ])
   func functionLength(_ head: String) {
     let headLines = head.split(separator: "\n").count
-    #expect(Lengths.function(file("\(head)\n\(lines(70 - headLines - 1))\n}")).isEmpty)
-    #expect(Lengths.function(file("\n\(head)\n\(lines(71 - headLines - 1))\n}")).map(\.line) == [2])
+    #expect(Lengths.function(file("\(head)\n\(lines(90 - headLines - 1))\n}")).isEmpty)
+    #expect(Lengths.function(file("\n\(head)\n\(lines(91 - headLines - 1))\n}")).map(\.line) == [2])
   }
 
   @Test("declarations without a body are not measured, and those behind them are")

@@ -1,7 +1,7 @@
 /// What fits a head and a screen: files, functions and lines of a readable length.
 enum Lengths {
-  static let linesInFile = 400
-  static let linesInFunction = 70
+  static let linesInFile = 500
+  static let linesInFunction = 90
   static let columnsInLine = 120
   private static let keywords: Set = ["func", "init", "deinit", "subscript", "var"]
 
