@@ -34,7 +34,8 @@ struct ChangeDocument: Equatable {
     }
     guard value.kind == .object, let members = value.members, !members.isEmpty else {
       throw .badRequest(
-        "A change is an object with paused, priority or limits, such as {\"priority\":5}, not \(value.kind.nameWithArticle).",
+        "A change is an object with paused, priority or limits, such as {\"priority\":5}, "
+          + "not \(value.kind.nameWithArticle).",
         pointer: "")
     }
     try Self.checkFields(of: value, isForQueue: isForQueue)
