@@ -66,7 +66,7 @@ extension Scenario {
     return true
   }
 
-  /// False for what is none of `off`, `paper`, `stallCompensation`, `on`.
+  /// False for what is none of `off`, `paper`, `stalls`, `on`.
   package mutating func use(lifeguard name: String) -> Bool {
     guard let lifeguard = Self.lifeguards[name] else { return false }
     profile.lifeguard = lifeguard
