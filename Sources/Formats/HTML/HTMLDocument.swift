@@ -52,7 +52,9 @@ package struct HTMLDocument: Sendable {
   }
 
   init(_ tree: NodeArena, links: PageLinks? = nil, openElement: Node? = nil) {
-    (self.tree, self.links, self.openElement) = (tree, links, openElement)
+    self.tree = tree
+    self.links = links
+    self.openElement = openElement
   }
 
   /// Returns an edited copy of the document, in which the nodes keep their IDs.

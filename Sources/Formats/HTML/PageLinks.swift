@@ -9,7 +9,10 @@ package struct PageLinks: Sendable {
     /// Whether the link has `rel=nofollow`, or the page has `<meta name=robots>` with `nofollow` or `none`.
     package let isNofollow: Bool
 
-    package init(href: String, isNofollow: Bool) { (self.href, self.isNofollow) = (href, isNofollow) }
+    package init(href: String, isNofollow: Bool) {
+      self.href = href
+      self.isNofollow = isNofollow
+    }
   }
 
   /// The first `<base href>`, which applies to the links before it too.

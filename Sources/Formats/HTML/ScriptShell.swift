@@ -52,11 +52,13 @@ package struct ScriptShell {
     // The text of `noscript` does not count as content.
     if !isSelfClosing { tokenizer.state = name.equals("noscript") ? .rawText : .inside(name) }
     if name.equals("img") || name.equals("video") || name.equals("audio") || name.equals("input") {
-      (hasMedia, mountDepth) = (true, 0)
+      hasMedia = true
+      mountDepth = 0
     } else if mountDepth > 0 {
       if !isSelfClosing, !name.equals("br"), !name.equals("hr") { mountDepth += 1 }
     } else if name.equals("app-root") || tokenizer.attribute("id").map(Self.isMountID) == true {
-      (mountDepth, textBeforeMount) = (1, text.count)
+      mountDepth = 1
+      textBeforeMount = text.count
     }
   }
 

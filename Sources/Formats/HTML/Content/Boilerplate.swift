@@ -136,7 +136,9 @@ enum Boilerplate: Hashable {
   /// Returns the first word of `name` that is in `words`. Splits `main-nav`, `main_nav` and `mainNav` alike, and skips
   /// CSS in brackets, as in Tailwind's `top-[var(--nav-height)]`.
   private static func first(of words: Set<Word>, in name: ArraySlice<UInt8>) -> Word? {
-    var (word, isAfterLowercase, isCSS) = (Word.zero, false, false)
+    var word = Word.zero
+    var isAfterLowercase = false
+    var isCSS = false
     for byte in name {
       let isLowercase = byte &- 0x61 < 26
       if word != 0, !byte.isLetter || isAfterLowercase && !isLowercase {

@@ -20,11 +20,13 @@ struct BoilerplateCandidates {
   private var ignored: Set<Boilerplate> = []
 
   init(_ signals: [Boilerplate?], in outline: PageOutline, root: Int) {
-    (self.signals, total) = (Panels.clearing(signals, in: outline, root: root), outline[root].stats)
+    self.signals = Panels.clearing(signals, in: outline, root: root)
+    total = outline[root].stats
     var sums: [Boilerplate: (text: Int, prose: Int)] = [:]
     for index in all(in: outline, root: root) {
       guard let signal = self.signals[index] else { continue }
-      let (sum, own) = (sums[signal] ?? (0, 0), outline[index].stats)
+      let sum = sums[signal] ?? (0, 0)
+      let own = outline[index].stats
       sums[signal] = (sum.text + own.text, sum.prose + own.prose)
     }
     for (signal, sum) in sums
@@ -62,7 +64,8 @@ struct BoilerplateCandidates {
 
   /// Returns whether the element is for interaction rather than for reading.
   private func isInteractive(_ index: Int, in outline: PageOutline) -> Bool {
-    let (element, own) = (outline[index], outline[index].stats)
+    let element = outline[index]
+    let own = outline[index].stats
     // In a linked card, everything is the text of a link.
     guard !outline[element.parent].isInLink else { return own.isMostlyControls }
     guard own.text > 0 else { return own.pictures == 0 }
@@ -70,7 +73,8 @@ struct BoilerplateCandidates {
   }
 
   private func find(in outline: PageOutline, root: Int, keeping isKept: (Int) -> Bool) -> [Int] {
-    var (found, tableEnd) = ([Int](), 0)
+    var found = [Int]()
+    var tableEnd = 0
     outline.search(in: root) { index in
       if let signal = signals[index], !ignored.contains(signal),
         isRemovable(outline[index], for: signal, isInTable: index < tableEnd, in: outline), !isKept(index)

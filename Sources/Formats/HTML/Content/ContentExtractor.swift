@@ -74,7 +74,8 @@ struct ContentExtractor {
   private func largestMain() -> Int? {
     var largest: Int?
     outline.search(in: 0) { index in
-      let (element, own) = (outline[index], outline[index].stats)
+      let element = outline[index]
+      let own = outline[index].stats
       guard Double(own.plainText) > Threshold.main * Double(stats.plainText) || own.titles > 0 else { return false }
       guard element.tag == .main || document.attribute(.role, of: element.node)?.equals("main") == true else {
         return true
@@ -100,7 +101,8 @@ struct ContentExtractor {
   // MARK: Heuristics
 
   private mutating func narrowToArticle() {
-    var (article, firstTitle) = (Int?.none, Int?.none)
+    var article = Int?.none
+    var firstTitle = Int?.none
     outline.search(in: root) { index in
       let element = outline[index]
       if element.tag == .h1, element.stats.titles > 0, article == nil { firstTitle = index }
@@ -128,7 +130,8 @@ struct ContentExtractor {
   /// like layout rather than sections.
   private mutating func removeOtherColumns() {
     guard stats.prose > Self.minColumnProse else { return }
-    var (parent, others) = (root, [Int]())
+    var parent = root
+    var others = [Int]()
     // Without an `h1`, any text before the prose may be its title.
     let hasTitle = title != nil || stats.titles > 0
     while outline[parent].ownText == 0, case let children = outline.children(of: parent),
@@ -152,15 +155,18 @@ struct ContentExtractor {
   private mutating func removeLinkBlocks() {
     var found: [Int] = []
     // A block of links is content if it is next to a paragraph, or is one of the text's sections, such as "See also".
-    var (hasParagraph, sections) = ([Bool](repeating: false, count: outline[root].end), Set<SiblingKey>())
+    var hasParagraph = [Bool](repeating: false, count: outline[root].end)
+    var sections = Set<SiblingKey>()
     outline.search(in: root) { index in
-      let (element, own) = (outline[index], outline[index].stats)
+      let element = outline[index]
+      let own = outline[index].stats
       if element.role == .paragraph, own.plainText > 0 { hasParagraph[element.parent] = true }
       if own.headings > 0, own.prose > 0 { sections.insert(siblingKey(of: element)) }
       return own.plainText > 0
     }
     outline.search(in: root) { index in
-      let (element, own) = (outline[index], outline[index].stats)
+      let element = outline[index]
+      let own = outline[index].stats
       guard own.links > 1, !element.isDataTable, !hasParagraph[element.parent] else { return false }
       if own.headings > 0, own.prose == 0, sections.contains(siblingKey(of: element)) { return false }
       guard element.role == .list || element.role.isBlock && element.isLayout,

@@ -6,7 +6,9 @@ extension HTMLDocument {
   /// elements are omitted, because they often show a relative time.
   package var watchedText: [UInt8] {
     let time = nameID("time")
-    var (articles, footers, work) = (0, 0, Int.max)
+    var articles = 0
+    var footers = 0
+    var work = Int.max
     let text = ElementText(self).text(of: 0, work: &work) { node, visit in
       let change = visit == .start ? 1 : -1
       switch name(of: node) {

@@ -30,11 +30,17 @@ struct PageOutline {
     func isProtected(in total: Self) -> Bool { codeBlocks > 0 || titles > 0 && total.titles == 1 }
 
     fileprivate static func += (sum: inout Self, part: Self) {
-      (sum.text, sum.linkText, sum.prose) = (sum.text + part.text, sum.linkText + part.linkText, sum.prose + part.prose)
-      (sum.links, sum.codeBlocks) = (sum.links + part.links, sum.codeBlocks + part.codeBlocks)
-      (sum.tables, sum.headings) = (sum.tables + part.tables, sum.headings + part.headings)
-      (sum.titles, sum.sentences) = (sum.titles + part.titles, sum.sentences + part.sentences)
-      (sum.buttons, sum.pictures) = (sum.buttons + part.buttons, sum.pictures + part.pictures)
+      sum.text += part.text
+      sum.linkText += part.linkText
+      sum.prose += part.prose
+      sum.links += part.links
+      sum.codeBlocks += part.codeBlocks
+      sum.tables += part.tables
+      sum.headings += part.headings
+      sum.titles += part.titles
+      sum.sentences += part.sentences
+      sum.buttons += part.buttons
+      sum.pictures += part.pictures
       sum.controlText += part.controlText
     }
   }
@@ -149,9 +155,11 @@ struct PageOutline {
   private mutating func measure(_ root: Int) {
     let range = root..<elements[root].end
     for index in range {
-      let (text, isInLink) = (elements[index].ownText, elements[index].isInLink)
+      let text = elements[index].ownText
+      let isInLink = elements[index].isInLink
       elements[index].stats = ContentStatistics(text: text, linkText: isInLink ? text : 0)
-      (elements[index].inlineText, elements[index].inlineLinks) = (isInLink ? 0 : text, 0)
+      elements[index].inlineText = isInLink ? 0 : text
+      elements[index].inlineLinks = 0
     }
     for index in range.reversed() where !elements[index].isRemoved {
       elements[index].addOwnCounts()
@@ -167,13 +175,19 @@ struct PageOutline {
 extension PageOutline.Element {
   fileprivate mutating func addOwnCounts() {
     if role == .image, !isInLink { stats.pictures += 1 }
-    if isControl { (stats.controlText, stats.pictures) = (stats.plainText, 0) }
+    if isControl {
+      stats.controlText = stats.plainText
+      stats.pictures = 0
+    }
     if tag == .button { stats.buttons += 1 }
     guard stats.text > 0 else { return }
     if role.isBlock, inlineText >= PageOutline.minProse { stats.prose += inlineText }
     if role.isBlock, inlineLinks > 0, inlineText > inlineLinks + 1 { stats.sentences += 1 }
     if role == .math { stats.codeBlocks += 1 }
-    if role == .link, isInLink { (stats.links, inlineLinks) = (stats.links + 1, inlineLinks + 1) }
+    if role == .link, isInLink {
+      stats.links += 1
+      inlineLinks += 1
+    }
     if role == .heading { stats.headings += 1 }
     if tag == .h1 { stats.titles += 1 }
     if isDataTable { stats.tables += 1 }

@@ -32,8 +32,10 @@ struct Panels {
 
   private mutating func visit(_ index: Int) {
     let element = outline[index]
-    var (label, isPanel) = (Int?.none, element.tag == .details || outline[element.parent].tag == .details)
-    var (controlledID, isToggle) = (ArraySlice<UInt8>?.none, element.tag == .button && signals[index] == nil)
+    var label = Int?.none
+    var isPanel = element.tag == .details || outline[element.parent].tag == .details
+    var controlledID = ArraySlice<UInt8>?.none
+    var isToggle = element.tag == .button && signals[index] == nil
     for (name, value) in outline.document.attributes(of: element.node) {
       switch name {
       case .id where !labels.isEmpty && index >= labelEnd: label = labels.removeValue(forKey: value)
@@ -79,7 +81,8 @@ struct Panels {
 
   /// Returns whether the element is a status message that a script reveals, such as "Your message has been sent".
   private func isStatus(_ element: PageOutline.Element) -> Bool {
-    let (document, node) = (outline.document, element.node)
+    let document = outline.document
+    let node = element.node
     return document.has(.role, "alert", node) || document.has(.role, "status", node)
       || document.attribute(.ariaLive, of: node) != nil
   }

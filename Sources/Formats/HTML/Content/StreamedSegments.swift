@@ -26,7 +26,8 @@ enum StreamedSegments {
     guard (0..<Node(document.nodeCount)).contains(where: { document.name(of: $0) == Tag.template.name }) else {
       return []
     }
-    var (pairs, placeholders) = ([(placeholder: Node, segment: Node)](), [ArraySlice<UInt8>: Node]())
+    var pairs = [(placeholder: Node, segment: Node)]()
+    var placeholders = [ArraySlice<UInt8>: Node]()
     document.walk(0) { node, visit in
       guard visit == .start else { return false }
       guard document.name(of: node) != Tag.template.name else {
@@ -62,7 +63,9 @@ enum StreamedSegments {
     guard let id = tree.attribute(.id, of: placeholder), let letter = letterIndex(in: id), "B" ~= id[letter] else {
       return []
     }
-    var (nodes, depth, next) = ([Node](), 1, tree[placeholder].next)
+    var nodes = [Node]()
+    var depth = 1
+    var next = tree[placeholder].next
     while next >= 0 {
       work -= 1
       if tree[next].kind == .comment, case let comment = tree.bytes[tree[next].data] {

@@ -67,7 +67,10 @@ struct TabNames {
       listed.append(element)
       return false
     }
-    if role?.equals("tablist") == true { (list, listed) = (element, []) }
+    if role?.equals("tablist") == true {
+      list = element
+      listed = []
+    }
     if !tabsByPanelID.isEmpty, let id = document.attribute(.id, of: element),
       let tab = tabsByPanelID.removeValue(forKey: id)
     {
@@ -109,7 +112,8 @@ struct TabNames {
       document.nextElement(after: wrapper) == nil
     else { return }
     let strip = Array(document.elements(in: set).dropLast(2)) + document.elements(in: parent)
-    let (labels, found) = (strip.filter { !isSwitch($0) }, Array(document.elements(in: wrapper)))
+    let labels = strip.filter { !isSwitch($0) }
+    let found = Array(document.elements(in: wrapper))
     work -= strip.count + found.count
     guard strip.count == 2 * labels.count, labels.count == found.count, found.allSatisfy(isDivision),
       labels.allSatisfy({ document.name(of: $0) == .label })

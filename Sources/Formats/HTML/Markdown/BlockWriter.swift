@@ -47,7 +47,8 @@ struct BlockWriter {
 
   mutating func close() {
     guard let level = levels.popLast(), levels.count < started else { return }
-    (started, ended) = (levels.count, level)
+    started = levels.count
+    ended = level
     prefix.removeLast(prefix.count - level.outerPrefix)
   }
 
@@ -81,7 +82,8 @@ struct BlockWriter {
         work -= 1 + prefix.count
       }
     }
-    (lastKind, ended) = (kind, nil)
+    lastKind = kind
+    ended = nil
   }
 
   /// Whether the next block starts an item that needs no blank line before it.
@@ -113,7 +115,8 @@ struct BlockWriter {
       output += marker
       prefix += repeatElement(0x20, count: marker.count)
     }
-    (started, ended) = (started + 1, nil)
+    started += 1
+    ended = nil
   }
 
   private mutating func writeBlankLine() {

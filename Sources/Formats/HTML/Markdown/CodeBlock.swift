@@ -30,7 +30,8 @@ package struct CodeBlock {
     }
     // A carriage return would end the line without the prefix of its container.
     for index in text.indices where text[index] == 0x0D { text[index] = 0x20 }
-    let (first, last) = (text.firstIndex { !$0.isSpace } ?? 0, text.lastIndex { !$0.isSpace })
+    let first = text.firstIndex { !$0.isSpace } ?? 0
+    let last = text.lastIndex { !$0.isSpace }
     let start = text[..<first].lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
     self.text = last.map { text[start..<(text[$0...].firstIndex(of: 0x0A) ?? text.count)] } ?? []
     let wrappers = sequence(first: element, next: document.parent).prefix(1 + Self.wrappers)

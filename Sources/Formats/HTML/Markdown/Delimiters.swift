@@ -21,7 +21,8 @@ struct Delimiters {
     self.line = line
     forms = Array(repeating: .usual, count: line.marks.count)
     if isParagraph { omitAmbiguousCode() }
-    var (strong, emphasis) = (Int?.none, Int?.none)
+    var strong = Int?.none
+    var emphasis = Int?.none
     for (index, mark) in line.marks.enumerated() where mark.style.followsFlankingRules {
       if mark.style == .strong { strong = mark.start == nil ? index : nil }
       if mark.style == .emphasis { emphasis = mark.start == nil ? index : nil }
@@ -47,7 +48,8 @@ struct Delimiters {
       guard let start = mark.start, case let code = line.text[line.marks[start].offset..<mark.offset],
         zip(code, code.dropFirst()).contains(where: { "]" ~= $0 && ":" ~= $1 })
       else { continue }
-      (forms[start], forms[index]) = (.omitted, .omitted)
+      forms[start] = .omitted
+      forms[index] = .omitted
     }
   }
 
@@ -64,7 +66,8 @@ struct Delimiters {
   ///
   /// - Parameter allowsWord: whether the delimiter works inside a word, which an underscore does not.
   private func isDelimiter(_ index: Int, inward: Int, _ allowsWord: Bool) -> Bool {
-    let (inner, outer) = (neighbor(of: index, step: inward), neighbor(of: index, step: -inward))
+    let inner = neighbor(of: index, step: inward)
+    let outer = neighbor(of: index, step: -inward)
     if outer.kind == .space || outer.kind == .punctuation { return inner.kind != .space }
     return allowsWord && inner.kind == .word && inner.isAdjacent
   }

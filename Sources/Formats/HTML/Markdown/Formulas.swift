@@ -22,9 +22,11 @@ struct TeXScanner {
 
   /// Returns the end offset of `\(…\)`, `\[…\]` or `\begin{…}…\end{…}`, or nil if none starts here.
   private mutating func endOfBrackets(from start: Int) -> Int? {
-    let (opening, isEnvironment) = (text[start + 1], text.has(word: "\\begin{", at: start))
+    let opening = text[start + 1]
+    let isEnvironment = text.has(word: "\\begin{", at: start)
     guard "(" ~= opening || "[" ~= opening || isEnvironment, !unclosed.contains(opening) else { return nil }
-    var (index, depth) = (start, 0)
+    var index = start
+    var depth = 0
     while index < text.count {
       if !isEnvironment {
         if text.has("(" ~= opening ? ")" : "]", at: index + 1) { return index + 2 }
@@ -48,7 +50,8 @@ struct TeXScanner {
   private func endOfDollars(from start: Int) -> Int? {
     let width = text.has("$", at: start + 1) ? 2 : 1
     let closing = text.find("$", from: start + width)
-    let (formula, end) = (text.part((start + width)..<closing), closing + width)
+    let formula = text.part((start + width)..<closing)
+    let end = closing + width
     guard text.has("$", at: end - 1), Self.looksLikeTeX(formula) else { return nil }
     if width == 1, text[start + 1].isSpace || text[closing - 1].isSpace { return nil }
     return end < text.count && (text[end].isAlphanumeric || "_{(".utf8.contains(text[end])) ? nil : end

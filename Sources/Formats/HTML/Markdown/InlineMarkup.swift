@@ -132,7 +132,8 @@ struct InlineMarkup {
 
 extension Collection<UInt8> {
   func longestRun(of byte: UInt8) -> Int {
-    var (longest, run) = (0, 0)
+    var longest = 0
+    var run = 0
     for element in self {
       run = element == byte ? run + 1 : 0
       longest = Swift.max(longest, run)

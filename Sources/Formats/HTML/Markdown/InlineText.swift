@@ -65,7 +65,8 @@ struct InlineText {
       if word.lowerBound > 0 { separate(by: .space) }
       if isPrepared { text.append(0x20) } else { prepare(styles) }
       text += source.part(word)
-      (isPrepared, gap) = (true, .none)
+      isPrepared = true
+      gap = .none
     }
     if source.endsInSpace { separate(by: .space) }
   }
@@ -101,7 +102,8 @@ struct InlineText {
       open.append(marks.count)
       marks.append(Mark(style: style, offset: text.count, start: nil))
     }
-    (gap, continuingSpanCount) = (.none, open.count)
+    gap = .none
+    continuingSpanCount = open.count
   }
 
   /// Extends the open code span instead of starting an adjacent one, because their backticks would merge if the
@@ -128,7 +130,8 @@ extension UnsafeBufferPointer<UInt8> {
   /// Calls `body` with the range of each word. Spaces, control characters and U+00A0 separate words.
   @inline(__always)
   fileprivate func forEachWord(_ body: (Range<Int>) -> Void) {
-    var (start, index) = (0, 0)
+    var start = 0
+    var index = 0
     while index < count {
       let width = self[index] <= 0x20 ? 1 : isNoBreakSpace(at: index) ? 2 : 0
       if width > 0 {

@@ -131,7 +131,8 @@ struct MarkdownWriter {
 
   /// Appends text, writing TeX formulas as code spans so that they need no escaping.
   private mutating func append(text: Bytes) {
-    var (formulas, start) = (TeXScanner(text), 0)
+    var formulas = TeXScanner(text)
+    var start = 0
     while let formula = formulas.next() {
       line.append(text.part(start..<formula.lowerBound))
       append(code: text.part(formula))
@@ -191,7 +192,8 @@ struct MarkdownWriter {
     case .item: return startItem(node)
     case .rule: blocks.writeRule(work: &work)
     case .table where TablePurpose(of: node, in: document) == .data:
-      (grid, headingLevel) = (TableGrid(), nil)
+      grid = TableGrid()
+      headingLevel = nil
       return .table
     case .tableSection where grid != nil: return .tableSection
     case .row where grid != nil: return .row
@@ -232,7 +234,8 @@ struct MarkdownWriter {
 
   private mutating func addCell(_ node: Node) {
     guard grid != nil else { return }
-    let (columns, rows) = (document.number(in: .colspan, of: node), document.number(in: .rowspan, of: node))
+    let columns = document.number(in: .colspan, of: node)
+    let rows = document.number(in: .rowspan, of: node)
     let markup = takeLine(in: .cell)
     grid?.addCell(markup, columns: columns ?? 1, rows: rows ?? 1)
     isInCell = false

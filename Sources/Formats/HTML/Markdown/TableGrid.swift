@@ -26,7 +26,9 @@ struct TableGrid {
 
   mutating func endRow() {
     if !row.isEmpty { rows.append(row) }
-    (row, rowIndex, column) = ([], rowIndex + 1, 0)
+    row = []
+    rowIndex += 1
+    column = 0
   }
 
   mutating func endSection() { for index in firstFreeRow.indices { firstFreeRow[index] = 0 } }

@@ -7,15 +7,26 @@ enum TablePurpose {
 
   /// Classifies a table. Nested tables are skipped, so that classifying all tables of a page takes linear time.
   init(of table: Node, in document: HTMLDocument) {
-    var (cells, columns, cellsOfRow, textOfCell, hasHeader, hasBlocks) = (0, 0, 0, 0, false, false)
-    var (hasCode, hasColumnHeader, isHeaderRow) = (false, false, false)
+    var cells = 0
+    var columns = 0
+    var cellsOfRow = 0
+    var textOfCell = 0
+    var hasHeader = false
+    var hasBlocks = false
+    var hasCode = false
+    var hasColumnHeader = false
+    var isHeaderRow = false
     document.walk(table) { node, visit in
       guard visit == .start, node != table else { return true }
       switch ElementRole(of: node, in: document) {
       case .text: textOfCell += document.data(of: node).count { $0 > 0x20 }
-      case .row: (cellsOfRow, isHeaderRow) = (0, document.parent(of: node).map(document.name) == Tag.thead.name)
+      case .row:
+        cellsOfRow = 0
+        isHeaderRow = document.parent(of: node).map(document.name) == Tag.thead.name
       case .cell:
-        (cells, cellsOfRow, textOfCell) = (cells + 1, cellsOfRow + 1, 0)
+        cells += 1
+        cellsOfRow += 1
+        textOfCell = 0
         columns = max(columns, cellsOfRow)
         isHeaderRow = isHeaderRow || document.name(of: node) == Tag.th.name
         hasHeader = hasHeader || isHeaderRow

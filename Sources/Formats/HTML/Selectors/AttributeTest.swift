@@ -24,12 +24,14 @@ struct AttributeTest: Sendable {
   private let ignoresCase: Bool
 
   init(_ kind: Operator, _ value: [UInt8], ignoresCase: Bool = false) {
-    (self.kind, self.ignoresCase) = (kind, ignoresCase)
+    self.kind = kind
+    self.ignoresCase = ignoresCase
     expected = ignoresCase ? value.map(\.lowercased) : value
   }
 
   func matches(_ value: ArraySlice<UInt8>, work: inout Int) -> Bool {
-    let (start, spare) = (value.startIndex, value.count - expected.count)
+    let start = value.startIndex
+    let spare = value.count - expected.count
     guard spare >= 0 else { return false }
     switch kind {
     case .equals: return spare == 0 && occurs(in: value, at: start, &work)

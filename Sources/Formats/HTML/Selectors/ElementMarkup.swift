@@ -78,7 +78,9 @@ struct ElementMarkup {
       switch Tag(document.name(of: node)) {
       case .svg, .math: return true
       case .foreignobject, .desc, .mi, .mo, .mn, .ms, .mtext, .div, .p, .li, .table: return false
-      default: (next, work) = (document.parent(of: node), work - 1)
+      default:
+        next = document.parent(of: node)
+        work -= 1
       }
     }
     return false

@@ -7,7 +7,8 @@ package struct PageItems {
   private var isItem: [Bool]
 
   init(_ elements: [HTMLDocument.Node], in document: HTMLDocument) {
-    (self.elements, self.document) = (elements, document)
+    self.elements = elements
+    self.document = document
     isItem = Array(repeating: false, count: document.nodeCount)
     for element in elements { isItem[Int(element)] = true }
   }
@@ -59,7 +60,9 @@ package struct ItemSearch {
 
   /// Creates a search that yields at most `limit` values per item.
   package init(_ selector: ItemSelector, in items: PageItems, limit: Int) {
-    (self.selector, self.items, self.limit) = (selector, items, limit)
+    self.selector = selector
+    self.items = items
+    self.limit = limit
     matcher = SelectorMatcher(selector.program, in: items.document, work: 0)
   }
 
@@ -74,14 +77,17 @@ package struct ItemSearch {
   }
 
   private mutating func values(of item: Node, from first: Steps, work: inout Int, _ resolve: URLResolver) -> [String]? {
-    var (values, next, passed) = ([String](), Node?.some(item), first)
+    var values = [String]()
+    var next = Node?.some(item)
+    var passed = first
     matcher.work = work
     while values.count < limit, matcher.work >= 0 {
       let inherited = frames.last?.below ?? 0
       guard let node = next, passed | inherited != 0 else {
         guard let frame = frames.popLast() else { break }
         if values.count == frame.valuesBefore { cacheResult(nil, in: frame, of: item) }
-        (next, passed) = (matcher.document.nextSibling(of: frame.element), frame.after)
+        next = matcher.document.nextSibling(of: frame.element)
+        passed = frame.after
         continue
       }
       next = matcher.document.nextSibling(of: node)
@@ -100,7 +106,8 @@ package struct ItemSearch {
         if let value = known { values.append(value) }
       } else {
         frames.append(Frame(element: node, below: below, after: passed, valuesBefore: values.count))
-        (next, passed) = (child, 0)
+        next = child
+        passed = 0
       }
     }
     while let frame = frames.popLast() { if limit == 1 { cacheResult(values.first, in: frame, of: item) } }
@@ -109,7 +116,8 @@ package struct ItemSearch {
   }
 
   private mutating func matching(_ steps: Steps, at element: Node) -> Steps {
-    var (left, matched) = (steps, Steps.zero)
+    var left = steps
+    var matched = Steps.zero
     while left != 0 {
       let step = left.trailingZeroBitCount
       left &= left - 1

@@ -17,9 +17,15 @@ package struct PageTrees {
   /// number of items.
   package private(set) var hasLostField = false
 
-  package init(html: HTMLDocument) { (primary, source) = (html, nil) }
+  package init(html: HTMLDocument) {
+    primary = html
+    source = nil
+  }
 
-  package init(xml: HTMLDocument, source: [UInt8]) { (primary, self.source) = (xml, source) }
+  package init(xml: HTMLDocument, source: [UInt8]) {
+    primary = xml
+    self.source = source
+  }
 
   /// Returns whether to try the XML parser for this text. The media type alone is not enough: many servers send feeds
   /// as `text/html` or `text/plain`, and many HTML pages begin with an XML declaration.

@@ -10,7 +10,9 @@ extension Selector {
 
   private func links(of groups: [Group], in document: HTMLDocument, work: inout Int) -> [PageLinks.Link]? {
     var matcher = SelectorMatcher(program, in: document, work: work)
-    let (href, src, rel) = (document.nameID("href"), document.nameID("src"), document.nameID("rel"))
+    let href = document.nameID("href")
+    let src = document.nameID("src")
+    let rel = document.nameID("rel")
     var links: [PageLinks.Link] = []
     /// The outermost matching element that contains the current node.
     var container: HTMLDocument.Node?

@@ -91,7 +91,10 @@ package struct SelectorError: Error, Equatable, Sendable {
 extension HTMLDocument {
   fileprivate func isOpen(_ element: Node, work: inout Int) -> Bool {
     var next = openElement
-    while let node = next, node != element { (next, work) = (parent(of: node), work - 1) }
+    while let node = next, node != element {
+      next = parent(of: node)
+      work -= 1
+    }
     return next != nil
   }
 

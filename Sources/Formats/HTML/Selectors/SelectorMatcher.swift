@@ -23,7 +23,9 @@ struct SelectorMatcher {
   private var texts: TextIndex?
 
   init(_ program: SelectorProgram, in document: HTMLDocument, work: Int) {
-    (self.document, self.work, compounds) = (document, work, program.compounds)
+    self.document = document
+    self.work = work
+    compounds = program.compounds
     names = program.names.map(document.nameID)
     types = compounds.map { [names] in if case .type(let name) = $0.first { names[name] } else { nil } }
     template = document.nameID("template")
@@ -112,7 +114,8 @@ struct SelectorMatcher {
     decide: (inout SelectorMatcher, Node) -> Bool?
   ) -> Bool {
     guard first != nil, allocateCache(for: compound) else { return false }
-    var (last, result) = (first, false)
+    var last = first
+    var result = false
     while let node = last {
       work -= 1
       if let known = searches[compound][Int(node)] ?? decide(&self, node) {

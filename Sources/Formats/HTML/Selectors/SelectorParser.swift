@@ -18,7 +18,8 @@ struct SelectorParser {
   /// Parses a selector list into groups, and into the fallback groups for a page where those yield no value (see
   /// `Selector.fallback`).
   mutating func groups() throws(SelectorError) -> (groups: [Selector.Group], fallback: [Selector.Group]) {
-    var (groups, fallback) = ([Selector.Group](), [Selector.Group]())
+    var groups = [Selector.Group]()
+    var fallback = [Selector.Group]()
     func add(_ subject: Compound, with output: SelectorOutput, to groups: inout [Selector.Group]) {
       if let index = groups.firstIndex(where: { $0.output == output }) {
         groups[index].subjects.append(subject)
@@ -27,7 +28,8 @@ struct SelectorParser {
       }
     }
     try forEachSelector { parser throws(SelectorError) in
-      let ((subject, beforeSpace), output) = (try parser.complex(), try parser.output())
+      let (subject, beforeSpace) = try parser.complex()
+      let output = try parser.output()
       add(subject, with: output, to: &groups)
       if let beforeSpace, output.attribute != nil { add(beforeSpace, with: output, to: &fallback) }
     }
@@ -100,7 +102,8 @@ struct SelectorParser {
   /// `beforeSpace` is the compound selector before that combinator.
   private mutating func complex() throws(SelectorError) -> (subject: Compound, beforeSpace: Compound?) {
     scanner.skipWhitespace()
-    var (subject, beforeSpace) = (try add(compound()), Compound?.none)
+    var subject = try add(compound())
+    var beforeSpace = Compound?.none
     while let combinator = combinator() {
       if combinator.forward == .descendant, isAtPseudoElement { beforeSpace = subject }
       subject = try add(compound() + [.related(combinator.backward, subject)])
@@ -237,7 +240,8 @@ struct SelectorParser {
       return [condition]
     }
     let isOfType = name.hasSuffix("type")
-    let (first, last) = (Position(isOfType: isOfType), Position(isFromEnd: true, isOfType: isOfType))
+    let first = Position(isOfType: isOfType)
+    let last = Position(isFromEnd: true, isOfType: isOfType)
     switch name {
     case "root": return [.root]
     case "empty": return [.empty]
@@ -259,7 +263,8 @@ struct SelectorParser {
     case "has": return .any(try list(isRelative: true))
     case "nth-child", "nth-last-child", "nth-of-type", "nth-last-of-type":
       var position = try anPlusB()
-      (position.isFromEnd, position.isOfType) = (name.hasPrefix("nth-last"), name.hasSuffix("type"))
+      position.isFromEnd = name.hasPrefix("nth-last")
+      position.isOfType = name.hasSuffix("type")
       return .position(position)
     case "contains":
       let quoted = try scanner.string()
@@ -291,7 +296,8 @@ struct SelectorParser {
       scanner = lookahead
       return Position(step: 2, offset: word == "odd" ? 1 : 0)
     }
-    let (sign, number) = (sign() ?? 1, scanner.integer())
+    let sign = sign() ?? 1
+    let number = scanner.integer()
     guard scanner.skip("n") || scanner.skip("N") else {
       guard let number else { throw invalid }
       return Position(offset: sign * number)

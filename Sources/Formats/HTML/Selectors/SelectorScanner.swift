@@ -33,7 +33,8 @@ struct SelectorScanner {
     var found = false
     while offset < bytes.count {
       if bytes[offset].isSpace {
-        (found, offset) = (true, offset + 1)
+        found = true
+        offset += 1
       } else if next == "/", peek(1) == "*" {
         offset += 2
         while next != nil, !(next == "*" && peek(1) == "/") { offset += 1 }
@@ -118,7 +119,8 @@ struct SelectorScanner {
     let start = offset
     var code: UInt32 = 0
     while offset < start + 6, let digit = next.flatMap({ UInt32(String($0), radix: 16) }) {
-      (code, offset) = (code * 16 + digit, offset + 1)
+      code = code * 16 + digit
+      offset += 1
     }
     guard offset > start else {
       text.append(bytes[offset])

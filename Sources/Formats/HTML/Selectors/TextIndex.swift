@@ -52,7 +52,8 @@ struct TextIndex {
     guard range.count >= phrase.count else { return false }
     work -= 8 + phrase.count / 4
     let offsets = occurrences[phrase] ?? search(phrase, work: &work)
-    var (low, high) = (0, offsets.count)
+    var low = 0
+    var high = offsets.count
     while low < high, case let middle = (low + high) / 2 {
       if offsets[middle] < range.lowerBound { low = middle + 1 } else { high = middle }
     }

@@ -31,8 +31,10 @@ enum NamedReferences {
   }
 
   private static func value(of name: Bytes) -> [UInt8]? {
-    let (entries, text) = (entries, text)
-    var (low, high) = (0, entries.count)
+    let entries = entries
+    let text = text
+    var low = 0
+    var high = entries.count
     while low < high {
       let middle = (low + high) / 2
       if text.part(entries[middle].name).lexicographicallyPrecedes(name) { low = middle + 1 } else { high = middle }

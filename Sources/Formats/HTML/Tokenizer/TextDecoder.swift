@@ -60,7 +60,8 @@ struct TextDecoder {
 
   private static func numericReference(_ source: Bytes, at start: Int) -> (end: Int, scalar: Unicode.Scalar)? {
     let (radix, first): (UInt32, Int) = source.has(word: "x", at: start) ? (16, start + 1) : (10, start)
-    var (value, end) = (UInt32(0), first)
+    var value = UInt32(0)
+    var end = first
     while end < source.count, source[end].isAlphanumeric {
       let digit = UInt32(source[end].isLetter ? source[end].lowercased - 0x61 + 10 : source[end] - 0x30)
       guard digit < radix else { break }
@@ -78,7 +79,8 @@ package enum CharacterReferences {
   /// Decodes each reference once, as in an attribute value, and changes nothing else.
   package static func decoded(_ text: [UInt8]) -> [UInt8] {
     text.withUnsafeBufferPointer { source in
-      var (output, index) = ([UInt8](), 0)
+      var output = [UInt8]()
+      var index = 0
       while let ampersand = source[index...].firstIndex(of: UInt8(ascii: "&")) {
         output += source[index..<ampersand]
         index = TextDecoder.attribute.decodeReference(source, at: ampersand + 1, into: &output)

@@ -7,7 +7,10 @@ struct NodeArena: Sendable {
     private let start: Int32
     private let end: Int32
 
-    init(_ range: Range<Int>) { (start, end) = (Int32(range.lowerBound), Int32(range.upperBound)) }
+    init(_ range: Range<Int>) {
+      start = Int32(range.lowerBound)
+      end = Int32(range.upperBound)
+    }
 
     var range: Range<Int> { Int(start)..<Int(end) }
   }
@@ -102,7 +105,8 @@ struct NodeArena: Sendable {
 
   /// Renames an element and drops its attributes. It keeps its node ID and children.
   mutating func replace(_ element: Node, with name: NameID) {
-    (records[Int(element)].name, records[Int(element)].content) = (name, Extent(0..<0))
+    records[Int(element)].name = name
+    records[Int(element)].content = Extent(0..<0)
   }
 
   /// Adds the attributes in `ranges` that the element does not already have.

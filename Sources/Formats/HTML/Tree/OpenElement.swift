@@ -28,7 +28,9 @@ struct OpenElement {
   var templateMode = InsertionMode.inTemplate
 
   init(_ node: Node, name: NameID, namespace: Namespace = .html) {
-    (self.node, self.name, self.namespace) = (node, name, namespace)
+    self.node = node
+    self.name = name
+    self.namespace = namespace
     tag = namespace == .html ? Tag(name) : .other
     switch (namespace, Tag(name)) {
     case (.html, let tag): traits = Self.traits(of: tag)

@@ -42,7 +42,9 @@ extension TreeBuilder {
   private mutating func startBlock(_ kind: Tag, _ tag: StartTag) -> Bool {
     switch kind {
     case .p, .plaintext: break
-    case .pre, .listing: (skipsNewline, allowsFrameset) = (true, false)
+    case .pre, .listing:
+      skipsNewline = true
+      allowsFrameset = false
     case .table, .hr, .xmp: allowsFrameset = false
     case .form: if form != nil, !isInTemplate { return true }
     case .li, .dd, .dt: closeListItem(before: kind)
@@ -81,7 +83,8 @@ extension TreeBuilder {
     switch kind {
     case .param, .source, .track: editor.insertEmpty(tag)
     case .textarea:
-      (skipsNewline, allowsFrameset) = (true, false)
+      skipsNewline = true
+      allowsFrameset = false
       insert(tag, content: .rcdata)
     case .iframe, .noembed:
       if kind == .iframe { allowsFrameset = false }

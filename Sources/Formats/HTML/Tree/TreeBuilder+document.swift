@@ -3,7 +3,8 @@ extension TreeBuilder {
   mutating func initial(_ token: TreeToken) -> TreeToken? {
     guard let token = consumeSpaces(of: token, inserting: false) else { return nil }
     guard case .doctype(let isQuirks) = token else { return reprocess(token, in: .beforeHTML) }
-    (self.isQuirks, mode) = (isQuirks, .beforeHTML)
+    self.isQuirks = isQuirks
+    mode = .beforeHTML
     return nil
   }
 
@@ -23,7 +24,8 @@ extension TreeBuilder {
     switch token {
     case .start(.html, _): return inBody(token)
     case .start(.head, let tag):
-      (head, mode) = (editor.insert(tag), .inHead)
+      head = editor.insert(tag)
+      mode = .inHead
       return nil
     default:
       head = editor.insert(StartTag(name: Tag.head.name))
@@ -70,7 +72,8 @@ extension TreeBuilder {
     case .start(.html, _): return inBody(token)
     case .start(.body, let tag):
       editor.insert(tag)
-      (allowsFrameset, mode) = (false, .inBody)
+      allowsFrameset = false
+      mode = .inBody
     case .start(.frameset, let tag):
       editor.insert(tag)
       mode = .inFrameset
@@ -137,7 +140,8 @@ extension TreeBuilder {
     case .template:
       editor.insert(tag)
       editor.formatting.pushMarker()
-      (allowsFrameset, mode) = (false, .inTemplate)
+      allowsFrameset = false
+      mode = .inTemplate
     default: editor.insertEmpty(tag)
     }
   }

@@ -151,7 +151,10 @@ struct TreeBuilder {
   mutating func insert(_ tag: StartTag, content: Tokenizer.State) {
     editor.insert(tag)
     reader.readContent(as: content)
-    if content != .plainText { (modeAfterText, mode) = (mode, .text) }
+    if content != .plainText {
+      modeAfterText = mode
+      mode = .text
+    }
   }
 
   mutating func mergeAttributes(of tag: StartTag, into node: Node) {

@@ -91,9 +91,11 @@ struct TreeEditor {
 
   /// Moves the furthest block out of the formatting element, and wraps its children in a clone of that element.
   private mutating func adopt(block blockIndex: Int, from index: Int, entry: Int) {
-    let (element, block) = (open[index], open[blockIndex].node)
+    let element = open[index]
+    let block = open[blockIndex].node
     var moved = formatting[entry]
-    var (last, bookmark) = (block, element.node)
+    var last = block
+    var bookmark = element.node
     for (step, inner) in (index + 1..<blockIndex).reversed().enumerated() {
       let innerEntry = formatting.index(of: open[inner].node)
       guard let innerEntry, step < 3 else {

@@ -22,7 +22,8 @@ struct TokenReader {
   private(set) var links: LinkCollector?
 
   init(_ source: Bytes, collectsLinks: Bool) {
-    (tokenizer, links) = (Tokenizer(source), collectsLinks ? LinkCollector() : nil)
+    tokenizer = Tokenizer(source)
+    links = collectsLinks ? LinkCollector() : nil
   }
 
   var offset: Int { tokenizer.position }
@@ -67,7 +68,8 @@ struct TokenReader {
   }
 
   private mutating func attributes(into tree: inout NodeArena) -> Range<Int> {
-    let (source, first) = (tokenizer.source, tree.attributes.count)
+    let source = tokenizer.source
+    let first = tree.attributes.count
     for attribute in tokenizer.attributes {
       let name = tree.names.intern(source: source.part(attribute.name))
       while lastAttribute.count < tree.names.count { lastAttribute.append(-1) }
