@@ -27,7 +27,8 @@ struct Decimal: Equatable {
       exponent += 1
     }
     if digits.isEmpty {
-      (negative, exponent) = (false, 0)
+      negative = false
+      exponent = 0
     } else if offset < span.count {
       exponent += Self.exponent(span, from: offset + 1)
     }

@@ -59,18 +59,17 @@ extension Grammar {
   /// Validates a UTF-8 sequence of two to four bytes against table 3-7 of the Unicode Standard: no overlong forms, no
   /// surrogates and nothing above U+10FFFF. Returns the offset after it.
   private static func multibyte(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
-    let length: Int
-    let second: ClosedRange<UInt8>
-    switch bytes[start] {
-    case 0xc2...0xdf: (length, second) = (2, 0x80...0xbf)
-    case 0xe0: (length, second) = (3, 0xa0...0xbf)
-    case 0xed: (length, second) = (3, 0x80...0x9f)
-    case 0xe1...0xef: (length, second) = (3, 0x80...0xbf)
-    case 0xf0: (length, second) = (4, 0x90...0xbf)
-    case 0xf1...0xf3: (length, second) = (4, 0x80...0xbf)
-    case 0xf4: (length, second) = (4, 0x80...0x8f)
-    default: throw JSONError(.badUTF8, at: start)
-    }
+    let (length, second): (Int, ClosedRange<UInt8>) =
+      switch bytes[start] {
+      case 0xc2...0xdf: (2, 0x80...0xbf)
+      case 0xe0: (3, 0xa0...0xbf)
+      case 0xed: (3, 0x80...0x9f)
+      case 0xe1...0xef: (3, 0x80...0xbf)
+      case 0xf0: (4, 0x90...0xbf)
+      case 0xf1...0xf3: (4, 0x80...0xbf)
+      case 0xf4: (4, 0x80...0x8f)
+      default: throw JSONError(.badUTF8, at: start)
+      }
     for step in 1..<length {
       guard start + step < bytes.count else { throw JSONError(.unexpectedEnd, at: start + step) }
       let allowed = step == 1 ? second : 0x80...0xbf

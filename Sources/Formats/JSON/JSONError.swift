@@ -57,9 +57,14 @@ package struct JSONPosition: Equatable, Sendable, CustomStringConvertible {
   /// The parameter is an array because a generic collection would be about 100 times slower when called from another
   /// module, and a document can be as large as 64 MiB.
   package init(offset: Int, in bytes: [UInt8]) {
-    var (line, start) = (1, 0)
-    for index in 0..<min(offset, bytes.count) where bytes[index] == 0x0a { (line, start) = (line + 1, index + 1) }
-    (self.line, column) = (line, min(offset, bytes.count) - start + 1)
+    var line = 1
+    var start = 0
+    for index in 0..<min(offset, bytes.count) where bytes[index] == 0x0a {
+      line += 1
+      start = index + 1
+    }
+    self.line = line
+    column = min(offset, bytes.count) - start + 1
   }
 
   package var description: String { "line \(line), column \(column)" }

@@ -65,14 +65,17 @@ private struct ComparedText {
   func isEqual(
     at start: Cursor, to other: ComparedText, at otherStart: Cursor
   ) -> (here: Cursor, there: Cursor)? {
-    let (span, otherSpan) = (bytes.span, other.bytes.span)
+    let span = bytes.span
+    let otherSpan = other.bytes.span
     switch (span[start.offset], otherSpan[otherStart.offset]) {
     case (ASCII.openBracket, ASCII.openBracket): return elements(at: start, equal: other, at: otherStart)
     case (ASCII.openBrace, ASCII.openBrace): return members(at: start, equal: other, at: otherStart)
     case (ASCII.openBracket, _), (_, ASCII.openBracket), (ASCII.openBrace, _), (_, ASCII.openBrace): return nil
     default:
-      let (end, otherEnd) = (skipValue(start), other.skipValue(otherStart))
-      let (left, right) = (start.offset..<end.offset, otherStart.offset..<otherEnd.offset)
+      let end = skipValue(start)
+      let otherEnd = other.skipValue(otherStart)
+      let left = start.offset..<end.offset
+      let right = otherStart.offset..<otherEnd.offset
       return Self.scalarsEqual(span.extracting(left), otherSpan.extracting(right)) ? (end, otherEnd) : nil
     }
   }
@@ -104,10 +107,12 @@ private struct ComparedText {
   private func elements(
     at start: Cursor, equal other: ComparedText, at otherStart: Cursor
   ) -> (here: Cursor, there: Cursor)? {
-    var (left, right) = (inside(start), other.inside(otherStart))
+    var left = inside(start)
+    var right = other.inside(otherStart)
     while !isEnd(left), !other.isEnd(right) {
       guard let after = isEqual(at: left, to: other, at: right) else { return nil }
-      (left, right) = (next(after: after.here), other.next(after: after.there))
+      left = next(after: after.here)
+      right = other.next(after: after.there)
     }
     return isEnd(left) && other.isEnd(right) ? (ends[start.opened], other.ends[otherStart.opened]) : nil
   }
@@ -158,7 +163,8 @@ private struct ComparedText {
     if same(left, right) { return true }
     switch (left[0], right[0]) {
     case (ASCII.quote, ASCII.quote):
-      let (left, right) = (left.extracting(1..<left.count - 1), right.extracting(1..<right.count - 1))
+      let left = left.extracting(1..<left.count - 1)
+      let right = right.extracting(1..<right.count - 1)
       guard left.contains(ASCII.backslash) || right.contains(ASCII.backslash) else { return false }
       return JSONKey.unescaped(left) == JSONKey.unescaped(right)
     case (ASCII.minus, _), (ASCII.zero...ASCII.nine, _):

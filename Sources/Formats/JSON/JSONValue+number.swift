@@ -41,7 +41,8 @@ extension JSONValue {
   /// number has an exponent or too many digits.
   static func exactDouble(_ span: Span<UInt8>) -> Double? {
     var mantissa: UInt64 = 0
-    var (digits, fraction) = (0, 0)
+    var digits = 0
+    var fraction = 0
     var seenDot = false
     for offset in (span[0] == ASCII.minus ? 1 : 0)..<span.count {
       let byte = span[offset]

@@ -90,7 +90,8 @@
 
   /// A copy without the whitespace between tokens.
   package var compacted: JSONValue {
-    var (isInString, isEscaped) = (false, false)
+    var isInString = false
+    var isEscaped = false
     let tokens = bytes.filter { byte in
       defer {
         isInString = byte == UInt8(ascii: "\"") && !isEscaped ? !isInString : isInString

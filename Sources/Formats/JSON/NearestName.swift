@@ -24,7 +24,8 @@ package enum NearestName {
         }
         next.append(cost)
       }
-      (before, last) = (last, next)
+      before = last
+      last = next
     }
     return last[right.count]
   }

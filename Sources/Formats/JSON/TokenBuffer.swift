@@ -57,8 +57,13 @@ struct TokenBuffer {
   /// Appends the decimal digits of `value`, which must be at most 2^63 so that the next power of ten does not overflow.
   @inline(__always)
   private mutating func append(digitsOf value: UInt) {
-    var (length, power, rest) = (1, 10 as UInt, value)
-    while power <= value { (length, power) = (length &+ 1, power &* 10) }
+    var length = 1
+    var power = 10 as UInt
+    var rest = value
+    while power <= value {
+      length &+= 1
+      power = power &* 10
+    }
     let digits = claim(length)
     while length > 0 {
       length &-= 1

@@ -146,6 +146,12 @@ struct PathKey: CodingKey {
   let stringValue: String
   let intValue: Int?
 
-  init(stringValue: String) { (self.stringValue, intValue) = (stringValue, nil) }
-  init(intValue: Int) { (stringValue, self.intValue) = (String(intValue), intValue) }
+  init(stringValue: String) {
+    self.stringValue = stringValue
+    intValue = nil
+  }
+  init(intValue: Int) {
+    stringValue = String(intValue)
+    self.intValue = intValue
+  }
 }
