@@ -52,7 +52,9 @@ struct CompiledPattern: Sendable {
     var compiler = Compiler(sizeLimit: sizeLimit)
     try compiler.compile(.group(0, node))
     try compiler.emit(.match)
-    (instructions, sets, size) = (compiler.instructions, compiler.sets, compiler.size)
+    instructions = compiler.instructions
+    sets = compiler.sets
+    size = compiler.size
     asciiSets = sets.map(\.ascii)
     foldsCase =
       sets.contains(where: \.foldsCase) || instructions.contains { if case .folded = $0 { true } else { false } }

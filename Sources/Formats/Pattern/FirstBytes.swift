@@ -7,7 +7,10 @@ struct ByteSet: Sendable {
     words[1] |= set.words.high
   }
 
-  mutating func insertNonASCII() { (words[2], words[3]) = (.max, .max) }
+  mutating func insertNonASCII() {
+    words[2] = .max
+    words[3] = .max
+  }
 
   mutating func insert(_ byte: UInt8) { words[Int(byte >> 6)] |= 1 << UInt64(byte & 63) }
 

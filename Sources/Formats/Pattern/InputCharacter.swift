@@ -26,7 +26,8 @@ struct InputCharacter {
     self.scalar = scalar
     (lower, upper) = foldsCase ? (CaseMapping.lower(scalar), CaseMapping.upper(scalar)) : (scalar, scalar)
     guard needsClasses, scalar >= 0x80 else {
-      (classes, foldedClasses) = ([], [])
+      classes = []
+      foldedClasses = []
       return
     }
     classes = ClassBits(of: scalar)

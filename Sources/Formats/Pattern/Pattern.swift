@@ -20,7 +20,8 @@ package struct Pattern: Sendable {
   ///   `PatternLimits`, or it uses backreferences or lookaround, which this linear-time engine cannot match.
   package init(_ text: String, sizeLimit: Int = PatternLimits.programSize) throws(PatternError) {
     let (node, groupNames) = try PatternParser.parse(text)
-    (self.text, self.groupNames) = (text, groupNames)
+    self.text = text
+    self.groupNames = groupNames
     program = try CompiledPattern(node, sizeLimit: sizeLimit)
   }
 
@@ -70,7 +71,8 @@ package struct PatternMatch: Sendable, Equatable {
 
   init(slots: [Int32]) {
     groups = stride(from: 0, to: slots.count, by: 2).map { slot in
-      let (start, end) = (Int(slots[slot]), Int(slots[slot + 1]))
+      let start = Int(slots[slot])
+      let end = Int(slots[slot + 1])
       return start >= 0 && end >= start ? start..<end : nil
     }
   }

@@ -42,7 +42,9 @@ struct PikeVM {
   ///
   /// - Parameter slotCount: The number of capture slots to track. Each slot adds to the cost of every thread.
   init(_ program: CompiledPattern, slotCount: Int, steps: Int) {
-    (self.program, self.slotCount, stepsLeft) = (program, slotCount, steps)
+    self.program = program
+    self.slotCount = slotCount
+    stepsLeft = steps
     current = ThreadList(capacity: program.consumerCount, slotCount: slotCount)
     next = current
     seen = [UInt32](repeating: 0, count: program.instructions.count)

@@ -18,7 +18,9 @@ struct ScalarSet: Sendable {
   let foldsCase: Bool
 
   init(_ members: Members, isNegated: Bool, foldsCase: Bool) {
-    (classes, self.isNegated, self.foldsCase) = (members.classes, isNegated, foldsCase)
+    classes = members.classes
+    self.isNegated = isNegated
+    self.foldsCase = foldsCase
     ranges = Self.merged(members.ranges)
     var ascii = ASCIISet(classes)
     for range in ranges { ascii.insert(range) }
@@ -53,7 +55,8 @@ struct ScalarSet: Sendable {
   }
 
   private func inRanges(_ scalar: UInt32) -> Bool {
-    var (low, high) = (0, ranges.count)
+    var low = 0
+    var high = ranges.count
     while low < high {
       let middle = (low &+ high) / 2
       if ranges[middle].upperBound < scalar { low = middle &+ 1 } else { high = middle }
