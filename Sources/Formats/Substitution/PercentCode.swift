@@ -20,7 +20,8 @@ package enum PercentCode {
   }
 
   static func decoded(_ text: [UInt8]) -> [UInt8] {
-    var (result, index) = ([UInt8](), 0)
+    var result = [UInt8]()
+    var index = 0
     while index < text.count {
       let byte = escapedByte(text, at: index)
       result.append(byte ?? text[index])

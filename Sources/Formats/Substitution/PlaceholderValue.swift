@@ -9,7 +9,10 @@ package struct PlaceholderValue: Sendable {
   private var rendersAsNumber = false
 
   /// Creates a value from `text`: the contents of a string, or the JSON text of any other type.
-  package init(_ text: [UInt8], isNumber: Bool) { (self.text, self.isNumber) = (text, isNumber) }
+  package init(_ text: [UInt8], isNumber: Bool) {
+    self.text = text
+    self.isNumber = isNumber
+  }
 
   package init(_ value: JSONValue) {
     self.init(value.string.map { Array($0.utf8) } ?? Array(value.bytes), isNumber: value.kind == .number)

@@ -40,7 +40,8 @@ package struct Reference: Sendable {
       Self.isName(name.first == UInt8(ascii: "$") && allowsGenerated ? name.dropFirst() : name)
     else { throw .badName }
     guard parts.dropFirst().allSatisfy({ !$0.isEmpty }) else { throw .badMember }
-    (self.name, self.path) = (String(decoding: name, as: UTF8.self), text)
+    self.name = String(decoding: name, as: UTF8.self)
+    self.path = text
     tokens = parts.dropFirst().map { String(decoding: $0, as: UTF8.self) }
     do throws(JSONError) { tokens += try JSONPointer(text[path.endIndex...]).tokens } catch { throw .badPointer(error) }
   }

@@ -66,7 +66,8 @@ extension TextFunction {
   /// Returns the edit distance to `name`, counting deletions, insertions, substitutions and adjacent transpositions. A
   /// longer name that starts with this function's name has distance 1.
   private func distance(to name: String) -> Int {
-    let (own, other) = (Array(rawValue.utf8), name.utf8.prefix(32).map { $0 | 0x20 })
+    let own = Array(rawValue.utf8)
+    let other = name.utf8.prefix(32).map { $0 | 0x20 }
     if other.count > own.count, other.starts(with: own) { return 1 }
     var rows = [Array(0...other.count)]
     for (index, byte) in own.enumerated() {

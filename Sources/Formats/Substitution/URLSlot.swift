@@ -84,14 +84,18 @@ package struct URLSlot {
     // A leading placeholder is a base URL that the node substitutes later. It may include a path and a query.
     let hasUnknownBase = written.starts(with: "{{".utf8)
     if url.contains(.hash) {
-      (part, before) = (.fragment, [])
+      part = .fragment
+      before = []
     } else if let mark = url.firstIndex(where: { $0 == .question || hasUnknownBase && $0 == .ampersand }) {
-      (part, before) = (.query, url[mark...])
+      part = .query
+      before = url[mark...]
     } else if let start = url.firstRange(of: "://".utf8)?.upperBound {
       let slash = url[start...].firstIndex(of: .slash)
-      (part, before) = (slash == nil ? .authority : .path, url[(slash ?? start)...])
+      part = slash == nil ? .authority : .path
+      before = url[(slash ?? start)...]
     } else {
-      (part, before) = (hasUnknownBase ? .path : .start, url[...])
+      part = hasUnknownBase ? .path : .start
+      before = url[...]
     }
   }
 
@@ -99,7 +103,8 @@ package struct URLSlot {
   /// delimiters.
   private static func masked(_ text: [UInt8]) -> [UInt8] {
     guard text.contains(UInt8(ascii: "{")) else { return text }
-    var (masked, rest) = ([UInt8](), text[...])
+    var masked = [UInt8]()
+    var rest = text[...]
     while let open = rest.firstRange(of: "{{".utf8), let close = rest[open.upperBound...].firstRange(of: "}}".utf8) {
       masked += rest[..<open.lowerBound] + [.placeholderMask]
       rest = rest[close.upperBound...]
