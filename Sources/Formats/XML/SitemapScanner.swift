@@ -41,7 +41,8 @@ package struct SitemapScanner: Sendable {
 
   private mutating func start(_ tag: XMLTag) throws(XMLError) {
     if scanner.depth == 1 {
-      (prefix, isIndex) = (Array(tag.prefix), tag.isNamed("sitemapindex"))
+      prefix = Array(tag.prefix)
+      isIndex = tag.isNamed("sitemapindex")
       guard isIndex || tag.isNamed("urlset") else {
         throw XMLError(
           message: "this XML is not a sitemap: its root element is \(XMLError.quoted(tag.name)), not 'urlset'")

@@ -8,7 +8,8 @@ package struct XMLTag: Equatable, Sendable {
   /// Creates a tag from `inside`, the bytes between the angle brackets.
   init(_ inside: ArraySlice<UInt8>) {
     name = inside.prefix { $0 > 0x20 }
-    (localName, attributes) = (Self.local(name), inside[name.endIndex...])
+    localName = Self.local(name)
+    attributes = inside[name.endIndex...]
   }
 
   var prefix: ArraySlice<UInt8> { name[..<localName.startIndex] }
