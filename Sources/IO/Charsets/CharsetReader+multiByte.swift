@@ -36,8 +36,12 @@ extension CharsetReader {
   /// Decodes the non-ASCII single-byte characters of Shift_JIS: 0x80 and half-width katakana.
   private static func readShiftJISSingleByte(_ byte: UInt8, _ character: inout UInt32, _ length: inout Int) {
     switch byte {
-    case 0x80: (character, length) = (0x80, 1)
-    case 0xa1...0xdf: (character, length) = (halfwidth(byte), 1)
+    case 0x80:
+      character = 0x80
+      length = 1
+    case 0xa1...0xdf:
+      character = halfwidth(byte)
+      length = 1
     default: break
     }
   }
@@ -68,7 +72,8 @@ extension CharsetReader {
   private func readGB18030Remainder(_ first: UInt8, _ second: UInt8, _ character: inout UInt32, _ length: inout Int) {
     if first == 0x80 { return (character, length) = (0x20ac, 1) }
     guard (0x30...0x39).contains(second), first < 0xff, offset + 3 < bytes.count else { return }
-    let (third, fourth) = (bytes[offset + 2], bytes[offset + 3])
+    let third = bytes[offset + 2]
+    let fourth = bytes[offset + 3]
     guard (0x81...0xfe).contains(third), (0x30...0x39).contains(fourth) else { return }
     let pair = (Int(first) - 0x81) * 10 + Int(second) - 0x30
     let number = (pair * 126 + Int(third) - 0x81) * 10 + Int(fourth) - 0x30

@@ -17,7 +17,9 @@ package struct CharsetReader {
 
   /// Creates a decoder that starts at the offset `start`. Returns nil if the C library has no table for the encoding.
   package init?(_ bytes: [UInt8], from start: Int, in charset: Charset) {
-    (self.bytes, offset, self.charset) = (bytes, start, charset)
+    self.bytes = bytes
+    offset = start
+    self.charset = charset
     if case .multiByte(let charset) = charset {
       guard let table = DoubleByteTable.of(charset) else { return nil }
       doubleByteTable = table

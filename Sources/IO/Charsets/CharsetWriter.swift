@@ -14,12 +14,15 @@ package final class CharsetWriter {
   package init?(_ charset: Charset) {
     switch charset {
     case .utf8, .utf16, .utf32: return nil
-    case .singleByte(let codePoints): (self.codePoints, descriptor) = (codePoints, nil)
+    case .singleByte(let codePoints):
+      self.codePoints = codePoints
+      descriptor = nil
     case .multiByte(let multiByte):
       guard let descriptor = iconv_open(Self.name(of: multiByte), "UTF-8"), descriptor != iconv_t(bitPattern: -1) else {
         return nil
       }
-      (codePoints, self.descriptor) = ([], descriptor)
+      codePoints = []
+      self.descriptor = descriptor
     }
   }
 
@@ -52,7 +55,9 @@ package final class CharsetWriter {
   private static func convert(_ utf8: [UInt8], by descriptor: iconv_t, into bytes: inout [UInt8]) -> Bool {
     var input = utf8.map { CChar(bitPattern: $0) }
     return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 16) { output in
-      var (to, inputLeft, outputLeft) = (output.baseAddress, input.count, output.count)
+      var to = output.baseAddress
+      var inputLeft = input.count
+      var outputLeft = output.count
       let result = input.withUnsafeMutableBufferPointer { input in
         var from = input.isEmpty ? nil : input.baseAddress
         return iconv(descriptor, &from, &inputLeft, &to, &outputLeft)

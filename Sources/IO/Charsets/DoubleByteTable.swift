@@ -108,8 +108,10 @@ private final class IconvDecoder {
   ///
   /// - Parameter sequence: Up to four bytes, with the first in the least significant position.
   func character(_ sequence: UInt32, count: Int) -> UInt32 {
-    var (input, output) = (sequence.littleEndian, (UInt32(0), UInt32(0), UInt32(0), UInt32(0)))
-    var (inputLeft, outputLeft) = (count, 16)
+    var input = sequence.littleEndian
+    var output = (UInt32(0), UInt32(0), UInt32(0), UInt32(0))
+    var inputLeft = count
+    var outputLeft = 16
     let isRead = withUnsafeMutableBytes(of: &input) { input in
       withUnsafeMutableBytes(of: &output) { output in
         var from = input.bindMemory(to: CChar.self).baseAddress
