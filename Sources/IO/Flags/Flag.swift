@@ -32,8 +32,11 @@ package struct Flag: Sendable {
     pairOf pairFlag: String? = nil
   ) {
     self.pairFlag = pairFlag
-    (self.name, self.form, self.summary) = (name, form, summary)
-    (self.short, self.readsEnvironment) = (short, readsEnvironment)
+    self.name = name
+    self.form = form
+    self.summary = summary
+    self.short = short
+    self.readsEnvironment = readsEnvironment
   }
 
   /// The name of the flag's environment variable, such as `IGNAREO_DRAIN_TIMEOUT`.

@@ -44,7 +44,8 @@ package struct FlagScanner {
 
   /// Expands a short option: `-o` becomes `--output`, and `-XPOST` becomes `--method=POST`.
   private func longForm(of argument: String) -> String {
-    let (letter, value) = (argument.dropFirst().first, argument.dropFirst(2))
+    let letter = argument.dropFirst().first
+    let value = argument.dropFirst(2)
     // Treat `-output` as a misspelled `--output`, not as `-o` with a file named `utput`.
     guard let flag = flags.values.first(where: { $0.short != nil && $0.short == letter }),
       flags[String(argument.dropFirst().prefix { $0 != "=" })] == nil
@@ -113,7 +114,8 @@ package struct FlagScanner {
   /// distance is 1, so that `--drain` suggests `--drain-timeout`.
   package static func editDistance(_ left: String, _ right: String) -> Int {
     if !right.isEmpty, left.hasPrefix(right) { return left == right ? 0 : 1 }
-    let (left, right) = (Array(left), Array(right))
+    let left = Array(left)
+    let right = Array(right)
     var row = Array(0...right.count)
     for (line, character) in left.enumerated() {
       var diagonal = row[0]

@@ -60,7 +60,8 @@ package struct HelpTable {
 
   /// Splits `text` into lines of at most `width` columns. A word is never split, even if it is longer.
   package static func wrapped(_ text: String, to width: Int) -> [String] {
-    var (lines, remainingWidth) = ([""], width)
+    var lines = [""]
+    var remainingWidth = width
     for word in text.split(separator: " ") {
       let length = TextWidth.of(String(word))
       if lines[lines.count - 1].isEmpty {

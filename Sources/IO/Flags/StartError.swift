@@ -7,7 +7,10 @@ package struct StartError: Error, Equatable, CustomStringConvertible {
   package let text: String
   package let exitStatus: Int32
 
-  package init(_ text: String, exitStatus: Int32 = 1) { (self.text, self.exitStatus) = (text, exitStatus) }
+  package init(_ text: String, exitStatus: Int32 = 1) {
+    self.text = text
+    self.exitStatus = exitStatus
+  }
 
   package init(_ error: UsageError) { self.init(error.text, exitStatus: UsageError.exitStatus) }
 
