@@ -7,7 +7,10 @@ final class BlockingThread: Sendable {
   private let body: @Sendable () -> Void
 
   /// - Parameter name: the thread name, at most 15 bytes.
-  init(_ name: String, _ body: @escaping @Sendable () -> Void) { (self.name, self.body) = (name, body) }
+  init(_ name: String, _ body: @escaping @Sendable () -> Void) {
+    self.name = name
+    self.body = body
+  }
 
   /// Starts the thread. Returns 0 on success, or the error number from `pthread_create`.
   func start() -> Int32 {

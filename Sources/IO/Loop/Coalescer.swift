@@ -39,7 +39,8 @@ package final class Coalescer {
   private var scheduledFlush: (at: Instant, timer: LoopTimer)?
 
   package init(interval: Duration, on loop: EventLoop) {
-    (policy, self.loop) = (CoalescingPolicy(interval: interval), loop)
+    policy = CoalescingPolicy(interval: interval)
+    self.loop = loop
   }
 
   /// Schedules `flush`, replacing any flush that is pending for the same writer.

@@ -204,7 +204,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   }
 
   private func runJobs() {
-    let (serial, task) = (asUnownedSerialExecutor(), asUnownedTaskExecutor())
+    let serial = asUnownedSerialExecutor()
+    let task = asUnownedTaskExecutor()
     let end = min(localQueue.count, localQueueHead + jobBudget)
     jobBudget -= end - localQueueHead
     while localQueueHead < end {

@@ -26,7 +26,9 @@ package final class HappyEyeballsConnector: @unchecked Sendable {
   ) {
     loop.assertCurrent()
     precondition(!addresses.isEmpty, "a dial without an address")
-    (self.loop, self.timeout, self.completion) = (loop, timeout, completion)
+    self.loop = loop
+    self.timeout = timeout
+    self.completion = completion
     deadline = MonotonicClock.now + timeout
     remainingAddresses = Self.interleaveFamilies(addresses)[...]
     startNextAttempt()
@@ -85,7 +87,8 @@ package final class HappyEyeballsConnector: @unchecked Sendable {
   /// Interleaves the address families: `a6 b6 c4 d4` becomes `a6 c4 b6 d4`.
   static func interleaveFamilies(_ addresses: [SocketAddress]) -> [SocketAddress] {
     let isFirst = { (address: SocketAddress) in address.isIPv6 == addresses[0].isIPv6 }
-    let (first, second) = (addresses.filter(isFirst), addresses.filter { !isFirst($0) })
+    let first = addresses.filter(isFirst)
+    let second = addresses.filter { !isFirst($0) }
     return (0..<max(first.count, second.count)).flatMap { index in
       [first, second].compactMap { index < $0.count ? $0[index] : nil }
     }

@@ -22,7 +22,8 @@ package final class InProcessListener: @unchecked Sendable {
   ) throws(LoopError) {
     loop.assertCurrent()
     descriptor = try Self.open()
-    (self.loop, self.onAccept) = (loop, onAccept)
+    self.loop = loop
+    self.onAccept = onAccept
     do throws(LoopError) {
       address = try Self.bind(descriptor)
       watch = try loop.watch(descriptor, .read) { [unowned self] _ in accept() }

@@ -27,7 +27,9 @@ package struct Log: Sendable {
   ///   - process: the first field of every line, which distinguishes processes that share a terminal.
   ///   - sink: receives each complete line. Defaults to standard error.
   package init(level: Level, format: Format, process: String? = nil, sink: (@Sendable ([UInt8]) -> Void)? = nil) {
-    (self.level, self.format, self.process) = (level, format, process)
+    self.level = level
+    self.format = format
+    self.process = process
     self.sink = sink ?? { StandardError.shared.write($0) }
   }
 

@@ -33,10 +33,18 @@ package struct LoopError: Error, Sendable, CustomStringConvertible {
   package let tls: TLSFailure?
 
   package init(_ code: Code, _ context: String, errno: Int32 = 0) {
-    (self.code, self.context, self.errno, tls) = (code, context, errno, nil)
+    self.code = code
+    self.context = context
+    self.errno = errno
+    tls = nil
   }
 
-  init(_ failure: TLSFailure) { (code, context, errno, tls) = (.tls, failure.text, 0, failure) }
+  init(_ failure: TLSFailure) {
+    code = .tls
+    context = failure.text
+    errno = 0
+    tls = failure
+  }
 
   /// Maps an `errno` value to one of the few categories that callers act on.
   package init(errno: Int32, _ context: String) {

@@ -28,7 +28,11 @@ package final class Watch: @unchecked Sendable {
   fileprivate init(
     _ descriptor: Int32, _ interest: Readiness, loop: EventLoop, key: UInt64, handler: @escaping (Readiness) -> Void
   ) {
-    (self.descriptor, self.interest, self.loop, self.key, self.handler) = (descriptor, interest, loop, key, handler)
+    self.descriptor = descriptor
+    self.interest = interest
+    self.loop = loop
+    self.key = key
+    self.handler = handler
   }
 
   /// Replaces the interest set. Makes no system call if it is unchanged.

@@ -43,7 +43,8 @@ package struct ProcessUsage: Sendable {
     guard let closingParenthesis = status.lastIndex(of: UInt8(ascii: ")")) else { return nil }
     let fields = status[(closingParenthesis + 1)...].split(separator: UInt8(ascii: " "))
     guard fields.count > 19, let ticks = Double(String(decoding: fields[19], as: UTF8.self)) else { return nil }
-    var (sinceBoot, wallClock) = (timespec(), timespec())
+    var sinceBoot = timespec()
+    var wallClock = timespec()
     clock_gettime(CLOCK_BOOTTIME, &sinceBoot)
     clock_gettime(CLOCK_REALTIME, &wallClock)
     return seconds(wallClock) - (seconds(sinceBoot) - ticks / Double(sysconf(Int32(_SC_CLK_TCK))))

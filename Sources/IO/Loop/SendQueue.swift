@@ -17,7 +17,8 @@ struct SendQueue {
   mutating func send(followedBy more: [ArraySlice<UInt8>], to descriptor: Int32) -> Int {
     let sent = max(0, Socket.send([bytes[start...]] + more, to: descriptor))
     var bypassed = max(0, sent - count)
-    (start, bypassedBytes) = (start + sent - bypassed, bypassedBytes + bypassed)
+    start = start + sent - bypassed
+    bypassedBytes += bypassed
     for part in more {
       bytes += part.dropFirst(bypassed)
       bypassed = max(0, bypassed - part.count)

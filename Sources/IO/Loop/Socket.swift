@@ -29,7 +29,8 @@ enum Socket {
   /// Returns the number of datagrams dropped because the socket's receive buffer was full (`SO_MEMINFO`, Linux 4.12),
   /// or 0 if the kernel does not report it.
   static func droppedDatagrams(_ descriptor: Int32) -> Int {
-    let (option, index): (Int32, Int) = (55, 8)
+    let option: Int32 = 55
+    let index: Int = 8
     var counters = [UInt32](repeating: 0, count: index + 1)
     var length = socklen_t(MemoryLayout<UInt32>.stride * counters.count)
     let isKnown = getsockopt(descriptor, SOL_SOCKET, option, &counters, &length) == 0
@@ -66,7 +67,8 @@ enum Socket {
       guard vectors.count < parts.count else {
         return vectors.withUnsafeMutableBufferPointer { vectors in
           var message = msghdr()
-          (message.msg_iov, message.msg_iovlen) = (vectors.baseAddress, vectors.count)
+          message.msg_iov = vectors.baseAddress
+          message.msg_iovlen = vectors.count
           return sendmsg(descriptor, &message, Int32(MSG_NOSIGNAL))
         }
       }

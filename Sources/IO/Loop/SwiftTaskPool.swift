@@ -69,7 +69,10 @@ package final class SwiftTaskPool: @unchecked Sendable {
 
   /// Whether another job may start in this iteration. The limit leaves time for the event loop's other work.
   private var canStartJob: Bool {
-    if iterationStart != loop.now { (iterationStart, startedThisIteration) = (loop.now, 0) }
+    if iterationStart != loop.now {
+      iterationStart = loop.now
+      startedThisIteration = 0
+    }
     return startedThisIteration < LoopLimits.jobStartsPerIteration
   }
 

@@ -62,7 +62,9 @@ package final class TCPConnection: @unchecked Sendable {
 
   /// Takes ownership of a connected socket. Nothing is read until `startReading()` is called.
   init(loop: EventLoop, descriptor: Int32, peer: SocketAddress) throws(LoopError) {
-    (self.loop, self.descriptor, self.peer) = (loop, descriptor, peer)
+    self.loop = loop
+    self.descriptor = descriptor
+    self.peer = peer
     // Writes are already coalesced until the next flush, so Nagle's algorithm would only add latency.
     Socket.setOption(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, 1)
     // A host that vanishes sends no FIN or RST. Without keepalive, a pending response would hold its connection

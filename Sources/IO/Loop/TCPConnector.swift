@@ -12,7 +12,9 @@ final class TCPConnector: @unchecked Sendable {
   private init(
     _ address: SocketAddress, _ loop: EventLoop, _ completion: @escaping (Result<TCPConnection, LoopError>) -> Void
   ) {
-    (self.address, self.loop, self.completion) = (address, loop, completion)
+    self.address = address
+    self.loop = loop
+    self.completion = completion
   }
 
   @discardableResult

@@ -31,7 +31,9 @@ package final class TCPListener: @unchecked Sendable {
       Glibc.close(descriptor)
       throw LoopError(errno: errorNumber, "listen on \(address)")
     }
-    (self.loop, self.descriptor, self.onAccept) = (loop, descriptor, onAccept)
+    self.loop = loop
+    self.descriptor = descriptor
+    self.onAccept = onAccept
     do throws(LoopError) {
       localAddress = try address.isInProcess ? address : Socket.localAddress(descriptor)
       watch = try loop.watch(descriptor, .read) { [weak self] _ in self?.accept() }

@@ -10,7 +10,8 @@ final class TLSConnectionState {
   private var onHandshake: (() -> Void)?
 
   init(_ stream: TLSStream, onHandshake: @escaping () -> Void) {
-    (self.stream, self.onHandshake) = (stream, onHandshake)
+    self.stream = stream
+    self.onHandshake = onHandshake
   }
 
   var pendingBytes: Int { stream.pendingOutput.count - start }

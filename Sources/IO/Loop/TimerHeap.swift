@@ -23,7 +23,10 @@ package final class LoopTimer: HeapTimer, @unchecked Sendable {
   private unowned let loop: EventLoop
   @exclusivity(unchecked) private var work: (() -> Void)?
 
-  init(loop: EventLoop, work: @escaping () -> Void) { (self.loop, self.work) = (loop, work) }
+  init(loop: EventLoop, work: @escaping () -> Void) {
+    self.loop = loop
+    self.work = work
+  }
 
   /// Cancels the timer. Does nothing if it has already fired or been canceled.
   package func cancel() {
@@ -94,7 +97,8 @@ struct TimerHeap {
   /// Returns the index of the parent or child to swap the entry with, or nil if the entry is in heap order.
   @inline(__always)
   private static func swapTarget(of index: Int, in entries: UnsafeMutableBufferPointer<Entry>) -> Int? {
-    var (parent, child) = ((index - 1) / 2, 2 * index + 1)
+    let parent = (index - 1) / 2
+    var child = 2 * index + 1
     if index > 0, entries[index].isBefore(entries[parent]) { return parent }
     if child + 1 < entries.count, entries[child + 1].isBefore(entries[child]) { child += 1 }
     return child < entries.count && entries[child].isBefore(entries[index]) ? child : nil

@@ -21,7 +21,8 @@ package final class UDPSocket: @unchecked Sendable {
     // Request a large receive buffer, so that a burst is queued instead of causing other datagrams to be dropped.
     Socket.setOption(descriptor, SOL_SOCKET, SO_RCVBUF, LoopLimits.datagramBufferBytes)
     try Socket.bind(descriptor, to: address)
-    (self.loop, self.descriptor) = (loop, descriptor)
+    self.loop = loop
+    self.descriptor = descriptor
     do throws(LoopError) {
       localAddress = try Socket.localAddress(descriptor)
       watch = try loop.watch(descriptor, .read) { [weak self] _ in self?.receive(onDatagram) }

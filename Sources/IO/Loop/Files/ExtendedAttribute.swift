@@ -5,7 +5,10 @@ package struct ExtendedAttribute {
   private let name: String
   private let path: String
 
-  package init(_ name: String, of path: String) { (self.name, self.path) = (name, path) }
+  package init(_ name: String, of path: String) {
+    self.name = name
+    self.path = path
+  }
 
   /// Sets the attribute and ignores errors, so it has no effect on a file system without extended attributes.
   package func set(to value: [UInt8]) { lsetxattr(path, name, value, value.count, 0) }

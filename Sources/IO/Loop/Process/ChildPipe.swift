@@ -22,7 +22,8 @@ struct ChildPipe {
       close(parentEnd)
       throw LoopError(errno: savedErrno, "open a pipe")
     }
-    (self.parentEnd, self.childEnd) = (parentEnd, childEnd)
+    self.parentEnd = parentEnd
+    self.childEnd = childEnd
     _ = fcntl(parentEnd, F_SETFL, O_NONBLOCK)
   }
 

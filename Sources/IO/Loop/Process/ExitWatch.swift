@@ -23,7 +23,9 @@ final class ExitWatch: @unchecked Sendable {
     _ pid: pid_t, on loop: EventLoop, usesPidfd: Bool = true, onExit: @escaping (_ isOurs: Bool) -> Void
   ) {
     loop.assertCurrent()
-    (self.pid, self.loop, self.onExit) = (pid, loop, onExit)
+    self.pid = pid
+    self.loop = loop
+    self.onExit = onExit
     if !usesPidfd || !watchPidfd() { schedulePoll() }
   }
 

@@ -25,7 +25,10 @@ package final class PipeReader: @unchecked Sendable {
   package init(
     _ descriptor: Int32, on loop: EventLoop, received: @escaping (Span<UInt8>) -> Void, ended: @escaping () -> Void
   ) throws(LoopError) {
-    (self.loop, self.descriptor, self.received, self.ended) = (loop, descriptor, received, ended)
+    self.loop = loop
+    self.descriptor = descriptor
+    self.received = received
+    self.ended = ended
     try watch()
   }
 

@@ -33,7 +33,10 @@ package final class PipeWriter: @unchecked Sendable {
   package init(
     _ descriptor: Int32, on loop: EventLoop, drained: @escaping () -> Void, broken: @escaping () -> Void
   ) throws(LoopError) {
-    (self.loop, self.descriptor, self.drained, self.broken) = (loop, descriptor, drained, broken)
+    self.loop = loop
+    self.descriptor = descriptor
+    self.drained = drained
+    self.broken = broken
     Self.blockBrokenPipeSignal()
     // Even with an empty interest set, epoll reports `EPOLLERR` when the last reader closes the pipe.
     watch = try loop.watch(descriptor, []) { [weak self] in self?.handle($0) }

@@ -29,7 +29,9 @@ package struct ProcessCommand: Sendable {
   package var mark: ProcessMark?
 
   package init(executable: String, arguments: [String], environment: [String]) {
-    (self.executable, self.arguments, self.environment) = (executable, arguments, environment)
+    self.executable = executable
+    self.arguments = arguments
+    self.environment = environment
   }
 
   /// Returns a command that runs `line` with `/bin/sh`. A simple command is run with `exec`, so it replaces the shell.

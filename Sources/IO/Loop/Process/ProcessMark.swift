@@ -15,7 +15,10 @@ package struct ProcessMark: Sendable {
 
   private static let subIDCount: UInt = 1_000_000
 
-  package init(_ name: String) { (self.name, number) = (name, .random(in: 100_000_000_000..<1_000_000_000_000)) }
+  package init(_ name: String) {
+    self.name = name
+    number = .random(in: 100_000_000_000..<1_000_000_000_000)
+  }
 
   /// Returns a copy of the mark with a nonzero sub-ID derived from `subID`.
   package func subID(_ subID: UInt) -> ProcessMark {

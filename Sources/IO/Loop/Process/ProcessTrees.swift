@@ -40,7 +40,8 @@ package enum ProcessTrees {
 
   /// All descendants of this process.
   static var descendants: [Member] {
-    let (entries, ownPID) = (allEntries, getpid())
+    let entries = allEntries
+    let ownPID = getpid()
     return members(of: Set(entries.filter { $0.value.parent == ownPID }.keys), in: entries)
   }
 
@@ -62,10 +63,12 @@ package enum ProcessTrees {
   /// Returns the root of the tree that a process belongs to, by its process group or else by its ancestors.
   private static func root(of id: pid_t, _ entry: Entry, _ entries: [pid_t: Entry], _ roots: Set<pid_t>) -> pid_t? {
     if roots.contains(entry.group) { return entry.group }
-    var (ancestor, steps) = (id, 0)
+    var ancestor = id
+    var steps = 0
     // The entries are not an atomic snapshot, so the parent links may form a cycle. The step limit breaks it.
     while !roots.contains(ancestor), steps < 64, let next = entries[ancestor]?.parent, next > 1 {
-      (ancestor, steps) = (next, steps + 1)
+      ancestor = next
+      steps += 1
     }
     return roots.contains(ancestor) ? ancestor : nil
   }

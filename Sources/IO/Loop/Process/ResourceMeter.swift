@@ -41,7 +41,8 @@ package struct ResourceMeter: Sendable {
 
   package mutating func measure() -> Reading {
     if !descendants.areCurrent { descendants = .scan() }
-    let (cpuTime, now) = (Self.ownCPUTime + descendants.cpuTime, MonotonicClock.now)
+    let cpuTime = Self.ownCPUTime + descendants.cpuTime
+    let now = MonotonicClock.now
     // Clamp at zero: the total CPU time decreases when a descendant is orphaned.
     let cores = previous.map { max(0, (cpuTime - $0.cpuTime) / max(now - $0.at, .milliseconds(1))) } ?? 0
     previous = (cpuTime, now)

@@ -30,7 +30,9 @@ package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
       arguments: ["ignareo-strays", "-c", Self.script, "ignareo-strays", mark.entry, "\(mark.number)"],
       environment: ProcessCommand.environment())
     // The watchdog must not inherit stdout or stderr, or it would delay EOF for readers of a killed process's output.
-    (command.input, command.output, command.errors) = (.pipe, .null, .null)
+    command.input = .pipe
+    command.output = .null
+    command.errors = .null
     shell = try ChildProcess(command, on: loop)
     shell.delegate = self
   }

@@ -17,7 +17,10 @@ final class QuerySockets {
     var sent = 0
     var pending = 0
 
-    init(_ server: NameServer, _ descriptor: Int32) { (self.server, self.descriptor) = (server, descriptor) }
+    init(_ server: NameServer, _ descriptor: Int32) {
+      self.server = server
+      self.descriptor = descriptor
+    }
   }
 
   static let maxDescriptors = 6
@@ -32,7 +35,10 @@ final class QuerySockets {
   /// Creates an empty set of sockets.
   ///
   /// - Parameter report: receives responses and delivery failures. It may be called synchronously from `send`.
-  init(loop: EventLoop, report: @escaping (ResolverInput) -> Void) { (self.loop, self.report) = (loop, report) }
+  init(loop: EventLoop, report: @escaping (ResolverInput) -> Void) {
+    self.loop = loop
+    self.report = report
+  }
 
   func send(_ query: [UInt8], id: UInt16, to server: NameServer) {
     do throws(LoopError) {

@@ -66,7 +66,10 @@ package final class Resolver: @unchecked Sendable {
     loop: EventLoop, files: ResolverFiles?, configuration: ResolverConfiguration = .init(),
     system: SystemResolver = .shared, systemTTL: Duration = LoopLimits.systemLookupTTL
   ) {
-    (self.loop, self.files, self.system, self.systemTTL) = (loop, files, system, systemTTL)
+    self.loop = loop
+    self.files = files
+    self.system = system
+    self.systemTTL = systemTTL
     machine = ResolverMachine(configuration, random: SystemRandomNumberGenerator())
   }
 

@@ -91,7 +91,8 @@ final class SystemResolver: Sendable {
       return .failure(LoopError(.unresolved, "resolve \(host): \(String(cString: gai_strerror(failure)))"))
     }
     defer { freeaddrinfo(list) }
-    var (addresses, next) = ([SocketAddress](), list)
+    var addresses = [SocketAddress]()
+    var next = list
     while let entry = next?.pointee {
       next = entry.ai_next
       let address = SocketAddress(sockaddrBytes: .init(start: entry.ai_addr, count: Int(entry.ai_addrlen)))
@@ -112,7 +113,10 @@ private final class Call: @unchecked Sendable {
 
   init(_ host: String, _ loop: EventLoop, _ timeout: Duration, _ completion: @escaping (SystemResolver.Outcome) -> Void)
   {
-    (self.host, self.loop, self.timeout, self.completion) = (host, loop, timeout, completion)
+    self.host = host
+    self.loop = loop
+    self.timeout = timeout
+    self.completion = completion
   }
 
   /// Replaces the previous deadline.

@@ -14,7 +14,8 @@ final class TCPQuery: TCPConnectionDelegate {
   init(
     _ query: [UInt8], id: UInt16, to server: NameServer, on loop: EventLoop, report: @escaping (ResolverInput) -> Void
   ) {
-    (self.id, self.report) = (id, report)
+    self.id = id
+    self.report = report
     dial = HappyEyeballsConnector([SocketAddress(server)], on: loop, timeout: LoopLimits.resolverQueueTimeout) {
       [self] result in
       switch result {
