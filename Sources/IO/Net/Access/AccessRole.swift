@@ -29,6 +29,8 @@ package struct Caller: Sendable, Equatable {
   package var hasToken: Bool { digest != nil }
 
   init(name: String, role: AccessRole, digest: [UInt8]? = nil) {
-    (self.name, self.role, self.digest) = (name, role, digest)
+    self.name = name
+    self.role = role
+    self.digest = digest
   }
 }

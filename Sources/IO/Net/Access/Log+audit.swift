@@ -37,7 +37,8 @@ extension Log {
   package func audit(
     _ action: AuditAction, _ target: String, detail: String? = nil, by caller: Caller?, at peer: SocketAddress
   ) {
-    let (action, user) = (action.rawValue, caller?.name ?? "anonymous")
+    let action = action.rawValue
+    let user = caller?.name ?? "anonymous"
     let auth = caller.map { $0.hasToken ? "token" : "certificate" } ?? "none"
     guard let detail else {
       return info("audit", ["action": action, "target": target, "user": user, "auth": auth, "address": peer.ip])

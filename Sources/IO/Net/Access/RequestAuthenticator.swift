@@ -16,7 +16,9 @@ package final class RequestAuthenticator: @unchecked Sendable {
   private static let bearer = "bearer"
 
   package init(tokens: TokenList, log: Log, certificateRole: @escaping (CertifiedNames) -> AccessRole? = { _ in nil }) {
-    (self.tokens, self.log, self.certificateRole) = (tokens, log, certificateRole)
+    self.tokens = tokens
+    self.log = log
+    self.certificateRole = certificateRole
   }
 
   /// Returns whether the caller's credentials are still valid. Only tokens are rechecked, not certificates.

@@ -56,7 +56,10 @@ package final class CookieJar: CookieSource, @unchecked Sendable {
     store?.set(cookie, at: WallClock.now)
   }
 
-  package func removeAll() { (store, pending) = (nil, nil) }
+  package func removeAll() {
+    store = nil
+    pending = nil
+  }
 }
 
 /// The headers of a response whose `Set-Cookie` fields have not been parsed yet.
@@ -66,7 +69,9 @@ private final class PendingCookies: Sendable {
   let time: Timestamp
 
   init(headers: HTTPHeaders, context: CookieOrigin, time: Timestamp) {
-    (self.headers, self.context, self.time) = (headers, context, time)
+    self.headers = headers
+    self.context = context
+    self.time = time
   }
 }
 

@@ -30,7 +30,8 @@ package final class HTTPClient: @unchecked Sendable {
   /// Creates a client. Call this on the event loop's thread, and call `close()` before releasing the client.
   package init(loop: EventLoop, configuration: HTTPClientConfiguration = HTTPClientConfiguration()) {
     loop.assertCurrent()
-    (self.loop, self.configuration) = (loop, configuration)
+    self.loop = loop
+    self.configuration = configuration
     deferredTimers = DeferredTimers(on: loop)
     slots = ConnectionSlots(configuration, on: loop)
     throttle = configuration.bodyBudget.map { BodyThrottle($0, on: loop) }
@@ -52,10 +53,12 @@ package final class HTTPClient: @unchecked Sendable {
   package var statistics: HTTPClientStatistics {
     loop.assertCurrent()
     var statistics = HTTPClientStatistics()
-    (statistics.running, statistics.waiting) = (slots.inUse, transfers.count - slots.inUse)
-    (statistics.started, statistics.errors, statistics.builtIn, statistics.libcurl) = (
-      startedCount, errors, http1.connections, curl.connections
-    )
+    statistics.running = slots.inUse
+    statistics.waiting = transfers.count - slots.inUse
+    statistics.started = startedCount
+    statistics.errors = errors
+    statistics.builtIn = http1.connections
+    statistics.libcurl = curl.connections
     return statistics
   }
 

@@ -58,8 +58,12 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
     _ code: Code, host: String, _ message: String, surelyNoEffect: Bool, certificate: Certificate? = nil,
     response: Response? = nil
   ) {
-    (self.code, self.host, self.message, self.surelyNoEffect) = (code, host, message, surelyNoEffect)
-    (self.certificate, self.response) = (certificate, response)
+    self.code = code
+    self.host = host
+    self.message = message
+    self.surelyNoEffect = surelyNoEffect
+    self.certificate = certificate
+    self.response = response
   }
 
   package var description: String { message }

@@ -57,7 +57,10 @@ package struct HTTPClientRequest: Sendable {
     package var user: String
     package var password: String
 
-    package init(user: String, password: String) { (self.user, self.password) = (user, password) }
+    package init(user: String, password: String) {
+      self.user = user
+      self.password = password
+    }
   }
 
   package var method: String
@@ -137,7 +140,10 @@ package struct HTTPClientRequest: Sendable {
   package init(
     _ url: String, method: String = "GET", headers: HTTPHeaders = [:], body: Body = .none
   ) {
-    (self.url, self.method, self.headers, self.body) = (url, method, headers, body)
+    self.url = url
+    self.method = method
+    self.headers = headers
+    self.body = body
   }
 
   @inline(__always) var isRetryable: Bool {

@@ -28,11 +28,17 @@ package final class HTTPUpload: @unchecked Sendable {
   ///
   /// - Parameter byteCount: the total number of bytes that will be written, if known. A shorter body aborts the
   ///   request, and excess bytes are not sent.
-  package init(byteCount: Int? = nil) { (self.byteCount, source) = (byteCount, nil) }
+  package init(byteCount: Int? = nil) {
+    self.byteCount = byteCount
+    source = nil
+  }
 
   /// Creates an upload that reads from `source`. It buffers at most one block, and none until the request has a
   /// connection.
-  package init(source: any UploadSource) { (byteCount, self.source) = (source.byteCount, source) }
+  package init(source: any UploadSource) {
+    byteCount = source.byteCount
+    self.source = source
+  }
 
   /// Whether the writer should wait for `onDrain`.
   package var isCongested: Bool { queuedBytes > ClientLimits.uploadCongestedBytes }
@@ -56,7 +62,10 @@ package final class HTTPUpload: @unchecked Sendable {
   @discardableResult
   func rewind() -> Bool {
     guard source != nil else { return false }
-    (queue, readIndex, sourceOffset, isFinished) = ([], 0, 0, byteCount == 0)
+    queue = []
+    readIndex = 0
+    sourceOffset = 0
+    isFinished = byteCount == 0
     readBlock()
     return true
   }
@@ -70,7 +79,8 @@ package final class HTTPUpload: @unchecked Sendable {
       // The upload was rewound during the read.
       guard offset == sourceOffset else { return readBlock() }
       guard let block else { return _ = transfer.fail(.badRequest, "the request body cannot be read") }
-      (queue, sourceOffset) = (block, offset + block.count)
+      queue = block
+      sourceOffset = offset + block.count
       isFinished = sourceOffset == byteCount
       transfer.uploadDataAvailable()
     }

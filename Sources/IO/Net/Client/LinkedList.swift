@@ -20,7 +20,8 @@ struct LinkedList<Element: ListElement> {
   /// Removes an element, or does nothing if it is not in a list. The element must not be in a different list.
   mutating func remove(_ element: Element) {
     guard element.link.isLinked else { return }
-    let (previous, next) = (element.link.previous, element.link.next)
+    let previous = element.link.previous
+    let next = element.link.next
     element.link = ListLink()
     if let next { next.link.previous = previous } else { last = previous }
     if let previous { previous.link.next = next } else { first = next }

@@ -48,7 +48,8 @@ package struct LineSplitter {
         // Skip runs of newlines in bulk. One compressed megabyte can expand to a gigabyte of them, and handling them
         // one by one would cost more than any task.
         let blank = Self.blankLines(in: bytes, from: start)
-        (number, start) = (number + blank, start + blank)
+        number += blank
+        start += blank
         continue
       }
       number += 1

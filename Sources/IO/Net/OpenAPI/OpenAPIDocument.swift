@@ -16,7 +16,10 @@ package struct OpenAPIDocument {
     /// The supported methods, in uppercase.
     let methods: [String]
 
-    package init(path: String, methods: [String]) { (self.path, self.methods) = (path, methods) }
+    package init(path: String, methods: [String]) {
+      self.path = path
+      self.methods = methods
+    }
   }
 
   private static let componentKinds = ["schemas", "parameters", "headers", "responses"]

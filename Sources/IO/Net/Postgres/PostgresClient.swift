@@ -20,7 +20,9 @@ package final class PostgresClient: @unchecked Sendable {
     var timer: LoopTimer?
 
     init(_ statements: [PostgresStatement], deadline: Instant, completion: @escaping Completion) {
-      (self.statements, self.deadline, self.completion) = (statements, deadline, completion)
+      self.statements = statements
+      self.deadline = deadline
+      self.completion = completion
     }
   }
 
@@ -47,7 +49,8 @@ package final class PostgresClient: @unchecked Sendable {
   ///
   /// - Throws: if the CA certificates cannot be loaded.
   package init(_ url: PostgresURL, on loop: EventLoop) throws(PostgresError) {
-    (self.url, self.loop) = (url, loop)
+    self.url = url
+    self.loop = loop
     var file: String?
     if case .file(let path) = url.rootCertificates { file = path }
     if url.rootCertificates == .system {

@@ -40,7 +40,11 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     to host: PostgresURL.Host, of url: PostgresURL, encryption: PostgresSession.Encryption, context: TLSContext,
     dialTimeout: Duration, on loop: EventLoop
   ) {
-    (self.host, self.url, self.encryption, self.context, self.loop) = (host, url, encryption, context, loop)
+    self.host = host
+    self.url = url
+    self.encryption = encryption
+    self.context = context
+    self.loop = loop
     lookup = loop.resolver.lookUp(host.name) { [self] result in
       lookup = nil
       switch result {
@@ -62,7 +66,8 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   func close() {
-    (onEvent, session) = (nil, nil)
+    onEvent = nil
+    session = nil
     lookup.take()?.cancel()
     dial.take()?.cancel()
     socket.take()?.close()

@@ -31,7 +31,11 @@ final class PrimarySearch {
     _ url: PostgresURL, startingAt firstHost: Int, context: TLSContext, deadline: Instant, on loop: EventLoop,
     completion: @escaping (Result<PostgresConnection, PostgresError>) -> Void
   ) {
-    (self.url, self.firstHost, self.context, self.deadline, self.loop) = (url, firstHost, context, deadline, loop)
+    self.url = url
+    self.firstHost = firstHost
+    self.context = context
+    self.deadline = deadline
+    self.loop = loop
     self.completion = completion
     tryHost()
   }

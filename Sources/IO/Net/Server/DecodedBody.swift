@@ -32,7 +32,10 @@ package final class DecodedBody: @unchecked Sendable {
   private var isDecodeScheduled = false
   private var handler: (HTTPExchange.BodyEvent) -> Void = { _ in }
 
-  package init(_ exchange: HTTPExchange, _ coding: ContentCoding) { (self.exchange, self.coding) = (exchange, coding) }
+  package init(_ exchange: HTTPExchange, _ coding: ContentCoding) {
+    self.exchange = exchange
+    self.coding = coding
+  }
 
   /// Streams the decoded body to `handler` as it arrives. Call it at most once. The last event is `end` or `failed`.
   package func read(_ handler: @escaping (HTTPExchange.BodyEvent) -> Void) {

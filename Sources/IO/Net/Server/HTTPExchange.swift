@@ -55,8 +55,11 @@ package final class HTTPExchange: @unchecked Sendable {
 
   /// - Parameter isComplete: whether the request has no body, and so is already complete.
   init(_ request: HTTPRequestHead, isComplete: Bool, connection: HTTPServerConnection) {
-    (self.request, self.connection) = (request, connection)
-    (loop, peer, isOverTLS) = (connection.loop, connection.peer, connection.isOverTLS)
+    self.request = request
+    self.connection = connection
+    loop = connection.loop
+    peer = connection.peer
+    isOverTLS = connection.isOverTLS
     awaitsContinue = request.expectsContinue && !isComplete
     if isComplete { body = .complete }
   }

@@ -55,7 +55,9 @@ package final class HTTPServer: @unchecked Sendable {
     loop: EventLoop, address: SocketAddress, names: [String] = [], limits: HTTPServerLimits = HTTPServerLimits(),
     tls: TLSContext? = nil, handler: any HTTPHandler
   ) throws(LoopError) {
-    (self.loop, self.limits, self.handler) = (loop, limits, handler)
+    self.loop = loop
+    self.limits = limits
+    self.handler = handler
     security = ServerSecurity(tls: tls)
     configuredHosts = Set((names + [HostName.current].compactMap { $0 }).map { $0.lowercased() })
     allowedHosts = configuredHosts

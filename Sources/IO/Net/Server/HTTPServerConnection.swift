@@ -39,7 +39,9 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   private var sentAtDeadline = 0
 
   init(_ connection: TCPConnection, server: HTTPServer) {
-    (self.connection, self.server, startedAt) = (connection, server, connection.loop.now)
+    self.connection = connection
+    self.server = server
+    startedAt = connection.loop.now
     parser = HTTPRequestParser(limits: server.limits.message)
     connection.delegate = self
   }
@@ -180,7 +182,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   private func begin(_ head: HTTPRequestHead, isComplete: Bool) {
     clearReadDeadline()
-    (isHeadTimeoutSet, hasReceivedRequest) = (false, true)
+    isHeadTimeoutSet = false
+    hasReceivedRequest = true
     discarded = 0
     let exchange = HTTPExchange(head, isComplete: isComplete, connection: self)
     self.exchange = exchange

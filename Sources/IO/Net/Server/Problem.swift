@@ -12,7 +12,9 @@ package struct Problem: Error, Sendable {
     package var detail: String
 
     package init(line: Int? = nil, pointer: String? = nil, detail: String) {
-      (self.line, self.pointer, self.detail) = (line, pointer, detail)
+      self.line = line
+      self.pointer = pointer
+      self.detail = detail
     }
   }
 
@@ -39,8 +41,14 @@ package struct Problem: Error, Sendable {
     status: Int, code: String, title: String, detail: String, instance: String? = nil, errors: [ErrorDetail] = [],
     retryAfter: Int? = nil, allow: String? = nil, acceptEncoding: String? = nil
   ) {
-    (self.status, self.code, self.title, self.detail) = (status, code, title, detail)
-    (self.instance, self.errors, self.retryAfter, self.allow) = (instance, errors, retryAfter, allow)
+    self.status = status
+    self.code = code
+    self.title = title
+    self.detail = detail
+    self.instance = instance
+    self.errors = errors
+    self.retryAfter = retryAfter
+    self.allow = allow
     self.acceptEncoding = acceptEncoding
   }
 

@@ -22,7 +22,8 @@ struct RequestCounts {
   /// the initial value of a new series.
   func write(into samples: inout MetricsWriter.Samples) {
     for (index, count) in counts.enumerated() {
-      let (route, status) = (index / Self.classes.count, index % Self.classes.count + 1)
+      let route = index / Self.classes.count
+      let status = index % Self.classes.count + 1
       guard count > 0 || status == 2 || status >= 4 else { continue }
       samples.sample(count, ["route": route < routes.count ? routes[route] : "other", "status": "\(status)xx"])
     }

@@ -10,6 +10,8 @@ package struct ServerSecurity {
   package var authenticator: RequestAuthenticator?
 
   package init(tls: TLSContext? = nil, hosts: [String] = [], authenticator: RequestAuthenticator? = nil) {
-    (self.tls, self.hosts, self.authenticator) = (tls, hosts, authenticator)
+    self.tls = tls
+    self.hosts = hosts
+    self.authenticator = authenticator
   }
 }

@@ -50,7 +50,9 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     _ connection: TCPConnection, server: HTTPServer, of caller: Caller? = nil,
     _ delegate: (WebSocketConnection) -> any WebSocketDelegate
   ) {
-    (self.connection, self.server, self.caller) = (connection, server, caller)
+    self.connection = connection
+    self.server = server
+    self.caller = caller
     machine = WebSocketMachine(role: .server, limits: server.limits.webSocket.message)
     keepAlive = KeepAlive(server.limits.webSocket, at: connection.loop.now)
     state = .open(delegate(self))
@@ -184,7 +186,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
 
   private func processBufferedInput() {
     guard !isAdvancing else { return }
-    let (buffered, range) = (input.bytes, input.range)
+    let buffered = input.bytes
+    let range = input.range
     let consumed = range.isEmpty ? 0 : advance(buffered.span.extracting(range))
     if case .closed = state { return }
     input.drop(consumed)

@@ -17,7 +17,10 @@ final class BodyThrottle {
   /// The timer that polls the budget while bodies are paused, because other threads free memory too.
   private var timer: LoopTimer?
 
-  init(_ budget: BodyBudget, on loop: EventLoop) { (self.budget, self.loop) = (budget, loop) }
+  init(_ budget: BodyBudget, on loop: EventLoop) {
+    self.budget = budget
+    self.loop = loop
+  }
 
   func bodyDidGrow(in transfer: HTTPTransfer, by bytes: Int) {
     guard budget.isFull, !transfer.link.isLinked else { return }

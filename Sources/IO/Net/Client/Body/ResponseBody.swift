@@ -30,7 +30,9 @@ final class ResponseBody {
 
   /// - Parameter stream: the callback that receives the chunks of a kept body. If nil, they are collected in memory.
   init(of transfer: HTTPTransfer, route: consuming BodyRoute, stream: (([UInt8]) -> Void)?) {
-    (self.transfer, self.stream, tee) = (transfer, stream, route.tee)
+    self.transfer = transfer
+    self.stream = stream
+    tee = route.tee
     use = route.tee != nil && route.use == .dropped ? .counted : route.use
     decompresses = route.decompresses || transfer.request.acceptsCompression
   }

@@ -42,7 +42,10 @@ final class CurlConnection {
   private var lastStreamID = Int.max
 
   init(_ endpoints: Endpoints, _ descriptor: Int32, to origin: Origin, of sockets: CurlSockets) {
-    (self.endpoints, self.descriptor, self.origin, self.sockets) = (endpoints, descriptor, origin, sockets)
+    self.endpoints = endpoints
+    self.descriptor = descriptor
+    self.origin = origin
+    self.sockets = sockets
     loop = sockets.loop
   }
 

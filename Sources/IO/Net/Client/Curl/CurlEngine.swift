@@ -22,7 +22,9 @@ final class CurlEngine {
     _ configuration: HTTPClientConfiguration, nesting: ReentrancyGuard, on loop: EventLoop,
     reclaimSockets: @escaping () -> Bool
   ) {
-    (self.loop, self.nesting, self.reclaimSockets) = (loop, nesting, reclaimSockets)
+    self.loop = loop
+    self.nesting = nesting
+    self.reclaimSockets = reclaimSockets
     idleLimit = max(1, configuration.maxConnections / ClientLimits.curlIdleDivisor)
   }
 

@@ -28,7 +28,10 @@ final class CurlExchange {
   private var dialProblem: CurlFailure.DialError?
 
   init(_ transfer: HTTPTransfer, _ hop: Hop, relay: CurlRelay? = nil) {
-    (self.transfer, route, self.relay, startedAt) = (transfer, hop.route, relay, hop.startedAt)
+    self.transfer = transfer
+    route = hop.route
+    self.relay = relay
+    startedAt = hop.startedAt
   }
 
   private var engine: CurlEngine { transfer.client.curl }
@@ -111,9 +114,10 @@ final class CurlExchange {
     transfer.recordActivity()
     if handle.heldHead != nil {
       handle.resetSentBytes()
-      (handle.heldHead, handle.remainingBodyBytes, handle.headReader, isWritten) = (
-        nil, nil, ResponseHeadReader(), false
-      )
+      handle.heldHead = nil
+      handle.remainingBodyBytes = nil
+      handle.headReader = ResponseHeadReader()
+      isWritten = false
       handle.wantsFreshConnection = removeExpectHeader()
       return false
     }
@@ -145,7 +149,10 @@ final class CurlExchange {
 
   func willRestart() {
     if hasSent { transfer.recordTransmission() }
-    (startedAt, isWritten, isReceivingPaused, isSendingPaused) = (MonotonicClock.now, false, false, false)
+    startedAt = MonotonicClock.now
+    isWritten = false
+    isReceivingPaused = false
+    isSendingPaused = false
   }
 
   /// Fills `buffer` with the next bytes of the request body; returns 0 at its end.
@@ -291,7 +298,9 @@ final class CurlExchange {
   private func finishBody(_ timing: HTTPClientTiming) {
     guard handle != nil, transfer.isActive, let body = transfer.body else { return }
     if transfer.client.reentrancy.withEngineOnStack({ body.finish() }) { return transfer.responseDidEnd(timing) }
-    (endTiming, isReceivingPaused, isSendingPaused) = (timing, false, false)
+    endTiming = timing
+    isReceivingPaused = false
+    isSendingPaused = false
     transfer.recordActivity()
     let loop = transfer.client.loop
     if !transfer.isPaused { _ = loop.schedule(at: loop.now) { [self] in resumeReceiving() } }

@@ -22,7 +22,10 @@ struct CurlFailure {
     }
   }
 
-  private init(_ code: HTTPClientError.Code, _ cause: String) { (self.code, self.cause) = (code, cause) }
+  private init(_ code: HTTPClientError.Code, _ cause: String) {
+    self.code = code
+    self.cause = cause
+  }
 
   /// - Parameter bodyBytes: the number of body bytes received, or nil if no response head has arrived.
   init(

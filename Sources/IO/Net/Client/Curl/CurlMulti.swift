@@ -64,7 +64,9 @@ final class CurlMulti: @unchecked Sendable {
   init(loop: EventLoop, nesting: ReentrancyGuard) {
     Curl.start()
     guard let multi = curl_multi_init() else { fatalError("libcurl has no memory for a multi handle") }
-    (self.loop, self.nesting, rawHandle) = (loop, nesting, multi)
+    self.loop = loop
+    self.nesting = nesting
+    rawHandle = multi
     sockets = CurlSockets(loop: loop)
     sockets.onReady = { [unowned self] descriptor, readiness in act(on: descriptor, readiness) }
     // Both context objects outlive the multi handle, because `close()` frees it before they are released.

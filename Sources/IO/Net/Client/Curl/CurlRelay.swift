@@ -44,7 +44,8 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   private var state = State.closed
 
   init(from source: HTTP1Connection, timing: HTTPClientTiming, on loop: EventLoop) throws(LoopError) {
-    (self.source, self.timing) = (source, timing)
+    self.source = source
+    self.timing = timing
     let listener = try InProcessListener(on: loop) { [unowned self] in didAccept($0) }
     state = .waiting(listener, bytes: [], closesAfterFlush: false)
   }

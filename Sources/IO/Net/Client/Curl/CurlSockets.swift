@@ -152,7 +152,8 @@ final class CurlSockets: @unchecked Sendable {
       sockets[index].watch?.cancel()
       sockets[index].connection?.markClosed()
     }
-    (sockets, byEndpoints) = ([], [:])
+    sockets = []
+    byEndpoints = [:]
   }
 
   /// Updates libcurl's interest in a socket (`CURLMOPT_SOCKETFUNCTION`). `what` is one of the `CURL_POLL_*` values.

@@ -27,7 +27,8 @@ extension EasyHandle {
     let wanted = exchange.options
     if options != wanted {
       wanted.apply(to: self, exchange.transfer.client.configuration)
-      (headerLines, url) = ([], "")
+      headerLines = []
+      url = ""
       curl_slist_free_all(headerList)
       headerList = nil
     }
@@ -70,7 +71,9 @@ extension EasyHandle {
     // libcurl remembers a refused stream that it has not retried, and would act on that in a later transfer.
     if streamID > 0, hasFailed { recreate() }
     resetConnectionState()
-    (restarts, wantsFreshConnection, hasFailed) = (0, false, false)
+    restarts = 0
+    wantsFreshConnection = false
+    hasFailed = false
     exchange = nil
   }
 

@@ -73,10 +73,12 @@ extension EasyHandle {
   /// it again.
   func restart() {
     guard let exchange else { preconditionFailure("a handle without a transfer begins anew") }
-    let (count, isFresh) = (restarts + 1, wantsFreshConnection)
+    let count = restarts + 1
+    let isFresh = wantsFreshConnection
     exchange.willRestart()
     releaseTransferState()
-    (restarts, wantsFreshConnection) = (count, isFresh)
+    restarts = count
+    wantsFreshConnection = isFresh
     load(exchange, resolveEntries: [])
   }
 

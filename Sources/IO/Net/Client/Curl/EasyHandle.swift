@@ -64,7 +64,8 @@ final class EasyHandle: @unchecked Sendable {
   private let errorBuffer = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
 
   init(sockets: CurlSockets) {
-    (easy, self.sockets) = (Self.makeEasy(), sockets)
+    easy = Self.makeEasy()
+    self.sockets = sockets
     errorBuffer[0] = 0
   }
 
@@ -110,7 +111,9 @@ final class EasyHandle: @unchecked Sendable {
 
   /// Installs the callbacks, which are the same for every transfer. Call it after `curl_easy_reset`.
   func setUpCallbacks() {
-    (forcesFreshConnection, forbidsReuse, isVerbose) = (false, false, false)
+    forcesFreshConnection = false
+    forbidsReuse = false
+    isVerbose = false
     let context = Unmanaged.passUnretained(self).toOpaque()
     shim_set_pointer(easy, CURLOPT_PRIVATE, context)
     shim_set_pointer(easy, CURLOPT_ERRORBUFFER, errorBuffer)
@@ -156,7 +159,8 @@ final class EasyHandle: @unchecked Sendable {
     leaveConnection()
     connection?.begin(exchange.transfer.request)
     if isVerbose, options?.hasBody == true, let connection { sockets.cork(connection.descriptor) }
-    (self.connection, openedDescriptors) = (connection, [])
+    self.connection = connection
+    openedDescriptors = []
     return true
   }
 
@@ -192,7 +196,11 @@ final class EasyHandle: @unchecked Sendable {
   func resetConnectionState() {
     leaveConnection()
     forbidReuse(options?.wantsFreshConnections == true)
-    (streamID, openedDescriptors, unprocessedBytes, heldHead, remainingBodyBytes) = (0, [], 0, nil, nil)
+    streamID = 0
+    openedDescriptors = []
+    unprocessedBytes = 0
+    heldHead = nil
+    remainingBodyBytes = nil
   }
 
   // MARK: Relays

@@ -44,7 +44,8 @@ struct EasyOptions: Equatable {
     connectMilliseconds = max(1, Int(clamping: request.connectTimeout.inNanoseconds / 1_000_000))
     verifiesTLS = request.verifiesTLS
     self.decompresses = decompresses
-    (caBundle, clientCertificate) = (request.caBundle, request.clientCertificate)
+    caBundle = request.caBundle
+    clientCertificate = request.clientCertificate
     // Over TLS, HTTP/2 is negotiated by ALPN. Without TLS, it requires prior knowledge.
     version = policy == .http2 && isOverTLS ? .automatic : policy
     mayMultiplex = version == .automatic && isOverTLS

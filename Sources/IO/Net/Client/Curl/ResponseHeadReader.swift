@@ -49,7 +49,9 @@ struct ResponseHeadReader {
     _ text: UnsafeMutableBufferPointer<UInt8>, _ fields: inout [HTTPHeaders.Field]
   ) -> Range<Int> {
     var first = 0..<0
-    var (start, index, colon) = (0, 0, -1)
+    var start = 0
+    var index = 0
+    var colon = -1
     while index < text.count {
       let byte = text[index]
       if byte == UInt8(ascii: ":"), colon < 0 { colon = index }
@@ -57,7 +59,8 @@ struct ResponseHeadReader {
         var end = index
         while end > start, text[end - 1] <= 0x20 { end -= 1 }
         if start == 0 { first = 0..<end } else { add(start..<end, colon, text, &fields) }
-        (start, colon) = (index + 1, -1)
+        start = index + 1
+        colon = -1
       } else if byte < 0x20, byte != UInt8(ascii: "\t") || index == start {
         // A control character, especially a bare CR, would allow header injection if the headers are serialized again.
         text[index] = UInt8(ascii: " ")
@@ -77,7 +80,8 @@ struct ResponseHeadReader {
       for index in last.value.upperBound..<line.lowerBound { text[index] = UInt8(ascii: " ") }
       fields[fields.count - 1] = HTTPHeaders.Field(name: last.name, value: last.value.lowerBound..<line.upperBound)
     } else if colon > line.lowerBound {
-      var (nameEnd, start) = (colon, colon + 1)
+      var nameEnd = colon
+      var start = colon + 1
       while nameEnd > line.lowerBound, text[nameEnd - 1] == UInt8(ascii: " ") { nameEnd -= 1 }
       // Guarded by: the caller, which keeps `text` valid until this function returns.
       guard HTTPHeaders.isName(UnsafeBufferPointer(rebasing: text[line.lowerBound..<nameEnd])) else { return }

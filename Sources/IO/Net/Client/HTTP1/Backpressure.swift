@@ -17,7 +17,8 @@ final class Backpressure {
   private var allowance = Int.max
 
   init(on loop: EventLoop, isCongested: @escaping @Sendable () -> Bool) {
-    (self.loop, self.isCongested) = (loop, isCongested)
+    self.loop = loop
+    self.isCongested = isCongested
   }
 
   var isThrottling: Bool { timer != nil }
@@ -46,7 +47,12 @@ final class Backpressure {
       allowance = burst
       for _ in 0..<burst where allowance > 0 { pools.serveNext() }
       timer = nil
-      if pools.isEmpty { (burst, allowance) = (0, .max) } else { poll() }
+      if pools.isEmpty {
+        burst = 0
+        allowance = .max
+      } else {
+        poll()
+      }
     }
   }
 }

@@ -66,7 +66,11 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   init(
     _ tcp: TCPConnection, context: TLSContext?, to dialed: Origin, connectedAt: Instant, in pool: HTTP1ConnectionPool
   ) {
-    (self.tcp, self.context, self.dialed, self.pool, openedAt) = (tcp, context, dialed, pool, connectedAt)
+    self.tcp = tcp
+    self.context = context
+    self.dialed = dialed
+    self.pool = pool
+    openedAt = connectedAt
     handshakeTimes = (connectedAt, context == nil ? nil : MonotonicClock.now)
     tcp.delegate = self
     tcp.startReading()
@@ -94,12 +98,17 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   // MARK: Sending the request
 
   func assign(to transfer: HTTPTransfer) {
-    (state, sentBytesAtRequestStart, responseState) = (.reserved(transfer), nil, .awaitingHead)
+    state = .reserved(transfer)
+    sentBytesAtRequestStart = nil
+    responseState = .awaitingHead
     transfer.didReceive(self)
   }
 
   func send(_ transfer: HTTPTransfer, _ hop: Hop) {
-    (state, sentBytesAtRequestStart, interimBytes, requestedAt) = (.busy(transfer), tcp.sentBytes, 0, tcp.loop.now)
+    state = .busy(transfer)
+    sentBytesAtRequestStart = tcp.sentBytes
+    interimBytes = 0
+    requestedAt = tcp.loop.now
     pool.requestDidStart()
     parser.requestMethod = transfer.request.method
     guard case .upload(let source) = transfer.request.body else {
@@ -140,7 +149,10 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   }
 
   func becomeIdle() {
-    (state, upload, handshakeTimes, idleSince) = (.idle, nil, nil, tcp.loop.now)
+    state = .idle
+    upload = nil
+    handshakeTimes = nil
+    idleSince = tcp.loop.now
     storeTickets()
     // A relay may have paused reading, and an idle connection must read to detect that the server has closed it.
     tcp.startReading()
@@ -172,7 +184,10 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     case .busy(let transfer) where upload?.hasBegun == false: handleCloseBeforeResponse(transfer, nil)
     case .busy where awaitsDelivery: keepsAlive = false
     case .busy(let transfer):
-      if responseState == .awaitingHead { (responseState, firstByteAt) = (.inHead, tcp.loop.now) }
+      if responseState == .awaitingHead {
+        responseState = .inHead
+        firstByteAt = tcp.loop.now
+      }
       if backlog == nil { read(bytes, transfer) } else { appendToBacklog(bytes, from: 0) }
     case .relaying(let relay, let isFramed): forward(bytes, from: 0, to: relay, isFramed: isFramed)
     case .closed: break
@@ -237,7 +252,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   }
 
   private func deliver(_ head: HTTPResponseHead, to transfer: HTTPTransfer) {
-    (responseState, keepsAlive) = (.inBody, head.keepsAlive)
+    responseState = .inBody
+    keepsAlive = head.keepsAlive
     isEarlyResponse = transfer.request.mustFinishBody(after: head.status, head.headers) && !isRequestDelivered
     let length: Int? = if case .length(let length) = head.framing { length } else { nil }
     let version = head.version == .http11 ? "1.1" : "1.0"
@@ -266,7 +282,9 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// the transfer's slot next can reuse it.
   private func finish(_ transfer: HTTPTransfer, isReusable: Bool) {
     guard !isEarlyResponse else {
-      (responseState, keepsAlive, isEarlyResponse) = (.awaitingRequestDelivery, keepsAlive && isReusable, false)
+      responseState = .awaitingRequestDelivery
+      keepsAlive = keepsAlive && isReusable
+      isEarlyResponse = false
       // Reading may have been paused, and a server that is blocked on writing may stop reading the request body.
       tcp.startReading()
       return awaitDelivery(of: transfer, pollingAfter: ClientLimits.deliveryPolls.lowerBound)
@@ -324,14 +342,16 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   }
 
   private func forward(_ bytes: Span<UInt8>, from start: Int, to relay: CurlRelay, isFramed: Bool) {
-    var (offset, hasEnded) = (isFramed ? start : bytes.count, false)
+    var offset = isFramed ? start : bytes.count
+    var hasEnded = false
     do throws(HTTPError) {
       while isFramed, !hasEnded, let event = try parser.next(in: bytes, at: &offset) {
         if case .end = event { hasEnded = true }
       }
     } catch {
       // libcurl may tolerate the error, but the end of the response is no longer known.
-      (state, offset) = (.relaying(relay, isFramed: false), bytes.count)
+      state = .relaying(relay, isFramed: false)
+      offset = bytes.count
     }
     relay.write(bytes.extracting(start..<offset))
     guard hasEnded else { return }

@@ -41,7 +41,9 @@ final class HTTP1ConnectionPool {
   @exclusivity(unchecked) private var serverKeepsAlive = true
 
   init(_ key: PoolKey, at origin: Origin, in engine: HTTP1Engine) {
-    (self.key, self.origin, self.engine) = (key, origin, engine)
+    self.key = key
+    self.origin = origin
+    self.engine = engine
     dialCredit = key == .plain ? ClientLimits.initialDials.plain : ClientLimits.initialDials.tls
     growth = PoolGrowth(isTLS: key != .plain)
   }

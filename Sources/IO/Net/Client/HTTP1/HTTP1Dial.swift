@@ -49,7 +49,9 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   private var slowTimer: LoopTimer?
 
   init(for transfer: HTTPTransfer, in pool: HTTP1ConnectionPool, handshakes: HandshakeQueue?) {
-    (self.transfer, self.pool, permit) = (transfer, pool, Permit(handshakes: handshakes))
+    self.transfer = transfer
+    self.pool = pool
+    permit = Permit(handshakes: handshakes)
     dialed = transfer.hop?.route.dialed ?? pool.origin
     addresses = pool.engine.addresses(of: dialed, for: transfer)
     timeout = transfer.request.connectTimeout

@@ -23,7 +23,9 @@ final class HTTP1Engine {
   private var peakLoad = (requests: 0, at: Instant.zero)
 
   init(_ configuration: HTTPClientConfiguration, slots: ConnectionSlots, on loop: EventLoop) {
-    (self.configuration, self.slots, self.loop) = (configuration, slots, loop)
+    self.configuration = configuration
+    self.slots = slots
+    self.loop = loop
     contexts = TLSContextCache(loop: loop)
     userAgent = configuration.userAgent.map { Array("User-Agent: \($0)\r\n".utf8) }
     backpressure = configuration.isCongested.map { Backpressure(on: loop, isCongested: $0) }

@@ -33,7 +33,8 @@ struct PoolGrowth {
   mutating func responseDidEnd(latency sample: Duration, isForwarded: Bool = false, at now: Instant) {
     let previous = latency ?? sample
     latency = isForwarded ? previous + (sample - previous) / 16 : min(previous, sample)
-    (responses, lastProgress) = (responses + 1, now)
+    responses += 1
+    lastProgress = now
   }
 
   /// Returns the time at which the pool should dial, unless a response arrives first.

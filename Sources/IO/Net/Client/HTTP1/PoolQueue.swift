@@ -30,5 +30,8 @@ final class PoolQueue {
     current = nil
   }
 
-  func removeAll() { (waiting, members) = (FIFO(), []) }
+  func removeAll() {
+    waiting = FIFO()
+    members = []
+  }
 }

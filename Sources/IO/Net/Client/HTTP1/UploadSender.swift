@@ -19,7 +19,8 @@ struct UploadSender {
   private(set) var isFinished = false
 
   init(_ upload: HTTPUpload, head: [UInt8]) {
-    (self.upload, self.head) = (upload, head)
+    self.upload = upload
+    self.head = head
     upload.rewind()
   }
 

@@ -15,7 +15,11 @@ struct AddressCache {
 
   init() {}
 
-  init(literal: [SocketAddress]) { (all, refreshAt, usableUntil) = (literal, .distantFuture, .distantFuture) }
+  init(literal: [SocketAddress]) {
+    all = literal
+    refreshAt = .distantFuture
+    usableUntil = .distantFuture
+  }
 
   /// Returns the state of the cache. If it is `needsRefresh`, the caller must start a lookup and report the result with
   /// `store` or `refreshDidFail`.
@@ -27,8 +31,12 @@ struct AddressCache {
   }
 
   mutating func store(_ addresses: [SocketAddress], ttl: Duration, at now: Instant) {
-    if addresses != all { (all, generation) = (addresses, generation + 1) }
-    (refreshAt, usableUntil) = (now + ttl, now + ttl + ClientLimits.staleAddressLifetime)
+    if addresses != all {
+      all = addresses
+      generation += 1
+    }
+    refreshAt = now + ttl
+    usableUntil = now + ttl + ClientLimits.staleAddressLifetime
   }
 
   mutating func refreshDidFail(at now: Instant) { refreshAt = now + ClientLimits.refreshRetry }

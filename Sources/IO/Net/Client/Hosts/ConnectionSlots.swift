@@ -32,8 +32,10 @@ final class ConnectionSlots: @unchecked Sendable {
   @exclusivity(unchecked) private(set) var inUse = 0
 
   init(_ configuration: HTTPClientConfiguration, on loop: EventLoop) {
-    (perHost, total) = (configuration.maxConnectionsPerHost, configuration.maxConnections)
-    (shared, self.loop) = (configuration.sharedSlots, loop)
+    perHost = configuration.maxConnectionsPerHost
+    total = configuration.maxConnections
+    shared = configuration.sharedSlots
+    self.loop = loop
   }
 
   /// Acquires a slot for `transfer`. If this returns false, the transfer is queued, and its `slotWasGranted()` is

@@ -30,7 +30,9 @@ final class HostLookup {
   ///
   /// - Parameter completion: called once, after this initializer returns, unless the lookup is canceled.
   init(_ origin: Origin, group: Int, in client: HTTPClient, completion: @escaping (_ failure: String?) -> Void) {
-    (self.origin, self.client, self.completion) = (origin, client, completion)
+    self.origin = origin
+    self.client = client
+    self.completion = completion
     self.group = UInt64(truncatingIfNeeded: group)
     deadline = client.loop.now + ClientLimits.lookupDescriptorWait
     start()

@@ -27,7 +27,9 @@ final class Origin {
   private var wasUsed = false
 
   init(_ parts: URLParts, name: String) {
-    (host, port, self.name) = (parts.host, parts.port, name)
+    host = parts.host
+    port = parts.port
+    self.name = name
     slots = ConnectionSlots.Host(name: name)
     addresses = parts.isLiteral ? AddressCache(literal: parts.literalAddresses) : AddressCache()
   }
@@ -63,7 +65,10 @@ final class Origin {
 
   // MARK: Eviction
 
-  func retain() { (activeHops, wasUsed) = (activeHops + 1, true) }
+  func retain() {
+    activeHops += 1
+    wasUsed = true
+  }
   func release() { activeHops -= 1 }
 
   /// Clears the CLOCK reference bit, and returns whether the origin can be evicted: no `Hop` retains it now, and none

@@ -34,7 +34,10 @@ final class OriginTable {
 
   func close() {
     while let origin = ring.popFirst() { origin.close() }
-    (origins, endpoints, latest, latestProxy) = ([:], [:], nil, nil)
+    origins = [:]
+    endpoints = [:]
+    latest = nil
+    latestProxy = nil
   }
 
   private func cachedEndpoint(of url: String) -> Endpoint? {

@@ -40,7 +40,9 @@ final class Endpoint {
   @exclusivity(unchecked) var cachedHeadSuffixes: (compressed: [UInt8]?, identity: [UInt8]?)
 
   init(_ parts: URLParts, prefix: String, at origin: Origin) {
-    (self.origin, self.prefix, isTLS) = (origin, prefix, parts.scheme == "https")
+    self.origin = origin
+    self.prefix = prefix
+    isTLS = parts.scheme == "https"
     hostLine = Array("Host: \(parts.hostHeader)\r\n".utf8)
   }
 }
@@ -50,7 +52,10 @@ final class Proxy {
   let url: ProxyURL
   let origin: Origin
 
-  init(_ url: ProxyURL, at origin: Origin) { (self.url, self.origin) = (url, origin) }
+  init(_ url: ProxyURL, at origin: Origin) {
+    self.url = url
+    self.origin = origin
+  }
 
   /// Whether this is a plain HTTP proxy. SOCKS and HTTPS proxies require libcurl.
   var isPlainHTTP: Bool { url.parts.scheme == "http" }

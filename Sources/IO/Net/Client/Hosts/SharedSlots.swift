@@ -31,7 +31,10 @@ package final class SharedSlots: @unchecked Sendable {
     return (limit / clients, remainder == 0 ? nil : SharedSlots(remainder, on: loop))
   }
 
-  init(_ perHost: Int, on loop: EventLoop) { (self.perHost, self.loop) = (perHost, loop) }
+  init(_ perHost: Int, on loop: EventLoop) {
+    self.perHost = perHost
+    self.loop = loop
+  }
 
   /// Requests a slot for `host`. Calls `granted` once on the `borrower` loop, with no timeout. The borrower must return
   /// the slot with `release`.

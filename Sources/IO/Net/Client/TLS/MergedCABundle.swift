@@ -25,7 +25,8 @@ final class MergedCABundle: Sendable {
   ///
   /// - Parameter directories: a colon-separated list, as in OpenSSL.
   init?(bundle: String?, directories: String) {
-    (self.bundle, self.directories) = (bundle, directories.split(separator: ":").map(String.init))
+    self.bundle = bundle
+    self.directories = directories.split(separator: ":").map(String.init)
     guard !self.directories.isEmpty else { return nil }
     descriptor = shim_memory_file("ca-bundle")
     guard descriptor >= 0 else { return nil }
@@ -85,9 +86,11 @@ final class MergedCABundle: Sendable {
   }
 
   private static func certificates(in bytes: [UInt8]) -> [String] {
-    let (begin, end) = ("-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----")
+    let begin = "-----BEGIN CERTIFICATE-----"
+    let end = "-----END CERTIFICATE-----"
     return String(decoding: bytes, as: UTF8.self).withCString { text in
-      var (found, rest) = ([String](), text)
+      var found = [String]()
+      var rest = text
       while let first = strstr(rest, begin), let last = strstr(first, end) {
         let count = last - first + end.utf8.count
         found.append(String(decoding: UnsafeRawBufferPointer(start: first, count: count), as: UTF8.self))

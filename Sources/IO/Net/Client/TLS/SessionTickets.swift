@@ -11,7 +11,10 @@ struct SessionTickets {
 
   /// Returns the newest ticket. A ticket is used only once (RFC 8446, appendix C.4), unless it is the last one left.
   mutating func take(for context: TLSContext) -> TLSTicket? {
-    if context !== self.context { (self.context, tickets) = (context, []) }
+    if context !== self.context {
+      self.context = context
+      tickets = []
+    }
     return tickets.count > 1 ? tickets.removeLast() : tickets.last
   }
 

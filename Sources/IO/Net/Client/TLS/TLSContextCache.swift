@@ -112,9 +112,12 @@ final class TLSContextCache: @unchecked Sendable {
   ) {
     guard var entry = entries[settings] else { return }
     let waiting = entry.waiting
-    (entry.waiting, entry.isLoading, entry.checkedAt) = ([], false, loop.now)
+    entry.waiting = []
+    entry.isLoading = false
+    entry.checkedAt = loop.now
     if case .success(let context) = result {
-      (entry.context, entry.authorities) = (context, authorities)
+      entry.context = context
+      entry.authorities = authorities
       latest = nil
     }
     // If a reload fails, the previous context stays in use. If the first load fails, the next request tries again.

@@ -47,7 +47,9 @@ package struct TargetRules: Sendable, Equatable {
   ///   - host: the lowercase host name.
   ///   - isMemberAddress: whether a cluster member listens at the address.
   func denial(of host: String, at address: SocketAddress, isMemberAddress: Bool) -> String? {
-    let (host, original, address) = (host.withoutTrailingDot, address, address.effectiveAddress)
+    let host = host.withoutTrailingDot
+    let original = address
+    let address = address.effectiveAddress
     if allowed.contains(where: { $0.matches(address) }) { return nil }
     if !allowed.contains(where: { $0.matches(host) }) {
       let rule = denied.first { $0.matches(address) || $0.matches(original) || $0.matches(host) }

@@ -30,7 +30,8 @@ final class DeferredTimers {
   func remove(_ transfer: HTTPTransfer) {
     let index = exchange(&transfer.deferredIndex, with: -1)
     guard index >= 0, case let last = transfers.removeLast(), last !== transfer else { return }
-    (transfers[index], last.deferredIndex) = (last, index)
+    transfers[index] = last
+    last.deferredIndex = index
   }
 
   func close() { timer.take()?.cancel() }

@@ -73,7 +73,8 @@ struct FollowUps {
           + "credentials in the body; if you trust \"\(redirect.redactedLocation)\", use that URL")
     case .request(var next):
       if next.cookies != nil { CookieField.removeOverriddenCookies(&next.headers, setBy: redirect.headers) }
-      (redirects, challenges) = (redirects + 1, 0)
+      redirects += 1
+      challenges = 0
       return next
     }
   }

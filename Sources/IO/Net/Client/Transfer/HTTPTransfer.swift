@@ -37,7 +37,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     let clock = TransferClock(timeout: request.timeout, idleTimeout: request.idleTimeout, at: startedAt)
     machine = TransferStateMachine(clock: clock)
     if observer != nil || request.gate != nil { machine.excludeWaits() }
-    (self.client, self.observer) = (client, observer)
+    self.client = client
+    self.observer = observer
     self.request = consume request
   }
 
@@ -192,7 +193,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
       return
     }
     hop.detach(self)
-    (self.hop, body) = (nil, nil)
+    self.hop = nil
+    body = nil
     hop.release(in: client)
     handle(.nextHop(mayHaveActed: isRedirect))
   }
@@ -401,7 +403,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   private func end(_ outcome: TransferOwner.Outcome) {
     guard machine.phase != .ended else { return }
     handle(.end)
-    (observer, sink) = (nil, nil)
+    observer = nil
+    sink = nil
     timer.take()?.handle.cancel()
     client.deferredTimers.remove(self)
     let hop = hop.take()

@@ -33,7 +33,8 @@ final class Hop {
   private var outcome: HopOutcome?
 
   init(_ route: Route, at now: Instant) {
-    (self.route, startedAt) = (route, now)
+    self.route = route
+    startedAt = now
     route.retain()
   }
 

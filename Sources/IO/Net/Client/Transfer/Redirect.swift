@@ -69,7 +69,9 @@ enum Redirect {
       let scope = CredentialScope(masks: masks, isStrict: request.hasStrictScope)
       if let body = next.body.inlineBytes, scope.confines(body: body) { return .bodyContainsCredentials }
       scope.removeCredentials(from: &next.headers, hasProxy: next.proxy != nil)
-      (next.digest, next.clientCertificate, next.authorization) = (nil, nil, nil)
+      next.digest = nil
+      next.clientCertificate = nil
+      next.authorization = nil
     }
     if next.hasAutomaticReferrer, let source = next.headers[Referrer.field].flatMap({ ParsedURL($0) }) {
       next.headers[Referrer.field] = ParsedURL(url.textWithoutCredentials).flatMap {

@@ -17,7 +17,10 @@ struct TransferClock {
   private var stoppedAt: Instant?
 
   init(timeout: Duration?, idleTimeout: Duration?, at now: Instant) {
-    (self.timeout, self.idleTimeout, origin, lastActivity) = (timeout, idleTimeout, now, now)
+    self.timeout = timeout
+    self.idleTimeout = idleTimeout
+    origin = now
+    lastActivity = now
   }
 
   /// The earliest time at which a timeout can expire; nil if none is running.

@@ -98,10 +98,13 @@ struct TransferStateMachine {
       mayHaveActed = mayHaveActed || wasSent
       guard wasReused else { return .fail(.newConnectionClosed) }
       guard isIdempotent || !wasSent else { return .fail(.notIdempotent) }
-      (needsNewConnection, isClearedToSend) = (true, !wasSent)
+      needsNewConnection = true
+      isClearedToSend = !wasSent
       return enter(.awaitingConnection, .requestConnection, at: now)
     case (.exchanging, .nextHop(let hopMayHaveActed)):
-      (mayHaveActed, needsNewConnection, isClearedToSend) = (mayHaveActed || hopMayHaveActed, false, false)
+      mayHaveActed = mayHaveActed || hopMayHaveActed
+      needsNewConnection = false
+      isClearedToSend = false
       return enter(.resolving, .resolve, at: now)
     default: preconditionFailure("a transfer in the phase \(phase) got the input \(input)")
     }

@@ -23,7 +23,8 @@ package struct WebURL: Sendable, Equatable {
     let rest = String(decoding: url.pathQueryAndFragment, as: UTF8.self)
     textWithoutCredentials = parts.serializedOrigin + rest
     guard let userInfo = url.userInfo else {
-      (text, authorization) = (textWithoutCredentials, nil)
+      text = textWithoutCredentials
+      authorization = nil
       return
     }
     text = "\(parts.scheme)://\(String(decoding: userInfo, as: UTF8.self))@\(parts.hostHeader)\(rest)"
