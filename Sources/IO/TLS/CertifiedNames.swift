@@ -32,7 +32,8 @@ package struct CertifiedNames: Sendable, Equatable {
 
   private static func matches(_ name: String, _ pattern: String) -> Bool {
     guard let star = pattern.firstIndex(of: "*") else { return name == pattern }
-    let (start, end) = (pattern[..<star], pattern[pattern.index(after: star)...])
+    let start = pattern[..<star]
+    let end = pattern[pattern.index(after: star)...]
     return name.count >= start.count + end.count && name.hasPrefix(start) && name.hasSuffix(end)
   }
 

@@ -20,7 +20,8 @@ enum PEMReader {
 
     /// The expiry time, in seconds since the Unix epoch.
     var notAfter: Int {
-      var (days, seconds): (Int32, Int32) = (0, 0)
+      var days: Int32 = 0
+      var seconds: Int32 = 0
       let epoch = ASN1_TIME_set(nil, 0)
       defer { ASN1_TIME_free(epoch) }
       _ = withPointer { ASN1_TIME_diff(&days, &seconds, epoch, X509_get0_notAfter($0)) }

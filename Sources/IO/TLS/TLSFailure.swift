@@ -18,7 +18,10 @@ package struct TLSFailure: Error, Sendable, Equatable {
   /// The human-readable message, worded to follow the host name and a colon.
   package let text: String
 
-  package init(_ cause: Cause, _ text: String) { (self.cause, self.text) = (cause, text) }
+  package init(_ cause: Cause, _ text: String) {
+    self.cause = cause
+    self.text = text
+  }
 
   /// Whether the peer supports none of the offered ALPN protocols. This is usually a server that speaks only HTTP/2.
   package var isALPNMismatch: Bool { cause == .alert(120) }
@@ -49,7 +52,8 @@ package struct TLSFailure: Error, Sendable, Equatable {
   ///   - isHandshakeComplete: whether the handshake had completed.
   package static func of(_ error: UInt, isHandshakeComplete: Bool) -> TLSFailure {
     guard error != 0 else { return TLSFailure(.other, "TLS failed for an unknown reason") }
-    let (library, reason) = (Int(ERR_GET_LIB(error)), Int(ERR_GET_REASON(error)))
+    let library = Int(ERR_GET_LIB(error))
+    let reason = Int(ERR_GET_REASON(error))
     let reasonText = ERR_reason_error_string(error).map { String(cString: $0) } ?? "error \(reason)"
     guard library == ERR_LIB_SSL else { return TLSFailure(.other, "TLS failed: \(reasonText)") }
     if reason >= Int(SSL_AD_REASON_OFFSET) { return alert(reason - Int(SSL_AD_REASON_OFFSET), reasonText) }

@@ -65,7 +65,10 @@ package final class TLSStream {
     guard let ssl = SSL_new(context.pointer), let bio = BIO_new(StreamBIO.method) else {
       fatalError("OpenSSL has no memory for a connection")
     }
-    (self.ssl, self.context, self.peerName, self.member) = (ssl, context, peerName, member)
+    self.ssl = ssl
+    self.context = context
+    self.peerName = peerName
+    self.member = member
     // An unretained pointer is safe: this object frees the `SSL` and the BIO that store it.
     let owner = Unmanaged.passUnretained(self).toOpaque()
     BIO_set_data(bio, owner)

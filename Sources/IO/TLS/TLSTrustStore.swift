@@ -16,7 +16,8 @@ package final class TLSTrustStore: @unchecked Sendable {
   ///
   /// - Throws: `other` if the file cannot be read or contains no certificate.
   package init(file: String) throws(TLSFailure) {
-    (store, certificates) = (Self.makeStore(), [])
+    store = Self.makeStore()
+    certificates = []
     ERR_clear_error()
     guard X509_STORE_load_file(store, file) == 1 else {
       // The object is fully initialized, so `deinit` frees the store.

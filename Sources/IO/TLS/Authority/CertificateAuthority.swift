@@ -28,7 +28,8 @@ package struct CertificateAuthority: Sendable {
     builder.add(NID_subject_key_identifier, "hash")
     caCertificate = try builder.signed(by: nil)
     caKey = key
-    (certificate, self.key) = (caCertificate.text, key.text)
+    certificate = caCertificate.text
+    self.key = key.text
   }
 
   /// Loads an existing CA from its PEM certificate and private key.
@@ -39,8 +40,10 @@ package struct CertificateAuthority: Sendable {
     guard let matching = all.first(where: { $0.matches(privateKey) }) else {
       throw TLSFailure(.localCertificate, "the CA certificate and key do not match")
     }
-    (caCertificate, caKey) = (matching, privateKey)
-    (self.certificate, self.key) = (caCertificate.text, caKey.text)
+    caCertificate = matching
+    caKey = privateKey
+    self.certificate = caCertificate.text
+    self.key = caKey.text
   }
 
   /// Issues a member certificate with a new key, for both server and client authentication.
