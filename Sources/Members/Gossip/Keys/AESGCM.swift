@@ -38,7 +38,8 @@ package enum AESGCM {
     return withContext { context in
       // Allocate at least one byte, so that the output pointer is valid even for an empty message.
       var plaintext = [UInt8](repeating: 0, count: max(1, ciphertext.count))
-      var (count, rest): (Int32, Int32) = (0, 0)
+      var count: Int32 = 0
+      var rest: Int32 = 0
       require(EVP_DecryptInit_ex(context, cipher(for: key), nil, key, Array(nonce)))
       if !associated.isEmpty {
         require(EVP_DecryptUpdate(context, nil, &count, associated, Int32(associated.count)))

@@ -111,7 +111,8 @@ package final class ClusterKeys: @unchecked Sendable {
     var responses: [String: KeyResponse]
 
     init(_ requests: [(ClusterMember, KeyRequest)], _ responses: [String: KeyResponse]) {
-      (self.requests, self.responses) = (requests[...], responses)
+      self.requests = requests[...]
+      self.responses = responses
     }
 
     func next() -> (ClusterMember, KeyRequest)? { requests.popFirst() }

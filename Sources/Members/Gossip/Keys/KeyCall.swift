@@ -27,7 +27,10 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
     _ request: KeyRequest, _ address: SocketAddress, _ transport: GossipTransport,
     _ completion: @escaping (KeyResponse) -> Void
   ) {
-    (self.request, self.address, self.transport, self.completion) = (request, address, transport, completion)
+    self.request = request
+    self.address = address
+    self.transport = transport
+    self.completion = completion
     keys = transport.keys(for: Swim.Address(address))
   }
 

@@ -21,7 +21,9 @@ struct KeyReport {
 
     /// - Parameter response: nil if no request was sent to the member.
     init(_ member: ClusterMember, _ response: KeyResponse?) {
-      (name, state, isSelf) = (member.name, member.state, member.isSelf)
+      name = member.name
+      state = member.state
+      isSelf = member.isSelf
       switch response {
       case .success(let keys, let challenge): outcome = .done(keys: keys, challenge: challenge)
       case .refused where member.state == .dead: outcome = .skipped(Self.absenceReason(member))

@@ -16,8 +16,11 @@ final class KeyringService: @unchecked Sendable {
   private var isWriting = false
 
   init(_ transport: GossipTransport, _ options: MembershipOptions, on loop: EventLoop, log: Log) {
-    (self.transport, self.loop, self.log) = (transport, loop, log)
-    (file, keepsHistory) = (options.gossipKeyFile, options.keepsKeyHistory)
+    self.transport = transport
+    self.loop = loop
+    self.log = log
+    file = options.gossipKeyFile
+    keepsHistory = options.keepsKeyHistory
   }
 
   var keyring: Keyring? {

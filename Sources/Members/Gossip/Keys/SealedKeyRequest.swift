@@ -15,7 +15,9 @@ package struct SealedKeyRequest {
   /// - Parameter challenge: the base64 challenge from `GET /keys` on the member that will receive this request.
   package init?(_ change: KeyChange, isForced: Bool, challenge: String) {
     guard let challenge = Base64.decode(challenge) else { return nil }
-    (self.change, self.isForced, self.challenge) = (change, isForced, challenge)
+    self.change = change
+    self.isForced = isForced
+    self.challenge = challenge
   }
 
   /// Returns the encrypted body for `POST /keys`.
@@ -43,6 +45,8 @@ package struct SealedKeyRequest {
     guard let request = try? JSONValue.parse(plain), let verb = request["order"]?.string,
       let change = KeyChange(verb, request), let challenge = request["challenge"]?.string.flatMap(Base64.decode)
     else { throw .invalidRequest }
-    (self.change, self.challenge, isForced) = (change, challenge, request["force"]?.bool ?? false)
+    self.change = change
+    self.challenge = challenge
+    isForced = request["force"]?.bool ?? false
   }
 }

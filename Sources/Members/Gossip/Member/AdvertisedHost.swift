@@ -41,9 +41,11 @@ struct AdvertisedHost {
       throw StartError("flag --advertise: \(error); give a name that resolves here, or an address", exitStatus: 2)
     }
     if !listening.isLoopback, LoopbackName.isOwnHostName(advertise, resolved) {
-      (host, candidates) = (nil, await Self.addresses(forOwnName: advertise, options, on: loop))
+      host = nil
+      candidates = await Self.addresses(forOwnName: advertise, options, on: loop)
     } else {
-      (host, candidates) = (advertise, resolved)
+      host = advertise
+      candidates = resolved
     }
     // The machine's own name is harmless if a network address has replaced it.
     if host != nil || candidates.isEmpty {

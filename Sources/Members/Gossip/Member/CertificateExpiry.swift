@@ -23,7 +23,10 @@ package struct CertificateExpiry: Hashable, Sendable {
   /// The expiry in Unix time.
   let seconds: Int
 
-  package init(_ kind: Kind, seconds: Int) { (self.kind, self.seconds) = (kind, max(0, min(seconds, Self.latest))) }
+  package init(_ kind: Kind, seconds: Int) {
+    self.kind = kind
+    self.seconds = max(0, min(seconds, Self.latest))
+  }
 
   package var time: Timestamp { Timestamp(milliseconds: Int64(seconds) * 1_000) }
 

@@ -32,10 +32,18 @@ package struct ClusterMember: Sendable {
     suspectedBy: [String] = [], diesIn: Duration? = nil, roundTrip: Duration? = nil, problem: String? = nil,
     lacksUDP: Bool = false, isSelf: Bool = false
   ) {
-    (self.name, self.gossip, self.state, self.incarnation) = (name, gossip, state, incarnation)
-    (self.since, self.meta, self.suspectedBy) = (since, meta, suspectedBy)
-    (self.diesIn, self.roundTrip, self.problem) = (diesIn, roundTrip, problem)
-    (self.lacksUDP, self.isSelf) = (lacksUDP, isSelf)
+    self.name = name
+    self.gossip = gossip
+    self.state = state
+    self.incarnation = incarnation
+    self.since = since
+    self.meta = meta
+    self.suspectedBy = suspectedBy
+    self.diesIn = diesIn
+    self.roundTrip = roundTrip
+    self.problem = problem
+    self.lacksUDP = lacksUDP
+    self.isSelf = isSelf
   }
 
   /// The addresses that the member listens on, as far as they are known without DNS.

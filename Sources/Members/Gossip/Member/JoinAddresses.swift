@@ -12,7 +12,9 @@ final class JoinAddresses: @unchecked Sendable {
   private var tasks: [Task<Void, any Error>] = []
 
   init(_ authorities: [Authority], on loop: EventLoop, log: Log, changed: @escaping ([SocketAddress]) -> Void) {
-    (self.loop, self.log, self.changed) = (loop, log, changed)
+    self.loop = loop
+    self.log = log
+    self.changed = changed
     resolved = authorities.map { SocketAddress(ip: $0.host, port: $0.port).map { [$0] } ?? [] }
     for (index, authority) in authorities.enumerated() where resolved[index].isEmpty {
       tasks.append(loop.spawn { [weak self] in try await self?.keepResolving(authority, index) })

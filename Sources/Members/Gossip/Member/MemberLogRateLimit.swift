@@ -14,7 +14,10 @@ struct MemberLogRateLimit {
   private var counts: [String: Int] = [:]
 
   mutating func admit(_ kind: String, at now: Instant) -> Verdict {
-    if now - windowStart >= GossipLimits.memberLogInterval { (windowStart, lines) = (now, 0) }
+    if now - windowStart >= GossipLimits.memberLogInterval {
+      windowStart = now
+      lines = 0
+    }
     if lines < GossipLimits.memberLinesPerSecond {
       lines += 1
       return .log

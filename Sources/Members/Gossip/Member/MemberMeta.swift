@@ -40,7 +40,11 @@ package struct MemberMeta: Hashable, Sendable {
     role: MemberRole?, http: Authority?, version: String? = Release.version,
     started: Int64? = nil, tags: [String: String] = [:], isDraining: Bool = false
   ) {
-    (self.role, self.http, self.version, self.tags, self.isDraining) = (role, http, version, tags, isDraining)
+    self.role = role
+    self.http = http
+    self.version = version
+    self.tags = tags
+    self.isDraining = isDraining
     self.started = started
   }
 
@@ -109,7 +113,8 @@ package struct MemberMeta: Hashable, Sendable {
   package func checkFits() throws(UsageError) {
     var longest = self
     // `open` gets no reserved space: it is gossiped only if it fits.
-    (longest.isDraining, longest.isSlow) = (true, true)
+    longest.isDraining = true
+    longest.isSlow = true
     let excess = longest.bytes.count - Self.limitBytes
     guard excess > 0 else { return }
     throw UsageError(

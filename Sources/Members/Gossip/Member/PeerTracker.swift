@@ -24,7 +24,8 @@ final class PeerTracker: @unchecked Sendable {
   /// Reads the file synchronously, since startup has to wait for it anyway.
   init(directory: String, on loop: EventLoop, log: Log) {
     loop.assertCurrent()
-    (self.loop, self.log) = (loop, log)
+    self.loop = loop
+    self.log = log
     var file: PeersFile?
     do throws(FileError) {
       let opened = try PeersFile.open(directory: directory)
@@ -94,7 +95,8 @@ final class PeerTracker: @unchecked Sendable {
     loop.assertCurrent()
     cancelTimer()
     guard isDirty, !isSaving, let file else { return }
-    (isDirty, isSaving) = (false, true)
+    isDirty = false
+    isSaving = true
     let list = newest
     let failure: String?
     do throws(LoopError) {
@@ -107,7 +109,8 @@ final class PeerTracker: @unchecked Sendable {
     }
     isSaving = false
     if let failure {
-      (isDirty, isRetryPending) = (true, true)
+      isDirty = true
+      isRetryPending = true
       failures += 1
       warn(failure)
     }
@@ -138,7 +141,8 @@ final class PeerTracker: @unchecked Sendable {
 
   private var newest: [SavedPeer] {
     let sorted = peers.values.sorted {
-      let (left, right) = (alive.contains($0.name), alive.contains($1.name))
+      let left = alive.contains($0.name)
+      let right = alive.contains($1.name)
       return left != right ? left : ($0.lastAlive, $1.name) > ($1.lastAlive, $0.name)
     }
     return Array(sorted.prefix(GossipLimits.maxSavedPeers))
@@ -167,7 +171,8 @@ final class PeerTracker: @unchecked Sendable {
 
   private func cancelTimer() {
     timer?.cancel()
-    (timer, isRetryPending) = (nil, false)
+    timer = nil
+    isRetryPending = false
   }
 
   private func warn(_ cause: String) {

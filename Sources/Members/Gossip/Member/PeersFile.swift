@@ -56,7 +56,8 @@ struct PeersFile: Sendable {
   }
 
   static func parse(_ bytes: ArraySlice<UInt8>) -> (peers: [SavedPeer], badLines: Int) {
-    var (peers, badLines) = ([SavedPeer](), 0)
+    var peers = [SavedPeer]()
+    var badLines = 0
     for line in bytes.split(separator: UInt8(ascii: "\n")) where line.first != UInt8(ascii: "#") {
       guard let peer = String(validating: line, as: UTF8.self).flatMap(peer) else {
         badLines += 1

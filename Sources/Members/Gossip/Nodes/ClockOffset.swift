@@ -10,7 +10,8 @@ package struct ClockOffset: Equatable, Sendable {
   ///   - nodeMicroseconds: the wall clock time in the node's response.
   ///   - ownMicroseconds: this process's wall clock time when the response arrived.
   init(nodeMicroseconds: Int64, ownMicroseconds: Int64, roundTrip: Duration) {
-    (offset, self.roundTrip) = (.microseconds(nodeMicroseconds - ownMicroseconds) + roundTrip / 2, roundTrip)
+    offset = .microseconds(nodeMicroseconds - ownMicroseconds) + roundTrip / 2
+    self.roundTrip = roundTrip
   }
 
   /// A description of the offset, such as "12.0 s behind"; nil if the offset is within tolerance.

@@ -12,7 +12,8 @@ extension LoadPoller {
       var request = calls.request("/status", of: name, at: authority)
       request.timeout = timeout
       request.maxBodyBytes = Self.bodyLimit
-      var (status, body) = (0, [UInt8]())
+      var status = 0
+      var body = [UInt8]()
       client.start(
         request, onHead: { status = $0.status }, onBody: { body += $0 },
         onEnd: { result in

@@ -41,7 +41,10 @@ package final class LoadPoller: @unchecked Sendable {
     var lastPoll = 0
     var suspectedAt: Instant?
 
-    init(http: Authority, history: PollHistory) { (self.http, self.history) = (http, history) }
+    init(http: Authority, history: PollHistory) {
+      self.http = http
+      self.history = history
+    }
 
     /// Returns whether the node is idle and healthy, so that it can be polled less often. A node that gossip recently
     /// marked suspect or dead does not count: that is likely to recur, and only a recent response shows that the node
@@ -93,7 +96,10 @@ package final class LoadPoller: @unchecked Sendable {
 
   package init(membership: Membership, mode: Mode, fetchStatus: @escaping FetchStatus) {
     membership.loop.assertCurrent()
-    (self.membership, self.fetchStatus, self.mode, loop) = (membership, fetchStatus, mode, membership.loop)
+    self.membership = membership
+    self.fetchStatus = fetchStatus
+    self.mode = mode
+    loop = membership.loop
     membership.observe { [weak self] change, member in self?.handle(change, member) }
     if mode == .continuous { tick() }
   }
@@ -218,12 +224,17 @@ package final class LoadPoller: @unchecked Sendable {
 
   private func enqueue(_ member: ClusterMember, hasJustJoined: Bool) {
     guard member.meta.role == .node, let http = member.meta.http else { return }
-    let (started, history) = (member.meta.started, PollHistory(hasJustJoined: hasJustJoined))
+    let started = member.meta.started
+    let history = PollHistory(hasJustJoined: hasJustJoined)
     let entry = entries[member.name].flatMap { $0.http == http ? $0 : nil } ?? addEntry(member.name, http, history)
-    if entry.started != started { (entry.started, entry.history) = (started, history) }
+    if entry.started != started {
+      entry.started = started
+      entry.history = history
+    }
     guard entry.poll == nil else { return }
     lastPoll += 1
-    (entry.poll, entry.lastPoll) = (lastPoll, lastPoll)
+    entry.poll = lastPoll
+    entry.lastPoll = lastPoll
     queue.append((member.name, lastPoll))
   }
 

@@ -13,7 +13,8 @@ package final class MemberRequestBuilder: @unchecked Sendable {
     let certificate: String
 
     package init(caBundle: String, certificate: String) {
-      (self.caBundle, self.certificate) = (caBundle, certificate)
+      self.caBundle = caBundle
+      self.certificate = certificate
     }
   }
 
@@ -33,9 +34,11 @@ package final class MemberRequestBuilder: @unchecked Sendable {
   ) -> HTTPClientRequest {
     var request = HTTPClientRequest("\(tlsCredentials == nil ? "http" : "https")://\(http)\(path)", method: method)
     // Cluster requests bypass the target rules, so following a redirect could reach any address (SSRF).
-    (request.isClusterInternal, request.followsRedirects) = (true, false)
+    request.isClusterInternal = true
+    request.followsRedirects = false
     guard let tlsCredentials else { return request }
-    (request.caBundle, request.clientCertificate) = (tlsCredentials.caBundle, tlsCredentials.certificate)
+    request.caBundle = tlsCredentials.caBundle
+    request.clientCertificate = tlsCredentials.certificate
     request.member = member
     return request
   }

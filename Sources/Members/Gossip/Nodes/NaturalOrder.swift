@@ -1,15 +1,18 @@
 /// Natural sort order, which compares runs of digits numerically: `n2` sorts before `n10`.
 enum NaturalOrder {
   static func isBefore(_ left: String, _ right: String) -> Bool {
-    var (a, b) = (Substring(left).utf8, Substring(right).utf8)
+    var a = Substring(left).utf8
+    var b = Substring(right).utf8
     while let first = a.first, let second = b.first {
       if isDigit(first), isDigit(second) {
-        let (one, other) = (number(&a), number(&b))
+        let one = number(&a)
+        let other = number(&b)
         if one.count != other.count { return one.count < other.count }
         if !one.elementsEqual(other) { return one.lexicographicallyPrecedes(other) }
       } else {
         if first != second { return first < second }
-        (a, b) = (a.dropFirst(), b.dropFirst())
+        a = a.dropFirst()
+        b = b.dropFirst()
       }
     }
     // Break ties lexicographically, so that distinct names such as `n01` and `n1` are still ordered.

@@ -22,7 +22,10 @@ package final class NodesEndpoint: @unchecked Sendable {
     membership: Membership, poller: LoadPoller, ownStatus: (() -> [UInt8])? = nil, ownResources: ResourceMonitor? = nil,
     diagnoses: @escaping ([ClusterMember]) -> [String: NodeDiagnosis] = { _ in [:] }
   ) {
-    (self.membership, self.poller, self.ownStatus, self.diagnoses) = (membership, poller, ownStatus, diagnoses)
+    self.membership = membership
+    self.poller = poller
+    self.ownStatus = ownStatus
+    self.diagnoses = diagnoses
     self.ownResources = ownResources
   }
 
@@ -46,7 +49,8 @@ package final class NodesEndpoint: @unchecked Sendable {
   package func respond(to exchange: HTTPExchange) {
     let (filter, paging): (NodesFilter, NodesPaging)
     do throws(NodesFilterError) {
-      (filter, paging) = (try NodesFilter(exchange.request.query), try NodesPaging(exchange.request.query))
+      filter = try NodesFilter(exchange.request.query)
+      paging = try NodesPaging(exchange.request.query)
     } catch {
       return exchange.respond(
         Problem(status: 400, code: "bad_filter", title: "Bad filter", detail: error.text))

@@ -15,7 +15,9 @@ package struct NodesFilter: Equatable, Sendable {
   package static let everything = NodesFilter(states: [], roles: [], tags: [])
 
   package init(states: Set<String>, roles: Set<String>, tags: [String]) {
-    (self.states, self.roles, self.tags) = (states, roles, tags)
+    self.states = states
+    self.roles = roles
+    self.tags = tags
   }
 
   /// - Throws: if a parameter, state or role is unknown, or a tag has no `=`. Returning an empty or unfiltered list

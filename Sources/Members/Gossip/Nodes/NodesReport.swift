@@ -22,7 +22,10 @@ package struct NodesReport: Sendable {
     members: [ClusterMember], loads: [String: MemberLoad], responseAges: [String: Duration] = [:],
     diagnoses: [String: NodeDiagnosis] = [:], ownResources: MemberResources? = nil
   ) {
-    (self.members, self.loads, self.responseAges, self.diagnoses) = (members, loads, responseAges, diagnoses)
+    self.members = members
+    self.loads = loads
+    self.responseAges = responseAges
+    self.diagnoses = diagnoses
     observer = members.first(where: \.isSelf)
     self.ownResources = ownResources
   }

@@ -28,10 +28,15 @@ struct PollHistory: Sendable {
   /// - Parameter hasJustJoined: false for a member that was already in the member list, and so may have crashed since.
   init(hasJustJoined: Bool) { isSeenOnlyByGossip = hasJustJoined }
 
-  mutating func recordResponse(at now: Instant) { (failures, respondedAt, isSeenOnlyByGossip) = (0, now, false) }
+  mutating func recordResponse(at now: Instant) {
+    failures = 0
+    respondedAt = now
+    isSeenOnlyByGossip = false
+  }
 
   mutating func recordFailure(_ reason: String, took: Duration, at now: Instant) {
-    (failures, lastFailure) = (failures + 1, (reason, took, now))
+    failures += 1
+    lastFailure = (reason, took, now)
   }
 
   /// Records an alive message from the node. It counts only after a failed poll, since the node may have crashed after

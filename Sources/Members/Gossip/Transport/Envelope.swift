@@ -15,7 +15,9 @@ struct Envelope: Sendable {
   let maxPayloadBytes: Int
 
   init(keyring: Keyring? = nil, label: [UInt8] = [], compresses: Bool = false, maxPayloadBytes: Int = .max) {
-    (self.keyring, self.label, self.compresses) = (keyring, label, compresses)
+    self.keyring = keyring
+    self.label = label
+    self.compresses = compresses
     self.maxPayloadBytes = maxPayloadBytes
   }
 

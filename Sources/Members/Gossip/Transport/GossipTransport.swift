@@ -48,7 +48,10 @@ final class GossipTransport: @unchecked Sendable {
     maxBufferedBytes: Int = GossipLimits.incomingBytes,
     log: Log, onArrival: @escaping (Arrival) -> Void
   ) {
-    (self.loop, self.envelope, self.timeout, self.onArrival) = (loop, envelope, timeout, onArrival)
+    self.loop = loop
+    self.envelope = envelope
+    self.timeout = timeout
+    self.onArrival = onArrival
     self.maxBufferedBytes = maxBufferedBytes
     drops = DropCounter(log: log)
   }

@@ -20,7 +20,9 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
   private var deadline: LoopTimer?
 
   init(_ exchange: Swim.IncomingExchange, _ connection: TCPConnection, _ transport: GossipTransport) {
-    (self.exchange, self.connection, self.transport) = (exchange, connection, transport)
+    self.exchange = exchange
+    self.connection = connection
+    self.transport = transport
   }
 
   func start(timeout: Duration) {

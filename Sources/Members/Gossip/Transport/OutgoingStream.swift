@@ -26,7 +26,10 @@ final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
     _ exchange: Swim.OutgoingExchange, _ address: Swim.Address, _ request: StreamMessage, _ keys: [GossipKey],
     _ transport: GossipTransport
   ) {
-    (self.exchange, self.address, self.request, self.keys) = (exchange, address, request, keys)
+    self.exchange = exchange
+    self.address = address
+    self.request = request
+    self.keys = keys
     self.transport = transport
   }
 

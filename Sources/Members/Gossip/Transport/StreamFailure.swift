@@ -21,7 +21,10 @@ struct StreamFailure: Error, Equatable {
   let cause: Cause
   let text: String
 
-  init(_ cause: Cause, _ text: String) { (self.cause, self.text) = (cause, text) }
+  init(_ cause: Cause, _ text: String) {
+    self.cause = cause
+    self.text = text
+  }
 
   /// The remedy to suggest if the stream was an attempt to join the cluster.
   var remedy: String {
