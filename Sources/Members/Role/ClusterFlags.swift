@@ -143,7 +143,8 @@ package enum ClusterFlags {
       return all
     }
     var rules = TargetRules()
-    (rules.allowed, rules.denied) = (try patterns("allow-target"), try patterns("deny-target"))
+    rules.allowed = try patterns("allow-target")
+    rules.denied = try patterns("deny-target")
     return rules
   }
 

@@ -15,7 +15,10 @@ package struct ReadyLine: Sendable {
   package let gossip: String
 
   package init(role: MemberRole, name: String, http: String, gossip: String) {
-    (self.role, self.name, self.http, self.gossip) = (role, name, http, gossip)
+    self.role = role
+    self.name = name
+    self.http = http
+    self.gossip = gossip
   }
 
   /// The encoded line, including the trailing newline.

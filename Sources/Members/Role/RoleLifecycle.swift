@@ -30,7 +30,10 @@ package final class RoleLifecycle: @unchecked Sendable {
       close: @escaping @Sendable () async -> Void, directTasks: @escaping @Sendable () -> Int = { 0 }
     ) {
       self.directTasks = directTasks
-      (self.membership, self.http, self.drain, self.close) = (membership, http, drain, close)
+      self.membership = membership
+      self.http = http
+      self.drain = drain
+      self.close = close
     }
   }
 
@@ -66,8 +69,12 @@ package final class RoleLifecycle: @unchecked Sendable {
     credentials: LoadedCredentials = LoadedCredentials(),
     ready: ((ReadyLine) -> Void)? = nil, abort: @escaping (Int32) -> Void = { _exit($0) }
   ) {
-    (self.options, self.role, self.loop, self.log) = (options, role, loop, log)
-    (self.ready, self.abort) = (ready ?? { $0.write(log: log) }, abort)
+    self.options = options
+    self.role = role
+    self.loop = loop
+    self.log = log
+    self.ready = ready ?? { $0.write(log: log) }
+    self.abort = abort
     self.credentials = MemberCredentials(options.credentials, credentials, role: role, on: loop, log: log)
     targets = options.targets.isEmpty ? nil : TargetGuard(options.targets)
   }
@@ -155,7 +162,8 @@ package final class RoleLifecycle: @unchecked Sendable {
       return exitAfterNameConflict(running)
     }
     state = .running(running)
-    let (membership, http) = (running.membership, running.http)
+    let membership = running.membership
+    let http = running.http
     ready(
       ReadyLine(
         role: role, name: membership.name, http: http.description, gossip: membership.boundAddress.description))
