@@ -32,7 +32,8 @@
     var index = 0
     while true {
       var smallest = index
-      let (left, right) = (2 * index + 1, 2 * index + 2)
+      let left = 2 * index + 1
+      let right = 2 * index + 2
       if left < elements.count, elements[left] < elements[smallest] { smallest = left }
       if right < elements.count, elements[right] < elements[smallest] { smallest = right }
       guard smallest != index else { return }

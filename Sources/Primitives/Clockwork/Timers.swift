@@ -7,7 +7,10 @@
     @usableFromInline let deadline: Instant
     @usableFromInline let kind: Kind
 
-    @inlinable init(deadline: Instant, kind: Kind) { (self.deadline, self.kind) = (deadline, kind) }
+    @inlinable init(deadline: Instant, kind: Kind) {
+      self.deadline = deadline
+      self.kind = kind
+    }
 
     @inlinable static func < (left: Timer, right: Timer) -> Bool { left.deadline < right.deadline }
     @inlinable static func == (left: Timer, right: Timer) -> Bool { left.deadline == right.deadline }

@@ -10,7 +10,8 @@ package struct Timestamp: Comparable, Hashable, Sendable {
   package var rfc3339: String {
     let (days, rest) = CalendarDay.divide(milliseconds, by: 86_400_000)
     let date = CalendarDay(daysSince1970: days)
-    let (seconds, fraction) = (rest / 1000, rest % 1000)
+    let seconds = rest / 1000
+    let fraction = rest % 1000
     // Every task result has a timestamp, so the digits are written in place: concatenating strings is ten times slower.
     guard (0...9_999).contains(date.year) else { return "\(date.year)-\(date.month)-\(date.day)" }
     return String(unsafeUninitializedCapacity: 24) { text in

@@ -21,7 +21,8 @@ package struct UUIDv7: Hashable, Comparable, Sendable {
   /// Restores a UUID from its two stored halves. Returns nil if the version or variant bits are wrong.
   package init?(high: UInt64, low: UInt64) {
     guard high >> 12 & 0xf == 7, low >> 62 == 2 else { return nil }
-    (self.high, self.low) = (high, low)
+    self.high = high
+    self.low = low
   }
 
   /// Parses the 36-character form `xxxxxxxx-xxxx-7xxx-yxxx-xxxxxxxxxxxx`. Returns nil for anything else, including

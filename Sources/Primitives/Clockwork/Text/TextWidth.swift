@@ -7,7 +7,8 @@ package enum TextWidth {
   /// Returns `text` if it fits in `width` columns, or else truncates it and appends `…`.
   package static func truncate(_ text: String, to width: Int) -> String {
     guard of(text) > width else { return text }
-    var (remainingWidth, end) = (width - 1, text.startIndex)
+    var remainingWidth = width - 1
+    var end = text.startIndex
     while end < text.endIndex, self.width(of: text[end]) <= remainingWidth {
       remainingWidth -= self.width(of: text[end])
       end = text.index(after: end)
