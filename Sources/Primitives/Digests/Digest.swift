@@ -67,7 +67,8 @@ package final class Digest {
     func digit(_ value: UInt8) -> UInt8 { value + (value < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10) }
     return String(unsafeUninitializedCapacity: bytes.count * 2) { text in
       for (index, byte) in bytes.enumerated() {
-        (text[2 * index], text[2 * index + 1]) = (digit(byte >> 4), digit(byte & 15))
+        text[2 * index] = digit(byte >> 4)
+        text[2 * index + 1] = digit(byte & 15)
       }
       return bytes.count * 2
     }
