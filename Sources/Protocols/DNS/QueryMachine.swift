@@ -64,7 +64,9 @@ struct QueryMachine {
   private var lastNumber = 0
 
   init(_ settings: ResolvConf, random: any RandomNumberGenerator) {
-    (self.settings, self.random, order) = (settings, random, ServerOrder(settings))
+    self.settings = settings
+    self.random = random
+    order = ServerOrder(settings)
   }
 
   /// Whether a new query would be sent at once.
@@ -78,7 +80,10 @@ struct QueryMachine {
   /// Applies new resolv.conf settings. Queries in flight restart with the new servers.
   mutating func configure(_ settings: ResolvConf, into effects: inout [ResolverEffect]) {
     guard settings != self.settings else { return }
-    (self.settings, order, udpQueue, tcpQueue) = (settings, ServerOrder(settings), FIFO(), FIFO())
+    self.settings = settings
+    order = ServerOrder(settings)
+    udpQueue = FIFO()
+    tcpQueue = FIFO()
     for query in queries.values.sorted(by: { $0.id.number < $1.id.number }) {
       cancel(query.id, into: &effects)
       if case .abandoned = query.phase { continue }
@@ -112,7 +117,8 @@ struct QueryMachine {
   mutating func abandon(_ id: QueryID, into effects: inout [ResolverEffect]) {
     guard var query = queries[id], query.slot == .udp else { return cancel(id, into: &effects) }
     forgetTransmissions(of: &query, into: &effects)
-    (query.phase, query.phaseEnd) = (.abandoned, query.slotEnd)
+    query.phase = .abandoned
+    query.phaseEnd = query.slotEnd
     store(query)
   }
 
@@ -133,7 +139,9 @@ struct QueryMachine {
     case .truncated where !query.usesTCP:
       releaseSlot(of: &query)
       forgetTransmissions(of: &query, into: &effects)
-      (query.usesTCP, query.server, query.waitedForServer) = (true, server, .zero)
+      query.usesTCP = true
+      query.server = server
+      query.waitedForServer = .zero
       enqueue(query)
     case .truncated: fail(id, .malformed, at: now, into: &effects)
     case .rejected(let failure): fail(id, failure, at: now, into: &effects)
@@ -190,7 +198,8 @@ struct QueryMachine {
   private mutating func enqueue(_ query: Query) {
     var query = query
     releaseSlot(of: &query)
-    (query.phase, query.phaseEnd) = (.queued, .distantFuture)
+    query.phase = .queued
+    query.phaseEnd = .distantFuture
     if query.usesTCP { tcpQueue.append(query.id) } else { udpQueue.append(query.id) }
     queries[query.id] = query
   }
@@ -213,12 +222,14 @@ struct QueryMachine {
     }
     if settings.servers.count > 1 { wait = min(wait, settings.timeout - query.waitedForServer) }
     wait = max(min(wait, query.timeout - query.waited), DNSLimits.slotTimeout)
-    (query.phase, query.phaseEnd) = (.sent(wait), now + wait)
+    query.phase = .sent(wait)
+    query.phaseEnd = now + wait
     if query.usesTCP {
       tcpConnections += 1
       query.slot = .tcp
     } else {
-      (query.slot, query.slotEnd) = (.udp, now + DNSLimits.slotTimeout)
+      query.slot = .udp
+      query.slotEnd = now + DNSLimits.slotTimeout
     }
     let server = settings.servers[query.server]
     effects.append(.send(query.question.query(id: id), id: id, to: server, overTCP: query.usesTCP))
@@ -256,7 +267,8 @@ struct QueryMachine {
     }
     if query.wasRefused, rounds == 1 { query.hasShrunkWindow = window.shrink(at: now) }
     let pause = min(DNSLimits.backoff.lowerBound * (1 << (rounds - 1)), DNSLimits.backoff.upperBound)
-    (query.phase, query.phaseEnd) = (.backingOff, now + pause + random.jitter(upTo: pause / 2))
+    query.phase = .backingOff
+    query.phaseEnd = now + pause + random.jitter(upTo: pause / 2)
     // Refusals arrive immediately. Freeing their slots right away would flood the overloaded server with the whole
     // queue.
     if query.wasRefused, rounds == 1 {
@@ -279,13 +291,15 @@ struct QueryMachine {
 
   private func moveToNextServer(_ query: inout Query) {
     guard settings.servers.count > 1 else { return }
-    (query.server, query.waitedForServer) = ((query.server + 1) % settings.servers.count, .zero)
+    query.server = (query.server + 1) % settings.servers.count
+    query.waitedForServer = .zero
   }
 
   private mutating func releaseSlot(of query: inout Query) {
     if query.slot == .udp { window.release() }
     if query.slot == .tcp { tcpConnections -= 1 }
-    (query.slot, query.slotEnd) = (nil, .distantFuture)
+    query.slot = nil
+    query.slotEnd = .distantFuture
   }
 
   private mutating func forgetTransmissions(of query: inout Query, into effects: inout [ResolverEffect]) {

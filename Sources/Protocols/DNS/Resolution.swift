@@ -4,7 +4,10 @@ package struct Resolution: Equatable, Sendable {
   package let result: Result<[IPBytes], LookupFailure>
   package let ttl: Duration
 
-  package init(_ result: Result<[IPBytes], LookupFailure>, ttl: Duration) { (self.result, self.ttl) = (result, ttl) }
+  package init(_ result: Result<[IPBytes], LookupFailure>, ttl: Duration) {
+    self.result = result
+    self.ttl = ttl
+  }
 
   package init(_ failure: LookupFailure) { self.init(.failure(failure), ttl: DNSLimits.failureTTL) }
 }

@@ -19,7 +19,10 @@ struct ResolutionCache {
 
   mutating func insert(_ resolution: Resolution, for host: String, at now: Instant) {
     if case .failure(.exhausted) = resolution.result { return }
-    if recent.count >= DNSLimits.cacheEntries / 2 { (older, recent) = (recent, [:]) }
+    if recent.count >= DNSLimits.cacheEntries / 2 {
+      older = recent
+      recent = [:]
+    }
     recent[host] = Entry(result: resolution.result, expiry: now + resolution.ttl)
   }
 }

@@ -31,7 +31,8 @@ package struct ResolverMachine {
 
   /// - Parameter random: the source of query IDs, which must be unpredictable outside tests.
   package init(_ configuration: ResolverConfiguration, random: any RandomNumberGenerator) {
-    (self.configuration, queries) = (configuration, QueryMachine(configuration.resolvConf, random: random))
+    self.configuration = configuration
+    queries = QueryMachine(configuration.resolvConf, random: random)
   }
 
   package var nextDeadline: Instant? { queries.nextDeadline }
@@ -50,7 +51,8 @@ package struct ResolverMachine {
       finish(host, resolution, at: now, into: &effects)
     case .configure(let new):
       guard new != configuration else { return }
-      (configuration, cache) = (new, ResolutionCache())
+      configuration = new
+      cache = ResolutionCache()
       queries.configure(new.resolvConf, into: &effects)
     }
     while let completion = queries.popCompletion() {

@@ -27,7 +27,9 @@ struct Search {
 
   /// - Parameter candidates: the names to try, in order. Must not be empty.
   init(_ host: String, candidates: [DomainName], _ configuration: ResolverConfiguration, at now: Instant) {
-    (self.host, self.candidates, preference) = (host, candidates[...], configuration.preference)
+    self.host = host
+    self.candidates = candidates[...]
+    preference = configuration.preference
     skipsIPv6 = configuration.resolvConf.skipsIPv6
     queriesInParallel = preference != .ipv4Only && !skipsIPv6 && !configuration.resolvConf.isSequential
     deadline = now + DNSLimits.searchTimeout
@@ -37,7 +39,8 @@ struct Search {
 
   mutating func start() -> Step {
     guard let name = candidates.first else { return .done(Resolution(.failure(failure), ttl: negativeTTL)) }
-    (pending, hasQueriedIPv6) = (queriesInParallel ? 2 : 1, queriesInParallel)
+    pending = queriesInParallel ? 2 : 1
+    hasQueriedIPv6 = queriesInParallel
     let first = Question(name: name, family: .ipv4)
     return .query(queriesInParallel ? [first, Question(name: name, family: .ipv6)] : [first])
   }
@@ -60,7 +63,8 @@ struct Search {
     }
     guard pending == 0 else { return .wait }
     if wantsIPv6, !hasQueriedIPv6, !skipsIPv6, let name = candidates.first {
-      (pending, hasQueriedIPv6) = (1, true)
+      pending = 1
+      hasQueriedIPv6 = true
       return .query([Question(name: name, family: .ipv6)])
     }
     guard addresses.isEmpty else { return .done(Resolution(.success(preference.sorted(addresses)), ttl: ttl)) }

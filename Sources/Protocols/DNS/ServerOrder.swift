@@ -10,7 +10,8 @@ struct ServerOrder {
 
   init(_ settings: ResolvConf) {
     lastResponse = Array(repeating: .zero, count: settings.servers.count)
-    (demotedUntil, rotates) = (lastResponse, settings.rotates)
+    demotedUntil = lastResponse
+    rotates = settings.rotates
   }
 
   mutating func first(at now: Instant) -> Int {
@@ -23,7 +24,8 @@ struct ServerOrder {
   }
 
   mutating func recordResponse(_ server: Int, at now: Instant) {
-    (lastResponse[server], demotedUntil[server]) = (now, .zero)
+    lastResponse[server] = now
+    demotedUntil[server] = .zero
   }
 
   /// Records that a query got no response within `timeout`. The server is demoted only if it responded to no other

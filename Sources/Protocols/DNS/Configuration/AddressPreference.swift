@@ -10,7 +10,8 @@ package enum AddressPreference: Sendable {
   ///   - gaiConf: the contents of gai.conf(5), in which an operator can give IPv4 precedence.
   package init(interfaces: [IPBytes], gaiConf: String) {
     let prefixes = interfaces.filter { $0.count == 16 }.map { $0[0] }
-    let (hasGlobal, hasUniqueLocal) = (prefixes.contains { $0 & 0xe0 == 0x20 }, prefixes.contains { $0 & 0xfe == 0xfc })
+    let hasGlobal = prefixes.contains { $0 & 0xe0 == 0x20 }
+    let hasUniqueLocal = prefixes.contains { $0 & 0xfe == 0xfc }
     // Native IPv6 has precedence 40 (RFC 6724, section 2.1).
     let favorsIPv4 = ConfigurationLines.words(in: gaiConf).contains {
       $0.count == 3 && $0[0] == "precedence" && $0[1] == "::ffff:0:0/96" && Int($0[2]) ?? 0 > 40

@@ -39,10 +39,13 @@ package struct NameSources: Equatable, Sendable {
 
   private static func modules(in line: Substring) -> [(name: String, actions: String)] {
     var modules: [(name: String, actions: String)] = []
-    var (isInActions, isInName) = (false, false)
+    var isInActions = false
+    var isInName = false
     for character in line {
       switch character {
-      case "[", "]": (isInActions, isInName) = (character == "[", false)
+      case "[", "]":
+        isInActions = character == "["
+        isInName = false
       case " ": isInName = false
       case _ where isInActions: if !modules.isEmpty { modules[modules.count - 1].actions.append(character) }
       case _ where isInName: modules[modules.count - 1].name.append(character)

@@ -3,7 +3,10 @@ package struct NameServer: Hashable, Sendable {
   package let address: IPBytes
   package let port: UInt16
 
-  package init(address: IPBytes, port: UInt16 = 53) { (self.address, self.port) = (address, port) }
+  package init(address: IPBytes, port: UInt16 = 53) {
+    self.address = address
+    self.port = port
+  }
 }
 
 /// The settings of resolv.conf(5), with glibc's defaults and limits.

@@ -61,7 +61,8 @@ package struct ResolverConfiguration: Equatable, Sendable {
   /// Returns false if the name has unusual characters, or if `getaddrinfo` may parse it as a numeric address, such as
   /// `127.1` or `0x7f000001`.
   private static func isOrdinary(_ name: String) -> Bool {
-    var (startsLabel, lastLabelIsNumeric) = (true, false)
+    var startsLabel = true
+    var lastLabelIsNumeric = false
     for byte in name.utf8 {
       if startsLabel { lastLabelIsNumeric = (48...57).contains(byte) }
       startsLabel = byte == UInt8(ascii: ".")

@@ -9,7 +9,8 @@ struct DomainName: Hashable, Sendable {
   /// Parses a dotted name; a trailing dot is optional. Returns nil if a label is empty, or if a label or the name is
   /// too long.
   init?(_ text: String) {
-    var (bytes, lengthOffset) = ([UInt8](), 0)
+    var bytes = [UInt8]()
+    var lengthOffset = 0
     bytes.reserveCapacity(text.utf8.count + 2)
     bytes.append(0)
     for byte in text.utf8 {

@@ -12,7 +12,10 @@ struct MessageReader {
   private let bytes: [UInt8]
   private var offset: Int
 
-  init(_ bytes: [UInt8], at offset: Int) { (self.bytes, self.offset) = (bytes, offset) }
+  init(_ bytes: [UInt8], at offset: Int) {
+    self.bytes = bytes
+    self.offset = offset
+  }
 
   /// Reads a big-endian integer of `length` bytes.
   mutating func integer(_ length: Int) -> Int? {
@@ -24,7 +27,8 @@ struct MessageReader {
   }
 
   mutating func name() -> DomainName? {
-    var (name, position) = ([UInt8](), offset)
+    var name = [UInt8]()
+    var position = offset
     name.reserveCapacity(64)
     var end: Int?
     // The iteration limit stops compression pointer loops. It still allows the maximum number of labels, each preceded

@@ -18,7 +18,10 @@ struct Question: Equatable, Sendable {
   /// routers reject one and an address response rarely needs more than 512 bytes.
   func query(id: UInt16) -> [UInt8] {
     var bytes = [UInt8](repeating: 0, count: 12 + name.bytes.count + 4)
-    (bytes[0], bytes[1], bytes[2], bytes[5]) = (UInt8(id >> 8), UInt8(id & 255), 1, 1)
+    bytes[0] = UInt8(id >> 8)
+    bytes[1] = UInt8(id & 255)
+    bytes[2] = 1
+    bytes[5] = 1
     bytes.replaceSubrange(12..<12 + name.bytes.count, with: name.bytes)
     bytes[bytes.count - 3] = UInt8(family.rawValue)
     bytes[bytes.count - 1] = 1

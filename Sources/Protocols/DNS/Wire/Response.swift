@@ -65,7 +65,9 @@ enum Response: Equatable {
   private static func addresses(
     for question: Question, in records: [MessageReader.Record], of bytes: [UInt8]
   ) -> Resolution? {
-    var (name, ttl, addresses) = (question.name, Int.max, [IPBytes]())
+    var name = question.name
+    var ttl = Int.max
+    var addresses = [IPBytes]()
     for _ in 0...DNSLimits.cnameChainLength {
       for record in records where record.type == question.family.rawValue && record.owner == name {
         guard record.data.count == question.family.addressLength else { continue }
@@ -77,7 +79,8 @@ enum Response: Equatable {
       guard let alias = records.first(where: { $0.type == types.cname && $0.owner == name }) else { return nil }
       var reader = MessageReader(bytes, at: alias.data.lowerBound)
       guard let target = reader.name() else { return nil }
-      (name, ttl) = (target, min(ttl, alias.ttl))
+      name = target
+      ttl = min(ttl, alias.ttl)
     }
     return nil
   }
