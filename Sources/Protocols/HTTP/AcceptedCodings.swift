@@ -9,7 +9,8 @@ package struct AcceptedCodings {
   /// Returns nil if the request has no `Accept-Encoding` field.
   package init?(_ headers: HTTPHeaders) {
     guard let field = headers["accept-encoding"] else { return nil }
-    var (kept, names): ([Substring], Set<String>) = ([], [])
+    var kept: [Substring] = []
+    var names: Set<String> = []
     for member in field.split(separator: ",") {
       let trimmed = member.drop { $0 == " " || $0 == "\t" }
       let name = trimmed.prefix { $0 != ";" && $0 != " " && $0 != "\t" }.lowercased()

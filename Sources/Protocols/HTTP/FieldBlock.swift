@@ -33,7 +33,9 @@ struct FieldBlock: Sendable {
   /// Returns the parsed fields with their backing bytes, and resets both this parser and `lines`.
   mutating func takeHeaders(_ lines: inout LineReader) -> HTTPHeaders {
     let taken = fields
-    (fields, blockBytes, isRepaired) = ([], 0, false)
+    fields = []
+    blockBytes = 0
+    isRepaired = false
     return HTTPHeaders(bytes: lines.takeBytes(), fields: taken)
   }
 
@@ -104,7 +106,8 @@ struct FieldBlock: Sendable {
   }
 
   private static func trimmed(_ span: Span<UInt8>, _ range: Range<Int>) -> Range<Int> {
-    var (start, end) = (range.lowerBound, range.upperBound)
+    var start = range.lowerBound
+    var end = range.upperBound
     while start < end, Octet.isWhitespace(span[start]) { start += 1 }
     while end > start, Octet.isWhitespace(span[end - 1]) { end -= 1 }
     return start..<end

@@ -95,7 +95,10 @@ struct ListMembers {
   private var offset: Int?
   private let end: Int
 
-  init(_ value: Range<Int>) { (offset, end) = (value.lowerBound, value.upperBound) }
+  init(_ value: Range<Int>) {
+    offset = value.lowerBound
+    end = value.upperBound
+  }
 
   mutating func next(in span: Span<UInt8>) -> Range<Int>? {
     guard var start = offset else { return nil }

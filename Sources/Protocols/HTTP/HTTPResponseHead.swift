@@ -21,7 +21,11 @@ struct StatusLine: Sendable {
   let status: Int
   let reason: Range<Int>
 
-  fileprivate init(version: HTTPVersion, status: Int) { (self.version, self.status, reason) = (version, status, 0..<0) }
+  fileprivate init(version: HTTPVersion, status: Int) {
+    self.version = version
+    self.status = status
+    reason = 0..<0
+  }
 
   init(_ span: Span<UInt8>, _ line: Range<Int>) throws(HTTPError) {
     let start = line.lowerBound

@@ -49,7 +49,8 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
 
   private static func parameter(_ part: ArraySlice<UInt8>) -> Query.Item? {
     guard let equals = part.firstIndex(of: Octet.equals) else { return nil }
-    let (name, value) = (part[..<equals], part[(equals + 1)...])
+    let name = part[..<equals]
+    let value = part[(equals + 1)...]
     guard !name.isEmpty, name.allSatisfy(Octet.isToken) else { return nil }
     let text: [UInt8]
     if value.first == Octet.quote {

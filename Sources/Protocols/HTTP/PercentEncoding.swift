@@ -54,11 +54,14 @@ package enum PercentEncoding {
     normal.reserveCapacity(text.count)
     var index = text.startIndex
     while index < text.endIndex {
-      var (byte, isEscaped) = (text[index], false)
+      var byte = text[index]
+      var isEscaped = false
       if byte == Octet.percent, index + 2 < text.endIndex, let high = Octet.hexValue(text[index + 1]),
         let low = Octet.hexValue(text[index + 2])
       {
-        (byte, isEscaped, index) = (high << 4 | low, true, index + 2)
+        byte = high << 4 | low
+        isEscaped = true
+        index += 2
       }
       index += 1
       switch Unicode.Scalar(byte) {

@@ -40,8 +40,11 @@ package struct DigestChallenge: Sendable, Equatable {
     // Only `qop=auth` is supported. In practice no server offers only `auth-int`, which also covers the body.
     let qopOptions = parameters["qop"]?.lowercased().split { $0 == "," || $0 == " " }
     guard let hash = Hash(rawValue: name), qopOptions?.contains("auth") ?? true else { return nil }
-    (self.hash, self.nonce, hasQOP) = (hash, nonce, qopOptions != nil)
-    (realm, opaque) = (parameters["realm"] ?? "", parameters["opaque"])
+    self.hash = hash
+    self.nonce = nonce
+    hasQOP = qopOptions != nil
+    realm = parameters["realm"] ?? ""
+    opaque = parameters["opaque"]
     isStale = parameters["stale"]?.lowercased() == "true"
     usesUserHash = parameters["userhash"]?.lowercased() == "true"
   }

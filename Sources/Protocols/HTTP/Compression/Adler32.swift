@@ -16,7 +16,8 @@ struct Adler32 {
         first &+= UInt32(bytes[index])
         second &+= first
       }
-      (first, second) = (first % Self.modulus, second % Self.modulus)
+      first %= Self.modulus
+      second %= Self.modulus
       start = end
     }
   }

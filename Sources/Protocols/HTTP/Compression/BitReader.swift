@@ -20,7 +20,10 @@ struct BitReader {
   let input: UnsafeRawBufferPointer
 
   init(_ pendingBits: PendingBits, _ input: UnsafeRawBufferPointer, from offset: Int) {
-    (bits, count, self.offset, self.input) = (pendingBits.bits, pendingBits.count, offset, input)
+    bits = pendingBits.bits
+    count = pendingBits.count
+    self.offset = offset
+    self.input = input
   }
 
   var pendingBits: PendingBits { PendingBits(bits: bits & (1 << UInt64(count) - 1), count: count) }
@@ -69,7 +72,11 @@ struct BitReader {
   mutating func align() { drop(count & 7) }
 
   /// Discards the buffered bits and the rest of the input.
-  mutating func skipAll() { (bits, count, offset) = (0, 0, input.count) }
+  mutating func skipAll() {
+    bits = 0
+    count = 0
+    offset = input.count
+  }
 
   /// Copies as many bytes as are available and fit into `destination`, and returns their number. The reader must be at
   /// a byte boundary.

@@ -30,7 +30,11 @@ package final class ContentDecoder {
     if layers.count > coding.count { layers.removeLast(layers.count - coding.count) }
     while layers.count < coding.count { layers.append(ContentLayer()) }
     for (index, layer) in layers.enumerated() { layer.reset(isDeflate: coding.isDeflate(index)) }
-    (finishedLayers, backlog, backlogOffset, isPaused, count) = (0, [], 0, false, 0)
+    finishedLayers = 0
+    backlog = []
+    backlogOffset = 0
+    isPaused = false
+    count = 0
   }
 
   /// Decompresses `bytes` and delivers the output in chunks of at most 64 KiB.
@@ -49,11 +53,15 @@ package final class ContentDecoder {
     if !isPaused {
       var offset = 0
       isPaused = try !run(bytes, &offset, output)
-      if isPaused { (backlog, backlogOffset) = (Array(bytes[offset...]), 0) }
+      if isPaused {
+        backlog = Array(bytes[offset...])
+        backlogOffset = 0
+      }
       return !isPaused
     }
     if !bytes.isEmpty { backlog += bytes }
-    let (held, start) = (backlog, backlogOffset)
+    let held = backlog
+    let start = backlogOffset
     // The pointer is valid because `held` keeps the array alive for the whole call.
     try held.span.withUnsafeBytes { held throws(ContentError) in
       var offset = start
@@ -85,7 +93,8 @@ package final class ContentDecoder {
           continue
         }
         if finishedLayers + 1 < layers.count {
-          (layers[finishedLayers + 1].source, layers[finishedLayers + 1].sourceOffset) = (chunk, 0)
+          layers[finishedLayers + 1].source = chunk
+          layers[finishedLayers + 1].sourceOffset = 0
         } else if !deliver(chunk, to: output) {
           return false
         }
@@ -125,7 +134,8 @@ package final class ContentDecoder {
     guard index > 0 else { return try layer.next(input, at: &offset) }
     if let chunk = try layer.next(layer.source, at: &layer.sourceOffset) { return chunk }
     guard let source = try next(index - 1, input, &offset) else { return nil }
-    (layer.source, layer.sourceOffset) = (source, 0)
+    layer.source = source
+    layer.sourceOffset = 0
     return .empty
   }
 }

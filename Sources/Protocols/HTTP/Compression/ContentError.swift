@@ -5,7 +5,10 @@ package struct ContentError: Error, Equatable, Sendable, CustomStringConvertible
   /// The number of decompressed bytes delivered before the error.
   package let count: Int
 
-  init(_ underlying: GzipError, after count: Int) { (self.underlying, self.count) = (underlying, count) }
+  init(_ underlying: GzipError, after count: Int) {
+    self.underlying = underlying
+    self.count = count
+  }
 
   /// Whether the data is merely truncated, which is expected in a 206 (Partial Content) response.
   package var isTruncated: Bool { underlying.cause == .truncated }

@@ -25,8 +25,12 @@ final class ContentLayer {
 
   /// Resets the layer for a new body.
   func reset(isDeflate: Bool) {
-    (state, self.isDeflate, headCount, headOffset) = (.sniffing, isDeflate, 0, 0)
-    (source, sourceOffset) = (.empty, 0)
+    state = .sniffing
+    self.isDeflate = isDeflate
+    headCount = 0
+    headOffset = 0
+    source = .empty
+    sourceOffset = 0
   }
 
   /// Returns the next output chunk, which is valid until the next call, or nil if the input is exhausted and more is
@@ -54,7 +58,8 @@ final class ContentLayer {
     let count = min(SniffedFormat.maxBytes - headCount, input.count - offset)
     guard count > 0 else { return false }
     (head + headCount).copyMemory(from: input.baseAddress! + offset, byteCount: count)
-    (headCount, offset) = (headCount + count, offset + count)
+    headCount += count
+    offset += count
     return detectFormat(buffered[...], isComplete: false)
   }
 

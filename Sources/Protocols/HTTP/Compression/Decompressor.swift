@@ -42,7 +42,8 @@ struct Decompressor: ~Copyable {
   private var totalInputBytes = 0
 
   init(_ format: Format, isLenient: Bool) {
-    (self.format, self.isLenient) = (format, isLenient)
+    self.format = format
+    self.isLenient = isLenient
     state = Self.initialState(format)
   }
 
@@ -51,7 +52,10 @@ struct Decompressor: ~Copyable {
     self.format = format
     state = Self.initialState(format)
     inflater.reset()
-    (pendingBits, checksumOffset, memberCount, totalInputBytes) = (BitReader.PendingBits(), 0, 0, 0)
+    pendingBits = BitReader.PendingBits()
+    checksumOffset = 0
+    memberCount = 0
+    totalInputBytes = 0
   }
 
   private static func initialState(_ format: Format) -> State {
@@ -76,7 +80,8 @@ struct Decompressor: ~Copyable {
       state = .failed(GzipError(error, at: max(0, totalInputBytes + reader.offset - offset - reader.count / 8)))
     }
     totalInputBytes += reader.offset - offset
-    (offset, pendingBits) = (reader.offset, reader.pendingBits)
+    offset = reader.offset
+    pendingBits = reader.pendingBits
     updateChecksum()
     if chunkStart < inflater.end { return inflater.output(from: chunkStart) }
     if case .failed(let error) = state { throw error }
@@ -120,7 +125,9 @@ struct Decompressor: ~Copyable {
 
   private mutating func beginData() {
     inflater.begin()
-    (crc, adler, length) = (CRC32(), Adler32(), 0)
+    crc = CRC32()
+    adler = Adler32()
+    length = 0
     state = .data
   }
 

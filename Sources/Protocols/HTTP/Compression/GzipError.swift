@@ -21,7 +21,10 @@ package struct GzipError: Error, Equatable, Sendable, CustomStringConvertible {
   /// The zero-based offset in the compressed input at which, or shortly before which, the error was detected.
   package let offset: Int
 
-  init(_ cause: Cause, at offset: Int) { (self.cause, self.offset) = (cause, offset) }
+  init(_ cause: Cause, at offset: Int) {
+    self.cause = cause
+    self.offset = offset
+  }
 
   package var description: String { "\(cause.message), at byte \(offset)" }
 }

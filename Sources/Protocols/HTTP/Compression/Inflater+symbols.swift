@@ -57,10 +57,16 @@ extension Inflater {
   ) {
     guard let input = outer.input.baseAddress else { return }
     let lastOffset = outer.input.count &- 16
-    let (literals, literalMask) = (codes.literals.entries, codes.literals.rootMask)
-    let (distances, distanceMask) = (codes.distances.entries, codes.distances.rootMask)
-    var (reader, end) = (outer, outerEnd)
-    defer { (outer, outerEnd) = (reader, end) }
+    let literals = codes.literals.entries
+    let literalMask = codes.literals.rootMask
+    let distances = codes.distances.entries
+    let distanceMask = codes.distances.rootMask
+    var reader = outer
+    var end = outerEnd
+    defer {
+      outer = reader
+      outerEnd = end
+    }
     while reader.offset <= lastOffset, end < fullBytes {
       reader.refillWord(input)
       var entry = literals[Int(truncatingIfNeeded: reader.bits & literalMask)]
@@ -112,16 +118,18 @@ extension Inflater {
   }
 
   /// Copies a match from earlier output to `end`. The source and destination may overlap. It may write up to 15 bytes
-  /// beyond `length`.
+  /// beyond `length`, so the output buffer must be valid that far.
   @inline(__always) private static func copy(_ length: Int, from distance: Int, _ end: UnsafeMutableRawPointer) {
-    var (from, to) = (UnsafeRawPointer(end - distance), end)
+    var from = UnsafeRawPointer(end - distance)
+    var to = end
     let stop = end + length
     if distance >= 8 {
       // Most matches are short, so the first two words are copied without checking the length.
       to.storeBytes(of: from.loadUnaligned(as: UInt64.self), as: UInt64.self)
       (to + 8).storeBytes(of: (from + 8).loadUnaligned(as: UInt64.self), as: UInt64.self)
       while to + 16 < stop {
-        (from, to) = (from + 16, to + 16)
+        from += 16
+        to += 16
         to.storeBytes(of: from.loadUnaligned(as: UInt64.self), as: UInt64.self)
         (to + 8).storeBytes(of: (from + 8).loadUnaligned(as: UInt64.self), as: UInt64.self)
       }
@@ -135,7 +143,8 @@ extension Inflater {
       // Only the first `distance` bytes of each word are correct, so the copy advances by that much.
       while to < stop {
         to.storeBytes(of: from.loadUnaligned(as: UInt64.self), as: UInt64.self)
-        (from, to) = (from + distance, to + distance)
+        from += distance
+        to += distance
       }
     }
   }

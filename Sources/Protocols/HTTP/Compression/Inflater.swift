@@ -57,7 +57,11 @@ struct Inflater: ~Copyable {
 
   /// Starts a new stream whose output follows that of the previous stream. Its matches cannot refer to the earlier
   /// output.
-  mutating func begin() { (state, start, isFlushed) = (.blockHeader, end, false) }
+  mutating func begin() {
+    state = .blockHeader
+    start = end
+    isFlushed = false
+  }
 
   /// Discards all output and starts a new stream.
   mutating func reset() {
@@ -76,7 +80,8 @@ struct Inflater: ~Copyable {
     guard isFull else { return 0 }
     let shift = end - InflateMemory.windowBytes
     memory.output.copyMemory(from: memory.output + shift, byteCount: InflateMemory.windowBytes)
-    (start, end) = (max(0, start - shift), InflateMemory.windowBytes)
+    start = max(0, start - shift)
+    end = InflateMemory.windowBytes
     return shift
   }
 
@@ -116,7 +121,8 @@ struct Inflater: ~Copyable {
 
   private mutating func beginBlock(_ reader: inout BitReader) throws(InflateError) -> Bool {
     guard let header = reader.readBits(3) else { return false }
-    (isFinalBlock, isFlushed) = (header & 1 == 1, false)
+    isFinalBlock = header & 1 == 1
+    isFlushed = false
     switch header >> 1 {
     case 0:
       reader.align()
@@ -207,7 +213,8 @@ struct Inflater: ~Copyable {
     _ lengths: UnsafeMutablePointer<UInt8>, _ alreadyRead: Int, _ total: Int, _ code: PrefixCode,
     _ outer: inout BitReader
   ) throws(InflateError) -> Int {
-    var (read, reader) = (alreadyRead, outer)
+    var read = alreadyRead
+    var reader = outer
     defer { outer = reader }
     while read < total {
       if reader.count < 14 { reader.refill() }

@@ -10,7 +10,9 @@ extension PrefixCode {
     init(_ symbols: [UInt32], rootBits: Int) {
       let copy = UnsafeMutablePointer<UInt32>.allocate(capacity: symbols.count)
       copy.initialize(from: symbols, count: symbols.count)
-      (self.symbols, count, self.rootBits) = (UnsafePointer(copy), symbols.count, rootBits)
+      self.symbols = UnsafePointer(copy)
+      count = symbols.count
+      self.rootBits = rootBits
     }
 
     /// An upper bound on the number of table entries, including subtables. A subtable of n bits is complete and thus
@@ -97,8 +99,13 @@ extension PrefixCode {
       _ table: UnsafeMutablePointer<UInt32>, _ alphabet: Alphabet, sorted: UnsafeMutablePointer<UInt16>,
       counts: InlineArray<16, Int>, maxLength: Int, rootBits: Int
     ) {
-      (self.table, symbols, self.sorted, capacity) = (table, alphabet.symbols, sorted, alphabet.capacity)
-      (self.counts, self.maxLength, self.rootBits) = (counts, maxLength, rootBits)
+      self.table = table
+      symbols = alphabet.symbols
+      self.sorted = sorted
+      capacity = alphabet.capacity
+      self.counts = counts
+      self.maxLength = maxLength
+      self.rootBits = rootBits
     }
 
     /// Writes the symbols that have codes to `sorted`, ordered by code length (a counting sort).
@@ -144,12 +151,16 @@ extension PrefixCode {
     /// one subtable completely.
     mutating func fillSubtables() {
       let rootSize = 1 << rootBits
-      var (prefix, start, bits, end) = (-1, 0, 0, rootSize)
+      var prefix = -1
+      var start = 0
+      var bits = 0
+      var end = rootSize
       for length in rootBits + 1...maxLength {
         for done in 0..<counts[length] {
           if code & (rootSize - 1) != prefix {
             prefix = code & (rootSize - 1)
-            (start, bits) = (end, subtableBits(length, left: counts[length] - done))
+            start = end
+            bits = subtableBits(length, left: counts[length] - done)
             end = start + 1 << bits
             precondition(end <= capacity)
             table[prefix] =
@@ -170,7 +181,8 @@ extension PrefixCode {
     /// Returns the number of index bits for a subtable whose first code has `length` bits, when `left` codes of that
     /// length remain.
     private func subtableBits(_ length: Int, left: Int) -> Int {
-      var (bits, unusedCodes) = (length - rootBits, 1 << (length - rootBits) - left)
+      var bits = length - rootBits
+      var unusedCodes = 1 << (length - rootBits) - left
       while unusedCodes > 0, bits + rootBits < maxLength {
         bits += 1
         unusedCodes = unusedCodes << 1 - counts[bits + rootBits]

@@ -45,7 +45,8 @@ enum CookieDate {
     var timestamp: Timestamp? {
       guard let time, let day, let month, let year, year >= 1601 else { return nil }
       // This is Howard Hinnant's `days_from_civil` algorithm, in which years begin in March.
-      let (years, months) = (month < 3 ? year - 1 : year, month < 3 ? month + 9 : month - 3)
+      let years = month < 3 ? year - 1 : year
+      let months = month < 3 ? month + 9 : month - 3
       let days = 365 * years + years / 4 - years / 100 + years / 400 + (153 * months + 2) / 5 + day - 719_469
       let date = CalendarDay(daysSince1970: days)
       guard date.day == day, date.month == month else { return nil }
@@ -69,7 +70,8 @@ enum CookieDate {
 
     /// Parses the leading digits of the token. Returns nil if their count is not in `digits`.
     private static func number(_ bytes: Span<UInt8>, _ token: Range<Int>, digits: ClosedRange<Int>) -> Int64? {
-      var (number, index): (Int64, Int) = (0, token.lowerBound)
+      var number: Int64 = 0
+      var index: Int = token.lowerBound
       while index < token.upperBound, Octet.isDigit(bytes[index]) {
         guard index - token.lowerBound < digits.upperBound else { return nil }
         number = number * 10 + Int64(bytes[index] - Octet.zero)

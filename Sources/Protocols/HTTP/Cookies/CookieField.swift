@@ -57,7 +57,8 @@ package enum CookieField {
     guard !kept.isEmpty else { return }
     var field: [UInt8] = []
     for pair in kept { append(pair, to: &field) }
-    let (start, label) = (request.bytes.count, Array("Cookie".utf8))
+    let start = request.bytes.count
+    let label = Array("Cookie".utf8)
     let valueStart = start + label.count
     request = HTTPHeaders(
       bytes: request.bytes + label + field,

@@ -9,7 +9,11 @@ package struct CookieOrigin: Sendable {
   ///   - url: an absolute URL. Its path is parsed only when a cookie needs it.
   ///   - host: the canonical host: lowercase, an internationalized name in its ASCII form, an IPv6 address without
   ///     brackets.
-  package init(url: String, host: String, isTLS: Bool) { (self.url, self.host, self.isTLS) = (url, host, isTLS) }
+  package init(url: String, host: String, isTLS: Bool) {
+    self.url = url
+    self.host = host
+    self.isTLS = isTLS
+  }
 
   /// The byte range of the path in `url`, from its leading slash up to the query or fragment. It is empty if the URL
   /// has no path.

@@ -32,7 +32,9 @@ extension CookieStore {
     let created: UInt64
 
     init(_ entry: CookieDomain.Entry, sparesSecure: Bool) {
-      (isSpared, lastAccessed, created) = (sparesSecure && entry.isSecure, entry.lastAccessed, entry.created)
+      isSpared = sparesSecure && entry.isSecure
+      lastAccessed = entry.lastAccessed
+      created = entry.created
     }
 
     static func < (left: EvictionRank, right: EvictionRank) -> Bool {

@@ -151,7 +151,8 @@ package struct CookieStore: Sendable {
 
   /// Finds a domain by binary search. Returns its index, or the insertion index if it is absent.
   private func search(_ name: Span<UInt8>) -> (place: Int, isThere: Bool) {
-    var (low, high) = (0, domains.count)
+    var low = 0
+    var high = domains.count
     while low < high {
       let middle = (low + high) / 2
       let order = domains[middle].compare(to: name)

@@ -49,7 +49,8 @@ package struct PublicSuffixes: Sendable {
   private func suffixStart(of host: Span<UInt8>) -> Int {
     var hash = NameHash()
     // These are the offsets of the longest public suffix so far and of the domain examined last.
-    var (suffixStart, start) = (host.count, host.count)
+    var suffixStart = host.count
+    var start = host.count
     var parentRule = Rule.childrenAreSuffixes  // The default rule: an unlisted TLD is a public suffix.
     var end = host.count
     while end > 0 {
@@ -86,8 +87,14 @@ package struct PublicSuffixes: Sendable {
     guard let first = line.first, first != Octet.slash else { return }
     var name = line.prefix { $0 > Octet.space }
     var rule = Rule.isSuffix
-    if first == UInt8(ascii: "!") { (name, rule) = (name.dropFirst(), .isException) }
-    if first == UInt8(ascii: "*") { (name, rule) = (name.dropFirst(2), .childrenAreSuffixes) }
+    if first == UInt8(ascii: "!") {
+      name = name.dropFirst()
+      rule = .isException
+    }
+    if first == UInt8(ascii: "*") {
+      name = name.dropFirst(2)
+      rule = .childrenAreSuffixes
+    }
     guard !name.isEmpty else { return }
     let hash = name.allSatisfy { $0 < 0x80 } ? NameHash(name) : NameHash(Self.ascii(name)[...])
     rules[hash.value, default: []].insert(rule)

@@ -7,7 +7,9 @@ enum Punycode {
     var output = codePoints.filter { $0 < 0x80 }.map { UInt8($0) }
     let basicCount = output.count
     if basicCount > 0 { output.append(Octet.hyphen) }
-    var (next, delta, bias): (UInt32, UInt32, UInt32) = (128, 0, 72)
+    var next: UInt32 = 128
+    var delta: UInt32 = 0
+    var bias: UInt32 = 72
     var handled = basicCount
     while handled < codePoints.count {
       // Code points are encoded in numeric order, not in order of position.
@@ -30,7 +32,8 @@ enum Punycode {
 
   /// Appends a generalized variable-length integer, whose last digit is the first one below its threshold.
   private static func append(_ number: UInt32, _ bias: UInt32, to output: inout [UInt8]) {
-    var (rest, position): (UInt32, UInt32) = (number, 36)
+    var rest: UInt32 = number
+    var position: UInt32 = 36
     while true {
       let threshold = position <= bias ? 1 : min(position - bias, 26)
       if rest < threshold { return output.append(digit(rest)) }

@@ -17,8 +17,12 @@ struct SetCookieField {
   init(_ bytes: Span<UInt8>, _ field: Range<Int>) {
     var offset = field.lowerBound
     let pair = Self.nextPair(bytes, &offset, field.upperBound)
-    (name, value) = (pair.name, pair.value ?? 0..<0)
-    if pair.value == nil { (name, value) = (0..<0, pair.name) }
+    name = pair.name
+    value = pair.value ?? 0..<0
+    if pair.value == nil {
+      name = 0..<0
+      value = pair.name
+    }
     while offset < field.upperBound {
       offset += 1
       let attribute = Self.nextPair(bytes, &offset, field.upperBound)
@@ -82,7 +86,8 @@ struct SetCookieField {
 
 extension Span<UInt8> {
   fileprivate func trimmed(_ range: Range<Int>) -> Range<Int> {
-    var (start, end) = (range.lowerBound, range.upperBound)
+    var start = range.lowerBound
+    var end = range.upperBound
     while start < end, Octet.isWhitespace(self[start]) { start += 1 }
     while end > start, Octet.isWhitespace(self[end - 1]) { end -= 1 }
     return start..<end

@@ -25,7 +25,8 @@ package struct StoredCookie: Sendable, Equatable {
     if pair.count > Self.maxPairBytes { return "its name and value are longer than 4,096 bytes together" }
     if path.count > Self.maxPathBytes { return "its path is longer than 8,192 bytes" }
     // The prefixes are matched against the whole pair, so that a nameless cookie cannot impersonate a prefixed one.
-    let (secure, host) = (begins(with: "__secure-"), begins(with: "__host-"))
+    let secure = begins(with: "__secure-")
+    let host = begins(with: "__host-")
     guard secure || host else { return nil }
     if nameLength == 0 { return "it has no name, and its value could be mistaken for one" }
     if !isSecure { return "its name prefix requires a Secure cookie" }

@@ -23,7 +23,9 @@ enum IPAddressText {
 
   /// Parses one to four decimal, octal or hexadecimal numbers. The last one fills the remaining bytes, as in `127.1`.
   static func parseIPv4(_ host: ArraySlice<UInt8>) -> UInt32? {
-    var (rest, address, freeBits) = (withoutFinalDot(host), UInt32(0), 32)
+    var rest = withoutFinalDot(host)
+    var address = UInt32(0)
+    var freeBits = 32
     while let dot = rest.firstIndex(of: Octet.dot) {
       guard freeBits > 8, let byte = part(rest[..<dot]), byte <= 255 else { return nil }
       freeBits -= 8

@@ -44,7 +44,8 @@ extension ParsedURL {
       URLParseError(text: "it has no scheme; put \(schemes[0]):// or \(schemes[1]):// in front of it")
     }
     guard let colon = URLScheme.end(in: text) else { throw missing }
-    let (scheme, rest) = (String(decoding: text[..<colon].map(Octet.lowercased), as: UTF8.self), text[(colon + 1)...])
+    let scheme = String(decoding: text[..<colon].map(Octet.lowercased), as: UTF8.self)
+    let rest = text[(colon + 1)...]
     guard schemes.contains(scheme) else {
       // In `localhost:8000/x`, the apparent scheme is a host name followed by a port.
       let digits = rest[..<URLAuthority(rest).endIndex]

@@ -7,7 +7,10 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
   package let bytes: [UInt8]
   let layout: URLLayout
 
-  init(bytes: [UInt8], layout: URLLayout) { (self.bytes, self.layout) = (bytes, layout) }
+  init(bytes: [UInt8], layout: URLLayout) {
+    self.bytes = bytes
+    self.layout = layout
+  }
 
   /// Returns nil if the text is not a valid URL, or is relative and has no base. Invalid UTF-8 bytes are
   /// percent-encoded.
@@ -78,7 +81,8 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
   package var withoutCredentials: ParsedURL {
     guard hasCredentials else { return self }
     let credentials = (layout.schemeEnd + 3)..<layout.hostStart
-    var (bytes, layout) = (bytes, layout)
+    var bytes = bytes
+    var layout = layout
     bytes.removeSubrange(credentials)
     layout.moveHost(by: -credentials.count)
     return ParsedURL(bytes: bytes, layout: layout)

@@ -32,12 +32,14 @@ package enum PlainURL {
     guard text[layout.schemeEnd] == Octet.colon, text[layout.schemeEnd + 1] == Octet.slash,
       text[layout.schemeEnd + 2] == Octet.slash, let hostEnd = hostEnd(in: text, from: layout.hostStart)
     else { return nil }
-    (layout.hostEnd, layout.pathStart) = (hostEnd, hostEnd)
+    layout.hostEnd = hostEnd
+    layout.pathStart = hostEnd
     if text[hostEnd] == Octet.colon {
       guard let (value, end) = decimal(in: text, from: hostEnd + 1), let port = UInt16(exactly: value),
         port != layout.scheme.defaultPort
       else { return nil }
-      (layout.port, layout.pathStart) = (port, end)
+      layout.port = port
+      layout.pathStart = end
     }
     guard text[layout.pathStart] == Octet.slash, let ends = scan(text, from: layout.pathStart) else { return nil }
     (layout.pathEnd, layout.queryEnd) = ends
@@ -71,21 +73,25 @@ package enum PlainURL {
 
   /// Parses a decimal number of up to five digits without a leading zero. Returns nil if the URL ends with the number.
   private static func decimal(in url: Span<UInt8>, from start: Int) -> (value: Int, end: Int)? {
-    var (value, end) = (0, start)
+    var value = 0
+    var end = start
     while end < min(url.count, start + 5), Octet.isDigit(url[end]) {
-      (value, end) = (value * 10 + Int(url[end] - Octet.zero), end + 1)
+      value = value * 10 + Int(url[end] - Octet.zero)
+      end += 1
     }
     return end > start && end < url.count && (end == start + 1 || url[start] != Octet.zero) ? (value, end) : nil
   }
 
   static func resolve(_ link: ArraySlice<UInt8>, base: ParsedURL) -> ParsedURL? {
     guard base.isHTTP, base.layout.pathEnd > base.layout.pathStart, !link.isEmpty else { return nil }
-    let (text, baseText) = (link.span, base.bytes.span)
+    let text = link.span
+    let baseText = base.bytes.span
     guard let (kept, start) = splicePoint(of: text, baseText, base.layout),
       let (pathEnd, queryEnd) = scan(text, from: start)
     else { return nil }
     var layout = base.layout
-    (layout.pathEnd, layout.queryEnd) = (kept + pathEnd - start, kept + queryEnd - start)
+    layout.pathEnd = kept + pathEnd - start
+    layout.queryEnd = kept + queryEnd - start
     let count = kept + text.count - start
     // Guarded by: `count`, which is the total length of the two copies.
     let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
@@ -102,13 +108,15 @@ package enum PlainURL {
     let root = layout.pathStart + 1
     if link[0] == Octet.slash { return link.count > 1 && link[1] == Octet.slash ? nil : (root, 1) }
     if link[0] == Octet.question || link[0] == Octet.hash { return nil }
-    var (kept, start) = (layout.pathEnd, 0)
+    var kept = layout.pathEnd
+    var start = 0
     while true {
       while base[kept - 1] != Octet.slash { kept -= 1 }
       guard start + 2 < link.count, link[start] == Octet.dot, link[start + 1] == Octet.dot,
         link[start + 2] == Octet.slash
       else { return (kept, start) }
-      (kept, start) = (max(kept - 1, root), start + 3)
+      kept = max(kept - 1, root)
+      start += 3
     }
   }
 
@@ -120,13 +128,16 @@ package enum PlainURL {
     }
     if mayBeDotSegment(at: start) { return nil }
     let specialBytes = specialBytes
-    var (pathEnd, queryEnd) = (link.count, link.count)
+    var pathEnd = link.count
+    var queryEnd = link.count
     for index in start..<link.count where specialBytes.contains(link[index]) {
       switch link[index] {
       case Octet.slash: if mayBeDotSegment(at: index + 1) { return nil }
       case Octet.colon: if start == 0 { return nil }
       case Octet.question: pathEnd = min(pathEnd, index)
-      case Octet.hash: (pathEnd, queryEnd) = (min(pathEnd, index), min(queryEnd, index))
+      case Octet.hash:
+        pathEnd = min(pathEnd, index)
+        queryEnd = min(queryEnd, index)
       default: return nil
       }
     }

@@ -23,7 +23,8 @@ package enum RequestTarget {
   }
 
   private static func isNormalized(short rest: Slice<UnsafeBufferPointer<UInt8>>) -> Bool {
-    var (block, before) = (Bytes(repeating: UInt8(ascii: "x")), Bytes(repeating: UInt8(ascii: "x")))
+    var block = Bytes(repeating: UInt8(ascii: "x"))
+    var before = Bytes(repeating: UInt8(ascii: "x"))
     for (offset, byte) in rest.enumerated() {
       block[offset] = byte
       if offset < 15 { before[offset + 1] = byte }
@@ -38,7 +39,8 @@ package enum RequestTarget {
       bytes .== Bytes(repeating: UInt8(ascii: character))
     }
     // Each of these pairs differs in one bit, so one comparison finds both: " and #, < and >, \ and ^, } and DEL.
-    let (one, two) = (bytes | Bytes(repeating: 1), bytes | Bytes(repeating: 2))
+    let one = bytes | Bytes(repeating: 1)
+    let two = bytes | Bytes(repeating: 2)
     // The signed comparison matches spaces, control characters and non-ASCII bytes, which are negative.
     var needsParsing = SIMD16<Int8>(truncatingIfNeeded: bytes) .<= SIMD16<Int8>(repeating: 0x20)
     needsParsing = needsParsing .| (one .== Bytes(repeating: UInt8(ascii: "#")))

@@ -12,12 +12,16 @@ package struct URLAuthority {
   /// - Parameter text: the part of a URL after its `//`.
   package init(_ text: ArraySlice<UInt8>, endsAtBackslash: Bool = true) {
     let bytes = text.span
-    var (hostStart, hostEnd, end) = (0, Int?.none, 0)
+    var hostStart = 0
+    var hostEnd = Int?.none
+    var end = 0
     scan: while end < bytes.count {
       switch bytes[end] {
       case Octet.slash, Octet.question, Octet.hash: break scan
       case Octet.backslash where endsAtBackslash: break scan
-      case Octet.at: (hostStart, hostEnd) = (end + 1, nil)
+      case Octet.at:
+        hostStart = end + 1
+        hostEnd = nil
       case Octet.colon where bytes[hostStart] != UInt8(ascii: "["): hostEnd = hostEnd ?? end
       case UInt8(ascii: "]") where bytes[hostStart] == UInt8(ascii: "["): hostEnd = hostEnd ?? end + 1
       default: break

@@ -14,7 +14,8 @@ struct URLByteSet {
   private let high: UInt64
 
   func adding(_ members: String) -> URLByteSet {
-    var (low, high) = (low, high)
+    var low = low
+    var high = high
     for byte in members.utf8 {
       if byte < 64 { low |= 1 << UInt64(byte) } else { high |= 1 << UInt64(byte - 64) }
     }

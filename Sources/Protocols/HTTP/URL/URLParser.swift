@@ -40,7 +40,8 @@ struct URLParser {
   private mutating func read(_ text: ArraySlice<UInt8>, base: ParsedURL?) throws(URLParseError) {
     let hash = text.firstIndex(of: Octet.hash) ?? text.endIndex
     let question = text[..<hash].firstIndex(of: Octet.question) ?? hash
-    var (head, query) = (text[..<question], text[question..<hash])
+    var head = text[..<question]
+    var query = text[question..<hash]
     bytes.reserveCapacity(text.count + (base?.bytes.count ?? 0) + 1)
     let colon = URLScheme.end(in: head)
     if let colon {
@@ -74,7 +75,9 @@ struct URLParser {
   /// - Parameter text: the whole input, of which `head` is a slice.
   private mutating func appendAfterScheme(_ head: ArraySlice<UInt8>, in text: ArraySlice<UInt8>) throws(URLParseError) {
     if isSpecial || beginsWithAuthority(head) { return try appendAuthorityAndPath(head, in: text) }
-    (layout.hostStart, layout.hostEnd, layout.pathStart) = (bytes.count, bytes.count, bytes.count)
+    layout.hostStart = bytes.count
+    layout.hostEnd = bytes.count
+    layout.pathStart = bytes.count
     if head.first == Octet.slash { return appendSegments(head.dropFirst()) }
     URLByteSet.controls.encode(head, to: &bytes)
     // Encode a trailing space, which would otherwise be stripped once the query or fragment is removed.
@@ -116,7 +119,8 @@ struct URLParser {
   {
     let authority = URLAuthority(isSpecial ? head.drop(while: isSlash) : head.dropFirst(2), endsAtBackslash: isSpecial)
     try authority.validate(needsHost: isSpecial, before: text[authority.endIndex...])
-    let (port, path) = (authority.port, head[authority.endIndex...])
+    let port = authority.port
+    let path = head[authority.endIndex...]
     bytes.append(Octet.slash)
     bytes.append(Octet.slash)
     if let userInfo = authority.userInfo { appendUserInfo(userInfo) }
@@ -134,7 +138,8 @@ struct URLParser {
 
   private mutating func appendUserInfo(_ userInfo: ArraySlice<UInt8>) {
     let colon = userInfo.firstIndex(of: Octet.colon) ?? userInfo.endIndex
-    let (user, password) = (userInfo[..<colon], userInfo[colon...].dropFirst())
+    let user = userInfo[..<colon]
+    let password = userInfo[colon...].dropFirst()
     if user.isEmpty, password.isEmpty { return }
     URLByteSet.userInfo.encode(user, to: &bytes)
     if !password.isEmpty {

@@ -27,18 +27,27 @@ struct UTF8Validator: Sendable {
   private mutating func validate(_ byte: UInt8) -> Bool {
     if remaining > 0 {
       guard allowed.contains(byte) else { return false }
-      (remaining, allowed) = (remaining - 1, 0x80...0xbf)
+      remaining -= 1
+      allowed = 0x80...0xbf
       return true
     }
     switch byte {
     case 0x00...0x7f: return true
     case 0xc2...0xdf: remaining = 1
-    case 0xe0: (remaining, allowed) = (2, 0xa0...0xbf)
-    case 0xed: (remaining, allowed) = (2, 0x80...0x9f)
+    case 0xe0:
+      remaining = 2
+      allowed = 0xa0...0xbf
+    case 0xed:
+      remaining = 2
+      allowed = 0x80...0x9f
     case 0xe1...0xef: remaining = 2
-    case 0xf0: (remaining, allowed) = (3, 0x90...0xbf)
+    case 0xf0:
+      remaining = 3
+      allowed = 0x90...0xbf
     case 0xf1...0xf3: remaining = 3
-    case 0xf4: (remaining, allowed) = (3, 0x80...0x8f)
+    case 0xf4:
+      remaining = 3
+      allowed = 0x80...0x8f
     default: return false
     }
     return true

@@ -20,14 +20,16 @@ package struct WebSocketClose: Equatable, Sendable {
   /// Parses the payload of a received Close frame.
   init(payload: [UInt8]) throws(WebSocketError) {
     guard !payload.isEmpty else {
-      (code, reason) = (nil, "")
+      code = nil
+      reason = ""
       return
     }
     guard payload.count >= 2 else { throw .protocolError("a close frame has a truncated status code") }
     let code = WebSocketCloseCode(rawValue: UInt16(payload[0]) << 8 | UInt16(payload[1]))
     guard code.mayBeSent else { throw .protocolError("the close code \(code) may not be sent") }
     guard let reason = String(validating: payload[2...], as: UTF8.self) else { throw .notUTF8 }
-    (self.code, self.reason) = (code, reason)
+    self.code = code
+    self.reason = reason
   }
 
   /// The encoded payload.

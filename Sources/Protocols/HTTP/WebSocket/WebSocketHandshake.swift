@@ -8,7 +8,10 @@ package enum WebSocketHandshake {
     /// Additional header fields for the error response.
     package let headers: HTTPHeaders
 
-    package init(_ error: HTTPError, _ headers: HTTPHeaders = [:]) { (self.error, self.headers) = (error, headers) }
+    package init(_ error: HTTPError, _ headers: HTTPHeaders = [:]) {
+      self.error = error
+      self.headers = headers
+    }
 
     init(_ status: Int, _ reason: String, _ headers: HTTPHeaders = [:]) {
       self.init(HTTPError(status: status, reason: reason), headers)

@@ -74,7 +74,8 @@ package struct WebSocketMachine: Sendable {
   /// Returns the end offset of the next frame if it is a complete ping or pong, and nil otherwise.
   package func endOfPing(in span: Span<UInt8>, at offset: Int) -> Int? {
     guard reader.isBetweenFrames, span.count - offset >= 2 else { return nil }
-    let (opcode, length) = (span[offset] & 0x0f, span[offset + 1])
+    let opcode = span[offset] & 0x0f
+    let length = span[offset + 1]
     guard opcode == WebSocketFrame.Opcode.ping.rawValue || opcode == WebSocketFrame.Opcode.pong.rawValue,
       length & 0x7f <= WebSocketFrame.maxControlPayloadBytes
     else { return nil }

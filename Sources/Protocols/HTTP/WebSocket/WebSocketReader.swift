@@ -52,7 +52,9 @@ package struct WebSocketReader: Sendable {
       return try step(span, &offset)
     } catch {
       state = .failed(error)
-      (partial, message, control) = (nil, [], [])
+      partial = nil
+      message = []
+      control = []
       throw error
     }
   }
@@ -120,7 +122,8 @@ package struct WebSocketReader: Sendable {
     case .close:
       let close = try WebSocketClose(payload: control)
       state = .closed
-      (partial, message) = (nil, [])
+      partial = nil
+      message = []
       return .close(close)
     case .continuation, .text, .binary:
       guard frame.isFinal, let ended = partial else { return nil }
