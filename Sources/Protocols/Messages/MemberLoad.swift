@@ -48,7 +48,8 @@ package struct MemberLoad: Equatable, Sendable {
     self.failed = Self.clamped(failed, upTo: 1 << 53)
     self.ratePerSecond = Self.clamped(ratePerSecond)
     self.loopLagMilliseconds = Self.clamped(loopLagMilliseconds)
-    (self.isSlow, self.isDraining) = (isSlow, isDraining)
+    self.isSlow = isSlow
+    self.isDraining = isDraining
     self.taskTypes = taskTypes
   }
 

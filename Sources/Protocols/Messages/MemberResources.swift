@@ -10,7 +10,9 @@ package struct MemberResources: Equatable, Sendable {
     package let totalBytes: Int
 
     package init(name: String, freeBytes: Int, totalBytes: Int) {
-      (self.name, self.freeBytes, self.totalBytes) = (name, clamped(freeBytes), clamped(totalBytes))
+      self.name = name
+      self.freeBytes = clamped(freeBytes)
+      self.totalBytes = clamped(totalBytes)
     }
 
     /// Whether less than 1 GiB and less than 2% are free. Either threshold alone would flag a small empty disk, or a
@@ -33,8 +35,10 @@ package struct MemberResources: Equatable, Sendable {
   ) {
     self.cpu = clamped(cores: cpu)
     self.cpuQuota = cpuQuota.map(clamped(cores:)).flatMap { $0 > 0 ? $0 : nil }
-    (self.cpuLimit, self.stores) = (clamped(cpuLimit), stores)
-    (self.memoryBytes, self.memoryLimitBytes) = (clamped(memoryBytes), clamped(memoryLimitBytes))
+    self.cpuLimit = clamped(cpuLimit)
+    self.stores = stores
+    self.memoryBytes = clamped(memoryBytes)
+    self.memoryLimitBytes = clamped(memoryLimitBytes)
   }
 
   /// Returns nil unless `json` is an object with `cpu` and both memory sizes.

@@ -10,7 +10,9 @@ package struct QueryParameterError: Error, Equatable {
   package let expected: String
 
   package init(name: String, text: String, expected: String) {
-    (self.name, self.text, self.expected) = (name, text, expected)
+    self.name = name
+    self.text = text
+    self.expected = expected
   }
 }
 

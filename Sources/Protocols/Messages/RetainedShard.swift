@@ -19,8 +19,12 @@ package struct RetainedShard: Sendable, Equatable {
   package let isAttached: Bool
 
   package init(id: UUIDv7, batch: UUIDv7?, epoch: Int, indexes: [Int], ended: Int, isAttached: Bool) {
-    (self.id, self.batch, self.epoch) = (id, batch, epoch)
-    (self.indexes, self.ended, self.isAttached) = (indexes, ended, isAttached)
+    self.id = id
+    self.batch = batch
+    self.epoch = epoch
+    self.indexes = indexes
+    self.ended = ended
+    self.isAttached = isAttached
   }
 
   /// An error in parsing the shard list, with a one-line, human-readable message.

@@ -11,7 +11,9 @@ package struct ShardCancellation: Sendable, Equatable {
   package let returnsUnstarted: Bool
 
   package init(indexes: [Int]? = nil, keepsResults: Bool, returnsUnstarted: Bool = false) {
-    (self.indexes, self.keepsResults, self.returnsUnstarted) = (indexes, keepsResults, returnsUnstarted)
+    self.indexes = indexes
+    self.keepsResults = keepsResults
+    self.returnsUnstarted = returnsUnstarted
   }
 
   package init(_ query: Query) throws(QueryParameterError) {

@@ -15,7 +15,10 @@ package struct ShardHistory: Sendable {
   private var floor: UUIDv7?
 
   /// - Parameter limit: The maximum number of shard IDs that are remembered individually.
-  package init(id: UInt64, limit: Int = 16_384) { (self.id, self.limit) = (id, limit) }
+  package init(id: UInt64, limit: Int = 16_384) {
+    self.id = id
+    self.limit = limit
+  }
 
   /// Records a shard as accepted. Must be called before any of its tasks can start.
   package mutating func record(_ shard: UUIDv7) {

@@ -176,7 +176,9 @@ package enum ShardLine: Sendable {
       var end = AttemptResult(
         index: index, outcome: outcome, startedMilliseconds: startedMilliseconds + heldMilliseconds,
         durationMilliseconds: durationMilliseconds, heldMilliseconds: heldMilliseconds)
-      (end.lateMilliseconds, end.stepRetries, end.worker) = (lateMilliseconds, stepRetries, worker)
+      end.lateMilliseconds = lateMilliseconds
+      end.stepRetries = stepRetries
+      end.worker = worker
       end.warnings = warnings
       guard case .ok = outcome, let additions else { return end }
       // If the added tasks are invalid, the whole line is rejected: a result must not be recorded without them.
@@ -191,7 +193,8 @@ package enum ShardLine: Sendable {
       guard status.isString("error"), let error, error.kind == .object else { return nil }
       var read = AttemptError(parsing: error, effect: effect, hasBegun: hasBegun)
       read.retryAfter = retryAfter
-      (read.isExcused, read.pausesBatch) = (isExcused, pausesBatch)
+      read.isExcused = isExcused
+      read.pausesBatch = pausesBatch
       read.failedStore = pausesBatch ? failedStore : nil
       read.hasFailedToLoad = hasFailedToLoad
       // Older nodes send neither `responded` nor `denied`, so both are also derived from the HTTP status.
@@ -274,8 +277,12 @@ extension AttemptResult {
 
   /// The line that `write` appends, split into slices so that the task's value is not copied.
   package var lineParts: [ArraySlice<UInt8>] {
-    var (envelope, value) = (self, ArraySlice<UInt8>())
-    if case .ok(let bytes) = outcome { (envelope.outcome, value) = (.ok([]), bytes) }
+    var envelope = self
+    var value = ArraySlice<UInt8>()
+    if case .ok(let bytes) = outcome {
+      envelope.outcome = .ok([])
+      value = bytes
+    }
     var writer = JSONWriter()
     writer.bytes.reserveCapacity(256 + (additions?.byteCount ?? 0))
     envelope.write(into: &writer)

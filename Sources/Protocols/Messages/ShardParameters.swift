@@ -33,8 +33,13 @@ package struct ShardParameters: Sendable, Equatable {
     id: UUIDv7, batch: String?, sender: ShardSender, done: [UUIDv7] = [], trace: TraceParent? = nil,
     beginWithin: Duration? = nil, version: Int = MessageVersion.current
   ) {
-    (self.trace, self.beginWithin) = (trace, beginWithin)
-    (self.id, self.batch, self.sender, self.done, self.version) = (id, batch, sender, done, version)
+    self.trace = trace
+    self.beginWithin = beginWithin
+    self.id = id
+    self.batch = batch
+    self.sender = sender
+    self.done = done
+    self.version = version
   }
 
   package init(_ query: Query) throws(QueryParameterError) {

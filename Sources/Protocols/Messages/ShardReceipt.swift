@@ -18,7 +18,9 @@ package struct ShardReceipt: Sendable, Equatable {
   package let durableBytes: [UUIDv7: Int]
 
   package init(sender: ShardSender, lines: [UUIDv7: Int], durableBytes: [UUIDv7: Int] = [:]) {
-    (self.sender, self.lines, self.durableBytes) = (sender, lines, durableBytes)
+    self.sender = sender
+    self.lines = lines
+    self.durableBytes = durableBytes
   }
 
   package init(_ query: Query) throws(QueryParameterError) {

@@ -10,7 +10,9 @@ package struct ShardResumption: Sendable, Equatable {
   package let version: Int
 
   package init(after: Int, sender: ShardSender, version: Int = MessageVersion.current) {
-    (self.after, self.sender, self.version) = (after, sender, version)
+    self.after = after
+    self.sender = sender
+    self.version = version
   }
 
   package init(_ query: Query) throws(QueryParameterError) {

@@ -11,7 +11,9 @@ package struct ShardSender: Sendable, Hashable {
   package let token: UInt64?
 
   package init(name: String, epoch: Int, token: UInt64? = nil) {
-    (self.name, self.epoch, self.token) = (name, epoch, token)
+    self.name = name
+    self.epoch = epoch
+    self.token = token
   }
 
   package init(_ query: Query) throws(QueryParameterError) {

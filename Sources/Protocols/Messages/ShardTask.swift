@@ -16,7 +16,9 @@ package struct ShardTask: Sendable {
   package mutating func consume(_ key: JSONKey, _ value: JSONValue) -> Bool {
     switch key {
     case "index" where index == nil: index = value.int.map { $0 >= 0 ? $0 : -1 } ?? -1
-    case "attempt" where !hasAttempt: (attempt, hasAttempt) = (max(1, value.int ?? 1), true)
+    case "attempt" where !hasAttempt:
+      attempt = max(1, value.int ?? 1)
+      hasAttempt = true
     default: return false
     }
     return true

@@ -19,7 +19,9 @@ package struct ShardVariant {
   package let id: JSONValue?
 
   package init(index: UInt32, attempt: UInt16, url: JSONValue, id: JSONValue?) {
-    (self.index, self.attempt, self.url) = (index, attempt, url)
+    self.index = index
+    self.attempt = attempt
+    self.url = url
     self.id = id?.isIdentical(to: url) == true ? nil : id
   }
 
@@ -32,7 +34,10 @@ package struct ShardVariant {
     let hasID = layout.skip(",")
     let id = hasID ? layout.plainString() : nil
     guard hasID == (id != nil), layout.skip("]"), layout.isAtEnd else { return nil }
-    (self.index, self.attempt, self.url, self.id) = (index, max(1, attempt), url, id)
+    self.index = index
+    self.attempt = max(1, attempt)
+    self.url = url
+    self.id = id
   }
 
   package func write(into bytes: inout [UInt8]) {

@@ -12,7 +12,10 @@ package struct ShippedCode: Sendable {
   package let hash: String
   package let bytes: [UInt8]
 
-  package init(hash: String, bytes: [UInt8]) { (self.hash, self.bytes) = (hash, bytes) }
+  package init(hash: String, bytes: [UInt8]) {
+    self.hash = hash
+    self.bytes = bytes
+  }
 
   /// Returns whether `text` is a SHA-256 in lowercase hexadecimal. The check must be strict, because a node uses hashes
   /// as file names.

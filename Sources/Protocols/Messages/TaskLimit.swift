@@ -14,7 +14,12 @@ import Clockwork
 
   /// Creates an empty limit, which restricts nothing. Inlinable, like `==`, because the scheduler and the node's rate
   /// limiter compare limits for every request.
-  @inlinable package init() { (rate, slots, outageMilliseconds, isAuto) = (0, 0, 0, false) }
+  @inlinable package init() {
+    rate = 0
+    slots = 0
+    outageMilliseconds = 0
+    isAuto = false
+  }
 
   @inlinable package static func == (left: TaskLimit, right: TaskLimit) -> Bool {
     left.rate == right.rate && left.slots == right.slots && left.outageMilliseconds == right.outageMilliseconds

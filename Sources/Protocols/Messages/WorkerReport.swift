@@ -12,7 +12,8 @@ package final class WorkerReport: Sendable {
   /// Returns nil if there is nothing to report.
   package init?(output: String?, source: String?) {
     guard output != nil || source != nil else { return nil }
-    (self.output, self.source) = (output, source)
+    self.output = output
+    self.source = source
   }
 
   convenience init?(json: JSONValue) { self.init(output: json["output"]?.string, source: json["source"]?.string) }

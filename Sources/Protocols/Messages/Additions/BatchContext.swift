@@ -10,7 +10,10 @@ package struct BatchContext: Sendable {
   /// Whether the value contains a secret placeholder, as the start URL of a crawl may.
   package let usesSecrets: Bool
 
-  package init(_ value: JSONValue) { (self.value, usesSecrets) = (value, Secrets.areUsed(in: value.bytes)) }
+  package init(_ value: JSONValue) {
+    self.value = value
+    usesSecrets = Secrets.areUsed(in: value.bytes)
+  }
 
   /// Parses a `context` line; returns nil for any other line.
   package init?(line: ArraySlice<UInt8>) {

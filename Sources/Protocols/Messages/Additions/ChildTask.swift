@@ -19,7 +19,9 @@ package struct ChildTask: Sendable {
   package let siteQuota: SiteQuota?
 
   package init(_ source: Source, once: OnceKey? = nil, quota: Int? = nil, siteQuota: SiteQuota? = nil) {
-    (self.source, self.once, self.quota) = (source, once, quota)
+    self.source = source
+    self.once = once
+    self.quota = quota
     self.siteQuota = siteQuota
   }
 

@@ -12,7 +12,10 @@ package final class TaskAdditions: Sendable {
     package let reason: String
     package let keys: [OnceKey]
 
-    package init(reason: String, keys: [OnceKey]) { (self.reason, self.keys) = (reason, keys) }
+    package init(reason: String, keys: [OnceKey]) {
+      self.reason = reason
+      self.keys = keys
+    }
   }
 
   /// The maximum number of children and skipped keys combined. A sitemap holds up to 50,000 URLs.
@@ -41,7 +44,10 @@ package final class TaskAdditions: Sendable {
     children: [ChildTask], skipped: [Skipped] = [], context: JSONValue? = nil, contextMembers: JSONValue? = nil,
     isBreadthFirst: Bool = false
   ) {
-    (self.children, self.skipped, self.context, self.isBreadthFirst) = (children, skipped, context, isBreadthFirst)
+    self.children = children
+    self.skipped = skipped
+    self.context = context
+    self.isBreadthFirst = isBreadthFirst
     self.contextMembers = contextMembers
     let otherBytes = skipped.reduce((context?.bytes.count ?? 0) + (contextMembers?.bytes.count ?? 0)) {
       $0 + $1.keys.count * 20
@@ -55,8 +61,12 @@ package final class TaskAdditions: Sendable {
   /// Returns nil if the JSON is malformed or exceeds the limits.
   package convenience init?(json: JSONValue) {
     guard json.kind == .object else { return nil }
-    var (children, skipped) = ([ChildTask](), [Skipped]())
-    var (context, members, isBreadthFirst, isValid): (JSONValue?, JSONValue?, Bool, Bool) = (nil, nil, false, true)
+    var children = [ChildTask]()
+    var skipped = [Skipped]()
+    var context: JSONValue? = nil
+    var members: JSONValue? = nil
+    var isBreadthFirst: Bool = false
+    var isValid: Bool = true
     json.forEachMember { key, value in
       switch key {
       case "tasks":

@@ -14,7 +14,8 @@ package struct CheckFailure: Equatable, Sendable {
   package private(set) var advice: String
 
   package init(_ checks: [Check], _ cause: String) {
-    (self.checks, self.cause) = (CheckSet(of: checks), cause)
+    self.checks = CheckSet(of: checks)
+    self.cause = cause
     advice = Self.marker + checks.map { "--ignore-check \($0.rawValue)" }.joined(separator: " ")
   }
 

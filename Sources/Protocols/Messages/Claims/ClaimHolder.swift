@@ -9,7 +9,10 @@ package struct ClaimHolder: Sendable, Equatable {
   /// Distinguishes processes with the same epoch; nil if the coordinator or the node is an older release.
   package let token: UInt64?
 
-  package init(epoch: Int, token: UInt64?) { (self.epoch, self.token) = (epoch, token) }
+  package init(epoch: Int, token: UInt64?) {
+    self.epoch = epoch
+    self.token = token
+  }
 
   /// Parses the holder from the 409 response with which a node rejects a replaced coordinator. Returns nil for any
   /// other response.

@@ -24,7 +24,8 @@ package struct ClaimRecord: Sendable, Equatable {
     guard let value = try? JSONValue.parse(body), let revision = value["revision"]?.int, revision >= 0 else {
       return nil
     }
-    (self.revision, isActive) = (revision, value["active"]?.bool ?? false)
+    self.revision = revision
+    isActive = value["active"]?.bool ?? false
     holder = value["epoch"]?.int.map {
       ClaimHolder(epoch: $0, token: value["term"]?.string.flatMap { UInt64($0, radix: 16) })
     }

@@ -10,7 +10,10 @@ package struct ClaimRequest: Sendable, Equatable {
   /// The revision of the `ClaimRecord` that the sender has checked. The claim fails if the record has changed since.
   package let revision: Int
 
-  package init(sender: ShardSender, revision: Int) { (self.sender, self.revision) = (sender, revision) }
+  package init(sender: ShardSender, revision: Int) {
+    self.sender = sender
+    self.revision = revision
+  }
 
   package init(_ query: Query) throws(QueryParameterError) {
     sender = try ShardSender(query)

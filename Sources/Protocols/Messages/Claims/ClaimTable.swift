@@ -31,7 +31,8 @@ package struct ClaimTable: Sendable {
   package func record(of identity: String) -> ClaimRecord {
     var record = ClaimRecord()
     guard let entry = entries[identity] else { return record }
-    (record.holder, record.revision) = (entry.holder, entry.revision)
+    record.holder = entry.holder
+    record.revision = entry.revision
     record.durableBytes = entry.batches.mapValues(\.bytes)
     return record
   }
@@ -77,7 +78,8 @@ package struct ClaimTable: Sendable {
       var entry = entries.removeValue(forKey: sender.name)
     else { return }
     changes += 1
-    (entry.revision, entry.batches[batch]) = (changes, (durableBytes, changes))
+    entry.revision = changes
+    entry.batches[batch] = (durableBytes, changes)
     if entry.batches.count > 2 * Self.batchesKept {
       let oldest = entry.batches.values.map(\.revision).sorted(by: >)[Self.batchesKept - 1]
       entry.batches = entry.batches.filter { $0.value.revision >= oldest }

@@ -20,7 +20,10 @@ package struct BatchOverride: Equatable, Sendable {
   package var limits: [String: TaskLimit]
 
   package init(batch: String, revision: Int, priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {
-    (self.batch, self.revision, self.priority, self.limits) = (batch, revision, priority, limits)
+    self.batch = batch
+    self.revision = revision
+    self.priority = priority
+    self.limits = limits
   }
 
   /// Parses an `override` line of a shard; returns nil for any other line.

@@ -32,8 +32,13 @@ package struct LeaseMessage: Equatable, Sendable {
       let orders = Self.list(value["orders"], { LeaseRow($0)?.order }),
       let overrides = Self.list(value["overrides"], { BatchOverride($0) })
     else { return nil }
-    (session, received, offset, stamp) = (numbers[0], numbers[1], numbers[2], numbers[3])
-    (self.reports, self.orders, self.overrides) = (reports, orders, overrides)
+    session = numbers[0]
+    received = numbers[1]
+    offset = numbers[2]
+    stamp = numbers[3]
+    self.reports = reports
+    self.orders = orders
+    self.overrides = overrides
   }
 
   private static func list<Item>(_ value: JSONValue?, _ parse: (JSONValue) -> Item?) -> [Item]? {

@@ -3,7 +3,10 @@ package struct SlotUsage: Equatable, Sendable {
   package var tasks: Int
   package var requests: Int
 
-  package init(tasks: Int = 0, requests: Int = 0) { (self.tasks, self.requests) = (tasks, requests) }
+  package init(tasks: Int = 0, requests: Int = 0) {
+    self.tasks = tasks
+    self.requests = requests
+  }
 
   package var isZero: Bool { tasks == 0 && requests == 0 }
 }
@@ -23,7 +26,11 @@ package struct PaceMark: Equatable, Sendable {
   /// holder wait longer.
   package var age: Duration
 
-  package init(point: Point, rate: Double?, age: Duration) { (self.point, self.rate, self.age) = (point, rate, age) }
+  package init(point: Point, rate: Double?, age: Duration) {
+    self.point = point
+    self.rate = rate
+    self.age = age
+  }
 }
 
 /// A message from a node to the coordinator about a lease. A lease gives one node at a time the right to start tasks

@@ -45,7 +45,8 @@ package enum CredentialName {
     var spaced: [UInt8] = []
     var followsLowerCase = false
     for byte in name {
-      let (isLower, isUpper) = (byte &- 0x61 < 26, byte &- 0x41 < 26)
+      let isLower = byte &- 0x61 < 26
+      let isUpper = byte &- 0x41 < 26
       if isUpper, followsLowerCase { spaced.append(0x20) }
       spaced.append(isLower || isUpper ? byte | 0x20 : 0x20)
       followsLowerCase = isLower

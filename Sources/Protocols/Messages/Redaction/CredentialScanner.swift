@@ -15,7 +15,10 @@ package struct CredentialScanner {
   /// more than a needlessly masked value.
   var needsUnambiguousNames = false
 
-  package init(text: [UInt8], isRequest: Bool) { (self.text, self.isRequest) = (text, isRequest) }
+  package init(text: [UInt8], isRequest: Bool) {
+    self.text = text
+    self.isRequest = isRequest
+  }
 
   /// The byte ranges of the credentials, ascending and disjoint. Computed in linear time.
   package var ranges: [Range<Int>] {

@@ -19,7 +19,8 @@ struct BasicAuthMatcher: Sendable, Equatable {
   }
 
   func ranges(in text: [UInt8]) -> [Range<Int>] {
-    var (ranges, rest) = ([Range<Int>](), text[...])
+    var ranges = [Range<Int>]()
+    var rest = text[...]
     while let start = rest.firstMatch(of: Self.scheme) {
       rest = rest[(start + Self.scheme.count)...]
       guard Self.consume(from: &rest, if: " +".utf8.contains) != nil else { continue }

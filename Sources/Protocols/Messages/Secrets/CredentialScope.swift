@@ -15,7 +15,10 @@ package struct CredentialScope: Sendable {
   private let isStrict: Bool
 
   /// - Parameter isStrict: Whether to treat nearly every header as a credential, for requests that may go to any site.
-  package init(masks: [SecretMask] = [], isStrict: Bool = false) { (self.masks, self.isStrict) = (masks, isStrict) }
+  package init(masks: [SecretMask] = [], isStrict: Bool = false) {
+    self.masks = masks
+    self.isStrict = isStrict
+  }
 
   /// Returns whether credentials intended for `source` may also be sent to `target`.
   package static func extends(from source: ParsedURL, to target: ParsedURL) -> Bool {

@@ -35,7 +35,8 @@ struct EscapedSecretMatcher: Sendable, Equatable {
   }
 
   func ranges(in bytes: [UInt8]) -> [Range<Int>] {
-    var (ranges, offset) = ([Range<Int>](), 0)
+    var ranges = [Range<Int>]()
+    var offset = 0
     while let position = bytes[offset...].firstMatch(of: anchor) {
       let match = match(in: bytes, anchoredAt: position)
       if let match { ranges.append(match) }
@@ -50,7 +51,8 @@ struct EscapedSecretMatcher: Sendable, Equatable {
     if let following, next == bytes.count || !following.contains(bytes[next]) { return nil }
     if let preceding, position == 0 || !preceding.contains(bytes[position - 1]) { return nil }
     // One encoding can be a prefix of another, as `%` is of `%25`, so every matching alternative is tracked.
-    var (starts, ends): (Set<Int>, Set<Int>) = ([position], [next])
+    var starts: Set<Int> = [position]
+    var ends: Set<Int> = [next]
     for encodings in after where !ends.isEmpty {
       ends = Set(ends.flatMap { end in encodings.filter { bytes[end...].starts(with: $0) }.map { end + $0.count } })
     }

@@ -12,8 +12,12 @@ package enum SecretPlaceholder {
   private static let unicodeEscape = Array("\\u".utf8)
 
   package static func occurrences(in text: ArraySlice<UInt8>) -> Int {
-    var (count, rest) = (0, text)
-    while let start = rest.firstMatch(of: marker) { (count, rest) = (count + 1, rest[(start + marker.count)...]) }
+    var count = 0
+    var rest = text
+    while let start = rest.firstMatch(of: marker) {
+      count += 1
+      rest = rest[(start + marker.count)...]
+    }
     return count
   }
 
@@ -41,7 +45,8 @@ package enum SecretPlaceholder {
   /// Replaces substrings by comparing bytes, as a node does. `String` would miss a match next to a combining character.
   private static func replacing(_ old: String, with new: String, in text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     let old = Array(old.utf8)
-    var (replaced, rest) = ([UInt8](), text)
+    var replaced = [UInt8]()
+    var rest = text
     while let start = rest.firstMatch(of: old) {
       replaced += rest[..<start]
       replaced += new.utf8

@@ -107,7 +107,8 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
   private static func replacePlaceholders(
     in json: ArraySlice<UInt8>, with value: (_ name: String, _ isEncoded: Bool) throws(ValidationError) -> String
   ) throws(ValidationError) -> JSONValue {
-    var (filled, rest) = ([UInt8](), json)
+    var filled = [UInt8]()
+    var rest = json
     while let start = rest.firstMatch(of: marker) {
       let inside = rest[(start + marker.count)...].prefix(140).prefix { $0 != UInt8(ascii: "}") }
       let isEncoded = inside.suffix(4).elementsEqual("|url".utf8)

@@ -7,7 +7,10 @@ package struct ArgumentError: Error, Equatable {
   package let message: String
   package let pointer: String
 
-  package init(_ message: String, pointer: String) { (self.message, self.pointer) = (message, pointer) }
+  package init(_ message: String, pointer: String) {
+    self.message = message
+    self.pointer = pointer
+  }
 }
 
 /// A task argument together with its JSON Pointer. Its typed accessors throw an `ArgumentError` that names the argument

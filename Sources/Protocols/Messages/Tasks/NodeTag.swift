@@ -3,5 +3,8 @@ package struct NodeTag: Hashable, Sendable {
   package var name: String
   package var value: String
 
-  package init(name: String, value: String) { (self.name, self.value) = (name, value) }
+  package init(name: String, value: String) {
+    self.name = name
+    self.value = value
+  }
 }

@@ -80,9 +80,15 @@ package struct TaskFields: Sendable {
 
   /// Copies the fields that this task omits from `defaults`, except for `args`, which are merged separately.
   package mutating func inherit(from defaults: TaskFields) {
-    (task, id, key, meta) = (task ?? defaults.task, id ?? defaults.id, key ?? defaults.key, meta ?? defaults.meta)
-    (limit, tags, startAt) = (limit ?? defaults.limit, tags ?? defaults.tags, startAt ?? defaults.startAt)
-    (attempts, priority) = (attempts ?? defaults.attempts, priority ?? defaults.priority)
+    task = task ?? defaults.task
+    id = id ?? defaults.id
+    key = key ?? defaults.key
+    meta = meta ?? defaults.meta
+    limit = limit ?? defaults.limit
+    tags = tags ?? defaults.tags
+    startAt = startAt ?? defaults.startAt
+    attempts = attempts ?? defaults.attempts
+    priority = priority ?? defaults.priority
     timeoutSeconds = timeoutSeconds ?? defaults.timeoutSeconds
     deadlineSeconds = deadlineSeconds ?? defaults.deadlineSeconds
     delaySeconds = delaySeconds ?? defaults.delaySeconds
