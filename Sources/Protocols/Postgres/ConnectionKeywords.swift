@@ -76,7 +76,8 @@ struct ConnectionKeywords {
   }
 
   private mutating func setHosts(_ authority: ArraySlice<UInt8>) throws(PostgresURL.Invalid) {
-    var (names, ports): ([ArraySlice<UInt8>], [ArraySlice<UInt8>]) = ([], [])
+    var names: [ArraySlice<UInt8>] = []
+    var ports: [ArraySlice<UInt8>] = []
     for host in authority.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false) {
       var (name, port) = Self.cut(host, at: ":")
       if host.first == UInt8(ascii: "[") {

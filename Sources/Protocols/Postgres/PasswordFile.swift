@@ -15,7 +15,8 @@ enum PasswordFile {
 extension Sequence<UInt8> {
   /// Splits at each unescaped separator. A backslash escapes the next byte, as in libpq's password file and `options`.
   func split(atUnescaped separators: [UInt8]) -> [[UInt8]] {
-    var (fields, bytes): ([[UInt8]], Iterator) = ([[]], makeIterator())
+    var fields: [[UInt8]] = [[]]
+    var bytes: Iterator = makeIterator()
     while let byte = bytes.next() {
       if separators.contains(byte) {
         fields.append([])

@@ -12,7 +12,9 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
   package var isAuthentication: Bool
 
   package init(sqlState: String? = nil, message: String, isAuthentication: Bool = false) {
-    (self.sqlState, self.message, self.isAuthentication) = (sqlState, message, isAuthentication)
+    self.sqlState = sqlState
+    self.message = message
+    self.isAuthentication = isAuthentication
   }
 
   package var description: String { message }

@@ -5,7 +5,10 @@ package struct PostgresResult: Sendable, Equatable {
   /// The notices of severity WARNING from all statements and the commit.
   package var warnings: [String]
 
-  package init(rows: [PostgresRow] = [], warnings: [String] = []) { (self.rows, self.warnings) = (rows, warnings) }
+  package init(rows: [PostgresRow] = [], warnings: [String] = []) {
+    self.rows = rows
+    self.warnings = warnings
+  }
 }
 
 /// A result row in binary format. The caller must know each column's type. Accessors return nil for NULL and for a
@@ -14,7 +17,10 @@ package struct PostgresRow: Sendable, Equatable {
   private let body: [UInt8]
   private let columns: [Range<Int>?]
 
-  init(body: [UInt8], columns: [Range<Int>?]) { (self.body, self.columns) = (body, columns) }
+  init(body: [UInt8], columns: [Range<Int>?]) {
+    self.body = body
+    self.columns = columns
+  }
 
   /// Returns the value of an `int2`, `int4` or `int8` column. SQL's `sum` can return `numeric`, which needs a cast.
   package func integer(_ column: Int) -> Int? {

@@ -49,7 +49,10 @@ package struct PostgresSession {
 
   /// - Parameter nonce: random bytes for SCRAM, new for each connection.
   package init(_ url: PostgresURL, encryption: Encryption, isLoopback: Bool, nonce: [UInt8]) {
-    (self.url, self.encryption, self.isLoopback, self.nonce) = (url, encryption, isLoopback, nonce)
+    self.url = url
+    self.encryption = encryption
+    self.isLoopback = isLoopback
+    self.nonce = nonce
   }
 
   package mutating func handle(_ input: Input, into effects: inout [Effect]) {
@@ -153,7 +156,8 @@ package struct PostgresSession {
   private mutating func execute(_ statements: [PostgresStatement], as next: State, into effects: inout [Effect]) {
     do throws(PostgresError) {
       effects.append(.send(try FrontendMessage.transaction(statements)))
-      (state, transaction) = (next, TransactionOutcome(statements: statements.count))
+      state = next
+      transaction = TransactionOutcome(statements: statements.count)
     } catch { effects.append(.completed(.failure(error))) }
   }
 

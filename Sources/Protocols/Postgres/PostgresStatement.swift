@@ -12,5 +12,8 @@ package struct PostgresStatement: Sendable {
   package let sql: String
   package let parameters: [PostgresValue]
 
-  package init(_ sql: String, _ parameters: [PostgresValue] = []) { (self.sql, self.parameters) = (sql, parameters) }
+  package init(_ sql: String, _ parameters: [PostgresValue] = []) {
+    self.sql = sql
+    self.parameters = parameters
+  }
 }

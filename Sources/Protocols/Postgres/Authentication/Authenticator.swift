@@ -31,7 +31,9 @@ struct Authenticator {
   private var state = State.start
 
   init(_ url: PostgresURL, nonce: [UInt8], isPeerTrusted: Bool, certificateHash: [UInt8]?) {
-    (self.url, self.nonce, self.isPeerTrusted) = (url, Base64.encode(nonce), isPeerTrusted)
+    self.url = url
+    self.nonce = Base64.encode(nonce)
+    self.isPeerTrusted = isPeerTrusted
     self.certificateHash = url.channelBinding == .disable ? nil : certificateHash
   }
 
@@ -82,11 +84,13 @@ struct Authenticator {
     let mechanism: String
     let binding: SCRAMExchange.Binding
     if let certificateHash, mechanisms.contains(Self.scramPlus) {
-      (mechanism, binding) = (Self.scramPlus, .certificate(certificateHash))
+      mechanism = Self.scramPlus
+      binding = .certificate(certificateHash)
     } else if url.channelBinding == .require {
       throw Self.bindingUnavailable
     } else if mechanisms.contains(Self.scram) {
-      (mechanism, binding) = (Self.scram, certificateHash == nil ? .unused : .notOffered)
+      mechanism = Self.scram
+      binding = certificateHash == nil ? .unused : .notOffered
     } else {
       throw .authentication("the server offers no supported SASL mechanism; use scram-sha-256 in pg_hba.conf")
     }

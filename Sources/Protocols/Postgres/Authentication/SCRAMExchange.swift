@@ -29,9 +29,15 @@ struct SCRAMExchange {
     self.nonce = nonce
     firstMessageBare = "n=\(user),r=\(nonce)"
     switch binding {
-    case .unused: (header, bindingData) = ("n,,", [])
-    case .notOffered: (header, bindingData) = ("y,,", [])
-    case .certificate(let hash): (header, bindingData) = ("p=tls-server-end-point,,", hash)
+    case .unused:
+      header = "n,,"
+      bindingData = []
+    case .notOffered:
+      header = "y,,"
+      bindingData = []
+    case .certificate(let hash):
+      header = "p=tls-server-end-point,,"
+      bindingData = hash
     }
   }
 

@@ -56,7 +56,8 @@ enum FrontendMessage {
   }
 
   private static func bind(_ parameters: [PostgresValue], into bytes: inout [UInt8]) {
-    let (textFormat, binaryFormat) = (0, 1)
+    let textFormat = 0
+    let binaryFormat = 1
     bytes.appendString("")
     bytes.appendString("")
     bytes.appendInteger(parameters.count, bytes: 2)
