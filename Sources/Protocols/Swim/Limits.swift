@@ -13,7 +13,7 @@ extension Swim {
     package static let tombstones = 16_384
     /// How long a dead or left member stays listed.
     package static let tombstoneListingTime = Duration.seconds(3600)
-    /// The maximum duration of a graceful leave, from `.leaveTimeout` to `.left`, on the state machine's `StallClock`.
+    /// The maximum duration of a graceful leave, from `.leave` to `.left`, on the state machine's `StallClock`.
     package static let leaveTimeout = Duration.seconds(5)
     /// The maximum number of concurrent pings relayed for other members' indirect probes.
     package static let relays = 1024

@@ -33,8 +33,12 @@ package struct Versions: Hashable, Sendable {
   package static let none = Versions(0, 0, 0, 0, 0, 0)
 
   package init(_ pmin: UInt8, _ pmax: UInt8, _ pcur: UInt8, _ amin: UInt8, _ amax: UInt8, _ acur: UInt8) {
-    (protocolMin, protocolMax, protocolCurrent) = (pmin, pmax, pcur)
-    (applicationMin, applicationMax, applicationCurrent) = (amin, amax, acur)
+    protocolMin = pmin
+    protocolMax = pmax
+    protocolCurrent = pcur
+    applicationMin = amin
+    applicationMax = amax
+    applicationCurrent = acur
   }
 
   static let byteCount = 6

@@ -55,7 +55,8 @@ extension Swim {
     guard !broadcasts.isEmpty,
       Packet.encode(broadcasts, within: configuration.payloadBytes).count > configuration.payloadBytes
     else { return broadcasts.isEmpty ? [] : [broadcasts] }
-    var (packets, remaining) = ([[Message]](), 0)
+    var packets = [[Message]]()
+    var remaining = 0
     for message in broadcasts {
       let size = message.encoded.count + Packet.partLengthBytes
       if size > remaining {

@@ -2,8 +2,8 @@ package import Clockwork
 
 /// The cluster membership state machine: SWIM with the Lifeguard extensions, wire-compatible with hashicorp/memberlist.
 ///
-/// It performs no I/O. Its caller, the I/O shell, owns the clock, the sockets, encoding and encryption. Sources: Das,
-/// Gupta, Motivala: "SWIM" (DSN 2002); Dadgar, Phillips, Currey: "Lifeguard" (DSN 2018); memberlist's behavior.
+/// It performs no I/O. Its caller, the I/O shell, owns the clock, the sockets, encoding and encryption.
+/// `Overview.swift` explains the protocol.
 ///
 /// **The contract with the shell**
 /// - The shell calls `handle` once per input, with the current time. Time never goes backward.
@@ -15,24 +15,13 @@ package import Clockwork
 ///   the label header).
 /// - `.openPushPull` and `.openStreamPing` open a TCP stream, send one message (`StreamMessage.encoded`) and read one
 ///   response (`StreamDecoder`). The shell reports the result with the same `OutgoingExchange`, at most once and never
-///   after `.abandon`. The state machine enforces the timeouts of these streams.
+///   after `.cancel`. The state machine enforces the timeouts of these streams.
 /// - An incoming stream carries one request. The shell assigns it an `IncomingExchange` and reports `pushPullReceived`
 ///   or `streamPingReceived`. The effects of that call contain exactly one `.reply` or `.close` for it. The shell
 ///   enforces the timeouts of incoming streams and limits their number (`Limits.incomingExchanges`).
 /// - After `.leave`, the shell keeps running until `.left`. Even after that, the state machine responds to pings and
 ///   incoming streams.
 /// - Nothing is dropped silently: an input or message that has no effect produces `.ignored(reason)`.
-///
-/// **Source layout**
-/// - `Swim+Probe` detects failures.
-/// - `Swim+Answers` acks pings and relays indirect probes.
-/// - `Swim+Claims` handles alive, suspect and dead messages about other members.
-/// - `Swim+OwnName` refutes such messages about the local member.
-/// - `Swim+Gossip` disseminates broadcasts.
-/// - `Swim+PushPull` exchanges and merges full state.
-/// - `Swim+Dial` joins the cluster and heals partitions.
-/// - `Swim+Leave` leaves gracefully.
-/// - `State/` holds the data structures.
 ///
 /// **Stall compensation.** A process that was suspended or starved of CPU finds all its deadlines expired at once,
 /// while the acks wait unread in its sockets. When a timer is more than half a probe timeout late, the state machine's

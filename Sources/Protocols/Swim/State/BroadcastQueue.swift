@@ -102,7 +102,8 @@ struct BroadcastQueue: Sendable {
   /// Returns the index of the item's bucket in its tier, or the index at which to insert that bucket.
   private func bucketIndex(_ item: Item) -> Int {
     let buckets = tiers[item.transmits]
-    var (low, high) = (0, buckets.count)
+    var low = 0
+    var high = buckets.count
     while low < high {
       let middle = (low + high) / 2
       if buckets[middle].byteCount > item.byteCount { low = middle + 1 } else { high = middle }
@@ -111,7 +112,8 @@ struct BroadcastQueue: Sendable {
   }
 
   private static func position(of id: UInt64, in ids: [UInt64]) -> Int {
-    var (low, high) = (0, ids.count)
+    var low = 0
+    var high = ids.count
     while low < high {
       let middle = (low + high) / 2
       if ids[middle] < id { low = middle + 1 } else { high = middle }

@@ -3,7 +3,8 @@
 enum Logarithm {
   /// Returns ceil(log10(`number`)). `number` must be at least 1.
   static func ceilLog10(_ number: Int) -> Int {
-    var (digits, power) = (0, 1)
+    var digits = 0
+    var power = 1
     while power < number {
       power *= 10
       digits += 1
@@ -21,7 +22,8 @@ enum Logarithm {
   static func natural(_ number: Double) -> Double {
     precondition(number >= 1 && number.isFinite, "no logarithm of \(number) is needed here")
     let ratio = (number.significand - 1) / (number.significand + 1)
-    var (term, sum) = (ratio, ratio)
+    var term = ratio
+    var sum = ratio
     for odd in stride(from: 3.0, through: 41, by: 2) {
       term *= ratio * ratio
       sum += term / odd

@@ -39,7 +39,9 @@ extension MessagePackReader {
 
   mutating func indirectPing() throws(WireError) -> IndirectPing {
     let start = position
-    var (sequence, node, wantsNack) = (UInt32(0), "", false)
+    var sequence = UInt32(0)
+    var node = ""
+    var wantsNack = false
     var target: [UInt8] = []
     var targetPort: UInt16 = 0
     var source = SourceFields()
@@ -89,8 +91,11 @@ extension MessagePackReader {
 
   mutating func alive() throws(WireError) -> Alive {
     let start = position
-    var (incarnation, node, port) = (UInt32(0), "", UInt16(0))
-    var (ip, meta) = ([UInt8](), [UInt8]())
+    var incarnation = UInt32(0)
+    var node = ""
+    var port = UInt16(0)
+    var ip = [UInt8]()
+    var meta = [UInt8]()
     var versions: Versions?
     try fields(["Incarnation", "Node", "Addr", "Port", "Meta", "Vsn"]) { (reader, field) throws(WireError) in
       switch field {
@@ -114,8 +119,12 @@ extension MessagePackReader {
   /// - Throws: `WireError` if the rest of the stream cannot be parsed, or if the name is missing.
   mutating func pushPullState() throws(WireError) -> Result<PushPull.State, WireError> {
     let start = position
-    var (name, incarnation, port) = ([UInt8](), UInt32(0), UInt16(0))
-    var (ip, meta, versions) = ([UInt8](), [UInt8](), [UInt8]())
+    var name = [UInt8]()
+    var incarnation = UInt32(0)
+    var port = UInt16(0)
+    var ip = [UInt8]()
+    var meta = [UInt8]()
+    var versions = [UInt8]()
     var state: UInt64 = 0
     try fields(["Name", "Addr", "Port", "Meta", "Incarnation", "State", "Vsn"]) { (reader, field) throws(WireError) in
       switch field {

@@ -24,12 +24,24 @@ struct MessagePackReader {
     let marker = try byte()
     let (count, isMap): (Int, Bool)
     switch marker {
-    case 0x80...0x8f: (count, isMap) = (Int(marker & 15), true)
-    case 0x90...0x9f: (count, isMap) = (Int(marker & 15), false)
-    case 0xdc: (count, isMap) = (try length(2), false)
-    case 0xde: (count, isMap) = (try length(2), true)
-    case 0xdd: (count, isMap) = (try length(4), false)
-    case 0xdf: (count, isMap) = (try length(4), true)
+    case 0x80...0x8f:
+      count = Int(marker & 15)
+      isMap = true
+    case 0x90...0x9f:
+      count = Int(marker & 15)
+      isMap = false
+    case 0xdc:
+      count = try length(2)
+      isMap = false
+    case 0xde:
+      count = try length(2)
+      isMap = true
+    case 0xdd:
+      count = try length(4)
+      isMap = false
+    case 0xdf:
+      count = try length(4)
+      isMap = true
     default: throw WireError(.notAMap, at: start)
     }
     guard count <= Swim.Limits.fields else { throw WireError(.tooLarge, at: start) }
