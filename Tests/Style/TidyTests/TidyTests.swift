@@ -40,6 +40,9 @@ import Testing
   @Test("functions have a readable length")
   func functions() { expectNone(tree.swift.flatMap(Lengths.function)) }
 
+  @Test("each statement makes one assignment")
+  func statements() { expectNone(tree.swift.flatMap(Statements.packedAssignment)) }
+
   @Test("lines have a readable length")
   func lines() { expectNone(tree.code.flatMap(Lengths.line)) }
 
