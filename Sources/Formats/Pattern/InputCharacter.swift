@@ -3,9 +3,10 @@
 /// The properties are looked up once per character and shared by all threads, because a Unicode table lookup takes much
 /// longer than one VM step.
 struct InputCharacter {
-  /// The steps charged for Unicode table lookups on a non-ASCII character: `caseSteps` for its case mappings, and
-  /// `classSteps` for the classes of one scalar.
-  static let (caseSteps, classSteps) = (16, 4)
+  /// The steps charged for looking up the case mappings of a non-ASCII character.
+  static let caseSteps = 16
+  /// The steps charged for looking up the classes of one non-ASCII scalar.
+  static let classSteps = 4
 
   let scalar: UInt32
   /// The lowercase and uppercase mappings. Both equal `scalar` if the program does not fold case.

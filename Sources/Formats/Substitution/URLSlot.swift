@@ -204,10 +204,18 @@ package struct URLSlot {
 }
 
 extension UInt8 {
-  fileprivate static let (slash, question, hash) = (UInt8(ascii: "/"), UInt8(ascii: "?"), UInt8(ascii: "#"))
-  fileprivate static let (ampersand, equals, at) = (UInt8(ascii: "&"), UInt8(ascii: "="), UInt8(ascii: "@"))
-  fileprivate static let (dot, colon, placeholderMask) = (UInt8(ascii: "."), UInt8(ascii: ":"), UInt8(ascii: "x"))
-  fileprivate static let (plus, percent, semicolon) = (UInt8(ascii: "+"), UInt8(ascii: "%"), UInt8(ascii: ";"))
+  fileprivate static let slash = UInt8(ascii: "/")
+  fileprivate static let question = UInt8(ascii: "?")
+  fileprivate static let hash = UInt8(ascii: "#")
+  fileprivate static let ampersand = UInt8(ascii: "&")
+  fileprivate static let equals = UInt8(ascii: "=")
+  fileprivate static let at = UInt8(ascii: "@")
+  fileprivate static let dot = UInt8(ascii: ".")
+  fileprivate static let colon = UInt8(ascii: ":")
+  fileprivate static let placeholderMask = UInt8(ascii: "x")
+  fileprivate static let plus = UInt8(ascii: "+")
+  fileprivate static let percent = UInt8(ascii: "%")
+  fileprivate static let semicolon = UInt8(ascii: ";")
 
   fileprivate var endsPath: Bool { self == .question || self == .hash }
   var isAlphanumeric: Bool { (self | 0x20) &- 0x61 < 26 || self &- 0x30 < 10 }

@@ -70,7 +70,11 @@ extension CharsetReader {
 
   /// Decodes the one-byte (euro sign) and four-byte sequences of gb18030.
   private func readGB18030Remainder(_ first: UInt8, _ second: UInt8, _ character: inout UInt32, _ length: inout Int) {
-    if first == 0x80 { return (character, length) = (0x20ac, 1) }
+    if first == 0x80 {
+      character = 0x20ac
+      length = 1
+      return
+    }
     guard (0x30...0x39).contains(second), first < 0xff, offset + 3 < bytes.count else { return }
     let third = bytes[offset + 2]
     let fourth = bytes[offset + 3]

@@ -35,8 +35,8 @@
 //
 // Start with `EventLoop`, then `Poller` for epoll and `EventLoop+tasks` for Swift concurrency.
 //
-// - `TCPListener`, `TCPConnection` and `UDPSocket` are the sockets. `HappyEyeballsConnector` connects to a host that has
-//   several addresses, which `Resolver/` looks up.
+// - `TCPListener`, `TCPConnection` and `UDPSocket` are the sockets. `HappyEyeballsConnector` connects to a host that
+//   has several addresses, which `Resolver/` looks up.
 // - `SwiftTaskPool` reuses Swift tasks for jobs that run in large numbers.
 // - `Process/` runs and supervises child processes.
 // - `Files/` has the blocking file operations that durability depends on.

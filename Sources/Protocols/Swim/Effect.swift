@@ -6,8 +6,8 @@ extension Swim {
   package enum Effect: Sendable, Equatable {
     /// Send these messages in one datagram. They fit in `Configuration.packetBytes`, including the shell's overhead.
     case send([Message], to: Address)
-    /// Connect, send this state and read one response, then report `pushPullResponseReceived` or `exchangeFailed`. The state
-    /// machine enforces the timeout.
+    /// Connect, send this state and read one response, then report `pushPullResponseReceived` or `exchangeFailed`. The
+    /// state machine enforces the timeout.
     case openPushPull(OutgoingExchange, to: Address, PushPull)
     /// Connect, send this ping and read one response, then report `streamAckReceived` or `exchangeFailed`. The state
     /// machine enforces the timeout.

@@ -4,7 +4,8 @@ struct Adler32 {
   /// The maximum number of bytes that can be summed without overflowing 32 bits (`NMAX` in zlib).
   private static let maxRunLength = 5_552
 
-  private var (first, second): (UInt32, UInt32) = (1, 0)
+  private var first: UInt32 = 1
+  private var second: UInt32 = 0
 
   var value: UInt32 { second << 16 | first }
 

@@ -15,7 +15,8 @@ final class ContentLayer {
   /// A buffer for the first bytes of the body, used when the first input is too short to determine the format. This
   /// object owns and frees it.
   private let head = UnsafeMutableRawPointer.allocate(byteCount: SniffedFormat.maxBytes, alignment: 1)
-  private var (headCount, headOffset) = (0, 0)
+  private var headCount = 0
+  private var headOffset = 0
   /// The latest output of the next outer layer, consumed up to `sourceOffset`. It is valid until that layer is called
   /// again.
   var source = UnsafeRawBufferPointer.empty

@@ -32,7 +32,8 @@ struct Decompressor: ~Copyable {
   private var state: State
   private var inflater = Inflater()
   private var pendingBits = BitReader.PendingBits()
-  private var (crc, adler) = (CRC32(), Adler32())
+  private var crc = CRC32()
+  private var adler = Adler32()
   /// The uncompressed size of the current member, modulo 2^32.
   private var length: UInt32 = 0
   /// The offset in the inflater's output up to which the checksum has been computed.

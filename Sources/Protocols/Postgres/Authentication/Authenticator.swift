@@ -19,7 +19,8 @@ struct Authenticator {
     case awaitingOK
   }
 
-  private static let (scram, scramPlus) = ("SCRAM-SHA-256", "SCRAM-SHA-256-PLUS")
+  private static let scram = "SCRAM-SHA-256"
+  private static let scramPlus = "SCRAM-SHA-256-PLUS"
 
   private let url: PostgresURL
   private let nonce: String
