@@ -29,8 +29,9 @@ package struct AcceptedCodings {
     return member[equals...].dropFirst().allSatisfy { $0 == "0" || $0 == "." || $0 == " " }
   }
 
-  /// Returns the `Accept-Encoding` value to send when this process decompresses the response. A field copied from a
-  /// browser lists codings that are not supported here; removing them ensures that the response can be decoded.
+  /// Returns the `Accept-Encoding` value to send when this process decompresses the response itself. A caller that
+  /// copies its headers from a browser lists codings that are not supported here, such as `br`. They are removed so
+  /// that the server does not choose one of them.
   package static func fieldValue(from headers: HTTPHeaders) -> String {
     guard let accepted = AcceptedCodings(headers), !accepted.supported.isEmpty else { return "gzip, deflate" }
     return accepted.supported

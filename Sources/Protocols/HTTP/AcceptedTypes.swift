@@ -7,6 +7,7 @@ package struct AcceptedTypes: Sendable {
     /// The quality value (`q`) in thousandths, from 0 to 1000.
     let quality: Int
 
+    /// How specific the range is: 0 for `*/*`, 1 for `type/*` and 2 for `type/subtype`.
     var specificity: Int { type == "*" ? 0 : subtype == "*" ? 1 : 2 }
 
     func matches(_ media: MediaType) -> Bool {
@@ -33,7 +34,8 @@ package struct AcceptedTypes: Sendable {
 
   package func contains(_ media: MediaType) -> Bool { quality(of: media) > 0 }
 
-  /// Returns the offer with the highest quality (the first one in a tie), or nil if none is acceptable.
+  /// Returns the media type in `offers` that has the highest quality (the first one in a tie), or nil if none is
+  /// acceptable. `offers` lists the types that the server can produce.
   package func best(of offers: [MediaType]) -> MediaType? {
     var best: (media: MediaType, quality: Int)?
     for offer in offers {

@@ -46,6 +46,7 @@ package struct Authority: Hashable, Sendable, CustomStringConvertible {
   /// The authority as `host:port`, with brackets around an IPv6 address.
   package var description: String { host.utf8.contains(Octet.colon) ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
+  /// Parses `rest`, the `:port` part that follows the host. `text` is the entire authority, for error messages.
   private static func port(
     _ rest: Substring, of text: String, _ defaultPort: UInt16?
   ) throws(HTTPError) -> UInt16 {

@@ -1,7 +1,7 @@
 /// An incremental reader of an HTTP/1.1 message body in any framing (RFC 9112, sections 6 and 7).
 ///
-/// It is kept small because it is copied in and out of the parser's state enum. The parser owns the line and field
-/// readers and passes them in as `ParsingContext`.
+/// `HTTPRequestParser` and `HTTPResponseParser` copy this struct in and out of their state enums, so it is kept small:
+/// the parser owns the buffers and passes them in as a `ParsingContext`.
 struct BodyReader: Sendable {
   enum Step {
     /// The range of the input that holds the next body bytes.
@@ -21,9 +21,10 @@ struct BodyReader: Sendable {
   }
 
   private var state: State
+  /// The size so far of a chunked or close-delimited body, which is checked against the body size limit.
   private var total = 0
 
-  /// The line reader, field reader and limits that the parser owns and shares with the body reader.
+  /// The line reader, field parser and limits that the request or response parser owns and shares with the body reader.
   struct ParsingContext: Sendable {
     var lines = LineReader()
     var block: FieldBlock
@@ -129,14 +130,15 @@ struct BodyReader: Sendable {
   }
 
   /// Parses a chunk-size line, `1*HEXDIG [ BWS ";" extensions ]`, and returns the size. The extensions are ignored.
-  /// Some servers pad the line with whitespace.
   ///
-  /// A request's extensions must be well-formed, because a reverse proxy may end a malformed line elsewhere (request
-  /// smuggling). A response's need not be: rejecting them would only lose the page.
+  /// In a request, the extensions must be well-formed: a reverse proxy could disagree with this parser about where a
+  /// malformed line ends, which allows request smuggling. In a response (`isLenient`), malformed extensions and
+  /// trailing whitespace are tolerated, because rejecting them would only fail a download that is otherwise usable.
   private static func chunkSize(_ span: Span<UInt8>, _ line: Range<Int>, _ isLenient: Bool) throws(HTTPError) -> Int {
     var size = 0
     var offset = line.lowerBound
     while offset < line.upperBound, let digit = Octet.hexValue(span[offset]) {
+      // The top five bits must be clear, or shifting in four more bits would overflow a signed integer.
       guard size >> (Int.bitWidth - 5) == 0 else { throw .bodyTooLarge }
       size = size << 4 | Int(digit)
       offset += 1

@@ -1,6 +1,7 @@
 /// An incremental parser of a header or trailer section: the field lines up to the empty line.
 struct FieldBlock: Sendable {
   private(set) var fields: [HTTPHeaders.Field] = []
+  /// The size of the field lines read so far, counting two bytes for each line terminator.
   private var blockBytes = 0
   /// Whether obsolete line folding, bare LFs and malformed field lines are tolerated. Requests are parsed strictly,
   /// because a reverse proxy may interpret such lines differently. Responses are repaired, as browsers do (RFC 9112,
@@ -71,6 +72,7 @@ struct FieldBlock: Sendable {
     return HTTPHeaders.Field(name: name, value: trimmed(lines.bytes.span, colon + 1..<line.upperBound))
   }
 
+  /// Joins a continuation line (obsolete line folding) to the previous field's value. Throws unless parsing is lenient.
   private mutating func unfold(_ line: Range<Int>, _ lines: inout LineReader) throws(HTTPError) {
     guard isLenient, let last = fields.popLast() else {
       throw .malformed("a header line starts with whitespace; folded lines are obsolete")

@@ -3,11 +3,16 @@ struct FramingFields {
   private(set) var contentLength: Int?
   private(set) var hasTransferEncoding = false
   private(set) var isChunked = false
+  /// Whether `Transfer-Encoding` lists a coding other than `chunked`.
   private var hasOtherCoding = false
+  /// The first `Host` field.
   private(set) var host: HTTPHeaders.Field?
   private(set) var hostCount = 0
+  /// Whether `Connection` lists `close`.
   private(set) var closes = false
+  /// Whether `Connection` lists `keep-alive`.
   private(set) var keepsAlive = false
+  /// The last `Expect` field.
   private(set) var expectation: HTTPHeaders.Field?
 
   /// Whether the message is a response. A response may repeat the same `Content-Length`, have empty list members and
@@ -92,6 +97,7 @@ struct FramingFields {
 /// An iterator over the members of a comma-separated field value. It trims the whitespace around each member and does
 /// not skip empty ones.
 struct ListMembers {
+  /// The start of the next member, or nil after the last one.
   private var offset: Int?
   private let end: Int
 

@@ -5,6 +5,7 @@ import Clockwork
 package enum HTTPDate {
   /// Returns the 29-byte date for a Unix time in seconds. The year must be between 0000 and 9999.
   package static func bytes(unixSeconds: Int64) -> [UInt8] {
+    // The division rounds down, also for times before 1970.
     let days = unixSeconds >= 0 ? unixSeconds / 86_400 : (unixSeconds - 86_399) / 86_400
     let second = unixSeconds - days * 86_400
     let date = CalendarDay(daysSince1970: days)
@@ -38,7 +39,8 @@ package enum HTTPDate {
     let days = CalendarDay.daysSince1970(year: year, month: Int64(month + 1), day: day)
     let seconds = days * 86_400 + hour * 3_600 + minute * 60 + second
     guard representableSeconds.contains(seconds) else { return nil }
-    // The round trip rejects a nonexistent day, a wrong weekday and a sign instead of a digit.
+    // Formatting the result and comparing it with the input rejects a nonexistent day, a wrong weekday and a sign in
+    // place of a digit.
     return Self.bytes(unixSeconds: seconds) == bytes ? seconds : nil
   }
 
@@ -47,6 +49,7 @@ package enum HTTPDate {
   private static let weekdays = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"]
   private static let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
 
+  /// Appends `number` in decimal with leading zeros. `width` must be 2 or 4.
   private static func append(_ number: Int64, width: Int, to bytes: inout [UInt8]) {
     var divisor: Int64 = width == 4 ? 1000 : 10
     while divisor > 0 {

@@ -1,7 +1,7 @@
 /// The reason why an HTTP message was rejected: the status code to respond with and a description of the cause.
 ///
-/// After such an error the connection's framing is unreliable, so the server must respond and close the connection.
-/// `HTTPResponseParser` reports all errors in a response with status 502.
+/// After such an error in a request, the server cannot tell where the next request starts, so it must respond and close
+/// the connection. An error in a received response, which `HTTPResponseParser` throws, always has status 502.
 package struct HTTPError: Error, Equatable, Sendable, CustomStringConvertible {
   package let status: Int
   package let reason: String

@@ -75,6 +75,7 @@ package struct HTTPHeaders: Sendable {
     let length = prefix.utf8CodeUnitCount
     for field in fields where field.name.count >= length {
       let start = field.name.lowerBound
+      // Setting bit 0x20 lowercases an ASCII letter and leaves a hyphen unchanged.
       if (0..<length).allSatisfy({ bytes[start + $0] | 0x20 == prefix.utf8Start[$0] }) { return true }
     }
     return false
@@ -127,7 +128,7 @@ package struct HTTPHeaders: Sendable {
     if kept.count < fields.count { fields = kept }
   }
 
-  /// Calls `body` with the bytes of each field's name, in its original case, and value.
+  /// Calls `body` with the name and value of each field, as bytes. Names keep their original case.
   package func forEach<Failure: Error>(
     _ body: (_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) throws(Failure) -> Void
   ) throws(Failure) {
@@ -139,8 +140,8 @@ package struct HTTPHeaders: Sendable {
     fields.map { (String(decoding: bytes[$0.name], as: UTF8.self), String(decoding: bytes[$0.value], as: UTF8.self)) }
   }
 
-  // The validators below are deliberately not generic. Other modules would call them unspecialized for each field,
-  // which costs a tenth of a request's processing time.
+  // The validators below are deliberately not generic. Other modules call them for every field and could not specialize
+  // them, and the unspecialized calls would cost a tenth of a request's processing time.
 
   /// Returns whether `text` is a valid field name (a token).
   package static func isName(_ text: String) -> Bool {

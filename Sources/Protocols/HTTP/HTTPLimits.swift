@@ -16,7 +16,7 @@ package struct HTTPLimits: Sendable, Equatable {
   /// The maximum size of a body in any framing (413). It is unlimited by default because a streamed body may have any
   /// length; a caller that buffers a body enforces its own limit.
   package var bodyBytes = Int.max
-  /// The maximum number of empty lines before a request line (400). Old clients send them after a body.
+  /// The maximum number of empty lines before a request line or status line (400). Old clients send them after a body.
   package var blankLines = 8
 
   package init() {}

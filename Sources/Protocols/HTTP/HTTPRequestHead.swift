@@ -1,6 +1,7 @@
 /// The request line and header fields of an HTTP request, stored as one byte array and ranges into it.
 ///
-/// Strings are created on demand; `methodIs` and `framing` do not need any.
+/// Properties such as `method` and `path` create a string on each access. Use `methodIs` to test the method without
+/// one.
 package struct HTTPRequestHead: Sendable {
   package let headers: HTTPHeaders
   package let version: HTTPVersion
@@ -13,8 +14,8 @@ package struct HTTPRequestHead: Sendable {
   package let expectsContinue: Bool
   let methodRange: ByteRange
   let targetRange: ByteRange
-  /// The target's path, without the scheme and authority of the absolute form. It is empty for `CONNECT` and `OPTIONS
-  /// *`.
+  /// The target's path. For an absolute URL, it excludes the scheme and authority. It is empty for `CONNECT` and for
+  /// `OPTIONS *`.
   let pathRange: ByteRange
   /// The query after the question mark; empty if there is none.
   let queryRange: ByteRange

@@ -31,6 +31,7 @@ package struct HTTPRequestParser: Sendable {
 
   private var state = State.requestLine
   private var context: BodyReader.ParsingContext
+  /// The number of empty lines skipped before the next request line.
   private var blankLines = 0
 
   package init(limits: HTTPLimits = .standard) {
@@ -109,8 +110,8 @@ package struct HTTPRequestParser: Sendable {
     }
   }
 
-  /// Fails immediately on a byte that cannot start a request, because a TLS ClientHello has no line terminator to wait
-  /// for.
+  /// Throws if `byte` cannot start a request. Without this check, the parser would keep waiting for a line terminator
+  /// when a client sends a TLS ClientHello, whose first byte is 0x16 (a handshake record).
   private func checkFirstByte(_ byte: UInt8) throws(HTTPError) {
     guard Octet.isToken(byte) || byte == Octet.carriageReturn || byte == Octet.lineFeed else {
       throw .malformed(

@@ -39,8 +39,8 @@ struct StatusLine: Sendable {
       throw .malformed("the status line is not of the form HTTP/1.1 200 OK")
     }
     version = isICY ? .http10 : try HTTPVersion(span, start..<versionEnd)
-    // Rejecting later minor versions matches libcurl, which parses the responses that this client's own HTTP/1.1 engine
-    // does not handle.
+    // Minor versions above 1 are rejected because libcurl rejects them. The HTTP client sends some requests through
+    // libcurl and others through this parser, and both must treat a response alike.
     guard isICY || span[start + 7] <= Octet.zero + 1 else { throw .malformed("the version is later than HTTP/1.1") }
     status = digits.reduce(0) { $0 * 10 + Int(span[$1] &- Octet.zero) }
     guard status >= 100 else { throw .malformed("the status is below 100") }
@@ -76,17 +76,17 @@ struct StatusLine: Sendable {
     return length == 0 ? .none : .length(length)
   }
 
-  /// Returns whether the framing is ambiguous. Other parsers may then end the message elsewhere, so the bytes after it
-  /// could be a forged response. RFC 9112 warns of this for `Content-Length` together with `Transfer-Encoding` (section
-  /// 6.3) and for `Transfer-Encoding` in HTTP/1.0 (section 6.1).
+  /// Returns whether the framing is ambiguous. A proxy could then disagree with this parser about where the message
+  /// ends, so the bytes after it could be a forged response. That is the case if `Transfer-Encoding` appears together
+  /// with `Content-Length` (RFC 9112, section 6.3), in HTTP/1.0 (section 6.1), or without `chunked`.
   fileprivate func isAmbiguous(_ fields: FramingFields) -> Bool {
     fields.hasTransferEncoding && (fields.contentLength != nil || version == .http10 || !fields.isChunked)
   }
 }
 
 extension HTTPResponseHead {
-  /// Validates the framing of a response that another parser has read, and throws if this parser would reject it.
-  /// Returns whether the framing is unambiguous, so that the connection can be reused.
+  /// Validates the framing of a response that libcurl has parsed, and throws if `HTTPResponseParser` would reject that
+  /// framing. Returns whether the framing is unambiguous, so that the connection can be reused.
   package static func check(
     framing headers: HTTPHeaders, status: Int, version: HTTPVersion, requestMethod: String
   ) throws(HTTPError) -> Bool {

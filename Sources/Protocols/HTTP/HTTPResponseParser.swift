@@ -1,9 +1,9 @@
-/// An incremental parser of the HTTP/1.1 responses on one connection. It is used in the same way as
-/// `HTTPRequestParser`.
+/// An incremental parser of the HTTP/1.1 responses on one connection. The input may be split at any byte. Pass each
+/// buffer to `next`, starting at offset 0, until it returns nil.
 ///
 /// Set `requestMethod` before each response begins, because it determines whether a body follows. Malformed responses
-/// are tolerated as they are in browsers; if the result is ambiguous, `keepsAlive` is false and no further response is
-/// parsed. All errors have status 502.
+/// are tolerated as they are in browsers. If a header line had to be repaired or the framing is ambiguous, the head's
+/// `keepsAlive` is false and no further response is parsed. All errors have status 502.
 package struct HTTPResponseParser: Sendable {
   package enum Event: Sendable {
     /// An interim (1xx) response, after which another head follows. 101 is treated as final and reported as `head`.

@@ -45,6 +45,7 @@ package enum HTTPWire {
     append("\r\n", to: &bytes)
   }
 
+  /// The CRLF that follows the data of each chunk.
   package static let chunkEnd = ArraySlice("\r\n".utf8)
 
   /// Appends a chunk-size line.
@@ -82,6 +83,7 @@ package enum HTTPWire {
     var seen = (date: false, connection: false)
     let span = headers.bytes.span
     for field in headers.fields {
+      // Switching on the name's length first avoids comparing the bytes of most names.
       switch field.name.count {
       case 14 where span.equals("content-length", in: field.name): continue
       case 17 where span.equals("transfer-encoding", in: field.name): continue

@@ -19,6 +19,7 @@ struct LineReader: Sendable {
   /// Consumes the rest of the current line, starting at `offset`, and advances `offset` past the consumed bytes.
   /// `maxLength` is the maximum line length, excluding the line terminator.
   mutating func next(_ span: Span<UInt8>, _ offset: inout Int, maxLength: Int) -> Line {
+    // The 2 allows for the CRLF.
     let remaining = max(0, maxLength + 2 - pending)
     let window = min(span.count - offset, remaining)
     if let lineFeed = Self.lineFeed(span, offset..<offset + window) {
@@ -66,8 +67,10 @@ struct LineReader: Sendable {
     var offset = range.lowerBound
     while offset &+ 8 <= range.upperBound {
       let word = UInt64(littleEndian: span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self))
+      // The XOR turns each LF into a zero byte. `found` is the standard "word has a zero byte" test, which sets the top
+      // bit of each zero byte.
       let zeroed = word ^ (ones &* UInt64(Octet.lineFeed))
-      // The lowest flagged byte is always a real match; a borrow can cause false positives only in higher bytes.
+      // The subtraction can also flag bytes above a zero byte, but the lowest flagged byte is always a real match.
       let found = (zeroed &- ones) & ~zeroed & 0x8080_8080_8080_8080
       if found != 0 { return offset &+ found.trailingZeroBitCount / 8 }
       offset &+= 8

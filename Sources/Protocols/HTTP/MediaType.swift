@@ -1,7 +1,8 @@
 /// A media type with its parameters, such as `text/html; charset=utf-8` (RFC 9110, section 8.3.1).
 package struct MediaType: Sendable, Equatable, CustomStringConvertible {
-  /// The top-level type. Both it and `subtype` are lowercase.
+  /// The top-level type, in lowercase.
   package let type: String
+  /// The subtype, in lowercase.
   package let subtype: String
   /// The parameters, with lowercase names.
   package let parameters: [Query.Item]
@@ -41,6 +42,7 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
   }
 
   package static let json = MediaType(type: "application", subtype: "json")
+  /// The type of problem details, the JSON error format of RFC 9457.
   package static let problem = MediaType(type: "application", subtype: "problem+json")
   package static let ndjson = MediaType(type: "application", subtype: "x-ndjson")
   package static let eventStream = MediaType(type: "text", subtype: "event-stream")
@@ -64,6 +66,7 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
       name: String(decoding: name, as: UTF8.self).lowercased(), value: String(decoding: text, as: UTF8.self))
   }
 
+  /// Removes the backslash escapes from the contents of a quoted string.
   private static func unquoted(_ value: ArraySlice<UInt8>) -> [UInt8] {
     var text: [UInt8] = []
     var isEscaped = false

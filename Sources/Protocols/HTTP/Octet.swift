@@ -20,15 +20,17 @@ enum Octet {
   static let at: UInt8 = 0x40
   static let backslash: UInt8 = 0x5c
 
+  // In these range checks, the wrapping subtraction turns a byte below the range into a large value, so one comparison
+  // tests both bounds. 0x41 is "A", 0x61 is "a", and setting bit 0x20 lowercases a letter.
   @inline(__always) static func isDigit(_ byte: UInt8) -> Bool { byte &- zero < 10 }
   @inline(__always) static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- 0x61 < 26 }
   @inline(__always) static func isWhitespace(_ byte: UInt8) -> Bool { byte == space || byte == tab }
   @inline(__always) static func lowercased(_ byte: UInt8) -> UInt8 { byte &- 0x41 < 26 ? byte | 0x20 : byte }
 
-  /// Returns whether `byte` is a `tchar`, which is valid in methods, field names and parameters. The masks have one bit
-  /// per ASCII code.
+  /// Returns whether `byte` is a token character (`tchar`), which is valid in methods, field names and parameters.
   @inline(__always)
   static func isToken(_ byte: UInt8) -> Bool {
+    // These are bit sets of the valid characters: the first for ASCII codes 0 to 63, the second for 64 to 127.
     let mask: UInt64 = byte < 64 ? 0x03ff_6cfa_0000_0000 : 0x57ff_ffff_c7ff_fffe
     return byte < 128 && mask >> UInt64(byte & 63) & 1 == 1
   }
@@ -44,6 +46,8 @@ enum Octet {
     var offset = range.lowerBound
     while offset &+ 8 <= range.upperBound {
       let word = span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self)
+      // The XOR turns each DEL into a zero byte. `suspects` combines the standard word-at-a-time tests for a byte below
+      // 0x20 and for a zero byte. A tab is flagged too although it is valid, hence the check of each byte.
       let delete = word ^ (ones &* 0x7f)
       let suspects = (((word &- ones &* 0x20) & ~word) | ((delete &- ones) & ~delete)) & 0x8080_8080_8080_8080
       if suspects != 0 {
@@ -58,6 +62,7 @@ enum Octet {
     return true
   }
 
+  /// Returns the value of a hexadecimal digit (`0-9`, `A-F` or `a-f`), or nil for any other byte.
   static func hexValue(_ byte: UInt8) -> UInt8? {
     switch byte {
     case 0x30...0x39: byte &- 0x30

@@ -12,6 +12,7 @@
 /// must therefore be one that an attacker cannot control: an IP address, `localhost` or a subdomain of it (RFC 6761,
 /// section 6.3), or one of this server's known host names.
 package enum OriginPolicy {
+  /// The host and port of a web page's origin, and the default port of its scheme.
   private typealias Site = (authority: Authority, defaultPort: UInt16)
 
   /// Throws 403 if the request has an `Origin` field, unless that origin matches the request's host and port and is an
@@ -37,12 +38,13 @@ package enum OriginPolicy {
     }
   }
 
-  /// Throws 403 if a browser requests a host that is not known to be this server. After DNS rebinding, the browser
-  /// treats the attacker's page as same-origin and lets it read every response. Other clients may use any host name.
+  /// Throws 403 if a browser requests a host that is not known to be this server. This stops DNS rebinding, after which
+  /// the browser would treat the attacker's page as same-origin and let it read every response. Clients other than
+  /// browsers may use any host name.
   ///
-  /// Over plain HTTP to a host name, a browser can usually be recognized only by its `User-Agent`. Some browsers let
-  /// scripts change that field, but none lets them change the `Sec-Fetch-` fields, which are sent only to potentially
-  /// trustworthy URLs (W3C Fetch Metadata).
+  /// A browser is recognized by its `User-Agent` or by a `Sec-Fetch-` field, because neither is enough alone. Some
+  /// browsers let scripts change `User-Agent`. Scripts cannot change the `Sec-Fetch-` fields, but browsers send those
+  /// only to potentially trustworthy URLs (W3C Fetch Metadata), which usually excludes plain HTTP to a host name.
   ///
   /// - Parameter allowedHosts: this server's host names, in lowercase.
   package static func checkHost(_ head: HTTPRequestHead, allowedHosts: Set<String>) throws(HTTPError) {
@@ -58,7 +60,8 @@ package enum OriginPolicy {
   }
 
   private static func isSameOrigin(_ head: HTTPRequestHead, as page: Site) -> Bool {
-    // A reverse proxy may have replaced `Host`. The browser has compared the page with the URL that it requested.
+    // A reverse proxy may have replaced `Host`, which would make the comparison below fail. `Sec-Fetch-Site` holds the
+    // browser's own comparison of the page's origin with the requested URL, so it is checked first.
     if head.headers["Sec-Fetch-Site"] == "same-origin" { return true }
     guard let target = head.authority.flatMap({ Authority($0, defaultPort: page.defaultPort) }) else { return false }
     return target.port == page.authority.port && target.host.lowercased() == page.authority.host.lowercased()

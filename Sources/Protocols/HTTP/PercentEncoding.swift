@@ -66,8 +66,8 @@ package enum PercentEncoding {
       index += 1
       switch Unicode.Scalar(byte) {
       case "a"..."z", "A"..."Z", "0"..."9", "-", ".", "_", "~": normal.append(byte)
-      // The apostrophe is left out so that it is always encoded: browsers encode it in a query, and both forms must
-      // compare equal.
+      // The apostrophe is deliberately missing from these reserved characters, so it is always encoded. Browsers encode
+      // it in a query, and a URL with `'` must normalize to the same bytes as one with `%27`.
       case ":", "/", "?", "[", "]", "@", "!", "$", "&", "(", ")", "*", "+", ",", ";", "=":
         if isEscaped { append(byte, to: &normal) } else { normal.append(byte) }
       default: append(byte, to: &normal)

@@ -34,6 +34,7 @@ package struct Query: Sendable, Equatable {
     items.map { "\(PercentEncoding.encoded($0.name))=\(PercentEncoding.encoded($0.value))" }.joined(separator: "&")
   }
 
+  /// Returns the percent-decoded form of a name or value.
   private static func text(_ bytes: some Collection<UInt8>) -> String {
     guard bytes.contains(where: { $0 == Octet.percent || $0 == Octet.plus }) else {
       return String(decoding: bytes, as: UTF8.self)

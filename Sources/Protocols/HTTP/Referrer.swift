@@ -1,6 +1,7 @@
 /// The `Referer` header under browsers' default policy, `strict-origin-when-cross-origin` (W3C Referrer Policy).
 package enum Referrer {
   package static let field = "Referer"
+  /// The maximum length of the value in bytes. A longer URL is reduced to its origin, as the policy specifies.
   private static let maxLength = 4_096
 
   /// Returns the `Referer` value for a request from `source` to `target`. Returns nil if `source` is not an HTTP(S) URL

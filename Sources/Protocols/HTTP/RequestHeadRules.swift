@@ -34,7 +34,8 @@ enum RequestHeadRules {
       guard let length = fields.contentLength else { return .none }
       return length == 0 ? .none : .length(length)
     }
-    // HTTP/1.0 has no transfer codings, so a reverse proxy may have ignored the field (section 6.1).
+    // HTTP/1.0 has no transfer codings, so a reverse proxy may have ignored the field and would then disagree with this
+    // server about where the request ends (section 6.1).
     guard version == .http11 else { throw .malformed("Transfer-Encoding is not allowed in HTTP/1.0") }
     guard fields.contentLength == nil else { throw .conflictingFraming }
     try fields.checkCodings()

@@ -100,9 +100,10 @@ struct RequestLine: Sendable {
     return offset == range.upperBound
   }
 
-  /// Returns whether `byte` is valid in an RFC 3986 `reg-name` (unreserved, percent-encoded or sub-delims). The comma
-  /// is excluded because it would let two hosts pass as one. The masks have one bit per ASCII code.
+  /// Returns whether `byte` is valid in a host name, an RFC 3986 `reg-name` (unreserved, percent-encoded or
+  /// sub-delims). The comma is excluded because `a,b` could be two `Host` fields that were joined into one.
   private static func isNameByte(_ byte: UInt8) -> Bool {
+    // These are bit sets of the valid characters: the first for ASCII codes 0 to 63, the second for 64 to 127.
     let mask: UInt64 = byte < 64 ? 0x2bff_6ff2_0000_0000 : 0x47ff_fffe_87ff_fffe
     return byte < 128 && mask >> UInt64(byte & 63) & 1 == 1
   }

@@ -28,7 +28,7 @@ package enum RetryAfter {
     return Double(String(decoding: value, as: UTF8.self))
   }
 
-  /// Parses a date in any of the three HTTP date formats.
+  /// Parses a date in any of the three HTTP date formats. The lenient parser for cookie dates accepts all of them.
   private static func date(_ value: ArraySlice<UInt8>) -> Timestamp? {
     let bytes = Array(value)
     return CookieDate.parse(bytes.span, 0..<bytes.count)

@@ -21,6 +21,7 @@ package struct AuthChallenge: Sendable {
       let name = String(decoding: rest.prefix(while: Octet.isToken), as: UTF8.self).lowercased()
       rest = rest.drop(while: Octet.isToken)
       let afterName = rest.drop { $0 == 0x20 || $0 == 0x09 }
+      // A token that is followed by `=` is a parameter name. Any other token starts a new challenge.
       guard afterName.first == Octet.equals else {
         challenges.append(AuthChallenge(name: name))
         continue
@@ -32,6 +33,7 @@ package struct AuthChallenge: Sendable {
     }
   }
 
+  /// Reads a token or quoted string from the start of `text`. Returns it without quotes, and the input that follows it.
   private static func value(_ text: ArraySlice<UInt8>) -> (ArraySlice<UInt8>, rest: ArraySlice<UInt8>) {
     guard text.first == Octet.quote else { return (text.prefix(while: Octet.isToken), text.drop(while: Octet.isToken)) }
     let inside = text.dropFirst()

@@ -4,6 +4,7 @@ package struct DigestChallenge: Sendable, Equatable {
   package enum Hash: String, Sendable, CaseIterable {
     case md5 = "md5"
     case sha256 = "sha-256"
+    /// SHA-512/256, the variant of SHA-512 with a 256-bit output.
     case sha512Part = "sha-512-256"
   }
 
@@ -11,8 +12,8 @@ package struct DigestChallenge: Sendable, Equatable {
   /// Whether the server rejected the previous request only because its nonce had expired. The credentials were valid,
   /// so a retry with this challenge should succeed.
   package let isStale: Bool
-  /// `realm`, `nonce`, `opaque` and `algorithm` are stored as received, without their quotes, and echoed back
-  /// unchanged.
+  // The next four properties are the challenge's parameters of the same names. They are stored as received, without
+  // their quotes, and echoed back unchanged.
   private let realm: String
   private let nonce: String
   private let opaque: String?
@@ -20,6 +21,7 @@ package struct DigestChallenge: Sendable, Equatable {
   /// Whether the challenge has a `qop` (quality of protection) parameter. Without one, the legacy RFC 2069 computation
   /// is used.
   private let hasQOP: Bool
+  /// Whether the server asks for a hash of the user name instead of the name itself (`userhash`, section 3.4.4).
   private let usesUserHash: Bool
 
   /// Selects the first supported `Digest` challenge in `headers`. Returns nil if there is none.
@@ -49,6 +51,7 @@ package struct DigestChallenge: Sendable, Equatable {
     usesUserHash = parameters["userhash"]?.lowercased() == "true"
   }
 
+  /// The suffix of the session variant of an algorithm, such as `MD5-sess`, which also hashes the nonces into HA1.
   private static let sessionSuffix = "-sess"
 
   /// Returns the value of the `Authorization` field that responds to this challenge.
@@ -62,6 +65,7 @@ package struct DigestChallenge: Sendable, Equatable {
     digest: (Hash, [UInt8]) -> [UInt8]
   ) -> String {
     func hex(_ text: String) -> String { Self.hex(digest(hash, Array(text.utf8))) }
+    // HA1 and HA2 are the hashes of the RFC's A1 (the credentials) and A2 (the request); see sections 3.4.2 and 3.4.3.
     var ha1 = hex("\(user):\(realm):\(password)")
     if algorithm?.lowercased().hasSuffix(Self.sessionSuffix) == true { ha1 = hex("\(ha1):\(nonce):\(clientNonce)") }
     let ha2 = hex("\(method):\(target)")

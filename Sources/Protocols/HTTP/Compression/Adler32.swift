@@ -4,7 +4,9 @@ struct Adler32 {
   /// The maximum number of bytes that can be summed without overflowing 32 bits (`NMAX` in zlib).
   private static let maxRunLength = 5_552
 
+  /// The sum of all bytes plus 1 (`s1` in the RFC).
   private var first: UInt32 = 1
+  /// The sum of all successive values of `first` (`s2` in the RFC).
   private var second: UInt32 = 0
 
   var value: UInt32 { second << 16 | first }

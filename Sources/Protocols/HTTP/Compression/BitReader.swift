@@ -47,6 +47,7 @@ struct BitReader {
   @inline(__always) mutating func refillWord(_ base: UnsafeRawPointer) {
     let word = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
     bits |= word &<< UInt64(truncatingIfNeeded: count)
+    // Only whole bytes that fit in 63 bits count as loaded. Adding their bits to `count` is the same as `count |= 56`.
     offset &+= (63 &- count) &>> 3
     count |= 56
   }

@@ -1,18 +1,19 @@
 /// A streaming decompressor for `gzip` and `deflate` response bodies. It tolerates mislabeled codings (see
-/// `SniffedFormat`).
+/// `SniffedFormat`). A body may have been compressed several times; each coding is decoded by one `ContentLayer`.
 ///
-/// A decoder allocates 80 KiB, of which a small body touches only a little. It is reused for successive responses
-/// through `ContentDecoderPool`.
+/// A decoder allocates 80 KiB, although a small body touches few of those pages. `ContentDecoderPool` therefore reuses
+/// decoders for successive responses.
 ///
-/// Guarded by: the event loop thread of the client that owns it.
+/// Guarded by: the event loop thread of the HTTP client that owns the decoder.
 package final class ContentDecoder {
   /// The maximum number of chunks decompressed per call, including those passed between layers. The limit keeps one
   /// call from stalling the event loop.
   private static let chunksPerCall = 16
 
-  /// One layer per content coding, outermost first. The first layer is always reused for the next body.
+  /// One layer per content coding, outermost (decoded first) to innermost. `begin` reuses the existing layers for the
+  /// next body.
   private var layers = [ContentLayer()]
-  /// The number of layers that have finished successfully at the end of the body.
+  /// The number of layers, counted from the outermost, that `end` has drained and found complete.
   private var finishedLayers = 0
   /// The input that was received but not consumed because decoding paused. Decoding resumes at `backlogOffset`.
   private var backlog: [UInt8] = []

@@ -18,7 +18,8 @@ package final class ContentDecoderPool {
 
   /// Returns a decoder to the pool after its response has completed or failed.
   package func release(_ decoder: ContentDecoder) {
-    // A decoder that is returned from within its own callback cannot be reused. It is freed when that call returns.
+    // A decoder that is released from within its own output callback is still running, so it cannot be reused. It is
+    // freed when that call ends.
     if !decoder.isBusy, idle.count < Self.maxIdle { idle.append(decoder) }
   }
 }

@@ -9,16 +9,19 @@ final class ContentLayer {
   }
 
   private var state = State.sniffing
+  /// Whether `Content-Encoding` declares this layer as `deflate` rather than `gzip`.
   private var isDeflate = false
   // Exclusivity checks are unnecessary because `decompressor` makes no callbacks, so accesses cannot overlap.
   @exclusivity(unchecked) private var decompressor = Decompressor(.gzip, isLenient: true)
   /// A buffer for the first bytes of the body, used when the first input is too short to determine the format. This
   /// object owns and frees it.
   private let head = UnsafeMutableRawPointer.allocate(byteCount: SniffedFormat.maxBytes, alignment: 1)
+  /// The number of bytes stored in `head`.
   private var headCount = 0
+  /// The number of bytes in `head` that have been decoded.
   private var headOffset = 0
-  /// The latest output of the next outer layer, consumed up to `sourceOffset`. It is valid until that layer is called
-  /// again.
+  /// This layer's input if the body has several codings: the latest output of the layer that decodes before it. It has
+  /// been consumed up to `sourceOffset`, and is valid until that other layer is called again.
   var source = UnsafeRawBufferPointer.empty
   var sourceOffset = 0
 

@@ -17,7 +17,8 @@ struct Decompressor: ~Copyable {
     case gzipHeader(GzipHeader)
     case zlibHeader
     case data
-    /// Reading the trailer, with the bytes received so far in little-endian order.
+    /// Reading the trailer. The associated values are the bytes received so far, as a little-endian integer, and their
+    /// number.
     case trailer(UInt64, count: Int)
     /// After a gzip member, in lenient mode. Another member may follow; any other data is ignored.
     case afterMember
@@ -38,6 +39,7 @@ struct Decompressor: ~Copyable {
   private var length: UInt32 = 0
   /// The offset in the inflater's output up to which the checksum has been computed.
   private var checksumOffset = 0
+  /// The number of gzip members that have been read completely.
   private var memberCount = 0
   /// The total number of input bytes read.
   private var totalInputBytes = 0
@@ -78,6 +80,7 @@ struct Decompressor: ~Copyable {
     let chunkStart = checksumOffset
     var reader = BitReader(pendingBits, input, from: offset)
     do throws(GzipError.Cause) { try advance(&reader) } catch {
+      // The error's offset excludes the whole bytes that the reader has loaded but not consumed.
       state = .failed(GzipError(error, at: max(0, totalInputBytes + reader.offset - offset - reader.count / 8)))
     }
     totalInputBytes += reader.offset - offset
@@ -119,6 +122,8 @@ struct Decompressor: ~Copyable {
 
   /// Validates a zlib header. `word` holds `CMF` in its low byte and `FLG` in its high byte.
   private static func check(zlibHeader word: Int) throws(GzipError.Cause) {
+    // The checks are those of RFC 1950, section 2.2: the method is 8 (deflate), the header as a big-endian value is a
+    // multiple of 31, and the preset dictionary flag (`FDICT`) is clear.
     guard word & 15 == 8 else { throw .method(UInt8(word & 15)) }
     guard (word << 8 | word >> 8) & 0xffff % 31 == 0 else { throw .headerChecksum }
     guard word & 0x2000 == 0 else { throw .dictionary }
@@ -172,6 +177,7 @@ struct Decompressor: ~Copyable {
 
   /// Compares the first `count` bytes of the trailer with the expected checksum and length. Returns nil if they match.
   private func mismatch(inTrailer word: UInt64, count: Int) -> GzipError.Cause? {
+    // A zlib trailer is a big-endian Adler-32. A gzip trailer is a CRC-32 and then the length, both little-endian.
     let expected = format == .zlib ? UInt64(adler.value.byteSwapped) : UInt64(length) << 32 | UInt64(crc.value)
     let difference = (word ^ expected) & (count == 8 ? .max : 1 << UInt64(8 * count) - 1)
     return difference == 0 ? nil : difference & 0xffff_ffff == 0 ? .length : .checksum

@@ -1,15 +1,22 @@
 /// The literal/length, distance and code length alphabets of DEFLATE (RFC 1951, section 3.2.5).
 enum DeflateAlphabets {
-  /// The number of valid literal/length symbols, followed by that of distance symbols. The fixed Huffman codes assign
-  /// codes to two more symbols in each alphabet, but those are invalid.
+  /// The number of valid literal/length symbols. The fixed Huffman code also assigns codes to 286 and 287, which are
+  /// invalid.
   static let literalCount = 286
+  /// The number of valid distance symbols. The fixed Huffman code also assigns codes to 30 and 31, which are invalid.
   static let distanceCount = 30
 
-  // Guarded by: `literals` and `distances` are immutable and never freed.
+  /// The literal/length alphabet, as one table entry per symbol (see `PrefixCode` for the bit layout): 256 literals,
+  /// the end of a block, 29 match lengths from 3 to 258, and two invalid symbols.
+  ///
+  /// Guarded by: it is immutable and never freed.
   nonisolated(unsafe) static let literals = PrefixCode.Alphabet(
     (0..<256).map { PrefixCode.literal | $0 << 16 } + [PrefixCode.exception | PrefixCode.endOfBlock]
       + ranges(from: 3, extraBits: lengthExtraBits) + [258 << 16, PrefixCode.exception, PrefixCode.exception],
     rootBits: 11)
+  /// The distance alphabet: 30 ranges of match distances that start at 1, and two invalid symbols.
+  ///
+  /// Guarded by: it is immutable and never freed.
   nonisolated(unsafe) static let distances = PrefixCode.Alphabet(
     ranges(from: 1, extraBits: (0..<30).map { $0 < 4 ? 0 : $0 / 2 - 1 }) + [
       PrefixCode.exception, PrefixCode.exception,

@@ -1,7 +1,8 @@
 /// An error in a gzip, zlib or raw DEFLATE stream, with the offset at which it was detected.
 package struct GzipError: Error, Equatable, Sendable, CustomStringConvertible {
   package enum Cause: Error, Equatable, Sendable {
-    /// The bytes where a gzip member should start are not the magic number 1f 8b.
+    /// The bytes where a gzip member should start are not the magic number 1f 8b. `isFirst` is whether that member is
+    /// the first of the stream.
     case badMagic(isFirst: Bool)
     case method(UInt8)
     case reservedFlags

@@ -9,10 +9,12 @@ struct GzipHeader {
   private enum Part {
     /// The fixed ten-byte part, with the number of bytes read so far.
     case fixed(Int)
+    /// Reading the two-byte length of the extra field. `low` is its first byte, once that has been read.
     case extraLength(low: UInt8?)
     case extra(remaining: Int)
     case name
     case comment
+    /// Reading the two-byte header checksum. `low` is its first byte, once that has been read.
     case checksum(low: UInt8?)
     case complete
   }
@@ -28,6 +30,7 @@ struct GzipHeader {
   private var part = Part.fixed(0)
   private var flags: UInt8 = 0
   private var crc = CRC32()
+  /// The number of header bytes read so far.
   private var count = 0
 
   /// Whether no byte of the header has been read.
@@ -46,6 +49,7 @@ struct GzipHeader {
     switch part {
     case .fixed(let offset):
       try check(fixed: byte, at: offset, isFirst: isFirst)
+      // After the fixed part, any value below `Flag.extra` makes `part(after:)` consider all optional fields.
       part = offset == 9 ? part(after: Flag.extra >> 1) : .fixed(offset + 1)
     case .extraLength(nil): part = .extraLength(low: byte)
     case .extraLength(let low?):
@@ -76,7 +80,8 @@ struct GzipHeader {
     part = .complete
   }
 
-  /// Returns the next part that is present after the optional field for `flag`, in the order that the RFC specifies.
+  /// Returns the part that follows the optional field whose flag bit is `flag`, skipping fields that this header does
+  /// not have. The extra field, name and comment appear in the order of their flag bits, and the checksum comes last.
   private func part(after flag: UInt8) -> Part {
     if flag < Flag.extra, flags & Flag.extra != 0 { return .extraLength(low: nil) }
     if flag < Flag.name, flags & Flag.name != 0 { return .name }

@@ -14,15 +14,20 @@ struct InflateMemory: ~Copyable {
   // All these pointers point into one allocation, which this value owns and frees in `deinit`.
   /// The output buffer of `outputBytes` bytes, which also serves as the sliding window.
   let output: UnsafeMutableRawPointer
+  /// The lookup table of the literal/length code.
   let literals: UnsafeMutablePointer<UInt32>
+  /// The lookup table of the distance code.
   let distances: UnsafeMutablePointer<UInt32>
+  /// Scratch space in which the symbols are sorted by code length while a table is built.
   let sorted: UnsafeMutablePointer<UInt16>
   /// The current block's code lengths: the literal/length codes first, then the distance codes.
   let lengths: UnsafeMutablePointer<UInt8>
 
   init() {
     let entries = (DeflateAlphabets.literals.capacity, DeflateAlphabets.distances.capacity)
+    // This is enough for 288 literal/length symbols and 32 distance symbols.
     let symbols = 320
+    // A table entry takes 4 bytes. A symbol takes 3: two in `sorted` and one in `lengths`.
     output = .allocate(byteCount: Self.outputBytes + 4 * (entries.0 + entries.1) + 3 * symbols, alignment: 64)
     literals = (output + Self.outputBytes).bindMemory(to: UInt32.self, capacity: entries.0 + entries.1)
     distances = literals + entries.0

@@ -1,6 +1,13 @@
-/// The decoding of a block's literals and matches, which is the hot path of decompression.
+/// The decoding of a DEFLATE block's literals and matches, which is the hot path of decompression.
+///
+/// Each symbol is looked up as a 32-bit `PrefixCode` table entry. Its low byte (`entry & 0xff`) is the number of input
+/// bits to consume, and its high half (`entry >> 16`) is the literal or the base length or distance.
 extension Inflater {
   /// Decodes symbols until the block ends, the output buffer is full, or the input is too short for the next symbol.
+  ///
+  /// - Parameters:
+  ///   - start: the offset in `output` of the earliest byte that a match may refer to.
+  ///   - end: the offset in `output` at which the next byte is written.
   static func decode(
     _ codes: Codes, _ output: UnsafeMutableRawPointer, from start: Int, _ end: inout Int, _ reader: inout BitReader
   ) throws(InflateError) -> Stop {
@@ -27,6 +34,7 @@ extension Inflater {
       end += 1
       reader.drop(used)
       return nil
+    // An entry without flags is a match length, which is decoded below.
     case 0: break
     case PrefixCode.exception: throw .symbol
     default:
@@ -47,11 +55,12 @@ extension Inflater {
   }
 
   /// The fast path, like zlib's `inflate_fast`. Decodes while at least 16 input bytes (two refills) remain and the
-  /// output buffer has space for a step. It stops before an end-of-block symbol or invalid data, which `step` handles.
+  /// output buffer has space for another iteration. It stops before an end-of-block symbol or invalid data, which the
+  /// slow path, `step`, handles.
   ///
   /// No per-byte bounds checks are needed: the tables have an entry for every bit pattern; one iteration writes at most
-  /// `InflateMemory.stepBytes`, which are reserved after `fullBytes`; and a match always starts within the current
-  /// stream's output.
+  /// `InflateMemory.stepBytes` bytes, and the buffer has that much space after the offset `fullBytes`; and a match
+  /// always starts within the current stream's output.
   private static func decodeFast(
     _ codes: Codes, _ output: UnsafeMutableRawPointer, from start: Int, _ outerEnd: inout Int, _ outer: inout BitReader
   ) {
@@ -134,6 +143,7 @@ extension Inflater {
         (to + 8).storeBytes(of: (from + 8).loadUnaligned(as: UInt64.self), as: UInt64.self)
       }
     } else if distance == 1 {
+      // A distance of 1 repeats a single byte. The multiplication copies it into all eight bytes of a word.
       let word = UInt64(from.load(as: UInt8.self)) &* 0x0101_0101_0101_0101
       while to < stop {
         to.storeBytes(of: word, as: UInt64.self)

@@ -12,10 +12,14 @@ struct Inflater: ~Copyable {
     case blockHeader
     case storedLength
     case stored(remaining: Int)
+    /// Reading a dynamic block's `HLIT`, `HDIST` and `HCLEN` fields.
     case counts
-    /// Reading the code lengths for the code length alphabet, of which `read` have been read.
+    /// Reading the lengths that define the code length code: the Huffman code that compresses the block's other code
+    /// lengths. `read` is the number read so far.
     case lengthCode(Counts, read: Int)
+    /// Reading the lengths that define the literal/length and distance codes. `read` is the number read so far.
     case lengths(Counts, read: Int)
+    /// Decoding the block's literals and matches.
     case symbols
     case ended
   }
@@ -120,6 +124,7 @@ struct Inflater: ~Copyable {
   // Each of the following state handlers returns false if it ran out of input.
 
   private mutating func beginBlock(_ reader: inout BitReader) throws(InflateError) -> Bool {
+    // The header is `BFINAL` (1 bit) and `BTYPE` (2 bits): 0 is stored, 1 uses fixed codes and 2 dynamic codes.
     guard let header = reader.readBits(3) else { return false }
     isFinalBlock = header & 1 == 1
     isFlushed = false
@@ -137,6 +142,7 @@ struct Inflater: ~Copyable {
   }
 
   private mutating func readStoredLength(_ reader: inout BitReader) throws(InflateError) -> Bool {
+    // The low half is the length (`LEN`), and the high half is its one's complement (`NLEN`).
     guard let word = reader.readBits(32) else { return false }
     let length = word & 0xffff
     guard length == ~word >> 16 & 0xffff else { throw .storedLength }
@@ -160,6 +166,8 @@ struct Inflater: ~Copyable {
   }
 
   private mutating func readCounts(_ reader: inout BitReader) throws(InflateError) -> Bool {
+    // The fields are `HLIT` (5 bits), `HDIST` (5 bits) and `HCLEN` (4 bits), each stored as its count minus the
+    // minimum.
     guard let word = reader.readBits(14) else { return false }
     let counts = Counts(literals: word & 31 + 257, distances: word >> 5 & 31 + 1, lengths: word >> 10 + 4)
     guard counts.literals <= DeflateAlphabets.literalCount, counts.distances <= DeflateAlphabets.distanceCount else {
@@ -198,6 +206,7 @@ struct Inflater: ~Copyable {
       state = .lengths(counts, read: read)
       return false
     }
+    // Symbol 256 is the end-of-block symbol.
     guard memory.lengths[256] > 0 else { throw .missingEndOfBlock }
     codes.literals = try PrefixCode(
       memory.lengths, counts.literals, DeflateAlphabets.literals, in: memory.literals, sorted: memory.sorted)
@@ -217,6 +226,7 @@ struct Inflater: ~Copyable {
     var reader = outer
     defer { outer = reader }
     while read < total {
+      // One symbol takes at most 14 bits: a 7-bit code and 7 extra bits.
       if reader.count < 14 { reader.refill() }
       let entry = code.entry(reader.bits)
       let used = Int(entry & 0xff)

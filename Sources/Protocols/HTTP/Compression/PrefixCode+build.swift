@@ -1,3 +1,5 @@
+/// The construction of a Huffman code's lookup table: a root table that is indexed by the first `rootBits` input bits,
+/// and subtables for longer codes. `PrefixCode` describes the bit layout of an entry.
 extension PrefixCode {
   /// The symbols of a Huffman code and the size parameters of its lookup table.
   struct Alphabet {
@@ -5,6 +7,7 @@ extension PrefixCode {
     /// The array lives as long as the process.
     let symbols: UnsafePointer<UInt32>
     let count: Int
+    /// The maximum number of input bits that index the root table.
     let rootBits: Int
 
     init(_ symbols: [UInt32], rootBits: Int) {
@@ -15,9 +18,9 @@ extension PrefixCode {
       self.rootBits = rootBits
     }
 
-    /// An upper bound on the number of table entries, including subtables. A subtable of n bits is complete and thus
-    /// holds at least n + 1 codes, so each code accounts for at most 2^n / (n + 1) entries. That ratio is largest for
-    /// the longest codes.
+    /// An upper bound on the number of table entries, including subtables. A subtable with n index bits has 2^n entries
+    /// and, because the code is complete, holds at least n + 1 codes. Each code thus accounts for at most 2^n / (n + 1)
+    /// entries, a ratio that is largest for the largest possible n.
     var capacity: Int {
       let subtableBits = PrefixCode.maxBits - rootBits
       return 1 << rootBits + count * (1 << subtableBits) / (subtableBits + 1)
@@ -44,6 +47,7 @@ extension PrefixCode {
     guard isComplete || maxLength <= 1 else { throw .badCode }
     rootBits = max(1, min(alphabet.rootBits, maxLength))
     entries = UnsafePointer(table)
+    // An incomplete code leaves root entries unused, so both entries are first marked as invalid one-bit codes.
     if !isComplete { table.update(repeating: Self.exception | 1 << 8 | 1, count: 2) }
     if maxLength == 0 { return }
     var builder = Builder(table, alphabet, sorted: sorted, counts: counts, maxLength: maxLength, rootBits: rootBits)
@@ -90,7 +94,9 @@ extension PrefixCode {
     private let capacity: Int
     private let maxLength: Int
     private let rootBits: Int
+    /// The number of codes of each length, indexed by length.
     private let counts: InlineArray<16, Int>
+    /// The code of the next symbol, bit-reversed.
     private var code = 0
     /// The index in `sorted` of the next symbol.
     private var next = 0
@@ -118,6 +124,7 @@ extension PrefixCode {
       }
     }
 
+    /// Returns the table entry of the next symbol in `sorted`, with the code length added to bits 0-7 and 8-11.
     private mutating func nextEntry(_ length: Int) -> UInt32 {
       let symbol = symbols[Int(sorted[next])]
       next &+= 1
@@ -126,14 +133,15 @@ extension PrefixCode {
 
     /// Increments the bit-reversed `code`. `size` is 2^n for a code length of n bits.
     @inline(__always) private mutating func incrementCode(_ size: Int) {
+      // In reversed order, adding 1 sets the highest zero bit and clears all bits above it.
       let free = ~code & (size &- 1)
       guard free != 0 else { return }
       let bit = 1 &<< (Int.bitWidth &- 1 &- free.leadingZeroBitCount)
       code = code & (bit &- 1) | bit
     }
 
-    /// Fills the root table by repeated doubling. The table for codes of up to n bits is two copies of the table for n
-    /// - 1 bits, with the n-bit codes in the slots that are still unused.
+    /// Fills the root table by repeated doubling. The table for codes of up to n bits is two copies of the table for
+    /// the shorter codes, with the n-bit codes in the slots that are still unused.
     mutating func fillRoot() {
       var size = 2
       for length in 1...rootBits {

@@ -8,6 +8,7 @@
 ///     bits 12-15  flags for the kind of entry; none is set for a length or distance
 ///     bits 16-31  the literal, the base length or distance, or the subtable's offset
 struct PrefixCode {
+  /// The flag for an entry that points to a subtable.
   static let subtable: UInt32 = 1 << 12
   static let endOfBlock: UInt32 = 1 << 13
   /// The flag for an entry that is not a literal, length or distance: the end of a block, a subtable pointer, or an

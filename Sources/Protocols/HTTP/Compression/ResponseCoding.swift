@@ -5,8 +5,8 @@ package enum ResponseCoding: Sendable, Equatable {
   case identity
   /// The body has only codings that `ContentDecoder` can decompress.
   case compressed(Layers)
-  /// The codings include `br` or `zstd`, which only libcurl decodes, or there are too many of them, which libcurl
-  /// rejects.
+  /// The body is not for `ContentDecoder`: either a coding is `br` or `zstd`, which the HTTP client can decode only
+  /// through libcurl, or there are more than `Layers.maxCount` codings, which libcurl rejects too.
   case unsupported
 
   /// A stack of content codings, each `gzip` or `deflate`.
@@ -46,6 +46,7 @@ package enum ResponseCoding: Sendable, Equatable {
     self = layers.count == 0 ? .identity : .compressed(layers)
   }
 
+  /// A coding name in `Content-Encoding`. `none` is `identity` or an unknown name, both of which are ignored.
   private enum Name {
     case none, gzip, deflate, unsupported
 

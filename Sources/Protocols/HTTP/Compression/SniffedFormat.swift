@@ -1,13 +1,13 @@
 /// The actual format of a response body, sniffed from its first bytes. Some servers declare one coding in
 /// `Content-Encoding` and send another or none. These mismatches are tolerated:
 ///
-/// - `gzip` is declared but the body is not compressed. Go, aiohttp, urllib3 and libcurl reject this, which loses the
-///   response to a POST that has already taken effect. Passing the body through loses nothing.
+/// - `gzip` is declared but the body is not compressed. Go, aiohttp, urllib3 and libcurl fail such a request, so the
+///   caller loses the response even if it was to a POST that has already taken effect. Here the body is passed through.
 /// - `gzip` is declared but the body is in zlib format (libcurl accepts this too), or `deflate` is declared but the
 ///   body is gzip.
 /// - `deflate` is declared but the body is raw DEFLATE without the zlib wrapper, which old servers send and all
-///   browsers accept. Raw DEFLATE has no magic number, so a body that starts like text is treated as uncompressed;
-///   compressed data does not resemble text for long.
+///   browsers accept. Raw DEFLATE has no magic number, so it is told apart from an uncompressed body by a heuristic: if
+///   the first `maxBytes` bytes are text, which is very unlikely in compressed data, the body counts as uncompressed.
 enum SniffedFormat: Equatable {
   case compressed(Decompressor.Format)
   case uncompressed
@@ -26,6 +26,7 @@ enum SniffedFormat: Equatable {
     if head.prefix(magic.count).elementsEqual(magic.prefix(head.count)) {
       return isComplete || head.count >= magic.count ? .compressed(.gzip) : nil
     }
+    // The low four bits of a zlib stream's first byte are the compression method, 8.
     let mayBeZlib = first & 15 == 8 && (head.count < 2 || isZlibHeader(first, head[1]))
     // A body that is declared as gzip but lacks the magic number is either zlib or uncompressed.
     guard isDeflate || mayBeZlib else { return .uncompressed }

@@ -31,6 +31,8 @@ struct UTF8Validator: Sendable {
       allowed = 0x80...0xbf
       return true
     }
+    // A lead byte sets the number of continuation bytes. A narrower range for the first of them excludes overlong
+    // encodings (after E0 and F0), surrogates (after ED) and values above U+10FFFF (after F4).
     switch byte {
     case 0x00...0x7f: return true
     case 0xc2...0xdf: remaining = 1

@@ -2,9 +2,11 @@
 struct WebSocketFrameReader: Sendable {
   /// The constraints that the connection's state puts on the next frame.
   struct Rules {
+    /// Whether the frame must be masked, as frames from a client are.
     let isMasked: Bool
     /// Whether a fragmented message is in progress, so that the only valid data frame is a continuation.
     let isInMessage: Bool
+    /// The number of payload bytes already received for the message in progress.
     let messageBytes: Int
     let limits: WebSocketLimits
   }
@@ -12,8 +14,10 @@ struct WebSocketFrameReader: Sendable {
   private enum Stage: Sendable {
     case opcode
     case length(WebSocketFrame)
-    /// Reading a 2- or 8-byte extended length: the bytes remaining, the total bytes, and the value so far.
+    /// Reading a 2- or 8-byte extended length. The associated values are the header so far, the number of length bytes
+    /// that remain, their total number, and the length so far.
     case extendedLength(WebSocketFrame, remaining: Int, of: Int, UInt64)
+    /// Reading the 4-byte masking key. The last value is the key so far.
     case maskingKey(WebSocketFrame, remaining: Int, UInt32)
   }
 
@@ -64,6 +68,7 @@ struct WebSocketFrameReader: Sendable {
     }
   }
 
+  /// Parses the header's first byte: the FIN bit (0x80), three reserved bits (0x70) and the opcode (0x0f).
   private static func frame(_ byte: UInt8, _ rules: Rules) throws(WebSocketError) -> WebSocketFrame {
     guard byte & 0x70 == 0 else { throw .protocolError("a reserved bit is set, but no extension was negotiated") }
     guard let opcode = WebSocketFrame.Opcode(rawValue: byte & 0x0f) else {
@@ -81,6 +86,8 @@ struct WebSocketFrameReader: Sendable {
     return WebSocketFrame(opcode: opcode, isFinal: isFinal)
   }
 
+  /// Parses the header's second byte: the mask bit (0x80) and a 7-bit length, in which 126 and 127 mean that a 2-byte
+  /// or 8-byte extended length follows.
   private mutating func consumeLength(
     _ frame: WebSocketFrame, _ byte: UInt8, _ rules: Rules
   ) throws(WebSocketError) -> WebSocketFrame? {

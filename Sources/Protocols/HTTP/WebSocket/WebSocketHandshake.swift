@@ -45,15 +45,16 @@ package enum WebSocketHandshake {
     return headers
   }
 
-  /// Returns the `Sec-WebSocket-Accept` value for a `Sec-WebSocket-Key`.
+  /// Returns the `Sec-WebSocket-Accept` value for a `Sec-WebSocket-Key`. The GUID is a constant from RFC 6455.
   package static func acceptKey(for key: String) -> String {
     Base64.encode(Digest.sha1(Array((key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11").utf8)))
   }
 
   private static let upgrade: HTTPHeaders = ["Upgrade": "websocket", "Connection": "Upgrade"]
 
-  /// Returns whether `text` is 16 bytes in base64: 22 characters and two of padding. The last character may have
-  /// nonzero trailing bits, as in the example in RFC 6455, section 4.1.
+  /// Returns whether `text` is 16 bytes in base64: 22 characters and `==`. The 22nd character may have nonzero trailing
+  /// bits, as in the example in RFC 6455, section 4.1. To allow that, the padding is replaced with two zero digits
+  /// (`AA`), after which a valid key decodes to 18 bytes.
   private static func isValidKey(_ text: String) -> Bool {
     text.hasSuffix("==") && Base64.decode(text.dropLast(2) + "AA")?.count == 18
   }

@@ -2,7 +2,8 @@
 package struct WebSocketLimits: Sendable, Equatable {
   /// The maximum payload length of one data frame, in bytes.
   package var frameBytes = 2 << 20
-  /// The maximum size of a reassembled message, in bytes. It fits a task of the maximum size plus its envelope.
+  /// The maximum size of a reassembled message, in bytes. The default is large enough for a message that submits a task
+  /// of the maximum size.
   package var messageBytes = 2 << 20
   /// The maximum number of frames per message. Without it, endless empty fragments would use CPU time and never reach
   /// the byte limit.

@@ -14,8 +14,8 @@ package struct WebSocketMachine: Sendable {
     case text([UInt8])
     case binary([UInt8])
     case pong([UInt8])
-    /// The socket has closed. The code and reason are the peer's, or this endpoint's if the peer caused an error. The
-    /// code is 1005 for a Close frame without one.
+    /// The WebSocket has closed. The code and reason are those of the peer's Close frame (1005 if it had no code). If
+    /// the peer violated the protocol or a limit instead, they describe that error.
     case closed(WebSocketCloseCode, reason: String)
   }
 
@@ -74,6 +74,8 @@ package struct WebSocketMachine: Sendable {
   /// Returns the end offset of the next frame if it is a complete ping or pong, and nil otherwise.
   package func endOfPing(in span: Span<UInt8>, at offset: Int) -> Int? {
     guard reader.isBetweenFrames, span.count - offset >= 2 else { return nil }
+    // The first byte ends with the opcode. The second holds the mask bit (0x80), which adds a 4-byte masking key to the
+    // 2-byte header, and the payload length (0x7f).
     let opcode = span[offset] & 0x0f
     let length = span[offset + 1]
     guard opcode == WebSocketFrame.Opcode.ping.rawValue || opcode == WebSocketFrame.Opcode.pong.rawValue,

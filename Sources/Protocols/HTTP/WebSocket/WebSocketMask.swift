@@ -5,6 +5,7 @@ enum WebSocketMask {
   /// `payloadStart` and has already been processed up to `start`. Does nothing if `key` is nil.
   static func apply(_ key: UInt32?, to bytes: inout [UInt8], from start: Int, payloadStart: Int) {
     guard let key, key != 0 else { return }
+    // The key is rotated so that its first byte is the one that applies at `start`, then repeated to fill a word.
     let rotation = UInt32((start - payloadStart) & 3) * 8
     let first = key << rotation | key >> ((32 - rotation) & 31)
     let word = UInt64(first) << 32 | UInt64(first)

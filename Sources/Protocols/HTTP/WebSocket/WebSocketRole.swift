@@ -8,6 +8,7 @@ package enum WebSocketRole: Sendable {
   /// passes through proxies. In that case, seed the generator from the system's random source.
   case client(maskingKeys: SplitMix64)
 
+  /// Whether the frames that this endpoint receives must be masked.
   var readsMasked: Bool {
     switch self {
     case .server: true

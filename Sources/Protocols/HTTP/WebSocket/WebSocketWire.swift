@@ -52,6 +52,8 @@ package enum WebSocketWire {
       !opcode.isControl || count <= WebSocketFrame.maxControlPayloadBytes, "a control frame of \(count) bytes; 125 fit")
     // Capacity is deliberately not reserved. `bytes` may be a queue of many frames, and reserving the exact size each
     // time would copy them all on every append.
+    // The first byte holds the FIN bit (0x80) and the opcode. The second holds the mask bit (0x80) and the length, or
+    // 126 or 127 if a 2-byte or 8-byte length follows.
     bytes.append(opcode.rawValue | (isFinal ? 0x80 : 0))
     let mask: UInt8 = maskingKey == nil ? 0 : 0x80
     if count <= 125 {
