@@ -1,10 +1,11 @@
-/// A client's authorization level for a member's API. Each role includes the permissions of the roles before it.
+/// A client's authorization level for the HTTP API of a cluster member. Each role includes the permissions of the roles
+/// before it.
 package enum AccessRole: String, CaseIterable, Comparable, Sendable {
   /// Allows reading status, batches and results.
   case read
-  /// Allows submitting batches and tasks, and changing the client's own.
+  /// Allows submitting batches and tasks, and changing those that the same client submitted.
   case submit
-  /// Allows everything, including draining, managing keys and changing other clients' batches.
+  /// Allows everything, including draining members, managing gossip keys and changing other clients' batches.
   case operate
 
   package static func < (left: AccessRole, right: AccessRole) -> Bool { left.rank < right.rank }
@@ -20,7 +21,7 @@ package enum AccessRole: String, CaseIterable, Comparable, Sendable {
 
 /// The authenticated identity and role of a client.
 package struct Caller: Sendable, Equatable {
-  /// The name of the token, or of the member in the client certificate.
+  /// The name of the client's token or, if it authenticated with a certificate, the member name in that certificate.
   package let name: String
   package let role: AccessRole
   /// The SHA-256 digest of the token, or nil if the client authenticated with a certificate.

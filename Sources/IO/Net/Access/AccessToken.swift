@@ -16,6 +16,7 @@ package struct AccessToken: Sendable {
   package static func generate() -> AccessToken {
     var bytes = [UInt8](repeating: 0, count: randomBytes)
     precondition(RAND_bytes(&bytes, Int32(randomBytes)) == 1, "the system gives no randomness")
+    // Convert Base64 to unpadded base64url (RFC 4648, section 5).
     let characters = Base64.encode(bytes).compactMap { character in
       switch character {
       case "+": "-" as Character

@@ -13,9 +13,11 @@ struct AuthenticationThrottle {
   private static let undelayedFailures = 3
   private static let initialDelay: Duration = .milliseconds(100)
   private static let maxDelay: Duration = .seconds(5)
+  /// The time after an address's last failure at which its failures are forgotten.
   private static let retention: Duration = .seconds(600)
   private static let maxEntries = 4_096
 
+  /// The recent failures, keyed by `SocketAddress.network`.
   private var entries: [[UInt8]: Entry] = [:]
 
   /// Records a failure.
@@ -32,10 +34,11 @@ struct AuthenticationThrottle {
     if now - entry.lastFailure >= Self.retention { entry = Entry(lastFailure: now) }
     entry.count += 1
     entry.lastFailure = now
-    // Log only when the count is a power of two.
+    // To limit the log's volume, log only when the count is a power of two, that is, when it has a single bit set.
     let shouldLog = entry.count & (entry.count - 1) == 0
     entries[key] = entry
     guard entry.count > Self.undelayedFailures else { return (.zero, shouldLog ? entry.count : nil) }
+    // Six doublings already exceed `maxDelay`, and the cap keeps the shift from overflowing.
     let doublings = min(entry.count - Self.undelayedFailures - 1, 6)
     return (min(Self.initialDelay * (1 << doublings), Self.maxDelay), shouldLog ? entry.count : nil)
   }

@@ -1,6 +1,7 @@
 package import Loop
 
-/// A request that the audit log records. Operators search for the raw values, so they must not change.
+/// The kinds of API request that the audit log records. The raw values appear in the log, where operators search for
+/// them, so they must not change.
 package enum AuditAction: String {
   case cancelBatch = "cancel_batch"
   case purgeBatch = "purge_batch"
@@ -26,14 +27,19 @@ package enum AuditAction: String {
 }
 
 extension Log {
-  /// Records who made a request. Call it once the request has passed its checks, so that no rejected one appears.
+  /// Writes an audit log entry that records who made a request. Call it once the request has passed its checks, so that
+  /// rejected requests are not logged.
   ///
-  /// - Parameter detail: must not contain credentials.
+  /// - Parameters:
+  ///   - target: the object that the action applies to, such as a batch ID or a queue name.
+  ///   - detail: additional information, which must not contain credentials.
   package func audit(_ action: AuditAction, _ target: String, detail: String? = nil, by exchange: HTTPExchange) {
     audit(action, target, detail: detail, by: exchange.caller, at: exchange.peer)
   }
 
-  /// - Parameter caller: nil at an unauthenticated member.
+  /// Writes an audit log entry for a client that is given by its identity and address.
+  ///
+  /// - Parameter caller: the authenticated client, or nil if this server does not require authentication.
   package func audit(
     _ action: AuditAction, _ target: String, detail: String? = nil, by caller: Caller?, at peer: SocketAddress
   ) {

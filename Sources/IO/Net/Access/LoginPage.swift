@@ -2,7 +2,7 @@ import HTTP
 
 /// The `/login` page, where a browser submits a token and receives it as an `HttpOnly`, `SameSite=Strict` cookie.
 ///
-/// Every URL in the page is relative, because a reverse proxy may serve the member under a sub-path.
+/// Every URL in the page is relative, because a reverse proxy may expose this server under a sub-path.
 package enum LoginPage {
   package static let path = "/login"
   package static let cookie = "ignareo"
@@ -42,7 +42,7 @@ package enum LoginPage {
   /// Returns the `Set-Cookie` value. It has no `Path`, so the browser scopes the cookie to the directory of `/login`,
   /// and other applications behind the same proxy do not receive the token.
   private static func setCookieValue(_ value: String, maxAge seconds: Int, _ exchange: HTTPExchange) -> String {
-    // Behind TLS termination, `Origin` has the scheme that the browser uses.
+    // A proxy that terminates TLS connects in plaintext, but `Origin` still shows whether the browser uses HTTPS.
     let isSecure = exchange.isOverTLS || exchange.request.headers["Origin"]?.hasPrefix("https://") == true
     return "\(cookie)=\(value); Max-Age=\(seconds); HttpOnly; SameSite=Strict\(isSecure ? "; Secure" : "")"
   }
@@ -50,11 +50,14 @@ package enum LoginPage {
   /// Returns whether `path` is local to this server, to prevent open redirects. Browsers resolve `//host` and `/\host`
   /// to another host.
   private static func isLocalPath(_ path: String) -> Bool {
+    // Only printable ASCII characters other than space and backslash (0x5c) are allowed.
     path.hasPrefix("/") && !path.hasPrefix("//") && path.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && $0 != 0x5c }
   }
 
+  /// Responds to an unauthenticated browser with the login form.
   static func reject(_ exchange: HTTPExchange, isTokenInvalid: Bool) {
-    // After a 401, a browser discards the proxy's password and asks for it again.
+    // If the browser has sent a reverse proxy's basic auth password, a 401 would make it discard that password and
+    // prompt for it again, so 403 is sent instead.
     show(
       exchange, status: RequestAuthenticator.hasProxyCredentials(exchange.request.headers) ? 403 : 401,
       isTokenInvalid: isTokenInvalid)
@@ -64,6 +67,8 @@ package enum LoginPage {
   {
     let target = exchange.request.target
     let next = exchange.request.path == path || !isLocalPath(target) ? "/" : target
+    // The form is also shown at other paths, so it needs the relative path from the requested URL up to the server's
+    // root.
     let root = "." + String(repeating: "/..", count: max(0, exchange.request.pathSegments.count - 1))
     let body =
       isUnauthenticated

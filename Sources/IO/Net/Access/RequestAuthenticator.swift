@@ -21,7 +21,8 @@ package final class RequestAuthenticator: @unchecked Sendable {
     self.certificateRole = certificateRole
   }
 
-  /// Returns whether the caller's credentials are still valid. Only tokens are rechecked, not certificates.
+  /// Returns whether a client that authenticated earlier would still be accepted. Only tokens are rechecked, not
+  /// certificates.
   func isStillValid(_ caller: Caller) -> Bool { caller.digest == nil || tokens.callers.contains(caller) }
 
   /// Calls `next` if the request is authorized, and otherwise responds with 401 or 403. Requests for the login page are
@@ -81,16 +82,19 @@ package final class RequestAuthenticator: @unchecked Sendable {
     guard !isPage else { return LoginPage.reject(exchange, isTokenInvalid: isTokenInvalid) }
     let isProxied = hasProxyCredentials(exchange.request.headers)
     var problem: Problem = isTokenInvalid ? .invalidToken : isProxied ? .noCookie : .noToken
-    // After a 401, a browser discards the proxy's password and asks for it again.
+    // A 401 would make a browser discard the reverse proxy's basic auth password and prompt for it again, so browsers
+    // get 403 instead. They are recognized by their `Sec-Fetch-Site` header.
     if isProxied, exchange.request.headers["Sec-Fetch-Site"] != nil { problem.status = 403 }
     exchange.respond(problem)
   }
 
-  /// Whether `Authorization` has another scheme, such as the basic auth of a reverse proxy, which nginx forwards.
+  /// Returns whether `Authorization` has a scheme other than `Bearer`. Such credentials are assumed to be meant for a
+  /// reverse proxy: nginx, for example, forwards the header of its own basic auth.
   static func hasProxyCredentials(_ headers: HTTPHeaders) -> Bool {
     headers["Authorization"].map { $0.prefix { $0 != " " }.lowercased() != bearer } ?? false
   }
 
+  /// Returns the bearer token in `Authorization` or, if there is none, the token in the login cookie.
   private static func token(of headers: HTTPHeaders) -> AccessToken? {
     if let field = headers["Authorization"], !hasProxyCredentials(headers) {
       return AccessToken(field.dropFirst(bearer.count + 1).trimmed)

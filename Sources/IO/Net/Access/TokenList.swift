@@ -1,6 +1,7 @@
 import COpenSSL
 
-/// The tokens that a member accepts, parsed from the token file. Each line has a role, a name and a SHA-256 digest:
+/// The API tokens that a cluster member accepts, parsed from its token file. Each line has a role, a name and the
+/// token's SHA-256 digest:
 ///
 ///     submit ci 2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae
 package struct TokenList: Sendable {
@@ -10,10 +11,11 @@ package struct TokenList: Sendable {
   private static let maxNameBytes = 64
 
   package struct TokenFileError: Error, Equatable {
-    /// The error message, worded to follow the file name.
+    /// The error message. It does not name the file, so the caller should.
     package let text: String
   }
 
+  /// One entry per token: its name, role and digest.
   package private(set) var callers: [Caller] = []
   package var count: Int { callers.count }
 
@@ -55,6 +57,7 @@ package struct TokenList: Sendable {
     return "\(role.rawValue) \(name) \(digits)\n"
   }
 
+  /// Returns whether `name` can name a token: 1 to 64 printable ASCII characters, with no spaces and no leading `#`.
   package static func isValidName(_ name: String) -> Bool {
     1...maxNameBytes ~= name.utf8.count && !name.hasPrefix("#") && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f }
   }
@@ -70,6 +73,7 @@ package struct TokenList: Sendable {
     return found
   }
 
+  /// Decodes a digest from hexadecimal. Returns nil unless `text` is exactly 64 hex digits.
   private static func digest(_ text: String) -> [UInt8]? {
     let digits = Array(text.utf8)
     guard digits.count == 2 * digestBytes else { return nil }

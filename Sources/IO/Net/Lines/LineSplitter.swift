@@ -13,14 +13,17 @@ package struct LineSplitter {
 
   private static let beginningBytes = 64
 
+  /// The maximum line length in bytes, excluding the line ending.
   package let limit: Int
   /// The buffered start of a line whose newline has not arrived.
   private var partialLine: [UInt8] = []
   /// The 1-based number of the last line read. Blank lines are counted.
   package private(set) var number = 0
 
+  /// Creates a splitter.
+  ///
   /// - Parameter limit: the maximum line length in bytes, excluding the line ending. The buffer never exceeds it by
-  ///   more than one chunk. With the default, no method throws.
+  ///   more than one chunk. The default is effectively unlimited, so no method throws.
   package init(limit: Int = .max - 1) { self.limit = limit }
 
   /// The number of bytes buffered for an incomplete line.
@@ -45,8 +48,8 @@ package struct LineSplitter {
     var start = bytes.startIndex
     while let end = Self.lineBreak(in: bytes, from: start) {
       if end == start, partialLine.isEmpty {
-        // Skip runs of newlines in bulk. One compressed megabyte can expand to a gigabyte of them, and handling them
-        // one by one would cost more than any task.
+        // Skip runs of newlines in bulk. One megabyte of compressed input can expand to a gigabyte of newlines, and
+        // handling them one by one would take far more CPU time than real content does.
         let blank = Self.blankLines(in: bytes, from: start)
         number += blank
         start += blank
@@ -81,6 +84,7 @@ package struct LineSplitter {
     bytes.withUnsafeBytes { buffer in
       let first = start - bytes.startIndex
       var offset = first
+      // Compare eight bytes at a time with eight newlines (0x0a).
       while offset + 8 <= buffer.count,
         buffer.loadUnaligned(fromByteOffset: offset, as: UInt64.self) == 0x0a0a_0a0a_0a0a_0a0a
       { offset += 8 }
@@ -108,9 +112,12 @@ package struct LineSplitter {
     try emit(line[...], body)
   }
 
+  /// Calls `body` with `line`, without a trailing carriage return, unless it has only spaces, tabs and carriage
+  /// returns.
   private func emit(_ line: ArraySlice<UInt8>, _ body: (ArraySlice<UInt8>, Int) -> Void) throws(TooLong) {
     var line = line.last == 0x0d ? line.dropLast() : line
-    // Windows editors start a file with a byte order mark, and some programs export an empty table as nothing else.
+    // Strip the UTF-8 byte order mark that Windows editors put at the start of a file. This precedes the check for a
+    // blank line, because some programs export an empty table as a file that contains only the mark.
     if number == 1, line.starts(with: [0xef, 0xbb, 0xbf] as [UInt8]) { line = line.dropFirst(3) }
     guard line.count <= limit else {
       throw TooLong(line: number, beginning: line.prefix(Self.beginningBytes))

@@ -3,8 +3,8 @@ import Clockwork
 /// A Prometheus histogram of durations. All instances use the same buckets, so Prometheus can aggregate them across
 /// processes and compute quantiles.
 package struct DurationHistogram: Sendable, Equatable {
-  /// The inclusive upper bounds of the buckets. They range from the latency of a fast request to the duration of a long
-  /// flow.
+  /// The inclusive upper bounds of the buckets. They range from the latency of a fast HTTP request to the duration of a
+  /// long multi-step task.
   package static let bounds: [Duration] = [
     .milliseconds(1), .microseconds(2_500), .milliseconds(5), .milliseconds(10), .milliseconds(25), .milliseconds(50),
     .milliseconds(100), .milliseconds(250), .milliseconds(500), .seconds(1), .milliseconds(2_500), .seconds(5),
@@ -13,8 +13,8 @@ package struct DurationHistogram: Sendable, Equatable {
   private static let nanoseconds = bounds.map(\.inNanoseconds)
 
   private var counts = BucketCounts()
-  /// The sum of all durations. It is a `Duration` because 10,000 concurrent tasks add 10,000 seconds per second, which
-  /// would overflow 64-bit nanoseconds in ten days.
+  /// The sum of all durations. It is a `Duration`, not a 64-bit count of nanoseconds, which would overflow in ten days
+  /// if 10,000 tasks run concurrently and so add 10,000 seconds every second.
   private var sum = Duration.zero
 
   package init() {}
@@ -29,6 +29,7 @@ package struct DurationHistogram: Sendable, Equatable {
 
   package var count: Int { Int(counts.total) }
 
+  /// The sum of all recorded durations, in seconds.
   package var seconds: Double {
     let (seconds, attoseconds) = sum.components
     return Double(seconds) + Double(attoseconds) / 1e18

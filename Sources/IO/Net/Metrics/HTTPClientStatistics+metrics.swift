@@ -1,4 +1,5 @@
 extension HTTPClientStatistics {
+  /// Writes the metrics of the HTTP client, which makes this process's outgoing requests.
   package func write(into metrics: inout MetricsWriter) {
     metrics.gauge("ignareo_http_client_requests_running", "Outgoing requests in flight.", running)
     metrics.gauge(
@@ -7,6 +8,7 @@ extension HTTPClientStatistics {
     metrics.counter("ignareo_http_client_errors_total", "Failed outgoing requests, by cause.") {
       for code in HTTPClientError.Code.allCases { $0.sample(errors[code] ?? 0, ["code": code.rawValue]) }
     }
+    // The client has two engines. The label value `own` denotes the built-in HTTP/1.1 engine.
     let engines = [("own", builtIn), ("libcurl", libcurl)]
     metrics.gauge("ignareo_http_client_connections", "Open outgoing connections, including idle ones.") {
       for (name, connections) in engines { $0.sample(connections.open, ["engine": name]) }

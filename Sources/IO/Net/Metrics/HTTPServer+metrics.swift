@@ -1,6 +1,7 @@
 import Loop
 
 extension HTTPServer {
+  /// Writes the server's connection and response metrics.
   package func write(into metrics: inout MetricsWriter) {
     loop.assertCurrent()
     metrics.gauge(

@@ -38,6 +38,7 @@ package struct MetricsWriter: Sendable {
 
   package let format: Format
   private var bytes: [UInt8] = []
+  /// The names of the metric families written so far, to detect duplicates.
   private var families: Set<String> = []
 
   package init(_ format: Format = .prometheus) { self.format = format }
@@ -88,12 +89,14 @@ package struct MetricsWriter: Sendable {
     append(help, escapingQuotes: format == .openMetrics)
     bytes += "\n# TYPE \(name) \(type)\n".utf8
     var part = Samples(writer: self, name: samples)
-    // Drop this reference so that `part` owns the buffer uniquely, which avoids a copy-on-write.
+    // Drop this writer's reference to the buffer, so that the copy in `part` owns it uniquely and appending does not
+    // trigger a copy-on-write.
     bytes = []
     body(&part)
     self = part.writer
   }
 
+  /// Writes one sample line. `bound` is a histogram bucket's upper bound, which becomes the `le` label.
   private mutating func line(
     _ name: String, _ labels: KeyValuePairs<String, String>, bound: String? = nil, _ value: String
   ) {
@@ -135,6 +138,7 @@ package struct MetricsWriter: Sendable {
 
   /// Returns whether `text` matches `[a-zA-Z_][a-zA-Z0-9_]*`. Colons are reserved for Prometheus recording rules.
   private static func isValidName(_ text: String) -> Bool {
+    // This rejects a leading digit: in ASCII, all letters and the underscore come after "9".
     guard let first = text.utf8.first, first > UInt8(ascii: "9") else { return false }
     return text.utf8.allSatisfy { byte in
       switch byte {

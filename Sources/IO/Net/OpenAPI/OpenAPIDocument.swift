@@ -1,14 +1,15 @@
 package import JSON
 import OpenAPIFiles
 
-/// A role's OpenAPI 3.1 document, merged from the JSON files in `Sources/IO/OpenAPIFiles`.
+/// The OpenAPI 3.1 document of a node's or a coordinator's HTTP API, merged from the JSON files in
+/// `Sources/IO/OpenAPIFiles`.
 ///
 /// A file may have `info`, `paths`, `defaultResponses`, and each kind of component as a top-level member:
 ///
 ///     {"paths":{"/tasks":{"get":{…}}},"schemas":{"Task":{…}},"parameters":{…},"responses":{…}}
 ///
-/// This type adds the version, a `HEAD` operation for each `GET`, and the `defaultResponses` to every operation.
-/// The files are part of the program, so an invalid one traps.
+/// This type adds the version and a `HEAD` operation for each `GET`, and adds the `defaultResponses` to every
+/// operation. The files are compiled into the program, so an invalid one is a programming error and traps.
 package struct OpenAPIDocument {
   package struct Route: Sendable {
     /// The path template, such as `/tasks/{id}`.
@@ -32,7 +33,7 @@ package struct OpenAPIDocument {
   /// The components, keyed by kind, in insertion order.
   private var components: [String: [(name: String, value: JSONValue)]] = [:]
 
-  /// Merges the files in `common` with those in the directory named `role`.
+  /// Merges the files in the `common` directory with those in the directory that `role` names: `node` or `coordinator`.
   package init(role: String, version: String) {
     self.version = version
     var index = 0

@@ -3,8 +3,8 @@ package import Loop
 package import Postgres
 import TLS
 
-/// A PostgreSQL client that runs transactions on the writable primary among a URL's hosts. Transactions run one at a
-/// time, in order, over a single connection that is opened on demand. A request is never resent.
+/// A PostgreSQL client that runs transactions on the writable primary among the hosts of a connection URL. Transactions
+/// run one at a time, in order, over a single connection that is opened on demand. A transaction is never resent.
 ///
 /// Guarded by: the event loop's thread; every entry point asserts this, except `init` and the async `execute`.
 package final class PostgresClient: @unchecked Sendable {
@@ -34,7 +34,8 @@ package final class PostgresClient: @unchecked Sendable {
     case closed
   }
 
-  /// Returns the only host that the next request may be sent to, or nil to allow any of the URL's hosts.
+  /// A callback that lets the owner restrict the client to one host. It returns the only host that the next request may
+  /// be sent to, or nil to allow any of the URL's hosts.
   package var pinnedHost: () -> PostgresURL.Host? = { nil }
 
   private let url: PostgresURL
@@ -168,6 +169,7 @@ package final class PostgresClient: @unchecked Sendable {
     case (.executing(let connection, let request), .completed(let result)):
       finish(request, result, next: .idle(connection))
     case (.executing(_, let request), .failed(let error, _)):
+      // A read-only host is not the primary, so the next search starts with the following host.
       if error.isReadOnly { firstHost = (firstHost + 1) % url.hosts.count }
       finish(request, .failure(error), next: .disconnected)
     case (.idle, .failed): state = .disconnected
@@ -178,8 +180,8 @@ package final class PostgresClient: @unchecked Sendable {
   private func finish(_ request: Request, _ result: Result<PostgresResult, PostgresError>, next: State) {
     state = next
     complete(request, result)
-    // The next request starts in a later event loop job, because the server's close may have arrived together with this
-    // response.
+    // The server may have closed the connection right after this response. The next request starts in a later event
+    // loop job, so that such a close is noticed first and the request is not sent on a dead connection.
     if !queue.isEmpty { loop.execute { [self] in startNext() } }
   }
 

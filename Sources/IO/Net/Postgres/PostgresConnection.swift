@@ -59,7 +59,8 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
 
   func execute(_ statements: [PostgresStatement]) { handle(.execute(statements)) }
 
-  /// Resets the connection, so that the kernel cannot deliver an abandoned request when a partition heals.
+  /// Closes the connection with a TCP reset, which discards unsent data. After a normal close, the kernel would keep
+  /// retransmitting an abandoned request, and the server could still execute it when a network partition heals.
   func abort() {
     socket?.reset()
     close()
@@ -91,6 +92,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
 
   private func startSession(_ url: PostgresURL) {
     guard let socket else { return }
+    // The client nonce for SCRAM authentication.
     let nonce = (0..<18).map { _ in UInt8.random(in: .min ... .max) }
     session = PostgresSession(url, encryption: encryption, isLoopback: socket.peer.isLoopback, nonce: nonce)
     socket.startReading()
@@ -113,7 +115,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
       case .ready: onEvent?(.ready)
       case .completed(let result): onEvent?(.completed(result.mapError { $0.at(host) }))
       // SQLSTATE 28000 (`invalid_authorization_specification`) is what the server returns when `pg_hba.conf` rejects a
-      // connection.
+      // connection. Its rules can depend on whether TLS is used.
       case .failed(let error): fail(error, mayDependOnTLS: error.sqlState == "28000")
       }
     }
@@ -121,6 +123,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
 
   private func fail(_ error: PostgresError, mayDependOnTLS: Bool = false) {
     let onEvent = onEvent
+    // If TLS was requested but never started, this attempt was already in plaintext, so a plaintext retry is pointless.
     let usedRequestedEncryption = encryption == .none || socket?.tls != nil
     close()
     onEvent?(.failed(error.at(host), mayDependOnTLS: mayDependOnTLS && usedRequestedEncryption))

@@ -59,18 +59,22 @@ final class PrimarySearch {
 
   private func tryHost() {
     let now = MonotonicClock.now
+    // Unless the URL sets a connect timeout, the remaining time is divided equally among the untried hosts.
     let share = max((deadline - now) / (url.hosts.count - failedHosts), PostgresLimits.minConnectTimeout)
     let hostDeadline = min(deadline, now + (url.connectTimeout ?? share))
     hostTimer = loop.schedule(at: hostDeadline) { [self] in
       let message = "timed out while connecting; check that the server is running and reachable"
       errors.append(PostgresError(message: message).at(url.hosts[hostIndex]))
-      // A host that got only the remainder of the timeout is tried first in the next search, so that it is not starved.
+      // The overall deadline expired, and earlier hosts used up part of the time. This host is not counted as failed,
+      // so `hostIndex` stays on it and the next search tries it first. Otherwise it might never get enough time.
       if hostDeadline == deadline, failedHosts > 0 { return finish(.failure(PostgresError(combining: errors))) }
       skipHost()
     }
     connect(encryptionModes[...])
   }
 
+  /// Connects to the current host with the first of `encryptionModes`, and falls back to the next if that may help. The
+  /// TCP connect timeout is set beyond `deadline`, so that `hostTimer` always fires first.
   private func connect(_ encryptionModes: ArraySlice<PostgresSession.Encryption>) {
     let attempt = PostgresConnection(
       to: url.hosts[hostIndex], of: url, encryption: encryptionModes[encryptionModes.startIndex], context: context,
@@ -82,7 +86,8 @@ final class PrimarySearch {
         connection = nil
         finish(.success(attempt))
       case .failed(let error, let mayDependOnTLS):
-        // If the fallback attempt finds a read-only standby, the error from the first encryption mode is irrelevant.
+        // If the attempt with the second encryption mode finds a read-only standby, that is the real reason why the
+        // host is unusable, so the error from the first mode is dropped.
         if error.isReadOnly, encryptionModes.startIndex > 0 { errors.removeLast() }
         errors.append(error)
         if mayDependOnTLS, encryptionModes.count > 1 { connect(encryptionModes.dropFirst()) } else { skipHost() }

@@ -1,7 +1,8 @@
 import Loop
 
-/// The number of open connections per client address (per /64 for IPv6). Loopback addresses are not counted, because
-/// reverse proxies connect from there and a local user has other ways to overload the server.
+/// The number of open connections per client address (per /64 for IPv6), for the server's per-address limit. Loopback
+/// addresses are not counted, because all clients of a local reverse proxy share that address, and a local user has
+/// other ways to overload the server.
 struct ConnectionsPerAddress {
   private var counts: [[UInt8]: Int] = [:]
 

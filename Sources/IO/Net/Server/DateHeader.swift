@@ -3,6 +3,7 @@ import HTTP
 
 /// A cache of the formatted `Date` response header, refreshed at most once per second.
 struct DateHeader {
+  /// The Unix time, in seconds, that `cached` represents.
   private var second: Int64 = -1
   private var cached: [UInt8] = []
 

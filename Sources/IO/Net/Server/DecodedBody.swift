@@ -17,15 +17,16 @@ package final class DecodedBody: @unchecked Sendable {
     case finished
   }
 
-  /// The maximum input decoded per iteration of the event loop. Input is limited too, because a block that produces no
-  /// output still costs CPU time.
+  /// The maximum number of compressed bytes decoded per iteration of the event loop. Limiting only the output would not
+  /// be enough, because a deflate block that produces no output still costs CPU time.
   private static let bytesPerIteration = 8 << 10
 
   private let exchange: HTTPExchange
   private let coding: ContentCoding
   private lazy var reader = GzipReader()
   private var state = State.waiting {
-    // The handler may retain this object, and with it the whole collected body, so break the cycle.
+    // The handler may retain this object, which makes a retain cycle that would leak the whole collected body. Dropping
+    // the handler at the end breaks the cycle.
     didSet { if case .finished = state { handler = { _ in } } }
   }
   private var isPaused = false
@@ -53,7 +54,8 @@ package final class DecodedBody: @unchecked Sendable {
   package func resume() {
     guard isPaused else { return }
     isPaused = false
-    // Decoding is deferred, because the caller may still be processing a chunk.
+    // Decoding continues in a later event loop job, because `resume()` may be called from inside the handler, which
+    // must not be reentered while it processes a chunk.
     if case .decoding = state { scheduleDecode() } else { exchange.resumeBody() }
   }
 
@@ -78,8 +80,9 @@ package final class DecodedBody: @unchecked Sendable {
         do throws(HTTPError) { try exchange.setBufferedBytes(collected.count + bytes.count) } catch {
           return end(.failure(error))
         }
-        // Incremental growth would copy the buffer repeatedly. Capacity is reserved only after 1 MiB has arrived, so
-        // that a `Content-Length` alone allocates no memory.
+        // Growing the buffer incrementally would copy it repeatedly, so the full `Content-Length` is reserved at once.
+        // That happens only after 1 MiB has arrived, so that a client cannot make the server allocate memory merely by
+        // declaring a large length.
         if collected.count <= 1 << 20, collected.count + bytes.count > 1 << 20,
           case .length(let length) = exchange.request.framing, self.coding == .identity
         {

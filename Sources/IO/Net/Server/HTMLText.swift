@@ -13,7 +13,8 @@ package enum HTMLText {
       "Content-Security-Policy":
         "default-src 'none'; script-src 'self'; style-src \(style); connect-src 'self'; img-src 'self' data:; "
         + "base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
-      // With `no-referrer`, browsers submit forms with `Origin: null`, which `OriginPolicy` rejects.
+      // The stricter `no-referrer` cannot be used: browsers would then submit the page's forms with `Origin: null`,
+      // which the server rejects as cross-origin (see `OriginPolicy`).
       "Referrer-Policy": "same-origin",
     ]
   }

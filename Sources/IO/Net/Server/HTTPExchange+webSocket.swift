@@ -5,8 +5,8 @@ extension HTTPExchange {
   /// without waiting for the response, are read as WebSocket frames. Messages may be delivered before this returns.
   ///
   /// - Parameter delegate: creates the socket's delegate. It is not called if the client has disconnected.
-  /// - Throws: the reason why the handshake is rejected. The caller must then still respond, for example with
-  ///   `respond`.
+  /// - Throws: the reason why the handshake is rejected. No response has been sent in that case, so the caller must
+  ///   send one, for example by passing the error to `respond`.
   package func openWebSocket(
     _ delegate: (WebSocketConnection) -> any WebSocketDelegate
   ) throws(WebSocketHandshake.Rejection) {

@@ -25,7 +25,8 @@ package final class HTTPExchange: @unchecked Sendable {
   private enum ResponseState {
     case none
     case streaming(chunked: Bool)
-    /// The handler has finished the response, but the backlog is still being sent as the client reads.
+    /// The handler has finished the response, but part of its body is still in `backlog`, and is sent as the client
+    /// reads.
     case ending(chunked: Bool)
     case complete
   }
@@ -36,19 +37,23 @@ package final class HTTPExchange: @unchecked Sendable {
   package let isOverTLS: Bool
   /// The authenticated client. Nil if the server or the route does not require authentication.
   package internal(set) var caller: Caller?
-  /// A read-only caller must not learn the credentials that results contain.
+  /// Whether credentials, such as passwords, must be masked in the task results sent to this client. That is the case
+  /// if it has only the `read` role.
   package var needsRedaction: Bool { caller?.role == .read }
-  /// The index into the handler's `routes` under which the response is counted in the metrics.
+  /// The index of the matched route in `HTTPHandler.routes`, which labels the response in the metrics. Nil if no route
+  /// matched.
   package var route: Int?
   private var connection: HTTPServerConnection?
   private var body = Body.unread
   private var responseState = ResponseState.none
   private var backlog = ResponseBacklog()
+  /// Whether the client sent `Expect: 100-continue` and has not yet been sent the 100 (Continue) response.
   private(set) var awaitsContinue: Bool
   /// Whether the request body is exempt from the body timeout and may stay idle indefinitely.
   private(set) var bodyMayIdle = false
   /// The number of bytes that this request has charged to the server's memory budget.
   private var reservedBytes = 0
+  /// Whether the connection closes after this response.
   private(set) var mustClose = false
   private var abortHandlers: [() -> Void] = []
   private var drainHandlers: [() -> Void] = []
@@ -179,18 +184,20 @@ package final class HTTPExchange: @unchecked Sendable {
     let framing = HTTPFraming.stream(for: request.version)
     if framing == .untilClose {
       mustClose = true
-      // nginx uses HTTP/1.0 by default, and would pass a truncated stream on as a complete one.
+      // A body that is delimited by the close looks complete even if it is cut off, and nginx, which proxies with
+      // HTTP/1.0 by default, would pass it on as complete. An aborted stream therefore ends with a TCP reset.
       connection?.resetUnlessFlushed()
     }
     var headers = headers
-    // Otherwise nginx holds the stream back until its buffer is full.
+    // This header disables response buffering in an nginx proxy, which would otherwise hold the stream back until its
+    // buffer is full.
     headers["X-Accel-Buffering"] = "no"
     writeHead(status, headers, framing)
     responseState = .streaming(chunked: framing == .chunked)
   }
 
-  /// Sets a timeout for unacknowledged TCP data, so that a stream detects a client whose host or network is down. It
-  /// also applies to later exchanges on the connection.
+  /// Sets a timeout for unacknowledged TCP data, so that a streamed response detects a client whose host or network is
+  /// down. The timeout also applies to later exchanges on the connection.
   package func limitUnacknowledgedData(to timeout: Duration) { connection?.limitUnacknowledgedData(to: timeout) }
 
   /// Queues part of a streamed response body. Small writes in one iteration of the event loop are coalesced. A large
@@ -234,6 +241,7 @@ package final class HTTPExchange: @unchecked Sendable {
     }
   }
 
+  /// Ends a streamed response. Bytes that are still queued are sent first.
   package func finish() {
     loop.assertCurrent()
     guard case .streaming(let isChunked) = responseState else { return }
@@ -246,7 +254,8 @@ package final class HTTPExchange: @unchecked Sendable {
     end()
   }
 
-  /// Whether a streaming writer should wait for `onDrain`, because the client is reading more slowly than it writes.
+  /// Whether the client is reading more slowly than the response is being written. A streaming writer should then wait
+  /// for `onDrain`.
   package var isCongested: Bool { connection.map { $0.isCongested || !backlog.isEmpty } ?? false }
 
   /// Calls `handler` once, when the write queue drains. Calls it immediately if the connection is not congested or is
@@ -275,6 +284,7 @@ package final class HTTPExchange: @unchecked Sendable {
     return connection
   }
 
+  /// Returns whether a response can be started: none has been started yet, and the client is still connected.
   private func begin() -> Bool {
     loop.assertCurrent()
     guard case .none = responseState else {
@@ -288,8 +298,8 @@ package final class HTTPExchange: @unchecked Sendable {
   private func writeHead(_ status: Int, _ headers: HTTPHeaders, _ framing: HTTPFraming) {
     guard let connection else { return }
     connection.recordResponse(route: route, status: status)
-    // A client that did not get its 100 (Continue) may or may not send the body, so the start of the next request would
-    // be ambiguous.
+    // If the client is still waiting for 100 (Continue), it may or may not send the body after this response. The start
+    // of its next request would be ambiguous, so the connection must close.
     if awaitsContinue || !connection.keepsAlive(request) { mustClose = true }
     // Also close if the unread body may stay idle indefinitely or is too long to discard.
     if !bodyIsComplete, bodyMayIdle || connection.isTooLongToDiscard(request.framing) { mustClose = true }
@@ -310,6 +320,7 @@ package final class HTTPExchange: @unchecked Sendable {
 
   // MARK: Interface for the connection
 
+  /// Throws if the request comes from a web page of an origin that is not allowed (see `OriginPolicy`).
   func checkOrigin() throws(HTTPError) {
     guard let connection else { return }
     try OriginPolicy.check(request, allowedHosts: connection.allowedHosts)
@@ -324,11 +335,13 @@ package final class HTTPExchange: @unchecked Sendable {
   }
   /// Whether the handler has finished the response, although part of it may still be in the backlog.
   var isFinishedByHandler: Bool { isResponseComplete || isEnding }
+  /// Whether the handler has finished the response, but part of it is still in the backlog.
   var isEnding: Bool { if case .ending = responseState { true } else { false } }
   /// The number of bytes that have been written but are not yet in the connection's write queue.
   package var backlogBytes: Int { backlog.bytes }
   var isResponseComplete: Bool { if case .complete = responseState { true } else { false } }
 
+  /// Whether the request body has ended, either completely received or failed.
   var bodyIsComplete: Bool {
     switch body {
     case .complete, .failed: true
@@ -336,6 +349,8 @@ package final class HTTPExchange: @unchecked Sendable {
     }
   }
 
+  /// Whether the connection should parse more of the request body, either to deliver it to the handler or, once the
+  /// response is complete, to discard it.
   var wantsBody: Bool {
     switch body {
     case .unread, .paused: isResponseComplete
@@ -361,6 +376,8 @@ package final class HTTPExchange: @unchecked Sendable {
     fail(error)
   }
 
+  /// Sends more of the backlog after the connection's write queue has drained, and calls the `onDrain` handlers if the
+  /// congestion is over.
   func drained() {
     sendBacklog()
     guard !isCongested else { return }
@@ -390,6 +407,7 @@ package final class HTTPExchange: @unchecked Sendable {
     }
   }
 
+  /// Detaches the exchange from its connection and releases its share of the memory budget.
   private func release() {
     try? setBufferedBytes(0)
     connection = nil

@@ -11,16 +11,17 @@ package final class HTTPServer: @unchecked Sendable {
   private static let maxIdleScan = 1_024
   /// The maximum number of idle connections evicted at once.
   private static let maxEvictions = 16
-  /// How long the server accepts and rejects queued connections after their wait has timed out, before it pauses the
-  /// listener again.
+  /// The duration of a rejection phase. When the server has been full for `limits.acceptTimeout`, it accepts the
+  /// connections waiting in the listen backlog only to reject them. After this period it pauses the listener again.
   private static let rejectionPeriod: Duration = .milliseconds(50)
 
   package let loop: EventLoop
   let limits: HTTPServerLimits
   let handler: any HTTPHandler
-  /// The allowed host names, in lowercase, in addition to IP addresses. Browser requests are checked against them (see
+  /// The host names, in lowercase, by which browsers may address this server. IP addresses are always allowed (see
   /// `OriginPolicy`).
   private(set) var allowedHosts: Set<String>
+  /// The allowed host names that do not come from the TLS certificate: this machine's name and those passed to `init`.
   private let configuredHosts: Set<String>
   /// The TLS and authentication settings. After a change, existing connections keep their original TLS settings.
   package var security: ServerSecurity {
@@ -36,12 +37,14 @@ package final class HTTPServer: @unchecked Sendable {
   private var connections: [ObjectIdentifier: any ServedConnection] = [:]
   private var connectionsPerAddress = ConnectionsPerAddress()
   private var dateHeader = DateHeader()
+  /// Whether a graceful shutdown has started (see `stopAccepting()`).
   private(set) var isDraining = false
   /// The number of closing connections that are still flushing their write queues.
   private var closingCount = 0
   /// Whether queued connections are being rejected because their wait for a free slot timed out.
   private var isRejecting = false
   private let lingerSlots: LingerSlots
+  /// The number of bytes currently charged to the memory budget (see `reserveMemory`).
   private var bufferedBytes = 0
   /// The total number of connections accepted.
   private(set) var opened = 0
@@ -49,7 +52,9 @@ package final class HTTPServer: @unchecked Sendable {
   private(set) var refused = 0
   var requests: RequestCounts
 
-  /// - Parameter names: the allowed host names, in addition to this machine's own.
+  /// Creates a server and starts listening on `address`.
+  ///
+  /// - Parameter names: the host names by which browsers may address the server, in addition to this machine's name.
   /// - Throws: `LoopError` with `addressInUse`, `badAddress` or `exhausted`.
   package init(
     loop: EventLoop, address: SocketAddress, names: [String] = [], limits: HTTPServerLimits = HTTPServerLimits(),
@@ -66,6 +71,7 @@ package final class HTTPServer: @unchecked Sendable {
     listener = try TCPListener(loop: loop, address: address) { [weak self] connection in
       if let self { accept(connection) } else { connection.close() }
     }
+    // When accepting fails for lack of resources such as file descriptors, closing idle connections frees some.
     listener.onExhausted = { [weak self] in self?.evictIdleConnections() }
   }
 
@@ -112,8 +118,8 @@ package final class HTTPServer: @unchecked Sendable {
     connectionsPerAddress.add(served.peer)
     opened += 1
     if connectionCount > limits.connections { evictIdleConnections() }
-    // The per-address limit applies only if authentication is enabled. An unauthenticated server does not restrict
-    // clients by address either.
+    // The per-address limit applies only if authentication is enabled. Without authentication, the server trusts every
+    // client that can reach it.
     let exceedsAddressLimit =
       security.authenticator != nil && connectionsPerAddress.count(of: served.peer) > limits.connectionsPerAddress
     guard connectionCount > limits.connections || exceedsAddressLimit else {
@@ -121,12 +127,14 @@ package final class HTTPServer: @unchecked Sendable {
       return pauseAcceptingIfFull()
     }
     refused += 1
-    // A 503 cannot be sent before the TLS handshake completes, and waiting for that would occupy a slot.
+    // With TLS, the connection is closed without a response. A 503 cannot be sent before the handshake completes, and
+    // waiting for that would occupy a slot.
     if security.tls == nil { served.reject(exceedsAddressLimit: exceedsAddressLimit) } else { served.abort() }
   }
 
-  /// Pauses the listener if the server is full, so that new connections wait in the listen backlog for a free slot.
-  /// With a low file descriptor limit, a few dozen concurrent requests fill every slot.
+  /// Pauses the listener if the server is full, so that new connections wait in the listen backlog for a free slot
+  /// instead of being rejected at once. This matters with a low file descriptor limit, where a few dozen concurrent
+  /// requests fill every slot.
   private func pauseAcceptingIfFull() {
     guard limits.acceptTimeout > .zero, !isRejecting, !isDraining, !hasCapacity else { return }
     listener.pauseAccepts(for: limits.acceptTimeout) { [weak self] in self?.startRejecting() }

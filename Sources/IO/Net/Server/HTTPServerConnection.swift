@@ -23,17 +23,22 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   private var webSocket: WebSocketConnection?
   /// The bytes received but not yet parsed.
   private var pending: [UInt8] = []
+  /// Whether the parser loop is running. The handler is called from that loop and may call back into this object, which
+  /// must not start the loop again.
   private var isAdvancing = false
   /// Whether the client has half-closed the connection: it sends nothing more, but is still reading.
   private var peerHalfClosed = false
+  /// The number of body bytes of the current request that were discarded because its response was already complete.
   private var discarded = 0
   /// The number of body bytes received since the body deadline was last set.
   private var bodyBytes = 0
-  /// Whether the deadline is the request head timeout. It starts at the head's first byte, and further bytes do not
-  /// extend it.
+  /// Whether `deadline` is the request head timeout. That timeout starts at the head's first byte, and further bytes do
+  /// not extend it.
   private var isHeadTimeoutSet = false
+  /// The expiry time of whichever timeout currently applies: idle, request head, request body or write.
   private var deadline: Instant?
   private var deadlineTimer: LoopTimer?
+  /// The time at which `deadlineTimer` fires, which may be earlier than `deadline`.
   private var timerDue = Instant.distantFuture
   /// The value of the connection's `sentBytes` when the deadline was set, used to detect a stalled write.
   private var sentAtDeadline = 0
@@ -137,6 +142,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   /// Whether the parser's next event has a consumer.
   private var wantsInput: Bool { connection.isOpen && webSocket == nil && (exchange?.wantsBody ?? true) }
 
+  /// Runs the parser over `bytes` while its events have a consumer. Returns the number of bytes consumed.
   private func advance(_ bytes: Span<UInt8>) -> Int {
     isAdvancing = true
     defer { isAdvancing = false }
@@ -187,8 +193,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     discarded = 0
     let exchange = HTTPExchange(head, isComplete: isComplete, connection: self)
     self.exchange = exchange
-    // Host and origin are checked here so that no handler can omit the check. A cross-origin page must not be able to
-    // read or change anything.
+    // The `Host` and `Origin` headers are checked here so that no handler can omit the check. A cross-origin page must
+    // not be able to read or change anything.
     do throws(HTTPError) {
       try OriginPolicy.checkHost(head, allowedHosts: server.allowedHosts)
       if !head.isSafe { try OriginPolicy.check(head, allowedHosts: server.allowedHosts) }
@@ -201,8 +207,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     }
   }
 
-  /// Returns whether an unread body is too long to discard. The response must then not advertise keep-alive, because
-  /// the client's next request would be lost.
+  /// Returns whether an unread request body is too long to read and discard. The connection then closes after the
+  /// response, so the response must not advertise keep-alive: a further request from the client would be lost.
   func isTooLongToDiscard(_ framing: HTTPFraming) -> Bool {
     if case .length(let count) = framing { count > server.limits.discardedBytes } else { false }
   }
@@ -254,8 +260,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   /// Charges `count` bytes to the memory budget that all connections share, or releases them if `count` is negative.
   func reserveMemory(_ count: Int) throws(HTTPError) { try server.reserveMemory(count) }
 
-  /// Handles the completion of the response. If it is called from within the parser loop, that loop continues by
-  /// itself.
+  /// Finishes the exchange if possible and resumes parsing. If the handler responded from within the parser loop,
+  /// parsing need not be resumed, because that loop is still running.
   func responseCompleted() {
     finishExchangeIfDone()
     if !isAdvancing { advancePending() }
@@ -272,7 +278,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     self.exchange = nil
     if server.isDraining { return closeAfterFlush() }
     setDeadline(server.limits.idleTimeout)
-    // This is deferred to the next iteration of the event loop, when the last bytes of the response have been sent.
+    // The connection is now idle, so the full server could evict it for a waiting client. It counts as idle only once
+    // the last bytes of the response have been sent, so the check is deferred to the next iteration of the event loop.
     if server.isAtCapacity { connection.loop.execute { [server] in server.resumeAcceptingIfPossible() } }
   }
 
@@ -298,20 +305,21 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   func limitUnacknowledgedData(to timeout: Duration) { connection.setUserTimeout(to: timeout) }
 
+  /// Makes any close other than a completed flush send a TCP reset, so that the client can detect a truncated response.
   func resetUnlessFlushed() { connection.resetsUnlessFlushed = true }
 
   func connectionDrained(_ connection: TCPConnection) { exchange?.drained() }
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
-    // A client that half-closes the connection (`nc -N`) still gets the responses that are already finished. If a
-    // response is still pending, the half-close is treated as a disconnect, as most servers do.
+    // A client that half-closes the connection, as `nc -N` does, still gets a response that the handler has finished.
+    // If the handler has not finished it, the half-close is treated as a disconnect, as most servers do.
     guard error != nil || !(exchange?.isResponseComplete ?? true) else { return closeAfterFlush() }
     if error == nil, let exchange, exchange.isEnding {
       peerHalfClosed = true
       return
     }
-    // A connection that is already closing is not aborted: it may be flushing an error to a client that did not use
-    // TLS.
+    // A TCP connection that is already closing is not aborted, because its TLS layer may still be flushing a plaintext
+    // error response to a client that did not use TLS.
     if connection.isOpen { abort() } else { tearDown() }
   }
 
@@ -388,6 +396,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     expire()
   }
 
+  /// Handles an expired deadline. The state of the connection determines which timeout it was.
   private func expire() {
     if connection.queuedBytes > 0 {
       // A slow reader is allowed. Only one that has made no progress is disconnected.

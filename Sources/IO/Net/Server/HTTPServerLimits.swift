@@ -1,7 +1,8 @@
 package import HTTP
 import Loop
 
-/// The limits and timeouts of an `HTTPServer`. Each field's comment gives the status sent when it is exceeded.
+/// The limits and timeouts of an `HTTPServer`. A number in parentheses is the HTTP status sent when that limit is
+/// exceeded.
 package struct HTTPServerLimits: Sendable {
   /// The size limits for lines, the header section and chunk framing (400, 414 or 431).
   package var message = HTTPLimits()
@@ -9,21 +10,24 @@ package struct HTTPServerLimits: Sendable {
   /// Further connections wait or get 503. The default is at most half of the file descriptor limit, so that descriptors
   /// remain for gossip and outgoing connections.
   package var connections = min(Self.maxConnections, ProcessSetup.openFileLimit / 2)
+  /// The default for `connections` if the file descriptor limit is high enough.
   static let maxConnections = 20_000
   /// How long a new connection waits for a slot when all connections are busy, before it gets 503. It is also the time
   /// that a new connection has to send its first request before it can be evicted as idle.
   package var acceptTimeout: Duration = .seconds(2)
   /// The maximum number of connections per client address: half of the total, so that one client cannot lock out the
-  /// others (503). Loopback addresses are exempt.
+  /// others (503). It applies only if authentication is enabled, and loopback addresses are exempt.
   package var connectionsPerAddress: Int { max(1, connections / 2) }
-  /// The maximum number of connections in lingering close, including rejected ones, in addition to `connections`.
-  /// Further ones are closed immediately, which can cause the client to lose the last response.
+  /// The maximum number of connections in lingering close, which wait for the client to read the last response and
+  /// close its side. They include rejected connections, and do not count toward `connections`. Further ones are closed
+  /// immediately, which can cause the client to lose the last response.
   package var lingering = min(2_500, ProcessSetup.openFileLimit / 16)
   /// The maximum time from the first byte of a request to the end of its head (408).
   package var headTimeout: Duration = .seconds(10)
   /// The time within which `bodyBytesPerTimeout` bytes or the end of the body must arrive while the handler is reading
   /// (408). Without this minimum rate, a client could hold a connection indefinitely by trickling bytes.
   package var bodyTimeout: Duration = .seconds(30)
+  /// The number of body bytes that must arrive to restart `bodyTimeout`.
   package var bodyBytesPerTimeout = 512
   /// The keep-alive timeout between requests. The connection is closed without a response.
   package var idleTimeout: Duration = .seconds(75)
@@ -42,10 +46,13 @@ package struct HTTPServerLimits: Sendable {
 
   package init() {}
 
-  /// - Parameter memory: the process's memory budget in bytes. One body of the maximum size fits regardless.
+  /// Creates the default limits, with `bufferedBytes` capped at a quarter of `memory`. The cap is at least 64 MiB, so
+  /// that one request body of the maximum size always fits.
+  ///
+  /// - Parameter memory: the process's memory budget in bytes.
   package init(memory: Int) { bufferedBytes = min(bufferedBytes, max(64 << 20, memory / 4)) }
 
-  /// A hint appended to the 503 if the open file limit is what caps `connections`; otherwise empty.
+  /// A hint for the "too many connections" response if the open file limit is what caps `connections`; otherwise empty.
   var fileLimitHint: String {
     guard connections < Self.maxConnections, connections == ProcessSetup.openFileLimit / 2 else { return "" }
     return " (its open file limit is \(ProcessSetup.openFileLimit); run `ulimit -n 65536` before starting it)"

@@ -1,8 +1,10 @@
 /// Response counters by route and status class. They are preallocated, so that counting a request is only an increment.
 struct RequestCounts {
+  /// The status classes 1xx to 5xx.
   private static let classes = 1...5
 
   private let routes: [String]
+  /// One counter per route and status class, grouped by route. The last group is for requests that matched no route.
   private var counts: [Int]
 
   init(routes: [String]) {
@@ -18,8 +20,8 @@ struct RequestCounts {
     if counts.indices.contains(index) { counts[index] += 1 }
   }
 
-  /// Writes the counters. The 2xx, 4xx and 5xx series are written even when zero, because Prometheus's `rate` misses
-  /// the initial value of a new series.
+  /// Writes the counters. The 2xx, 4xx and 5xx series are written even when zero, because Prometheus's `rate` would
+  /// miss the first responses of a series that first appears with a nonzero value.
   func write(into samples: inout MetricsWriter.Samples) {
     for (index, count) in counts.enumerated() {
       let route = index / Self.classes.count

@@ -1,15 +1,18 @@
 import Clockwork
 import Loop
 
-/// Response body bytes that have been written but do not yet fit in the connection's write queue. Copying a 60 MiB
-/// value into the queue in one step would block every other connection on the event loop.
+/// A queue of response body bytes that the handler has written but that do not yet fit in the connection's write queue.
+/// They are moved there in chunks, because copying a large body, such as 60 MiB, in one step would block every other
+/// connection on the event loop.
 struct ResponseBacklog {
-  /// The maximum size of a chunk. A write of at most this size bypasses an empty backlog.
+  /// The maximum size of a chunk. While the backlog is empty, `HTTPExchange` sends a write of at most this size
+  /// straight to the connection.
   static let maxChunkBytes = 128 << 10
 
   private var parts = FIFO<ArraySlice<UInt8>>()
   /// The number of bytes of the first part that have already been dequeued.
   private var start = 0
+  /// The number of bytes in the backlog.
   private(set) var bytes = 0
 
   var isEmpty: Bool { bytes == 0 }

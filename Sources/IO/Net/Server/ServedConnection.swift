@@ -14,7 +14,7 @@ protocol ServedConnection: AnyObject {
   var isEvictable: Bool { get }
   /// Closes the connection for a graceful shutdown as soon as nothing remains to be sent, which may be immediately.
   func closeWhenIdle()
-  /// Closes the connection immediately and notifies its exchange or delegate.
+  /// Closes the connection immediately, and notifies the `HTTPExchange` in progress or the `WebSocketDelegate`.
   func abort()
 }
 

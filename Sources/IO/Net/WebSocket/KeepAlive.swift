@@ -3,8 +3,8 @@ import Clockwork
 /// The WebSocket keepalive state machine (RFC 6455, section 5.5.2). It decides when to ping an idle peer and when to
 /// disconnect an unresponsive one.
 ///
-/// Any received data proves that the peer is alive, not only a pong. While reading is paused nothing can be received,
-/// so only the peer's progress in reading queued output is checked.
+/// Any received data proves that the peer is alive, not only a pong. While this side has paused reading, it cannot
+/// receive a pong, so it checks only that the peer keeps reading the queued output.
 struct KeepAlive {
   enum Verdict: Equatable {
     /// No action is needed before this time, whatever happens meanwhile.
@@ -17,13 +17,14 @@ struct KeepAlive {
   }
 
   private enum PingState {
+    // No ping is outstanding. The peer last sent data at this time.
     case received(at: Instant)
     case pingSent(at: Instant)
   }
 
   private let limits: WebSocketConnectionLimits
   private var pingState: PingState
-  /// The number of bytes sent at the last observed write progress, and the time of that observation.
+  /// The connection's total of sent bytes, and the last time that it was seen to grow or the write queue was empty.
   private var writeProgress: (bytes: Int, since: Instant)
 
   init(_ limits: WebSocketConnectionLimits, at now: Instant) {
@@ -34,6 +35,12 @@ struct KeepAlive {
 
   mutating func received(at now: Instant) { pingState = .received(at: now) }
 
+  /// Returns the action that is due at `now`.
+  ///
+  /// - Parameters:
+  ///   - sentBytes: the total number of bytes sent on the connection.
+  ///   - queuedBytes: the number of bytes waiting to be sent.
+  ///   - isReading: false while this side has paused reading.
   mutating func check(at now: Instant, sentBytes: Int, queuedBytes: Int, isReading: Bool) -> Verdict {
     // A slow reader is allowed. Only one that has made no progress is disconnected.
     if queuedBytes == 0 || sentBytes != writeProgress.bytes { writeProgress = (sentBytes, now) }
@@ -48,7 +55,8 @@ struct KeepAlive {
       return .ping
     case .pingSent(let time):
       let due = time + limits.pongTimeout
-      // A pong does not reschedule the timer, so check again no later than the next ping could be due.
+      // The caller does not reschedule its timer when the pong arrives. The wait is therefore at most `pingInterval`,
+      // so that the next ping is not late if the pong arrives right away.
       return due > now ? .wait(until: min(due, now + limits.pingInterval, writeDeadline)) : .pongTimedOut
     }
   }

@@ -2,17 +2,19 @@ import Clockwork
 import HTTP
 import Loop
 
-/// Outgoing WebSocket messages that do not yet fit in the connection's write queue. Each is sent in fragments as fast
-/// as the peer reads, so a 60 MiB value is not copied into the queue in one step and pongs can be sent between
-/// fragments.
+/// A queue of outgoing WebSocket messages that do not yet fit in the connection's write queue. Each is sent in
+/// fragments as fast as the peer reads, so a large message, such as 60 MiB, is not copied into the write queue in one
+/// step, and pongs can be sent between fragments.
 struct MessageBacklog {
-  /// The maximum size of a fragment. A message of at most this size bypasses an empty backlog.
+  /// The maximum size of a fragment. While the backlog is empty, `WebSocketConnection` writes a message of at most this
+  /// size straight to the connection.
   static let maxFragmentBytes = 128 << 10
 
   private struct Message {
     let isText: Bool
     /// The payload, in non-empty parts. Bytes are removed as they are sent.
     var parts: [ArraySlice<UInt8>]
+    // The index of the first part that still has unsent bytes.
     var next = 0
     var hasBegun = false
   }
@@ -20,6 +22,7 @@ struct MessageBacklog {
   private var messages = FIFO<Message>()
   /// The message that is partly sent.
   private var current: Message?
+  /// The number of unsent payload bytes.
   private(set) var bytes = 0
 
   var isEmpty: Bool { current == nil && messages.isEmpty }

@@ -4,10 +4,10 @@ package import Loop
 
 /// The server side of a WebSocket (RFC 6455) on an upgraded HTTP connection. It sends and delivers complete messages.
 ///
-/// While the write queue is congested, no messages are delivered, so replies can overfill the queue by at most the
-/// reply to one message. The owner can still send, and should check `isCongested` first. This class sends and responds
-/// to pings itself, even during congestion, because a peer that is receiving a lot of data over a slow link would
-/// otherwise time out.
+/// While the write queue is congested, no incoming messages are delivered to the delegate, so its replies can overfill
+/// the queue by at most the reply to one message. Sending remains possible, so check `isCongested` first. This class
+/// sends and responds to pings itself, even during congestion, because a peer that is receiving a lot of data over a
+/// slow link would otherwise time out.
 package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection, @unchecked Sendable {
   // Guarded by: the event loop's thread. Each entry point asserts it or is called by the TCP connection.
   private enum State {
@@ -20,26 +20,31 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     case closed
   }
 
-  /// The maximum size of a ping frame in bytes, including its header.
+  /// The maximum size of a ping frame from a client: 2 bytes of header, 4 of masking key and 125 of payload.
   private static let maxPingFrameBytes = 131
 
   private let connection: TCPConnection
   private let server: HTTPServer
+  /// The client that authenticated in the handshake request, or nil if no authentication was required.
   let caller: Caller?
   private var limits: WebSocketConnectionLimits { server.limits.webSocket }
   private var state = State.opening
+  /// The protocol state machine, which parses and encodes frames and performs no I/O.
   private var machine: WebSocketMachine
   private var input = WebSocketInputBuffer()
   private var backlog = MessageBacklog()
   /// The Close frame to send once the backlog is empty.
   private var pendingClose: WebSocketClose?
   private var isPaused = false
+  /// Whether the parser loop is running. The delegate is called from that loop and may call back into this object,
+  /// which must not start the loop again.
   private var isAdvancing = false
   private var keepAlive: KeepAlive
   private var timer: LoopTimer?
   /// The number of bytes of incomplete or unprocessed messages that are charged to the server's memory budget.
   private var reservedBytes = 0
-  /// The size of the message that the delegate was handling when it paused.
+  /// The size of the message that the delegate was handling when it called `pause()`. It stays charged to the memory
+  /// budget until `resume()`.
   private var pausedBytes = 0
   /// The deadline for the rest of a partly received message.
   private var messageDeadline: Instant?
@@ -91,7 +96,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
 
   package func send(binary: some Collection<UInt8>) { send(binary, isText: false) }
 
-  /// Queues one text message that consists of `parts`. If there are several, they are copied only as the peer reads.
+  /// Queues one text message that is the concatenation of `parts`. If there are several parts, they are copied into the
+  /// write queue gradually, as the peer reads.
   package func send(textIn parts: [ArraySlice<UInt8>]) {
     guard parts.count > 1 else { return send(text: parts.first ?? []) }
     loop.assertCurrent()
@@ -178,8 +184,9 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     }
   }
 
-  /// Whether to keep reading while delivery is paused, in order to respond to pings. Reading stops once more input is
-  /// buffered than an incomplete ping could account for, or if the peer is not reading the pongs.
+  /// Whether to keep reading while message delivery is paused, in order to respond to pings. Reading stops once the
+  /// unparsed input is too long to be an incomplete ping, because it must then start with a frame that has to wait. It
+  /// also stops if the write queue is far over its limit, so that pongs do not pile up for a peer that does not read.
   private var shouldReadPings: Bool {
     input.range.count < Self.maxPingFrameBytes && connection.queuedBytes < 2 * LoopLimits.highWatermark
   }
@@ -219,6 +226,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     }
   }
 
+  /// Parses frames and delivers messages while the delegate can take them. Returns the number of bytes consumed.
   private func advance(_ bytes: Span<UInt8>) -> Int {
     isAdvancing = true
     defer { isAdvancing = false }
@@ -239,6 +247,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     return offset
   }
 
+  /// Processes the pings and pongs at `offset` while message delivery is paused. Stops at any other frame.
   private func respondToPings(in bytes: Span<UInt8>, _ offset: inout Int) {
     if case .closed = state { return }
     while connection.queuedBytes < 2 * LoopLimits.highWatermark, let end = machine.endOfPing(in: bytes, at: offset) {
@@ -261,6 +270,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     if case .closing = state { true } else { queuedBytes > 0 }
   }
 
+  /// Asks the delegate to close the socket, because the server is shutting down.
   func closeWhenIdle() {
     if case .open(let delegate) = state { delegate.socketShouldClose(self) }
   }

@@ -1,5 +1,6 @@
-/// A buffer of received bytes that have not been parsed yet. It is compacted only when more than half has been
-/// consumed, so many small messages received together cost no more than the same messages received one by one.
+/// A buffer of received bytes that have not been parsed yet. Consumed bytes are removed from its front only when they
+/// make up more than half of it. Removing them after every message would take quadratic time when many small messages
+/// arrive together.
 struct WebSocketInputBuffer {
   private(set) var bytes: [UInt8] = []
   private var start = 0
