@@ -10,7 +10,8 @@ import Net
 package enum ClusterFlags {
   /// The maximum length of a member name in bytes. Names appear in URLs, logs and metric labels.
   private static let nameLimit = 128
-  /// The maximum length of a gossip label in bytes. Each packet encodes the length in one byte.
+  /// The maximum length in bytes of the gossip label, which separates clusters. Each gossip packet carries the label
+  /// and encodes its length in one byte.
   private static let labelLimit = 255
 
   package static func declarations(for role: MemberRole) -> [Flag] {
@@ -69,6 +70,7 @@ package enum ClusterFlags {
     options.allowedHosts = try allowedHosts(flags)
     try parseCredentials(&options, flags, role)
     options.targets = try targets(flags)
+    // On a member that authenticates its clients, tasks may not reach local and cluster-internal addresses (SSRF).
     options.targets.deniesLocalTargets = options.credentials.tokens != nil || options.credentials.caBundle != nil
     options.membership.isSecured =
       options.targets.deniesLocalTargets && options.credentials.certificate != nil
@@ -121,7 +123,8 @@ package enum ClusterFlags {
     if credentials.caBundle != nil, credentials.certificate == nil {
       throw flags.error("tls-client-ca", "needs --tls-cert and --tls-key, too")
     }
-    // A coordinator authenticates to nodes with its client certificate, so a secured node without a CA would reject it.
+    // A coordinator authenticates to nodes with its client certificate. A node that has credentials but no CA bundle
+    // could not verify that certificate, so this configuration is an error.
     guard role == .node, !credentials.isEmpty, credentials.caBundle == nil else { return }
     throw flags.error(
       credentials.tokens == nil ? "tls-cert" : "token-file",
@@ -129,6 +132,7 @@ package enum ClusterFlags {
         + "sets all three")
   }
 
+  /// Parses `--allow-target` and `--deny-target`, which restrict the destinations of the requests that tasks make.
   private static func targets(_ flags: ScannedFlags) throws(UsageError) -> TargetRules {
     func patterns(_ name: String) throws(UsageError) -> [TargetRules.Pattern] {
       var all: [TargetRules.Pattern] = []
@@ -160,7 +164,7 @@ package enum ClusterFlags {
   /// Parses an advertised `HOST[:PORT]`. The port is 0 if the flag omits it.
   private static func advertised(_ flag: String, _ flags: ScannedFlags) throws(UsageError) -> Authority? {
     guard let text = flags.text(flag) else { return nil }
-    // Without a port, brackets are optional around any host.
+    // If there is no port, the host may be written with or without brackets, even if it is an IPv6 address.
     let bare = text.hasPrefix("[") && text.hasSuffix("]") ? String(text.dropFirst().dropLast()) : text
     guard let authority = Authority(bare, defaultPort: 0) ?? Authority("[\(bare)]", defaultPort: 0) else {
       throw flags.error(flag, "'\(text)' is not a valid HOST or HOST:PORT")

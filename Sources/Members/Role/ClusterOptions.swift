@@ -40,8 +40,8 @@ package struct ClusterOptions: Sendable {
   package var memory = MachineMemory.bytes / 2
   /// The time that running tasks have to finish after SIGTERM.
   package var drainTimeout: Duration = .seconds(30)
-  /// The grace period for which a coordinator waits for an unreachable node's non-repeatable tasks, and for which a
-  /// node keeps running tasks without their coordinator.
+  /// The grace period after a node and its coordinator lose contact. For this long, the node keeps running its tasks,
+  /// and the coordinator waits for those that are not safe to run twice (non-repeatable tasks).
   package var grace: Duration = .seconds(60)
 
   /// Creates the default options for `role`.

@@ -36,8 +36,8 @@ package struct ReadyLine: Sendable {
     return writer.bytes
   }
 
-  /// Notifies systemd if `NOTIFY_SOCKET` is set, and writes the whole line to standard output, immediately or as soon
-  /// as that is writable.
+  /// Notifies systemd if `NOTIFY_SOCKET` is set, and writes the whole line to standard output. If standard output is
+  /// not writable, logs a warning and writes the line as soon as it is.
   package func write(log: Log) {
     ReadyNotification.send(socket: FlagScanner.environment("NOTIFY_SOCKET"), log: log)
     StandardOutput.write(bytes) {

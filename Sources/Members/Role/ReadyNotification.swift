@@ -1,8 +1,8 @@
 import Glibc
 import Loop
 
-/// The systemd readiness notification (sd_notify(3)). A `Type=notify` unit counts as started only after it, so units
-/// ordered after this one find the member listening.
+/// The systemd readiness notification (sd_notify(3)). systemd considers a `Type=notify` unit started only once it has
+/// sent this notification, so units that are ordered after it start only when this process is listening.
 enum ReadyNotification {
   /// Sends `READY=1` to the socket at `path`, the value of `NOTIFY_SOCKET`. Does nothing if that is unset or empty.
   static func send(socket path: String?, log: Log) {

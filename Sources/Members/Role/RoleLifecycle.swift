@@ -5,24 +5,25 @@ package import Gossip
 package import Loop
 package import Net
 
-/// The process lifecycle of a node or coordinator: set up, start, report readiness, serve until a stop is requested,
-/// drain, leave the cluster and exit.
+/// The process lifecycle of a cluster member in either role, node or coordinator: set up, start, report readiness,
+/// serve until a stop is requested, drain, leave the cluster and exit.
 ///
 ///     RoleLifecycle.run(options, role: .node) { lifecycle in … return RoleLifecycle.Running(…) }
 ///
 /// Guarded by: the loop's thread; other threads only schedule work on the loop.
 package final class RoleLifecycle: @unchecked Sendable {
-  /// A started role: its membership, its API address and its shutdown callbacks.
+  /// A node or coordinator that has started: its cluster membership, its API address and its shutdown callbacks.
   package struct Running: Sendable {
     package let membership: Membership
     /// The bound address of the role's HTTP API.
     package let http: SocketAddress
-    /// Stops accepting work and returns when running work has finished. Its task is cancelled after the drain timeout.
+    /// Stops accepting work and returns when running work has finished. The Swift task that calls it is canceled after
+    /// the drain timeout.
     package let drain: @Sendable () async -> Void
     /// Closes the role's remaining resources. Called after the member has left the cluster.
     package let close: @Sendable () async -> Void
-    /// Returns the number of unfinished tasks that were submitted directly to this member, which no other member knows
-    /// about. Called on the loop.
+    /// Returns the number of unfinished direct tasks: those that clients submitted to this node and not through a
+    /// coordinator, so that no other member knows about them. Called on the loop.
     package let directTasks: @Sendable () -> Int
 
     package init(
@@ -38,6 +39,7 @@ package final class RoleLifecycle: @unchecked Sendable {
   }
 
   private enum State {
+    // `mustStop` is true if a stop was requested during startup.
     case starting(mustStop: Bool)
     case running(Running)
     case stopping
@@ -50,18 +52,22 @@ package final class RoleLifecycle: @unchecked Sendable {
   package let loop: EventLoop
   package let log: Log
   package let credentials: MemberCredentials
-  /// Enforces the target rules on tasks' requests; nil if there are no rules.
+  /// The SSRF guard, which restricts the destinations of the requests that tasks make; nil if there are no
+  /// restrictions.
   package let targets: TargetGuard?
   private var state = State.starting(mustStop: false)
-  /// The task that starts the role, which may wait for minutes.
+  /// The Swift task that starts the role. It is kept so that a stop request can cancel it, since startup can take
+  /// minutes.
   private var start: Task<Void, Never>?
   private var signals: Signals?
   private var stopSignals = StopSignals()
   private var orphans: OrphanReaper?
+  /// The timer for the next update of the SSRF guard's list of member addresses.
   private var targetsTimer: LoopTimer?
   private var ownListeners: [SocketAddress] = []
   /// Terminates the process immediately with the given exit status, without cleanup.
   private let abort: (Int32) -> Void
+  /// Announces that the member is ready. By default it prints the line to standard output.
   private let ready: (ReadyLine) -> Void
 
   init(
@@ -206,7 +212,8 @@ package final class RoleLifecycle: @unchecked Sendable {
       ])
   }
 
-  /// Tracks the member list, so that tasks cannot reach members' ports and coordinators' certificates are authorized.
+  /// Observes the member list for two purposes: to keep the SSRF guard's list of member addresses current, and to learn
+  /// which members are coordinators, whose certificates grant more access.
   private func watchMembers(_ membership: Membership) {
     credentials.attach(to: membership)
     for member in membership.members { credentials.recordIfCoordinator(member) }
@@ -221,8 +228,8 @@ package final class RoleLifecycle: @unchecked Sendable {
     }
   }
 
-  /// Records this member's listen addresses for the target guard. With a wildcard address or a mapped port, they
-  /// include addresses that it does not advertise.
+  /// Records this member's listen addresses, so that the SSRF guard can deny tasks access to them. The member list is
+  /// not enough: with a wildcard address or a mapped port, a member listens on addresses that it does not advertise.
   private func recordOwnListeners(_ bound: [SocketAddress]) {
     ownListeners = bound.flatMap { address in
       address.isUnspecified ? LocalAddresses.all.map { $0.address.with(port: address.port) } : [address]
@@ -254,8 +261,8 @@ package final class RoleLifecycle: @unchecked Sendable {
       ["open_files": "\(files)", "effect": "tasks wait for a free connection", "way_out": "ulimit -n 65536"])
   }
 
-  /// Shuts down after losing a name conflict. No leave message is sent, because it would apply to the member that keeps
-  /// the name.
+  /// Shuts down because another member has the same name and keeps it. No leave message is sent, because the cluster
+  /// would apply it to that other member.
   private func exitAfterNameConflict(_ running: Running) {
     guard case .running = state else { return }
     state = .stopping
@@ -335,8 +342,9 @@ package final class RoleLifecycle: @unchecked Sendable {
     }
   }
 
-  /// Gossips the number of direct tasks that the drain left unfinished, then waits for the update to spread, because
-  /// the leave message replaces it in the broadcast queue.
+  /// Gossips the number of direct tasks that the drain left unfinished, then waits three gossip intervals for the
+  /// update to spread. Without the wait, the leave message that follows would replace the update in the broadcast
+  /// queue.
   private func announceLostTasks(_ running: Running) async {
     guard case let count = running.directTasks(), count > 0 else { return }
     running.membership.updateMeta { $0.lostDirectTasks = count }

@@ -42,8 +42,8 @@ package struct CADirectory: Sendable {
 
   /// Locates an existing CA directory.
   ///
-  /// - Parameter given: the path from `--secure`. If nil, the working directory is used if it contains a CA, or else
-  ///   its only subdirectory that does.
+  /// - Parameter given: the path from `--secure`. If nil, the working directory is used if it contains a CA. Otherwise
+  ///   exactly one of its subdirectories must contain a CA, and that one is used.
   package init(finding given: String?) throws(UsageError) {
     func containsCA(_ path: String) -> Bool { Directory.exists("\(path)/\(Name.caKey)") }
     if let given {
@@ -69,7 +69,8 @@ package struct CADirectory: Sendable {
   /// Issues a member certificate and writes the member's credentials directory.
   ///
   /// - Parameters:
-  ///   - member: the member's name, or a pattern with one `*`.
+  ///   - member: the member's name, or a pattern with one `*`, such as `node-*`, for a certificate that several members
+  ///     share.
   ///   - hosts: additional host names and IP addresses that clients connect to.
   /// - Returns: the path of the credentials directory, to be copied to the member.
   package func issue(to member: String, hosts: [String]) throws(UsageError) -> String {
@@ -251,6 +252,7 @@ package struct CADirectory: Sendable {
     do throws(TLSFailure) { return try body() } catch { throw UsageError(error.text) }
   }
 
+  /// Returns whether `text` has the syntax of a DNS host name.
   private static func isHost(_ text: String) -> Bool {
     !text.isEmpty && text.utf8.count <= 253 && !text.hasPrefix("-") && !text.hasPrefix(".")
       && text.utf8.allSatisfy { byte in

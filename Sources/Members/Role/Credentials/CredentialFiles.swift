@@ -19,10 +19,13 @@ package struct CredentialFiles: Sendable, Equatable {
   package var key: String?
   /// The CA bundle for verifying other members' certificates (mTLS).
   package var caBundle: String?
+  /// The file that lists the accepted API tokens.
   package var tokens: String?
 
   package init() {}
 
+  /// Uses the standard file names in `directory`, the value of `--secure`.
+  ///
   /// - Throws: a usage error if `directory` is not a member's credentials directory.
   init(secure directory: String) throws(UsageError) {
     func usageError(_ why: String) -> UsageError { UsageError(origin: "flag --secure", reason: "\(directory) \(why)") }

@@ -5,16 +5,20 @@ import Loop
 import Net
 import TLS
 
-/// A member's credentials as loaded from their files: TLS certificate, private key, CA bundle and tokens. They are
-/// loaded together, so an inconsistent update has no effect.
+/// A cluster member's credentials as loaded from their files: TLS certificate, private key, CA bundle and API tokens.
+/// Loading is all or nothing, so a reload that finds an invalid file or a mismatched key changes none of them.
 struct LoadedCredentials: Sendable {
   private static let maxFileBytes = 1 << 20
 
+  /// The TLS context of the member's HTTP server, or nil if the member has no certificate.
   let tls: TLSContext?
   /// The member names that the certificate is valid for.
   let names: CertifiedNames?
+  /// The host names and IP addresses that the certificate is valid for.
   let hosts: [String]
+  /// The expiry times of the member's certificate and, if it is in the CA bundle, of the issuing CA's.
   let expiries: [CertificateExpiry]
+  /// The client-side mTLS credentials for requests to other members, or nil without a certificate and a CA bundle.
   let tlsCredentials: MemberRequestBuilder.TLSCredentials?
   let tokens: TokenList?
 
@@ -28,10 +32,12 @@ struct LoadedCredentials: Sendable {
     tokens = nil
   }
 
+  /// Returns whether the member's own certificate has expired. The CA's is not considered.
   func hasExpired(at now: Timestamp) -> Bool { expiries.contains { $0.kind == .member && $0.time <= now } }
 
-  /// With mTLS, takes the member's name from its certificate, or checks that `--name` matches it. Other members
-  /// authenticate a member by the name in its certificate.
+  /// Sets the member's name in `membership` from its certificate or, if `--name` was given, checks that the certificate
+  /// covers that name. Does nothing without mTLS. The two must agree, because other members authenticate a member by
+  /// the name in its certificate.
   func name(_ membership: inout MembershipOptions) throws(UsageError) {
     guard let names, tlsCredentials != nil, let first = names.patterns.first else { return }
     guard let name = membership.name else {
@@ -89,6 +95,7 @@ struct LoadedCredentials: Sendable {
     }
   }
 
+  /// The HTTP response to a client that sends plaintext to the TLS port.
   private static let plaintextResponse: [UInt8] = {
     let problem = Problem(
       status: 400, code: "tls_needed", title: "This port requires TLS",

@@ -21,10 +21,11 @@ package final class MemberCredentials: @unchecked Sendable {
   private var loaded: LoadedCredentials
   private weak var server: HTTPServer?
   private var isReloading = false
+  /// Whether a reload was requested during another one, and must run after it.
   private var isReloadPending = false
   /// The cluster membership; nil until the member has started.
   private weak var membership: Membership?
-  /// The known coordinators, whose certificates grant the operate role on a node.
+  /// The known coordinators. If this member is a node, their certificates grant the `operate` role.
   private let coordinators: Coordinators
   private var timer: LoopTimer?
 
@@ -36,8 +37,9 @@ package final class MemberCredentials: @unchecked Sendable {
     requestBuilder = MemberRequestBuilder(tlsCredentials: loaded.tlsCredentials)
     let coordinators = Coordinators()
     self.coordinators = coordinators
-    // Map client certificates to access roles. A node grants operate to coordinators and read to other members. A
-    // coordinator grants read, or operate if it has no tokens and certificates are its only authentication.
+    // The closure below maps a client certificate to an access role. A node grants `operate` to coordinators and `read`
+    // to other members. A coordinator with tokens grants only `read`. A coordinator without tokens grants `operate`,
+    // because certificates are then its only means of authentication.
     let hasMutualTLS = loaded.tlsCredentials != nil
     let hasTokens = loaded.tokens != nil
     authenticator =
@@ -54,7 +56,9 @@ package final class MemberCredentials: @unchecked Sendable {
   package var requiresAuthentication: Bool { authenticator != nil }
   var usesTLS: Bool { loaded.tls != nil }
 
-  /// Returns the URL at which clients reach this member. With TLS, its host must be one that the certificate names.
+  /// Returns the URL at which clients reach this member, given its `name` and its HTTP address. With TLS, clients
+  /// verify the URL's host against the certificate, so `name` is used as the host if the certificate does not list the
+  /// address's host.
   package func url(of name: String, at authority: Authority) -> String {
     guard usesTLS else { return "http://\(authority)" }
     let host = loaded.hosts.contains(authority.host) ? authority.host : name
