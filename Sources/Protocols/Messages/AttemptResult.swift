@@ -1,14 +1,18 @@
 /// The reason why a task failed. The API contract defines this closed set of codes.
 package enum ErrorCode: String, CaseIterable, Sendable {
+  /// `lost` means that the connection broke after the request was sent, or that the node was lost.
   case timeout, lost
   case unknownTask = "unknown_task"
   case badArguments = "bad_arguments"
   case connect, dns, tls
   case httpStatus = "http_status"
   case tooLarge = "too_large"
+  /// A check in the task failed.
   case assertion
   case workerCrashed = "worker_crashed"
+  /// `rejected` means that the task was refused before it started, or that it crashes its nodes.
   case rejected, deadline
+  /// The destination is blocked by SSRF protection.
   case forbiddenTarget = "forbidden_target"
   case `internal`
 }
@@ -21,12 +25,12 @@ package struct AttemptResult: Sendable {
     case ok(ArraySlice<UInt8>)
     /// The attempt failed. The case is indirect because its payload is large and rare.
     indirect case error(AttemptError)
+    /// The attempt was canceled. `mayHaveActed` is false only if it certainly had no side effects.
     case cancelled(mayHaveActed: Bool)
-    // Only the coordinator creates the following cases; a node never reports them.
-    /// The task was not sent with its shard, so its state is unchanged.
+    /// The task was not sent with its shard, so its state is unchanged. Only the coordinator creates this case.
     case notBegun
     /// The task can never be sent, because the coordinator's journal has lost it. The payload is the error object as
-    /// JSON.
+    /// JSON. Only the coordinator creates this case.
     case lostTask(ArraySlice<UInt8>)
   }
 
@@ -38,7 +42,8 @@ package struct AttemptResult: Sendable {
   package var durationMilliseconds: Double
   /// The part of `startedMilliseconds` that was spent waiting for a connection or a worker process.
   package var heldMilliseconds: Double
-  /// How long after its `start_at` or `wait_until` time the task acted; nil if it had neither.
+  /// How long after its scheduled time (`start_at` or `wait_until`) the task started or sent its request; nil if it had
+  /// no scheduled time.
   package var lateMilliseconds: Double?
   /// The number of additional attempts that a flow (a multi-step task) used up by retrying individual steps.
   package var stepRetries = 0
@@ -68,25 +73,26 @@ package struct AttemptError: Sendable {
   package var isRetryable: Bool
   /// Whether the attempt may have had side effects. False only if it certainly had none.
   package var mayHaveActed: Bool
-  /// False if the node could not start the task: no attempt was made, and the task is sent to another node. A task that
-  /// did run can fail with the same `code`, so the code alone does not show this.
+  /// False if the node could not start the task: no attempt was made, and the task is sent to another node. `code`
+  /// alone does not show this, because a task that did run can fail with the same code.
   package var hasBegun: Bool
   /// The delay that the server requested before a retry.
   package var retryAfter: Duration?
-  /// Whether the attempt does not count toward the task's attempts, because the host was down under an adaptive limit.
+  /// Whether the attempt does not count toward the task's maximum number of attempts. This happens when the target host
+  /// is down and the task has an adaptive rate limit, which waits for the host to recover.
   package var isExcused: Bool
-  /// Whether the server rejected the credentials, which counts toward the batch's `stop_after`.
+  /// Whether the server rejected the credentials. Such failures count toward the batch's `stop_after` threshold.
   package var isAccessDenied = false
   /// Whether the batch must pause, because none of its tasks can succeed until an operator intervenes.
   package var pausesBatch = false
-  /// The download directory store that failed, if `pausesBatch` is set. Other nodes have their own disks and may still
-  /// succeed.
+  /// The name of the directory store (a node's local destination for downloads) that failed, if `pausesBatch` is set.
+  /// Other nodes have their own disks and may still succeed.
   package var failedStore: String?
   /// Whether a response head arrived before the timeout or connection loss, which shows that the node can reach the
   /// host.
   package var hadResponse = false
-  /// Whether the worker failed to load the task's `ShippedCode`. Other nodes have different packages installed and may
-  /// still succeed.
+  /// Whether the worker process failed to load the code that was uploaded for the task (`ShippedCode`). Other nodes may
+  /// have different packages installed and still succeed.
   package var hasFailedToLoad = false
 
   package init(

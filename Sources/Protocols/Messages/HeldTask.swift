@@ -1,6 +1,9 @@
 /// The reason why a node has not started a task yet.
 package enum HoldReason: String, CaseIterable, Sendable {
+  /// The task waits for, respectively: free capacity on the node, its rate or concurrency limit, the end of a backoff
+  /// for its host, a DNS lookup, or a connection.
   case capacity, limit, backoff, dns, connection
+  /// The task waits for its target host to recover from an outage.
   case hostDown = "host_down"
 }
 

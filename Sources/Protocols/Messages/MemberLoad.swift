@@ -2,6 +2,7 @@ package import JSON
 
 /// A node's load and capabilities as of the last poll: the response body of `GET /status`.
 package struct MemberLoad: Equatable, Sendable {
+  /// The maximum number of tasks that the node runs concurrently.
   package var capacity: Int
   package var running: Int
   package var queued: Int
@@ -10,11 +11,15 @@ package struct MemberLoad: Equatable, Sendable {
   package var done: Int
   package var failed: Int
   package var ratePerSecond: Double
+  /// The lag of the node's event loops.
   package var loopLagMilliseconds: Double
+  /// Whether the event loop lag exceeds the node's threshold for being slow.
   package var isSlow: Bool
+  /// Whether the node is draining: it accepts no new tasks.
   package var isDraining: Bool
   package var taskTypes: [String]
-  /// The number of tasks that each of the node's workers can run concurrently, by worker name.
+  /// The number of tasks that each of the node's workers (external programs that run tasks) can run concurrently, by
+  /// worker name.
   package var workerSlots: [String: Int] = [:]
   /// The task types whose tasks are safe to run more than once.
   package var repeatableTypes: [String] = []
@@ -22,13 +27,14 @@ package struct MemberLoad: Equatable, Sendable {
   package var connectionsPerHost: Int?
   /// The `MessageVersion` that the node supports.
   package var version = 1
-  /// The names of the stores that the node's tasks may save downloads to.
+  /// The names of the stores (named storage locations for files) that the node's tasks may save downloads to.
   package var stores: [String] = []
   /// The names of the stores that the node's tasks may upload from.
   package var readStores: [String] = []
   /// An ID that changes each time the node starts; nil for older releases.
   package var process: Int?
-  /// The ID of the node's `ShardHistory`; nil for older releases.
+  /// The ID of the node's `ShardHistory`, its record of the groups of tasks that it has accepted; nil for older
+  /// releases.
   package var shardHistory: UInt64?
   /// The node's wall-clock time when it responded, since the Unix epoch; nil for older releases.
   package var clockMicroseconds: Int64?

@@ -15,8 +15,8 @@ package struct MemberResources: Equatable, Sendable {
       self.totalBytes = clamped(totalBytes)
     }
 
-    /// Whether less than 1 GiB and less than 2% are free. Either threshold alone would flag a small empty disk, or a
-    /// large one with plenty of space.
+    /// Whether the free space is both below 1 GiB and below 2% of the disk. The first threshold alone would flag a
+    /// small empty disk, and the second alone a large disk with plenty of space.
     package var isNearlyFull: Bool { freeBytes < 1 << 30 && freeBytes * 50 < totalBytes }
   }
 
@@ -56,6 +56,7 @@ package struct MemberResources: Equatable, Sendable {
       memoryLimitBytes: limit, stores: stores)
   }
 
+  /// Whether more than 90% of the memory limit is in use.
   package var isLowOnMemory: Bool { memoryLimitBytes > 0 && memoryBytes * 10 > memoryLimitBytes * 9 }
 
   /// Writes the `resources` member into an open object.

@@ -36,11 +36,11 @@ package enum MessageVersion {
   package static let cache = 16
   /// The first version with `::json()`.
   package static let embeddedJSON = 15
-  /// The first version with templates in shards.
+  /// The first version that accepts tasks in a shard as variants of a template line (`ShardVariant`).
   package static let templates = 14
   /// The first version that writes Markdown.
   package static let markdown = 13
-  /// The first version that keeps the names of downloads distinct across stores.
+  /// The first version with `save.shared_names`, which gives distinct paths to downloads of the same name.
   package static let sharedNames = 12
   /// The first version with `cookies`, which logins require.
   package static let cookies = 11
@@ -48,17 +48,17 @@ package enum MessageVersion {
   package static let items = 10
   /// The first version with the second revision of the crawl rules.
   package static let crawlRevision = 9
-  /// The first version with named checks.
+  /// The first version whose sanity checks can be ignored by name (`ignore_checks`).
   package static let checks = 8
-  /// The first version with the fetch pipeline.
+  /// The first version that combines `save` with `extract`, `next` and flows, and that uploads stored files.
   package static let pipeline = 7
   /// The first version with CSS selectors, with branches, loops and links in flows, and with `TaskAdditions`.
   package static let scraping = 6
-  /// The first version with `/claims`.
+  /// The first version with `/claims`, by which a node fences replaced coordinators.
   package static let claims = 5
   /// The first version with secrets, start times, OAuth 2 and stores.
   package static let jobs = 4
-  /// The first version with start reports and leases.
+  /// The first version that reports when it starts a shard's tasks, and enforces rate limits under leases.
   package static let leases = 3
   /// The name of the query parameter and the JSON member that carry the version.
   package static let name = "messages"

@@ -17,6 +17,7 @@ package struct QueryParameterError: Error, Equatable {
 }
 
 extension Query {
+  /// Parses the named parameter as a non-negative integer. A missing parameter counts as 0.
   func number(_ name: String) throws(QueryParameterError) -> Int {
     let text = self[name] ?? "0"
     guard let number = Int(text), number >= 0 else {
@@ -25,6 +26,7 @@ extension Query {
     return number
   }
 
+  /// Parses the named parameter, which is required, as a UUIDv7.
   func identifier(_ name: String) throws(QueryParameterError) -> UUIDv7 {
     try Self.identifier(self[name] ?? "", of: name)
   }

@@ -64,7 +64,8 @@ package struct RetainedShard: Sendable, Equatable {
 
   /// Writes this shard as one element of the list.
   ///
-  /// - Parameter batch: The batch ID as the coordinator sent it.
+  /// - Parameter batch: The batch ID as the coordinator sent it. It is written instead of `self.batch`, which holds
+  ///   only IDs that are UUIDs.
   package func write(batch: String?, coordinator: String, into writer: inout JSONWriter) {
     writer.object { object in
       object.member("id", id.text)

@@ -2,12 +2,12 @@ package import HTTP
 
 /// A request to cancel all or part of a shard (a group of tasks sent to one node): the query of `DELETE /shards/{id}`.
 package struct ShardCancellation: Sendable, Equatable {
-  /// The batch indexes of the tasks to cancel; nil for the whole shard.
+  /// The tasks to cancel, by their index in the batch; nil for the whole shard.
   package let indexes: [Int]?
   /// Whether the node must keep the results if the shard has already finished.
   package let keepsResults: Bool
-  /// Whether only tasks that have not started are affected. The node reports each of them as returned, so that the
-  /// coordinator can send it to another node.
+  /// Whether only tasks that have not started are canceled. The node hands each of them back to the coordinator, which
+  /// can then send it to another node.
   package let returnsUnstarted: Bool
 
   package init(indexes: [Int]? = nil, keepsResults: Bool, returnsUnstarted: Bool = false) {

@@ -3,15 +3,17 @@ package import Clockwork
 /// A bounded record of the shards (groups of tasks) that one node process has accepted. It lets the node prove that it
 /// never accepted a given shard, so that the coordinator can resend the tasks without running them twice.
 ///
-/// A shard stays recorded even after it is acknowledged, evicted or expired, and the proof needs no clock. Evicting an
-/// ID from the bounded set raises `floor`, and nothing can be proven about IDs at or below that.
+/// A shard's ID stays recorded after the node has discarded the shard itself, and the proof needs no clock. When the
+/// record is full, the oldest ID is evicted and `floor` is raised to it; nothing can be proven about IDs at or below
+/// `floor`.
 package struct ShardHistory: Sendable {
-  /// An ID that is unique to this process. A coordinator journals it with its intent to send tasks that must not run
-  /// twice.
+  /// An ID that is unique to this node process. Before a coordinator sends tasks that must not run twice, it writes
+  /// this ID to its journal, so that it can later check that a proof comes from the process that they were sent to.
   package let id: UInt64
   private let limit: Int
   private var recent: Set<UUIDv7> = []
   private var order = FIFO<UUIDv7>()
+  /// The greatest shard ID that has been evicted. Shard IDs sort by creation time.
   private var floor: UUIDv7?
 
   /// - Parameter limit: The maximum number of shard IDs that are remembered individually.

@@ -14,8 +14,8 @@ package enum ShardLine: Sendable {
   /// The last line, sent after all results.
   case end
 
-  /// The JSON nesting limit for a line. It exceeds the limit for a task's value, because the value is nested one level
-  /// inside the line.
+  /// The JSON nesting limit for a line. It exceeds the limit for a task's value, because the line wraps that value in
+  /// further JSON.
   private static let depth = JSONLimits.depth + 8
 
   /// Parses a line. Returns nil if it matches none of the cases.
@@ -72,9 +72,11 @@ package enum ShardLine: Sendable {
 
   // MARK: Writing
 
-  /// Writes a `held` line. It includes an empty `load` member, so that a coordinator of the first release treats it as
-  /// a load report. The reasons are in a separate member, which `MessageVersion` 2 ignores, run-length encoded as
-  /// `[reason, count]` pairs in the order of `held`.
+  /// Writes a `held` line, which lists the tasks that have not started.
+  ///
+  /// The line includes an empty `load` member, so that a coordinator of the first release, which does not know `held`,
+  /// treats it as a load report. The reasons why the tasks wait are in a separate member, so that a coordinator of
+  /// `MessageVersion` 2 can ignore them. They are run-length encoded as `[reason, count]` pairs in the order of `held`.
   package static func write(held tasks: [HeldTask], into writer: inout JSONWriter) {
     writer.object { line in
       line.object("load") { _ in }
@@ -103,6 +105,7 @@ package enum ShardLine: Sendable {
     var status: JSONValue?
     var value: JSONValue?
     var error: JSONValue?
+    /// Whether the attempt may have had side effects.
     var effect: Bool?
     var retryAfter: Duration?
     var startedMilliseconds = 0.0
@@ -207,7 +210,8 @@ package enum ShardLine: Sendable {
 }
 
 extension AttemptError {
-  /// Creates an error from a node's error object. All members except `effect` are kept for users to see.
+  /// Creates an error from a node's error object. Its `effect` member, which says whether the attempt may have had side
+  /// effects, becomes `mayHaveActed`. All other members are kept for users to see.
   init(parsing object: JSONValue, effect: Bool?, hasBegun: Bool) {
     var effect = effect
     var code: ErrorCode?
@@ -227,8 +231,8 @@ extension AttemptError {
         writer.value(value)
       }
     }
-    // An error in the task itself would recur on every node. It counts as an attempt, so that the task is not passed
-    // from node to node forever.
+    // A task that has not begun is normally sent to another node without using up an attempt. An error in the task
+    // itself would recur on every node, so it is treated as begun; otherwise the task would be passed on forever.
     let isTaskError = code == .badArguments || code == .tooLarge
     self.init(
       code: code, json: visible.bytes[...], isRetryable: isRetryable, mayHaveActed: hasBegun && effect ?? true,
@@ -263,8 +267,8 @@ extension AttemptResult {
       }
       line.member("started_ms", Self.rounded(startedMilliseconds - heldMilliseconds))
       line.member("duration_ms", Self.rounded(durationMilliseconds))
-      // The wait for a connection or worker is reported separately, because it does not reflect how many tasks the node
-      // can start.
+      // The wait for a connection or worker is reported as `held_ms` and excluded from `started_ms`, because that wait
+      // says nothing about how many tasks the node has the capacity to start.
       if heldMilliseconds >= 1 { line.member("held_ms", Self.rounded(heldMilliseconds)) }
       if let lateMilliseconds { line.member("late_ms", Self.rounded(lateMilliseconds)) }
       if stepRetries > 0 { line.member("step_retries", stepRetries) }

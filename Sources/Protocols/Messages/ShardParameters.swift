@@ -12,19 +12,21 @@ package struct ShardParameters: Sendable, Equatable {
   package let done: [UUIDv7]
   /// The W3C trace context of the request that submitted the batch.
   package let trace: TraceParent?
-  /// The time after the shard's arrival at which the node returns the tasks that have not started. A deadline has
-  /// passed by then, and the coordinator may be unavailable to cancel them.
+  /// The time from the shard's arrival until the earliest deadline of its tasks. At that point the node hands back the
+  /// tasks that have not started. It does so on its own, because the coordinator may be unavailable to cancel them.
   package let beginWithin: Duration?
   /// The coordinator's `MessageVersion`, which determines what the response may contain.
   package let version: Int
   /// The durable length of the batch's results log. The node records it so that a coordinator that starts from a stale
   /// copy of the journal can be detected.
   package var durableBytes = 0
-  /// If set, only the node process with this `ShardHistory` ID may accept the shard. A restarted node cannot know
-  /// whether its predecessor has already certified that it never accepted the shard.
+  /// If set, only the node process whose `ShardHistory` (its record of accepted shards) has this ID may accept the
+  /// shard. The previous process of a restarted node may already have reported to the coordinator that it never
+  /// accepted this shard, and the tasks may have been resent. If the new process accepted a delayed request, they would
+  /// run twice.
   package var history: UInt64?
-  /// Whether another node would take over a download if this node's download store fails. If so, the partial file is
-  /// not worth keeping.
+  /// Whether another node would take over a download if this node's download store fails. If so, this node deletes the
+  /// partial file after such a failure, instead of keeping it to resume later.
   package var hasStorePeer = false
 
   private static let beginWithinParameter = "begin_within_ms"

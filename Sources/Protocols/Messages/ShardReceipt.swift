@@ -6,7 +6,8 @@ package import HTTP
 package struct ShardReceipt: Sendable, Equatable {
   /// The first `MessageVersion` in which coordinators send receipts.
   package static let version = 3
-  /// The minimum size of a value that counts toward a receipt. Smaller values are acknowledged with their whole shard.
+  /// The minimum size of a task's result value that counts toward `intervalBytes`. Smaller values trigger no receipt;
+  /// they are acknowledged later with their whole shard.
   package static let largeValueBytes = 4 << 10
   /// The coordinator sends a node a receipt each time this many bytes of large values have accumulated.
   package static let intervalBytes = 2 << 20
@@ -14,7 +15,8 @@ package struct ShardReceipt: Sendable, Equatable {
   package let sender: ShardSender
   /// The number of durable result lines, by shard ID.
   package let lines: [UUIDv7: Int]
-  /// The durable length of each batch's results log, by batch ID; see `ShardParameters.durableBytes`.
+  /// The durable length of each batch's results log, by batch ID. The node records it to detect a coordinator that
+  /// later starts from a stale copy of its journal.
   package let durableBytes: [UUIDv7: Int]
 
   package init(sender: ShardSender, lines: [UUIDv7: Int], durableBytes: [UUIDv7: Int] = [:]) {
@@ -33,6 +35,7 @@ package struct ShardReceipt: Sendable, Equatable {
     sender.queryItems + Self.queryItems("durable", lines) + Self.queryItems("durable_bytes", durableBytes)
   }
 
+  /// Parses each value of the query parameter `name` as `ID.COUNT`.
   private static func counts(_ name: String, in query: Query, expected: String) throws(QueryParameterError) -> [UUIDv7:
     Int]
   {
@@ -53,7 +56,8 @@ package struct ShardReceipt: Sendable, Equatable {
 }
 
 extension AttemptResult {
-  /// The size of the result's value and additions if it is large enough to count toward a `ShardReceipt`, otherwise 0.
+  /// The size of the result's value plus the tasks that it adds to the batch, or 0 if that is below
+  /// `ShardReceipt.largeValueBytes`.
   package var largeValueBytes: Int {
     guard case .ok(let value) = outcome else { return 0 }
     let bytes = value.count + (additions?.byteCount ?? 0)

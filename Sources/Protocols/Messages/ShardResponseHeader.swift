@@ -5,18 +5,19 @@ package import HTTP
 /// A shard is a group of tasks that a coordinator sends to one node in one request. The epoch is the coordinator's
 /// generation number, which nodes use to fence off a coordinator process that has been replaced.
 package enum ShardResponseHeader {
-  /// The number of results that precede the first one in this response. Sent only if that is more than the request
-  /// asked to skip, because the node has already discarded the results in between.
+  /// The number of the shard's results that precede the first one in this response. It is sent only if that number
+  /// exceeds the request's `after` parameter, which happens when the node has already discarded the results in between.
   package static let after = "Ignareo-After"
-  /// Sent with a 404 for an unknown shard: the node remembers every shard that it accepted within this many
-  /// milliseconds. A shard that was sent within that time therefore never started.
+  /// Sent with a 404 for an unknown shard: the node remembers every shard that it accepted in a recent window, whose
+  /// length in milliseconds is this value. If the coordinator sent the unknown shard within that window, the shard
+  /// never started.
   package static let historyWindow = "Ignareo-Knows-Ms"
   /// Sent with a 404 for an unknown shard: the ID of the node's `ShardHistory`, if that history proves that the node
   /// never accepted the shard.
   package static let neverAccepted = "Ignareo-Never-Taken"
   /// Sent when a request is rejected for a stale epoch: the latest epoch that the node has seen from that coordinator.
   package static let epoch = "Ignareo-Epoch"
-  /// Sent along with `epoch`: the token of the coordinator process that holds that epoch.
+  /// Sent along with `epoch`: the token (a per-process ID) of the coordinator process that holds that epoch.
   package static let term = "Ignareo-Term"
 
   /// Returns the latest epoch from a response that rejects a stale one. Nodes of the first release give it only in the

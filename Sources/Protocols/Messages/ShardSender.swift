@@ -2,12 +2,14 @@ package import HTTP
 
 /// Identifies the coordinator process that sends a request to a node.
 ///
-/// The epoch is a generation number that serves as a fencing token: a node rejects requests from a process whose epoch
-/// is older than the latest that it has seen for the same `name`.
+/// The epoch is a generation number that is used for fencing: a node rejects requests from a process whose epoch is
+/// older than the latest that it has seen for the same `name`.
 package struct ShardSender: Sendable, Hashable {
+  /// The coordinator's identity, which it keeps across restarts and failovers.
   package let name: String
   package let epoch: Int
-  /// Distinguishes two processes with the same epoch. Nil for older coordinators.
+  /// A per-process ID that distinguishes two processes with the same epoch, called `term` on the wire; nil for older
+  /// coordinators.
   package let token: UInt64?
 
   package init(name: String, epoch: Int, token: UInt64? = nil) {

@@ -7,15 +7,17 @@ package import JSON
 ///     [7,1,"http://a/2"]
 ///     [8,1,"http://a/3","third"]
 ///
-/// The numbers are the task's index in its batch and the attempt number, as in `ShardTask`. Neither kind of line has an
-/// `index` member, so an older node rejects the whole shard instead of failing individual tasks.
+/// The numbers are the task's index in its batch and the attempt number, as in `ShardTask`. Unlike an ordinary task
+/// line, neither a template nor a variant has an `index` member. An older node that does not know these lines therefore
+/// rejects the whole shard instead of failing individual tasks.
 package struct ShardVariant {
   private static let templateStart = Array(#"{"template":"#.utf8)
 
   package let index: UInt32
   package let attempt: UInt16
-  /// `url` and `id` are ASCII strings without escapes. If `id` is nil and the template has an ID, the URL is the ID.
+  /// The task's URL: an ASCII string without escapes.
   package let url: JSONValue
+  /// The task's ID: an ASCII string without escapes. If it is nil and the template has an ID, the URL serves as the ID.
   package let id: JSONValue?
 
   package init(index: UInt32, attempt: UInt16, url: JSONValue, id: JSONValue?) {

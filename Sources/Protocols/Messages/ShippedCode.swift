@@ -23,8 +23,8 @@ package struct ShippedCode: Sendable {
     text.utf8.count == 64 && text.utf8.allSatisfy { (0x30...0x39).contains($0) || (0x61...0x66).contains($0) }
   }
 
-  /// Returns the hashes in the arguments of a `taskType` task: that of the program, and that of a pickled function if
-  /// it is large.
+  /// Returns the hashes of the uploaded files that the arguments of a `python.call` task refer to: `code` is the
+  /// program, and `attachment` is a pickled function that is too large to include in the task.
   package static func hashes(in arguments: JSONValue) -> [String] {
     var hashes: [String] = []
     arguments.forEachMember { key, value in

@@ -1,8 +1,9 @@
 /// Constants for scheduled start times (`start_at` and `wait_until`), shared by coordinators and nodes.
 package enum StartTime {
-  /// How long before its start time a task is sent to its node and opens its connection.
+  /// How long before its start time a task is sent to its node, so that the node can open the connection in advance.
   package static let leadTime = Duration.seconds(2)
-  /// A task that acts more than this long after its start time is reported as late.
+  /// A task that starts or sends its request more than this long after its start time is reported as late.
   package static let toleranceMilliseconds = 50.0
+  /// A description of the valid format, for error messages.
   package static let requirement = "an RFC 3339 time with its offset, such as 2027-01-31T12:00:00+01:00"
 }

@@ -2,12 +2,15 @@ import Clockwork
 
 /// The cluster-wide rate and concurrency limits for all tasks that share a key (a host or a custom string).
 @usableFromInline package struct TaskLimit: Hashable, Sendable {
-  /// How long a host may be down under an adaptive limit that sets no `outageTimeout`.
+  /// The `outageTimeout` of an adaptive limit (`isAuto`) that does not set one.
   package static let defaultOutageTimeout = Duration.seconds(600)
 
-  // Zero means "not set". Optionals would more than double the size of a value that is stored once per host.
+  /// The storage for `ratePerSecond`. Here and in the next two properties, zero means "not set": optionals would more
+  /// than double the size of this type, which is stored once per host.
   @usableFromInline var rate: Double
+  /// The storage for `concurrency`.
   @usableFromInline var slots: Int
+  /// The storage for `outageTimeout`.
   @usableFromInline var outageMilliseconds: UInt32
   /// Whether the limit adapts to the host's responses. If so, the rate and the concurrency are upper bounds.
   @usableFromInline package var isAuto: Bool
@@ -44,7 +47,7 @@ import Clockwork
       isAuto: isAuto || other.isAuto, outageTimeout: outageTimeout ?? other.outageTimeout)
   }
 
-  /// The maximum number of starts per second; nil means unlimited.
+  /// The maximum number of tasks or requests started per second; nil means unlimited.
   @inlinable package var ratePerSecond: Double? {
     get { rate == 0 ? nil : rate }
     set { rate = newValue ?? 0 }
@@ -56,8 +59,8 @@ import Clockwork
     set { slots = newValue ?? 0 }
   }
 
-  /// How long tasks wait for a host that is down before their failed attempts start to count. Rounded to milliseconds,
-  /// with a minimum of 1 ms.
+  /// How long tasks wait for a host that is down before their failures start to use up their attempts. It is rounded to
+  /// milliseconds, with a minimum of 1 ms.
   package var outageTimeout: Duration? {
     get { outageMilliseconds == 0 ? nil : .milliseconds(outageMilliseconds) }
     set { outageMilliseconds = newValue.map { UInt32(min(max($0.inMilliseconds.rounded(), 1), 4e9)) } ?? 0 }

@@ -2,12 +2,13 @@
 package struct TraceParent: Sendable, Equatable {
   package static let field = "traceparent"
 
+  /// The 55-character value: `00-`, 32 hexadecimal digits of trace ID, `-`, 16 of parent ID, `-`, and 2 of flags.
   package let text: String
   /// The trace ID, which identifies the trace in logs.
   package var traceID: String { String(text.dropFirst(3).prefix(32)) }
 
-  /// Parses a header value; returns nil if it is invalid. A value of a later version is parsed by its version `00`
-  /// prefix (section 3.2.4).
+  /// Parses a header value; returns nil if it is invalid. If the version is later than `00`, the fields that version
+  /// `00` defines are parsed and the rest is ignored (W3C Trace Context, section 3.2.4).
   package init?(_ field: String) {
     let bytes = Array(field.utf8.prefix(56))
     let isLonger = bytes.count > 55

@@ -3,8 +3,8 @@ import JSON
 
 /// The host and port of an absolute URL, extracted for rate limit keys and reports.
 ///
-/// The host keeps its original spelling, because users refer to it by that name when they change its limit. The URL
-/// need not be valid: a task with an invalid URL is accepted, and fails on the node.
+/// The host is not normalized, because users refer to it as they wrote it when they change its rate limit. The URL need
+/// not be valid: the coordinator accepts a task with an invalid URL, which then fails on the node.
 package struct URLDestination {
   private static let placeholderStart = Array("{{".utf8)
 
@@ -21,6 +21,7 @@ package struct URLDestination {
     guard !host.isEmpty, !host.contains(UInt8(ascii: "{")) || host.firstMatch(of: Self.placeholderStart) == nil else {
       return nil
     }
+    // The default port is 443 if the fifth character is the `s` of `https`, in either case.
     port = authority.port ?? (url.prefix(5).last.map { $0 | 0x20 } == UInt8(ascii: "s") ? 443 : 80)
     endIndex = authority.endIndex
   }

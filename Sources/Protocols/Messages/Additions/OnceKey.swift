@@ -1,7 +1,7 @@
 import JSON
 
-/// A 64-bit hash of a task's `once` string, by which a batch deduplicates tasks. With ten million strings, the
-/// probability of any collision is 3 in a million.
+/// A deduplication key: the 64-bit hash of the string in a task's `once` field. A batch accepts only the first task
+/// with a given key. With ten million strings, the probability of any collision is 3 in a million.
 ///
 /// Nodes compute the hash and coordinators store it in their journals, so the hash function must not change.
 @usableFromInline package struct OnceKey: Hashable, Sendable {
@@ -13,6 +13,7 @@ import JSON
 
   @inlinable package static func == (left: OnceKey, right: OnceKey) -> Bool { left.hash == right.hash }
 
+  /// Parses a JSON string of 1 to 16 lowercase hexadecimal digits, which is 3 to 18 bytes with its quotes.
   init?(json: JSONValue) {
     guard json.kind == .string, (3...18).contains(json.bytes.count) else { return nil }
     var hash: UInt64 = 0

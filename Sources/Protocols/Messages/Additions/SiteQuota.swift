@@ -5,10 +5,11 @@ package struct SiteQuota: Equatable, Sendable {
   /// The skip reason under which the batch counts children that exceed the quota.
   package static let reason = "max_pages_per_site"
 
+  /// The hash that identifies the site.
   package let site: OnceKey
   package let limit: Int
-  /// Identifies a task that turned out to redirect to this child. That task's slot in the quota is freed exactly once,
-  /// even if the batch already contains the child.
+  /// The key of an earlier task whose URL redirected to this child's URL. The child takes that task's place, so the
+  /// task stops counting toward the quota. Its slot is freed exactly once, even if the child is dropped as a duplicate.
   package let replaced: OnceKey?
 
   package init(site: OnceKey, limit: Int, replaced: OnceKey? = nil) {

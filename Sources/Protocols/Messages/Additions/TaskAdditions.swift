@@ -5,11 +5,12 @@ package import JSON
 ///
 /// This is a class so that it costs only one pointer in the many results that have no additions.
 package final class TaskAdditions: Sendable {
-  /// Tasks that the attempt chose not to add, all for the same reason. The batch counts each key once per reason,
-  /// unless it accepts a task with that key.
+  /// Tasks that the parent task found but chose not to add, all for the same reason. In its count of skipped tasks, the
+  /// batch includes each key once per reason, unless it accepts a task with that key.
   package struct Skipped: Sendable {
     /// The reason for skipping the tasks, such as `robots`.
     package let reason: String
+    /// The deduplication keys of the skipped tasks.
     package let keys: [OnceKey]
 
     package init(reason: String, keys: [OnceKey]) {
@@ -34,8 +35,8 @@ package final class TaskAdditions: Sendable {
   /// preserves members that other results have set in the meantime. The batch ignores it if the context would exceed
   /// its size limit.
   package let contextMembers: JSONValue?
-  /// Whether the children wait until all earlier tasks of the batch have finished, so that each is first discovered by
-  /// its shortest path.
+  /// Whether the children wait until all earlier tasks of the batch have finished. A crawl then proceeds level by
+  /// level, so it first discovers each page through the shortest chain of links.
   package let isBreadthFirst: Bool
   /// The approximate size of the additions as JSON.
   package let byteCount: Int
@@ -49,6 +50,7 @@ package final class TaskAdditions: Sendable {
     self.context = context
     self.isBreadthFirst = isBreadthFirst
     self.contextMembers = contextMembers
+    // The estimate allows 20 bytes for each skipped key, and 52 for the JSON that wraps each child.
     let otherBytes = skipped.reduce((context?.bytes.count ?? 0) + (contextMembers?.bytes.count ?? 0)) {
       $0 + $1.keys.count * 20
     }

@@ -3,20 +3,33 @@
 /// Every check has false positives with some servers, so the user can downgrade its failure to a warning, whose code is
 /// the check's name.
 package enum Check: String, CaseIterable, Sendable {
+  /// A request ended on a login page.
   case loginPage = "login_page"
+  /// A redirect turned a POST into a GET.
   case redirectedWrite = "redirected_write"
+  /// A download received a web page instead of its file.
   case htmlForFile = "html_for_file"
+  /// A page of a paginated listing is an error message.
   case errorPage = "error_page"
+  /// A paginated listing ended although the server said that more pages follow.
   case morePages = "more_pages"
+  /// A paginated listing has fewer rows than the total that the server announced.
   case unmetTotal = "unmet_total"
+  /// The offset of a paginated listing has skipped rows.
   case shortPage = "short_page"
+  /// Several uploads would overwrite each other.
   case sharedUploadURL = "shared_upload_url"
+  /// Different writes have the same idempotency key, so the server would perform only the first.
   case sharedIdempotencyKey = "shared_idempotency_key"
+  /// A file would be sent with a `{{column}}` placeholder still in it.
   case unfilledPlaceholder = "unfilled_placeholder"
+  /// The coordinator is so old that a crawl with credentials might follow links that trigger an action.
   case oldCoordinator = "old_coordinator"
+  /// The site rejected the login that `--login` submitted.
   case loginForm = "login_form"
 
-  /// The checks that the CLI runs before it submits a job. Ignoring them therefore needs no support from a node.
+  /// The checks that the CLI runs itself, before it submits a job. Nodes never run them, so the user can ignore them
+  /// even if the nodes are too old to support `ignore_checks`.
   package static let preflight = CheckSet(of: [
     .sharedUploadURL, .sharedIdempotencyKey, .unfilledPlaceholder, .oldCoordinator, .loginForm,
   ])

@@ -2,8 +2,8 @@ import Clockwork
 
 /// The error message of a task that failed one or more sanity checks (`Check`).
 ///
-/// The check names are embedded in the message text, which coordinators of every release store unchanged. A rerun
-/// parses them from stored results, so `marker` must not change.
+/// The check names are embedded in the message text, because coordinators of every release store that text unchanged.
+/// When a job is run again, the names are parsed from its stored results, so `marker` must not change.
 package struct CheckFailure: Equatable, Sendable {
   private static let marker = ". If that is a false alarm, pass "
 
@@ -22,6 +22,7 @@ package struct CheckFailure: Equatable, Sendable {
   /// Parses a task's error message. Returns nil if it is not a check failure, or names a check from a later release.
   package init?(message: String) {
     guard let range = message.ranges(of: Self.marker).last else { return nil }
+    // Each check takes two words: `--ignore-check NAME`. Any text from an opening parenthesis on is ignored.
     let words = message[range.upperBound...].prefix { $0 != "(" }.split(separator: " ")
     let checks = words.compactMap { Check(rawValue: String($0)) }
     guard !checks.isEmpty, words.count == 2 * checks.count else { return nil }

@@ -2,8 +2,10 @@ package import JSON
 
 /// A set of sanity checks (`Check`), stored as a bit mask because every request and every input row of a job has one.
 package struct CheckSet: OptionSet, Sendable {
-  /// The name of the argument that lists the checks to ignore, in an `http` task and in a flow's `overrides`.
+  /// The name of the argument that lists the checks to ignore. It occurs in an `http` task and in the `overrides` of a
+  /// flow (a multi-step task).
   package static let argument = "ignore_checks"
+  /// The JSON Schema of that argument.
   package static let schema =
     #"{"type":["array","null"],"items":{"enum":["\#(Check.names.joined(separator: "\",\""))"]}}"#
 
@@ -26,8 +28,8 @@ package struct CheckSet: OptionSet, Sendable {
   package var checks: [Check] { Check.allCases.filter(has) }
   package var json: JSONValue { .writing { $0.array { list in for check in checks { list.string(check.rawValue) } } } }
 
-  /// Returns an `ignore_checks` argument with these checks added. An invalid argument is returned unchanged, so that it
-  /// is reported when the task is compiled.
+  /// Returns an `ignore_checks` argument with these checks added. An invalid argument is returned unchanged, so that
+  /// the error is reported later, when the task's arguments are parsed.
   package func adding(to argument: JSONValue?) -> JSONValue {
     guard let argument, !argument.isNull else { return json }
     return (try? CheckSet(parsing: Argument(argument)))?.union(self).json ?? argument
@@ -35,5 +37,6 @@ package struct CheckSet: OptionSet, Sendable {
 
   package func has(_ check: Check) -> Bool { rawValue & Self.bit(of: check) != 0 }
 
+  /// Returns the check's bit, whose position is the check's index in `Check.allCases`.
   private static func bit(of check: Check) -> UInt16 { 1 << Check.allCases.prefix { $0 != check }.count }
 }

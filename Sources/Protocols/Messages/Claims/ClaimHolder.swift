@@ -6,7 +6,8 @@ import JSON
 package struct ClaimHolder: Sendable, Equatable {
   /// The holder's generation number. A process needs a higher epoch to replace it.
   package let epoch: Int
-  /// Distinguishes processes with the same epoch; nil if the coordinator or the node is an older release.
+  /// A value that distinguishes processes with the same epoch, called `term` on the wire; nil if the coordinator or the
+  /// node is an older release.
   package let token: UInt64?
 
   package init(epoch: Int, token: UInt64?) {

@@ -6,6 +6,7 @@ import JSON
 /// Among the coordinator processes that share an identity, a node accepts requests from only one, the holder of the
 /// claim. A process reads this record before it tries to become the holder with a `ClaimRequest`.
 package struct ClaimRecord: Sendable, Equatable {
+  /// The maximum size of the response body.
   package static let maxBytes = 128 << 10
 
   /// The current holder; nil if the node has seen no process with this identity.

@@ -3,7 +3,7 @@ package import HTTP
 /// A coordinator process's request to claim a node: the query of `POST /claims`. If it succeeds, the node accepts
 /// requests from this process and rejects (fences) earlier processes with the same coordinator identity.
 package struct ClaimRequest: Sendable, Equatable {
-  /// How long a node waits for the current holder of the claim to respond to a liveness probe.
+  /// How long a node waits for a response when it probes whether the process that currently holds the claim is alive.
   package static let probeTimeout = Duration.seconds(2)
 
   package let sender: ShardSender

@@ -10,16 +10,21 @@ package struct ClaimTable: Sendable {
     var holder: ClaimHolder
     /// The value of `changes` when this entry last changed.
     var revision: Int
+    /// The durable length of each batch's results log, and the value of `changes` when it was recorded, by batch ID.
     var batches: [UUIDv7: (bytes: Int, revision: Int)] = [:]
+    /// The value of `uses` when this entry was last used.
     var usedAt = 0
   }
 
-  /// The number of batches per identity that survive pruning. An entry is pruned when it exceeds twice this number.
+  /// The number of batches that an entry keeps when it is pruned: those updated most recently. An entry is pruned when
+  /// it has more than twice this many.
   package static let batchesKept = 512
 
   private let limit: Int
   private var entries: [String: Entry] = [:]
+  /// A logical clock that orders the entries for LRU eviction.
   private var uses = 0
+  /// A counter of changes to any entry, which supplies the revision numbers.
   private var changes = 0
 
   /// - Parameter limit: The maximum number of identities. It is exceeded only while all of them have shards (groups of
@@ -45,10 +50,10 @@ package struct ClaimTable: Sendable {
     return holder
   }
 
-  /// Records `sender` as the holder for its identity. The sender must not have a successor.
+  /// Records `sender` as the holder for its identity. `successor(of:)` must be nil for the sender.
   ///
-  /// - Parameter live: The identities that have shards on the node. These are never evicted, because a replaced process
-  ///   may still send requests.
+  /// - Parameter live: The identities that have shards on the node. Their entries are never evicted, because a replaced
+  ///   process may still send requests, and without the entry the node would accept them.
   package mutating func recordHolder(_ sender: ShardSender, live: @autoclosure () -> Set<String>) {
     uses += 1
     if let holder = self[sender.name], Self.isSameProcess(holder, sender) {
@@ -87,8 +92,8 @@ package struct ClaimTable: Sendable {
     entries[sender.name] = entry
   }
 
-  /// Returns whether `sender` is the holder's process. A process keeps its token when it raises its epoch, so its
-  /// earlier requests still match.
+  /// Returns whether `sender` is the holder's process. A process keeps its token (a per-process ID) when it raises its
+  /// epoch, so its earlier requests still match. Older releases send no token and are compared by epoch.
   private static func isSameProcess(_ holder: ClaimHolder, _ sender: ShardSender) -> Bool {
     guard let token = holder.token, sender.token != nil else { return holder.epoch == sender.epoch }
     return token == sender.token

@@ -7,16 +7,18 @@ import JSON
 package struct BatchOverride: Equatable, Sendable {
   private static let linePrefix = Array(#"{"override":"#.utf8)
 
-  /// An override that changes nothing. A shard that relies on the node to enforce limits starts with this line if it
-  /// has no other override. A node too old to enforce limits rejects the line, which matters because such a node may
-  /// have replaced the intended one before the coordinator notices.
+  /// An override that changes nothing. If a shard relies on the node to enforce rate limits and has no other override,
+  /// it starts with this line as a version check. The node may have been replaced by an older release without the
+  /// coordinator noticing yet. Such a node rejects the unknown line, instead of running the tasks without limits.
   package static let unchanged = BatchOverride(batch: "", revision: 0)
 
+  /// The ID of the batch.
   package var batch: String
   /// The version of the override. Within one coordinator epoch (generation), the highest revision wins.
   package var revision: Int
   package var priority: Int8?
-  /// The limits by host or custom key. An empty limit removes the task's own limit.
+  /// The limits by rate limit key (a host or a custom string). An empty `TaskLimit` removes the limit that the tasks
+  /// with that key specify.
   package var limits: [String: TaskLimit]
 
   package init(batch: String, revision: Int, priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {

@@ -15,10 +15,13 @@ package struct LeaseMessage: Equatable, Sendable {
   /// The number of the sender's items that precede those in this message.
   package var offset = 0
   /// A timestamp from the node's clock, in milliseconds; 0 until the node has responded. The coordinator echoes the
-  /// latest one, which renews all of the node's leases as of that time.
+  /// latest one that it received, which renews all of the node's leases as of that time.
   package var stamp = 0
+  /// The node's lease requests and status updates, sent to the coordinator.
   package var reports: [LeaseReport] = []
+  /// The coordinator's lease commands, sent to the node.
   package var orders: [LeaseOrder] = []
+  /// Changes to the priority and limits of batches, sent to the node.
   package var overrides: [BatchOverride] = []
 
   package init(session: Int) { self.session = session }

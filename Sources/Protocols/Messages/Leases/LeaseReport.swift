@@ -11,19 +11,22 @@ package struct SlotUsage: Equatable, Sendable {
   package var isZero: Bool { tasks == 0 && requests == 0 }
 }
 
-/// The time at which a rate limit was last charged. When a lease moves to another node, a list of these (the "debt")
-/// moves with it, so that the new holder waits out the remaining interval.
+/// A record of when a rate limit last let a task or request through.
+///
+/// Only the node that holds a key's lease may start tasks under its rate limit. When the lease moves to another node, a
+/// list of these records (the "debt") moves with it, so that the new holder waits for the rest of the interval.
 package struct PaceMark: Equatable, Sendable {
-  /// The step that is rate limited. Admission grants a task or request its concurrency slot; the start lets it act.
+  /// The step that is rate limited. At admission, a task or request gets its concurrency slot. At its start, the task
+  /// begins to run or the request is sent.
   package enum Point: Int, CaseIterable, Sendable {
     case taskAdmission, taskStart, requestAdmission, requestStart
   }
 
   package var point: Point
-  /// The rate that was charged, per second; nil if the mark applies to all rates of the key.
+  /// The rate of the limit, per second; nil if the record applies to all rates of the key.
   package var rate: Double?
-  /// The time since the charge. It is relative because members share no clock; time in transit only makes the next
-  /// holder wait longer.
+  /// The time since the limit last let a task or request through. It is relative because members share no clock; time
+  /// in transit only makes the next holder wait longer.
   package var age: Duration
 
   package init(point: Point, rate: Double?, age: Duration) {
@@ -40,7 +43,7 @@ package struct PaceMark: Equatable, Sendable {
 package enum LeaseReport: Equatable, Sendable {
   /// The node requests the lease.
   case want(TaskKey, interval: Duration)
-  /// The node gives up the lease. It starts nothing more, but still uses these slots.
+  /// The node gives up the lease. It starts nothing more, but its running tasks and requests still use these slots.
   case release(TaskKey, SlotUsage, debt: [PaceMark])
   /// The node does not hold the lease, but still uses these slots.
   case usage(TaskKey, SlotUsage)

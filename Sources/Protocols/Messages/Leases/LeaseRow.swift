@@ -48,11 +48,14 @@ struct LeaseRow {
     return min(number, Self.maxNumber)
   }
 
+  /// The slot counts in fields 2 and 3.
   private var usage: SlotUsage? {
     guard let tasks = number(2), let requests = number(3) else { return nil }
     return SlotUsage(tasks: tasks, requests: requests)
   }
 
+  /// The most recent uses of the rate limit, which the next holder of the lease must wait out. From field 4 on, each
+  /// takes three fields: point, rate (0 for all rates) and age.
   private var debt: [PaceMark]? {
     var marks: [PaceMark] = []
     for index in stride(from: 4, to: fields.count, by: 3) {

@@ -11,8 +11,8 @@ package struct CredentialScanner {
   /// Whether the text is part of a request. If so, ambiguous names such as `key` match everywhere, not only in a URL's
   /// query.
   let isRequest: Bool
-  /// Whether only names that almost always denote a credential match. Set by callers for which a false positive costs
-  /// more than a needlessly masked value.
+  /// Whether only names that almost always denote a credential match. A caller sets it if a false positive would do
+  /// more harm than masking a value needlessly, such as withholding a request body from a redirect.
   var needsUnambiguousNames = false
 
   package init(text: [UInt8], isRequest: Bool) {
@@ -37,6 +37,7 @@ package struct CredentialScanner {
     return found
   }
 
+  /// Returns the range of the credential in the URL whose `://` starts at `colon`: its userinfo or secret path.
   private func url(at colon: Int) -> Range<Int>? {
     guard text[colon...].starts(with: "://".utf8) else { return nil }
     let start = colon + 3
@@ -47,10 +48,11 @@ package struct CredentialScanner {
     return authority.lastIndex(of: UInt8(ascii: "@")).map { start..<$0 }
   }
 
+  /// Returns the range of the value in `name=value`, if the name denotes a credential.
   private func parameter(at equals: Int) -> Range<Int>? {
     let name = name(before: equals)
     if needsUnambiguousNames, text[..<equals].suffix(15).elementsEqual("form-data; name".utf8) {
-      // In a multipart body, the field's name is this parameter's value.
+      // A multipart field is declared as `form-data; name="password"`, so the name to test follows the `=`.
       return quoted(at: equals + 1).flatMap { CredentialName.isUnambiguous(text[$0]) ? $0 : nil }
     }
     let isInQuery = name.startIndex > 0 && "?&#".utf8.contains(text[name.startIndex - 1])
@@ -59,6 +61,7 @@ package struct CredentialScanner {
     return quoted(at: start) ?? start..<end(from: start, at: isRequest ? "&\n" : "& \"<\r\n")
   }
 
+  /// Returns the range of the value in `"name": "value"`, if the name denotes a credential.
   private func member(at colon: Int) -> Range<Int>? {
     guard let quote = text[..<colon].lastIndex(where: { $0 > 0x20 }), isQuote(text[quote]),
       isCredential(name(before: quote), orAmbiguous: isRequest),
@@ -67,6 +70,7 @@ package struct CredentialScanner {
     return quoted(at: start)
   }
 
+  /// Returns the range of the contents of the quoted string that opens at offset `quote`; nil if none opens there.
   private func quoted(at quote: Int) -> Range<Int>? {
     guard quote < text.count, isQuote(text[quote]) else { return nil }
     var end = quote + 1
@@ -74,6 +78,7 @@ package struct CredentialScanner {
     return quote + 1..<min(end, text.count)
   }
 
+  /// Returns the run of ASCII letters, digits and `_-.%[]` that ends just before `end`.
   private func name(before end: Int) -> ArraySlice<UInt8> {
     let window = text[..<end].suffix(CredentialName.maxLength)
     let boundary = window.lastIndex { ($0 | 0x20) &- 0x61 >= 26 && $0 &- 0x30 >= 10 && !"_-.%[]".utf8.contains($0) }

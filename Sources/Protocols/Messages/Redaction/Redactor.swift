@@ -4,12 +4,13 @@ package import JSON
 /// Masks credentials in results and messages. It detects them by field name, by syntax, and by matching known values
 /// that a server has echoed.
 package struct Redactor: Sendable {
+  /// The text that replaces a credential.
   package static let mask = "…"
 
   /// The minimum length of a known value. Shorter values would match ordinary text.
   private static let minValueLength = 4
-  /// A prefix of this length counts as a match, because a message may quote only the start of a value. This also bounds
-  /// the work per byte.
+  /// The length at which a prefix of a known value counts as a match, because a message may quote only the start of the
+  /// value. This also bounds the work per byte.
   private static let sufficientPrefixLength = 16
   private static let maxValueCount = 512
 
@@ -20,11 +21,13 @@ package struct Redactor: Sendable {
   /// Creates a redactor with no known values. `RedactedTask.redactor` provides one that knows a task's credentials.
   package init() {}
 
-  /// Returns whether any part of the text has been masked.
+  /// Returns whether any part of the text has been masked. The search for 0xe2, the first UTF-8 byte of `mask`, is a
+  /// fast precheck.
   package static func hasMask(_ text: String) -> Bool { text.utf8.contains(0xe2) && text.contains(mask) }
 
-  /// Adds a credential to the known values, along with its percent-encoded and decoded forms and its secret parts:
-  /// `Bearer TOKEN`, `a=COOKIE; b=COOKIE`, `user:PASSWORD`.
+  /// Adds a credential to the known values, along with its percent-encoded and decoded forms. The secret parts of a
+  /// compound credential are also added on their own, shown here in capitals: `Bearer TOKEN`, `a=COOKIE; b=COOKIE`,
+  /// `user:PASSWORD`.
   package mutating func addKnownValue(_ credential: String) {
     guard valueCount < Self.maxValueCount else { return }
     let bytes = Array(credential.utf8)
@@ -60,6 +63,7 @@ package struct Redactor: Sendable {
     }
   }
 
+  /// Redacts arbitrary JSON: masks the credentials in its strings, and the values of members with credential names.
   private func data(_ value: JSONValue) -> JSONValue {
     if let string = value.string { return .string(text(string)) }
     return value.mapChildren { name, child in

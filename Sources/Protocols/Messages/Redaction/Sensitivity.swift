@@ -2,9 +2,12 @@ package import HTTP
 
 /// A classification of whether a request header or query parameter authenticates the client.
 ///
-/// APIs accept keys under arbitrary names, so precautions (masking, and skipping links that may trigger an action) also
-/// apply to `unknown`, whereas only a `credential` can make a task fail. Stored jobs exclude credentials from the
-/// identity of an input row, so the definition of `credential` cannot change without a migration.
+/// APIs accept keys under arbitrary names, so an `unknown` item gets the same precautions as a `credential`: its value
+/// is masked, and a crawl that sends it skips links that may trigger an action, such as logging out. Only a
+/// `credential`, however, can make a task fail.
+///
+/// A stored job identifies each input row by its request without the credentials. Changing what counts as a
+/// `credential` would change those identities, so it requires a migration.
 package enum Sensitivity {
   case credential, unknown, `public`
 
@@ -14,7 +17,8 @@ package enum Sensitivity {
     "x-request-id", "x-requested-with",
   ]
   private static let publicPrefixes = ["accept", "content-", "if-", "sec-fetch-", "sec-ch-"]
-  /// Name fragments of keys that identify a message rather than its sender, such as `Idempotency-Key`.
+  /// Name fragments of headers that look like credentials but identify the request rather than its sender, such as
+  /// `Idempotency-Key`.
   private static let messageKeys = ["idempoten", "partition", "routing"]
   /// The query parameters that are credentials. `key` and `token` are excluded, because they often identify the
   /// requested resource.
@@ -51,7 +55,7 @@ package enum Sensitivity {
     }
   }
 
-  /// Returns whether the URL has a query parameter that is not `public`.
+  /// Returns whether the URL may contain an API key, that is, whether it has a query parameter that is not `public`.
   package static func mayHaveKey(_ url: ParsedURL) -> Bool {
     guard let query = url.query else { return false }
     return Query(query.utf8).items.contains { Sensitivity(parameter: $0.name, value: $0.value) != .public }
@@ -63,6 +67,7 @@ package enum Sensitivity {
     credentialParameters.contains(name.lowercased())
   }
 
+  /// Returns whether the text looks like an ordinary word rather than a generated key.
   private static func isPlainWord(_ text: String) -> Bool {
     text.dropFirst(maxPlainWordLength).isEmpty && text.allSatisfy(\.isLetter)
       && !text.dropFirst().contains(where: \.isUppercase)

@@ -18,11 +18,13 @@ struct BasicAuthMatcher: Sendable, Equatable {
     self.secrets = secrets.map { Array($0.utf8) }
   }
 
+  /// Returns the byte range of each Base64 token that follows `Basic` and contains a secret.
   func ranges(in text: [UInt8]) -> [Range<Int>] {
     var ranges = [Range<Int>]()
     var rest = text[...]
     while let start = rest.firstMatch(of: Self.scheme) {
       rest = rest[(start + Self.scheme.count)...]
+      // The scheme is followed by a space, which form encoding writes as `+`.
       guard Self.consume(from: &rest, if: " +".utf8.contains) != nil else { continue }
       var token: [UInt8] = []
       let tokenStart = rest.startIndex
@@ -35,17 +37,20 @@ struct BasicAuthMatcher: Sendable, Equatable {
   }
 
   private func containsSecret(_ token: [UInt8]) -> Bool {
+    // `-token.count & 3` is the number of `=` characters that pad the length to a multiple of 4.
     let padded = String(decoding: token, as: UTF8.self) + String(repeating: "=", count: -token.count & 3)
     guard let credentials = Base64.decode(padded), credentials.contains(UInt8(ascii: ":")) else { return false }
     return secrets.contains { credentials[...].firstMatch(of: $0) != nil }
   }
 
+  /// Returns whether the byte is an ASCII letter, a digit, `+` or `/`.
   private static func isBase64(_ byte: UInt8) -> Bool {
     (byte | 0x20) &- 0x61 < 26 || byte &- 0x30 < 10 || "+/".utf8.contains(byte)
   }
 
   /// Consumes and returns the next character, decoding an escape sequence, if it satisfies `isWanted`.
   private static func consume(from text: inout ArraySlice<UInt8>, if isWanted: (UInt8) -> Bool) -> UInt8? {
+    // Setting bit 0x20 lowercases a letter, so the hexadecimal digits of an escape match in either case.
     let escape = escapes.first { text.starts(with: $0.text.utf8) { $0 | 0x20 == $1 | 0x20 } }
     guard let byte = escape.map({ UInt8(ascii: $0.character) }) ?? text.first, isWanted(byte) else { return nil }
     text.removeFirst(escape?.text.utf8.count ?? 1)

@@ -11,10 +11,12 @@ package struct CredentialScope: Sendable {
   /// body is assumed to contain a secret.
   private static let maxSecretSearchBytes = 8 << 20
 
+  /// The matchers for the user's known secret values. A header or body that contains one is a credential.
   private let masks: [SecretMask]
   private let isStrict: Bool
 
-  /// - Parameter isStrict: Whether to treat nearly every header as a credential, for requests that may go to any site.
+  /// - Parameter isStrict: Whether to treat nearly every header as a credential, not only those whose name suggests
+  ///   one. It suits requests that may go to any site.
   package init(masks: [SecretMask] = [], isStrict: Bool = false) {
     self.masks = masks
     self.isStrict = isStrict

@@ -9,15 +9,19 @@ struct EscapedSecretMatcher: Sendable, Equatable {
   /// The possible encodings of one character, longest first.
   private typealias Encodings = [[UInt8]]
 
+  /// Additional escapes by character: HTML entities, the `+` of form encoding, and JSON's optional `\/`.
   private static let entities: [Unicode.Scalar: [String]] = [
     "&": ["&amp;"], "<": ["&lt;"], ">": ["&gt;"], "\"": ["&quot;"], "'": ["&apos;", "&#039;"], " ": ["+"], "/": ["\\/"],
   ]
 
   let anchor: [UInt8]
+  /// The encodings of each character that precedes the anchor in the secret, nearest to the anchor first.
   private let before: [Encodings]
+  /// The encodings of each character that follows the anchor in the secret.
   private let after: [Encodings]
-  /// The bytes that may directly precede and follow the anchor; nil if the anchor is at that end of the secret.
+  /// The bytes that may directly precede the anchor; nil if the secret starts with the anchor.
   private let preceding: [UInt8]?
+  /// The bytes that may directly follow the anchor; nil if the secret ends with the anchor.
   private let following: [UInt8]?
 
   /// Returns nil if the secret has no ASCII letters or digits, or consists only of them.
@@ -67,6 +71,7 @@ struct EscapedSecretMatcher: Sendable, Equatable {
   }
 
   private static func isAlphanumeric(_ scalar: Unicode.Scalar) -> Bool {
+    // Tests for an ASCII letter (setting bit 0x20 lowercases it) or digit. The subtractions wrap below the range.
     (scalar.value | 0x20) &- 0x61 < 26 || scalar.value &- 0x30 < 10
   }
 
@@ -83,8 +88,8 @@ struct EscapedSecretMatcher: Sendable, Equatable {
     ]
     let json = String(decoding: JSONValue.string(text).bytes.dropFirst().dropLast(), as: UTF8.self)
     let once = numeric + numeric.map { $0.lowercased() } + entities[scalar, default: []] + [json]
-    // Include nested encodings: a login redirect puts the whole URL into a query parameter, and single sign-on encodes
-    // it once more.
+    // Include nested encodings: a login redirect percent-encodes the whole URL into a query parameter, and a single
+    // sign-on redirect then percent-encodes that URL again.
     let encoded = once.map { PercentEncoding.encoded($0) }
     let nested =
       encoded + encoded.map { $0.replacing("%", with: "%25") } + once.map { $0.replacing("&", with: "&amp;") }

@@ -6,13 +6,15 @@ package import JSON
 package struct SecretMask: Sendable, Equatable {
   /// The minimum length of a secret that is searched for. Shorter values would match ordinary text.
   private static let minLength = 4
+  /// The minimum length of a secret whose Base64 forms are searched for. `basicAuthMatcher` covers shorter secrets.
   private static let minBase64Length = 8
 
   /// The literal, percent-encoded, JSON-escaped and Base64 forms of the secrets, longest first.
   private let encodings: [[UInt8]]
+  /// The matchers that find a secret, or one of its Base64 forms, with any of its characters escaped.
   private let escapedSecrets: [EscapedSecretMatcher]
-  /// The matchers for `identity(of:)`. They equal `escapedSecrets` without the Markdown escapes, because stored
-  /// identities must not change.
+  /// The matchers for `identity(of:)`: the same as `escapedSecrets`, except that they do not match Markdown escapes.
+  /// Matching more would change identities that are already stored.
   private let identitySecrets: [EscapedSecretMatcher]
   private let basicAuthMatcher: BasicAuthMatcher?
   /// A prefilter: JSON that contains none of these byte sequences contains no secret.
@@ -41,6 +43,7 @@ package struct SecretMask: Sendable, Equatable {
     prefilterPatterns = texts.union(texts.map(escape) + ["\\u"]).map { Array($0.utf8) } + anchors
   }
 
+  /// Returns whether the text contains a secret in any form.
   package func matches(_ text: String) -> Bool {
     self.text(text) != text
   }
@@ -48,8 +51,9 @@ package struct SecretMask: Sendable, Equatable {
   /// Returns the sorted names of the secrets that the text contains.
   package func names(in text: String) -> [String] { named.filter { $0.value.identity(of: text) != text }.keys.sorted() }
 
-  /// Returns the text with its secrets masked, for use as a stable identity. Download stores persist digests of the
-  /// result, so this function must never be extended to mask more.
+  /// Returns the text, such as a URL, with its secrets masked, so that it identifies a download regardless of their
+  /// values. Digests of the result are stored with downloaded files, so this function must never be extended to mask
+  /// more: the stored digests would no longer match.
   package func identity(of text: String) -> String {
     masking(text, identitySecrets, mayBeTruncated: false, basicAuthMatcher: nil)
   }
@@ -102,6 +106,7 @@ package struct SecretMask: Sendable, Equatable {
     guard secret.utf8.count >= minBase64Length else { return [] }
     return (0..<3).map { shift in
       let bytes = Array(repeating: 0, count: shift) + secret.utf8
+      // Each Base64 character holds 6 bits. Drop those that hold bits from before or after the secret.
       return String(Base64.encode(bytes).prefix(bytes.count * 8 / 6).dropFirst((shift * 8 + 5) / 6))
     }
   }

@@ -2,8 +2,8 @@ package import JSON
 
 /// Detects and escapes `{{$secret.NAME}}` placeholders, which a node replaces with the secret's value.
 ///
-/// Only the user's template may contain a placeholder. If input data could, the author of that data could have the
-/// secret sent anywhere.
+/// Only the task template that the user wrote may contain a placeholder. If placeholders in input data were substituted
+/// too, the author of that data could have the secret sent anywhere.
 package enum SecretPlaceholder {
   package static let rejectionMessage =
     "the data contains a $secret placeholder, which is allowed only in a template or flag"
@@ -30,14 +30,15 @@ package enum SecretPlaceholder {
     return count
   }
 
-  /// Breaks up any placeholder by inserting a space, so that it is not substituted. Used for a message that quotes
-  /// input and becomes a task's argument.
+  /// Breaks up any placeholder by inserting a space, so that it is not substituted. This is needed when an error
+  /// message that quotes input data is passed to a task as an argument.
   package static func escaped(_ message: String) -> String {
     String(decoding: replacing("$secret.", with: "$secret .", in: Array(message.utf8)[...]), as: UTF8.self)
   }
 
-  /// Returns an equal JSON value in which the `$` of each placeholder is a JSON escape. This prevents substitution,
-  /// because coordinators and nodes search the raw bytes of a task.
+  /// Returns an equal JSON value in which the `$` of each placeholder is written as `\u0024`. This prevents
+  /// substitution, because coordinators and nodes look for placeholders in a task's raw bytes, without decoding
+  /// escapes.
   package static func escaped(_ value: JSONValue) -> JSONValue {
     JSONValue(trusted: replacing("{{$secret.", with: #"{{\u0024secret."#, in: value.bytes))
   }

@@ -71,6 +71,7 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
 
   // MARK: Placeholders
 
+  /// Returns whether the JSON contains a secret placeholder.
   package static func areUsed(in json: ArraySlice<UInt8>) -> Bool { json.firstMatch(of: marker) != nil }
 
   package static func names(usedIn json: ArraySlice<UInt8>) -> Set<String> {
@@ -82,10 +83,10 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
     return names
   }
 
-  /// Returns the arguments with each placeholder replaced by its secret.
+  /// Returns the arguments with each placeholder replaced by its secret, which `{{$secret.NAME|url}}` percent-encodes.
   ///
   /// - Parameter isTemplate: Whether the arguments belong to a flow (a multi-step task). If so, `{{` in a secret is
-  ///   escaped, because the flow would treat it as the start of a variable.
+  ///   escaped, because the flow would otherwise treat it as the start of a variable.
   package func fill(_ arguments: JSONValue, isTemplate: Bool = false) throws(ValidationError) -> JSONValue {
     try Self.replacePlaceholders(in: arguments.bytes) { name, isEncoded throws(ValidationError) in
       guard let value = values[name] else {
@@ -110,6 +111,7 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
     var filled = [UInt8]()
     var rest = json
     while let start = rest.firstMatch(of: marker) {
+      // 140 bytes are enough for the longest name (128) and the `|url` suffix.
       let inside = rest[(start + marker.count)...].prefix(140).prefix { $0 != UInt8(ascii: "}") }
       let isEncoded = inside.suffix(4).elementsEqual("|url".utf8)
       let name = inside.dropLast(isEncoded ? 4 : 0)
@@ -118,8 +120,8 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
       }
       filled += rest[..<start]
       var text = try value(String(decoding: name, as: UTF8.self), isEncoded)
-      // In a query value, a server decodes `+` as a space, which would corrupt a Base64 key. A secret that contains `%`
-      // is assumed to be percent-encoded already.
+      // In a query value, a server decodes `+` as a space, which would corrupt a Base64 key, so `+` is percent-encoded
+      // there. A secret that contains `%` is left alone, because it is assumed to be percent-encoded already.
       if endsAtQueryValue(filled), !text.contains("%") { text = text.replacing("+", with: "%2B") }
       filled += JSONValue.string(text).bytes.dropFirst().dropLast()
       guard filled.count <= json.count + 16 * maximumBytes else {
@@ -137,6 +139,7 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
     return url.contains(UInt8(ascii: "?")) && ["http", "/", "{{"].contains { url.starts(with: $0.utf8) }
   }
 
+  /// Returns whether `name` is a valid secret name: 1 to 128 ASCII letters, digits or underscores.
   private static func isName(_ name: some Collection<UInt8>) -> Bool {
     (1...128).contains(name.count) && name.allSatisfy { ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == 0x5f }
   }

@@ -5,6 +5,7 @@ package import JSON
 package struct ArgumentError: Error, Equatable {
   /// The error message. It begins with `pointer`, unless that is empty.
   package let message: String
+  /// The JSON Pointer (RFC 6901) to the invalid argument.
   package let pointer: String
 
   package init(_ message: String, pointer: String) {
@@ -81,10 +82,12 @@ package struct Argument {
     return elements.enumerated().map { Argument($1, at: "\(pointer)/\($0)") }
   }
 
+  /// Returns an error whose message is this argument's pointer followed by `reason`.
   package func invalid(_ reason: String) -> ArgumentError {
     ArgumentError("\(pointer.isEmpty ? "the arguments" : pointer) \(reason)", pointer: pointer)
   }
 
+  /// Returns an error saying that this argument's name is not one of `names`, with a suggestion if one is similar.
   package func unknown(among names: [String]) -> ArgumentError {
     let name = (try? JSONPointer(pointer))?.tokens.last ?? ""
     let hint = NearestName.of(name, among: names).map { "; did you mean \($0)? Known" } ?? "; known"

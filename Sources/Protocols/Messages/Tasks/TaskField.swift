@@ -6,9 +6,11 @@ package enum TaskField: String, CaseIterable, Sendable {
   case timeout = "timeout_s"
   case deadline = "deadline_s"
   case delay = "delay_s"
+  /// The tags that a node must have to run the task.
   case tags = "where"
   case attempts, repeatable, priority
   case startAt = "start_at"
+  /// `meta` is copied to the task's result, and `once` is a deduplication key.
   case meta, once
 
   /// Looks up a field without allocating a string, since this runs for every member of every task. A `switch` over the

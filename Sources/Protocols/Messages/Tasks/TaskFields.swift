@@ -3,8 +3,8 @@ package import JSON
 
 /// The parsed fields of a task's JSON object. Nodes and coordinators share this parser.
 ///
-/// Every field is optional here, because the type also represents a submission's defaults, which may omit any field.
-/// Null counts as absent, except for `args`.
+/// Every field is optional here, because the type also represents the defaults that a submission gives for all of its
+/// tasks, and those may omit any field. Null counts as absent, except for `args`.
 package struct TaskFields: Sendable {
   /// The role that parses the task, which determines how strictly fields are validated.
   package enum ParsingRole: Sendable {
@@ -21,15 +21,18 @@ package struct TaskFields: Sendable {
   private let role: ParsingRole
   /// The original JSON object; null if the caller passed its members to `parseMember` instead.
   package private(set) var source = JSONValue.null
+  /// The name of the task type.
   package private(set) var task: String?
   package private(set) var args: JSONValue?
   /// The submitter's ID for the task, as a JSON string.
   package private(set) var id: JSONValue?
+  /// The rate limit key. Tasks with the same key share `limit` and prefer the same node.
   package private(set) var key: String?
   package private(set) var limit: TaskLimit?
   package private(set) var timeoutSeconds: Double?
-  /// The deadline, measured from when the task was accepted, as is `delaySeconds`.
+  /// The deadline, measured from when the task was accepted.
   package private(set) var deadlineSeconds: Double?
+  /// The minimum time from when the task was accepted to its start.
   package private(set) var delaySeconds: Double?
   package private(set) var tags: [NodeTag]?
   package private(set) var attempts: Int?
@@ -38,11 +41,14 @@ package struct TaskFields: Sendable {
   package private(set) var startAt: Timestamp?
   /// Arbitrary JSON that is copied to the task's result.
   package private(set) var meta: JSONValue?
+  /// The deduplication key. A batch accepts only the first task with this key.
   package private(set) var once: OnceKey?
-  /// Whether the object has members that a node of the first release might reject.
+  /// Whether the coordinator must remove members before it sends the task to a node, because an older node might reject
+  /// them. These are mainly the fields that only the coordinator uses.
   package private(set) var hasCoordinatorFields = false
   /// The first error that `parseMember` found.
   package private(set) var error: TaskSpecError?
+  /// Whether a null member has been parsed.
   private var hasNull = false
 
   /// Creates an empty value, for a caller that parses the object itself and passes each member to `parseMember`.
@@ -71,8 +77,8 @@ package struct TaskFields: Sendable {
       return error = TaskSpecError(
         at: JSONPointer(tokens: [field.rawValue]), "\(field.rawValue) appears twice; specify it once")
     }
-    // An older node rejects `start_at` even if it is null, and also rejects a field that is repeated after a null
-    // value.
+    // Null members can need removal too. An older node rejects `start_at` even if it is null. It also rejects a field
+    // that appears as null and then again, so any member after a null one is treated as a possible repeat.
     if field.isForCoordinator || hasNull || field == .startAt && value.isNull { hasCoordinatorFields = true }
     guard !value.isNull || field == .args else { return hasNull = true }
     do { try read(field, value) } catch { self.error = error }

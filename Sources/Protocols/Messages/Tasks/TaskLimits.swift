@@ -10,5 +10,6 @@ package enum TaskLimits {
   package static let tags = 16
   /// The maximum length of a task type name, tag name or tag value, in UTF-8 bytes.
   package static let nameBytes = 256
+  /// The maximum length of a task's `key` (its rate limit key), in UTF-8 bytes.
   package static let keyBytes = 1_024
 }

@@ -4,28 +4,49 @@ package import JSON
 /// result has at most one warning per code.
 package struct TaskWarnings: Equatable, Sendable {
   package struct Code: Equatable, Sendable {
+    /// Data that equals a secret was masked.
     package static let masked = Code(rawValue: "masked")
+    /// Only the start of a page was parsed, or only its first URLs were listed.
     package static let truncated = Code(rawValue: "truncated")
+    /// A crawl skipped links that may trigger an action, such as logging out.
     package static let actionLinks = Code(rawValue: "action_links")
+    /// A task with a start time ran on a node whose clock is wrong.
     package static let clockOffset = Code(rawValue: "clock_offset")
+    /// A write request got a 2xx status, but its JSON response reports an error.
     package static let errorInBody = Code(rawValue: "error_in_body")
+    /// A request to another origin was sent without the user's credentials or headers.
     package static let headersWithheld = Code(rawValue: "headers_withheld")
+    /// The total that a paginated listing announces changed between its pages.
     package static let listingChanged = Code(rawValue: "listing_changed")
+    /// Links that differ only in what looks like a session ID were treated as one URL.
     package static let mergedURLs = Code(rawValue: "merged_urls")
+    /// A page was requested without cookies that it may need.
     package static let missingCookies = Code(rawValue: "missing_cookies")
+    /// The link to a previously crawled page has gained `rel=nofollow`, as a wiki marks a deleted page.
     package static let nofollowLink = Code(rawValue: "nofollow_link")
+    /// A task succeeded without saving a file.
     package static let nothingSaved = Code(rawValue: "nothing_saved")
+    /// No fields or Markdown could be extracted from a body, or XML was parsed as HTML.
     package static let notExtracted = Code(rawValue: "not_extracted")
+    /// A cached response may have been fetched with different secrets or through a different proxy.
     package static let otherSource = Code(rawValue: "other_source")
+    /// A link from a public site to a private address was not requested (SSRF protection).
     package static let privateAddress = Code(rawValue: "private_address")
+    /// An external link was not checked, because it redirects in a loop while it sets a cookie.
     package static let redirectLoop = Code(rawValue: "redirect_loop")
+    /// A paginated listing ended because a page repeated an earlier one.
     package static let repeatedPage = Code(rawValue: "repeated_page")
+    /// A file was saved without decoding the response's content encoding.
     package static let savedCompressed = Code(rawValue: "saved_compressed")
+    /// The saved response may not be the requested file, such as an HTML page under a `.jpg` name.
     package static let savedSubstitute = Code(rawValue: "saved_substitute")
+    /// A page is built by scripts, so its HTML lacks the content.
     package static let scriptPage = Code(rawValue: "script_page")
+    /// A paginated listing may have ended early, as when the first page names a next page that turns out empty.
     package static let unfollowedPage = Code(rawValue: "unfollowed_page")
 
-    /// Returns the warning code for a `Check` that is ignored, overruled or inconclusive.
+    /// Returns the warning code for a sanity check that found a problem but does not fail the task, because the user
+    /// ignores the check, stronger evidence contradicts it, or the evidence is inconclusive.
     package static func check(_ check: Check) -> Code { Code(rawValue: check.rawValue) }
 
     fileprivate let rawValue: String
@@ -38,6 +59,7 @@ package struct TaskWarnings: Equatable, Sendable {
     package let message: String
   }
 
+  /// The maximum number of distinct warning codes that are kept.
   static let codeLimit = 32
   private static let codeBytes = 64
   private static let messageBytes = 1_024

@@ -28,8 +28,8 @@ package struct WarningCounts: Equatable, Sendable {
     for warning in warnings.all { add(Entry(code: warning.code, count: 1, example: warning.message)) }
   }
 
-  /// Adds the warnings of a result line. `warnings` is always a result's last member, so a line that does not end in an
-  /// array is skipped without parsing.
+  /// Adds the warnings of a result line. If a result has warnings, the `warnings` array is its last member, so a line
+  /// that does not end in `]}` is skipped without parsing.
   package mutating func add(ofResult line: ArraySlice<UInt8>) {
     guard line.dropLast(line.last == 0x0a ? 2 : 1).last == UInt8(ascii: "]"),
       let list = (try? JSONValue.parse(line, depthLimit: 2 * JSONLimits.depth))?["warnings"]
