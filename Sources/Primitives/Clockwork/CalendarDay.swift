@@ -11,6 +11,7 @@ package struct CalendarDay: Sendable {
   /// Converts days since 1970-01-01 to a date with Howard Hinnant's `civil_from_days`. The algorithm's years start in
   /// March, so that the leap day is the last day of its year.
   package init(daysSince1970 days: Int64) {
+    // An era is a 400-year cycle of 146,097 days, and 719,468 days separate 0000-03-01 from 1970-01-01.
     let (era, dayOfEra) = Self.divide(days + 719_468, by: 146_097)
     let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
     let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
@@ -18,6 +19,7 @@ package struct CalendarDay: Sendable {
     month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9
     day = dayOfYear - (153 * monthFromMarch + 2) / 5 + 1
     year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
+    // 1970-01-01 was a Thursday.
     weekday = Self.divide(days + 4, by: 7).remainder
   }
 

@@ -1,10 +1,12 @@
 /// A first-in, first-out queue with amortized O(1) `append` and `popFirst`. It releases an element as soon as it is
 /// removed.
 ///
-/// It is public only so that other modules can specialize it; no product exports it.
+/// It is public only so that the compiler can specialize it in the package's other modules; it is not part of any
+/// library's API.
 public struct FIFO<Element> {
   /// The oldest elements, in reverse order.
   @usableFromInline var front: [Element] = []
+  /// The newest elements, in order of insertion.
   @usableFromInline var back: [Element] = []
 
   @inlinable public init() {}
@@ -18,7 +20,8 @@ public struct FIFO<Element> {
 
   @inlinable public mutating func popFirst() -> Element? {
     if front.isEmpty {
-      // A queue that never holds two elements needs only one buffer.
+      // Take a lone element directly from `back`, so that a queue that never holds two elements never allocates
+      // `front`.
       guard back.count > 1 else { return back.popLast() }
       swap(&front, &back)
       front.reverse()

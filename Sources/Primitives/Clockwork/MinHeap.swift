@@ -27,6 +27,7 @@
     return first
   }
 
+  /// Replaces the smallest element and restores the heap order. The heap must not be empty.
   @inlinable package mutating func replaceFirst(with element: Element) {
     elements[0] = element
     var index = 0

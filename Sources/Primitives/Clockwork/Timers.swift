@@ -25,6 +25,7 @@
   /// The kinds of all pending timers, in no particular order.
   @inlinable package var kinds: [Kind] { heap.elements.map(\.kind) }
 
+  /// Adds a timer. It does not replace a pending timer of the same kind.
   @inlinable package mutating func set(_ deadline: Instant, _ kind: Kind) {
     heap.insert(Timer(deadline: deadline, kind: kind))
   }
@@ -36,10 +37,11 @@
     return heap.removeFirst()?.kind
   }
 
-  /// Returns the wakeup time to request from the shell, or nil if there is no deadline or a wakeup is already pending
-  /// by then. A wakeup is only ever moved earlier, because waking too early is harmless.
+  /// Returns the wakeup time to request from the shell, and records it as requested. Returns nil if there is no
+  /// deadline, or if a wakeup is already pending at or before the earliest deadline. A pending wakeup is never
+  /// postponed, because waking too early is harmless.
   ///
-  /// - Parameter other: an additional deadline that is not stored here.
+  /// - Parameter other: An additional deadline that is not stored here.
   @inlinable package mutating func nextWakeup(or other: Instant? = nil) -> Instant? {
     guard let deadline = heap.first.map({ min($0.deadline, other ?? $0.deadline) }) ?? other else { return nil }
     if let requestedWakeup, requestedWakeup <= deadline { return nil }

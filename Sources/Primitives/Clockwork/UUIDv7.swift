@@ -12,8 +12,11 @@ package struct UUIDv7: Hashable, Comparable, Sendable {
   /// Separate from the generic initializer, so that the per-task path on a node avoids a runtime lookup of the
   /// generator's type metadata.
   @usableFromInline
+  /// Creates a UUID from a time and two random words. It is separate from the generic initializer so that a node, which
+  /// creates a UUID for each task, avoids a runtime lookup of the generator's type metadata.
   package init(at time: Timestamp, random first: UInt64, _ second: UInt64) {
     let milliseconds = UInt64(truncatingIfNeeded: time.milliseconds) & 0xffff_ffff_ffff
+    // 0x7000 sets the version field to 7, and the top two bits of `low` are the variant, binary 10.
     high = milliseconds << 16 | 0x7000 | (first & 0x0fff)
     low = 0x8000_0000_0000_0000 | (second >> 2)
   }
@@ -29,7 +32,8 @@ package struct UUIDv7: Hashable, Comparable, Sendable {
   /// other UUID versions.
   package init?(_ text: some StringProtocol) { self.init(utf8: String(text).utf8) }
 
-  /// Not generic, because another module would run the loop unspecialized.
+  /// Parses the 36-character form. It takes a concrete type, because a generic version would run unspecialized, and
+  /// therefore slowly, when called from another module.
   private init?(utf8: String.UTF8View) {
     var bits: UInt128 = 0
     var count = 0

@@ -3,6 +3,7 @@ extension Double {
   package var toThousandths: String {
     guard isFinite, magnitude < 1e12 else { return "-" }
     let thousandths = Int((magnitude * 1000).rounded())
+    // Adding 1000 and dropping the leading 1 pads the fraction with zeros to three digits.
     var fraction = String(String(1000 + thousandths % 1000).dropFirst())
     while fraction.last == "0" { fraction.removeLast() }
     let sign = self < 0 && thousandths > 0 ? "-" : ""

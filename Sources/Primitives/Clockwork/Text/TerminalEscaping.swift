@@ -3,6 +3,7 @@ package enum TerminalEscaping {
   /// Returns the text with each terminal control character replaced by its JSON escape (`\uXXXX`). Line breaks (LF or
   /// CRLF) and tabs are kept, because this program's own output formats use them.
   package static func escape(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    // Fast path: text that has only printable ASCII and line feeds needs no escaping.
     guard bytes.contains(where: { $0 < 0x20 && $0 != 0x0a || $0 >= 0x7f }) else { return bytes }
     var result: [UInt8] = []
     result.reserveCapacity(bytes.count)

@@ -5,6 +5,7 @@ extension Unicode.Scalar {
   package var isTerminalControl: Bool {
     switch value {
     case ..<0x20, 0x7f...0x9f, 0x2028, 0x2029: true
+    // There are no bidirectional controls below U+0600, so the Unicode property lookup can be skipped.
     case ..<0x600: false
     default: properties.isBidiControl
     }
