@@ -2,12 +2,12 @@ import COpenSSL
 
 /// Base64 encoding and decoding with the standard alphabet and padding (RFC 4648, section 4).
 package enum Base64 {
-  /// The input size per OpenSSL call, because OpenSSL takes 32-bit lengths. It is a multiple of both 3 and 4, so that
-  /// only the last chunk is padded.
+  /// The maximum input size per OpenSSL call, which is limited because OpenSSL takes 32-bit lengths. It is a multiple
+  /// of both 3 and 4, so that only the last chunk is padded.
   private static let chunkBytes = 12 << 16
 
   package static func encode(_ bytes: [UInt8]) -> String {
-    // OpenSSL appends a NUL.
+    // The extra byte is for the NUL that OpenSSL appends.
     String(unsafeUninitializedCapacity: (bytes.count + 2) / 3 * 4 + 1) { text in
       bytes.withUnsafeBufferPointer { convert($0, into: text, by: EVP_EncodeBlock) ?? 0 }
     }
