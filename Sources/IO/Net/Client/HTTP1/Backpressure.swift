@@ -8,10 +8,13 @@ import Loop
 final class Backpressure {
   private let loop: EventLoop
   private let isCongested: @Sendable () -> Bool
+  /// The pools that are waiting for permission to start a request.
   private let pools = PoolQueue()
   /// The poll timer. The consumer runs on another thread, so its state is polled while any pool is waiting.
   private var timer: LoopTimer?
   private var lastPoll: Instant?
+  /// The number of requests allowed per poll interval. It is 0 during congestion, and grows by one with each poll after
+  /// that.
   private var burst = 0
   /// The number of requests that may still start before the next poll.
   private var allowance = Int.max
@@ -22,6 +25,7 @@ final class Backpressure {
   }
 
   var isThrottling: Bool { timer != nil }
+  /// Whether any pool had to wait within the last `ClientLimits.congestionCooldown`.
   var hasThrottledRecently: Bool { lastPoll.map { loop.now - $0 < ClientLimits.congestionCooldown } ?? false }
 
   /// Returns whether `pool` may start one request now. If not, the pool is queued, and its `serve()` is called when its

@@ -9,12 +9,12 @@ import TLS
 final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Sendable {
   private enum State {
     case idle
-    /// The connection is assigned to a transfer that has not yet been cleared to send, for example by its
-    /// `RequestGate`.
+    /// The connection is assigned to a transfer that may not send yet, for example because of its rate limiter
+    /// (`RequestGate`).
     case reserved(HTTPTransfer)
     case busy(HTTPTransfer)
-    /// The response bytes are being forwarded to libcurl, which parses them. If `isFramed`, `parser` understood the
-    /// head and keeps parsing to find the end of the response.
+    /// The response needs a feature that only libcurl has, such as Brotli decoding, so its bytes are being forwarded to
+    /// libcurl. If `isFramed`, `parser` understood the head and keeps parsing to find the end of the response.
     case relaying(CurlRelay, isFramed: Bool)
     case closed
   }
@@ -30,6 +30,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     case needsMore, paused, ended, failed
     /// The rest of the body is not needed.
     case satisfied
+    // The response must be handed over to libcurl, starting with the bytes of `head`.
     case relayed(CurlRelay.Reason, head: [UInt8])
   }
 
@@ -48,6 +49,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   @exclusivity(unchecked) private var responseState = ResponseState.awaitingHead
   /// The bytes that arrived while the response body was paused; nil if it is not paused.
   @exclusivity(unchecked) private var backlog: [UInt8]?
+  /// The total header size of the interim (1xx) responses to the current request.
   private var interimBytes = 0
   private var keepsAlive = false
   /// Whether the response head arrived before the whole request body was delivered, and the rest must still be sent
@@ -79,8 +81,11 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// Whether any bytes of the current request have been passed to the kernel.
   var hasSent: Bool { sentBytesAtRequestStart.map { tcp.sentBytes > $0 } ?? false }
 
+  /// Whether the response is complete, but the server has not yet received the whole request body.
   var awaitsDelivery: Bool { responseState == .awaitingRequestDelivery }
 
+  /// Whether the server is considered to have the whole request. A request that fits in TCP's initial window counts as
+  /// delivered once it is written; a larger one must have been acknowledged.
   private var isRequestDelivered: Bool {
     guard tcp.isOpen, tcp.queuedBytes == 0, upload?.isFinished ?? true else { return false }
     let isSmall = tcp.sentBytes - (sentBytesAtRequestStart ?? 0) <= ClientLimits.initialWindowBytes
@@ -90,7 +95,10 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// Returns whether the connection must not be reused, because the trusted CAs have changed or the host name no longer
   /// resolves to the peer's address.
   func isObsolete(at now: Instant) -> Bool {
+    // The pool's ticket cache records the TLS context of the latest dial. That context is replaced when the CA file
+    // changes.
     if context !== pool.tickets.context { return true }
+    // Generation 1 is the first DNS result, so a higher one means that the addresses have changed.
     return dialed.addresses.generation > 1 && now - openedAt >= ClientLimits.addressGrace
       && !dialed.addresses.all.contains(tcp.peer)
   }
@@ -211,8 +219,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       backlog = []
       appendToBacklog(bytes, from: offset)
       tcp.stopReading()
-      // If the transfer itself is not paused, a highly compressed body is only yielding to other work on the event
-      // loop.
+      // If the transfer is not paused, the decompressor stopped only so that a highly compressed body does not
+      // monopolize the event loop. Reading then resumes in a later job.
       if !transfer.isPaused { tcp.loop.execute { [self] in resume(transfer) } }
     case .ended: finish(transfer, isReusable: offset == bytes.count)
     case .satisfied: finish(transfer, isReusable: false)
@@ -225,6 +233,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     bytes.extracting(offset..<bytes.count).withUnsafeBufferPointer { backlog?.append(contentsOf: $0) }
   }
 
+  /// Parses `bytes` from `offset`, and passes the response head and body to `transfer`.
   private func advance(_ bytes: Span<UInt8>, _ offset: inout Int, _ transfer: HTTPTransfer) -> Progress {
     do throws(HTTPError) {
       while transfer.isActive {
@@ -267,7 +276,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// reject it too.
   private func recover(from error: HTTPError, _ transfer: HTTPTransfer) -> Progress {
     let head = responseState == .inHead ? parser.unfinishedHead : []
-    // An HTTP/2 server starts with its SETTINGS frame (RFC 9113, section 3.4).
+    // An HTTP/2 server starts with its SETTINGS frame (RFC 9113, section 3.4): a 3-byte length, whose first byte is 0,
+    // and then the frame type 4.
     if head.count >= 4, head[0] == 0, head[3] == 4 {
       transfer.fail(.protocolError, "the server supports only cleartext HTTP/2; set http_version to \"2\"")
     } else if head.isEmpty {
@@ -278,8 +288,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     return .failed
   }
 
-  /// Completes the exchange. The connection returns to the pool before the transfer ends, so that the request that gets
-  /// the transfer's slot next can reuse it.
+  /// Completes the request. The connection returns to the pool before the transfer ends, because ending the transfer
+  /// lets the next request to this host start, and that request should find the connection idle.
   private func finish(_ transfer: HTTPTransfer, isReusable: Bool) {
     guard !isEarlyResponse else {
       responseState = .awaitingRequestDelivery
@@ -307,6 +317,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     }
   }
 
+  /// Returns the connection to the pool if it can be reused, and closes it otherwise.
   private func recycle() {
     // If the response came before the request was fully sent, the server would misread the rest of that request and the
     // next one, so the connection cannot be reused.

@@ -28,14 +28,17 @@ final class HTTP1ConnectionPool {
   /// The idle connections, most recently used last.
   @exclusivity(unchecked) private var idle: [HTTP1Connection] = []
   @exclusivity(unchecked) private var queue = LinkedList<HTTPTransfer>()
+  /// The dials in progress that a specific transfer is waiting for.
   @exclusivity(unchecked) private var claimedDials = LinkedList<HTTP1Dial>()
-  /// Dials in progress whose transfer was given a released connection first. Their connections go to the next queued
-  /// transfers.
+  /// The unclaimed dials: those still in progress after their transfer got an idle connection instead. Their
+  /// connections go to the next queued transfers.
   @exclusivity(unchecked) private var spareDials = LinkedList<HTTP1Dial>()
-  /// The number of additional dials that may start. As in TCP slow start, each dial that succeeds allows two new ones.
+  /// The number of additional dials that may start now. Each dial uses one credit. As in TCP slow start, a dial that
+  /// succeeds gives two back; one that fails or is canceled gives one back.
   @exclusivity(unchecked) private var dialCredit: Int
   @exclusivity(unchecked) private var openCount = 0
   @exclusivity(unchecked) private var growth: PoolGrowth
+  /// The timer that reconsiders dialing while `growth` makes the queued transfers wait for busy connections.
   @exclusivity(unchecked) private var growthTimer: (due: Instant, handle: LoopTimer)?
   /// Whether the latest response left its connection open. If not, waiting for a busy connection is pointless.
   @exclusivity(unchecked) private var serverKeepsAlive = true
@@ -52,6 +55,7 @@ final class HTTP1ConnectionPool {
 
   // MARK: Transfers
 
+  /// Gives `transfer` an idle connection, or queues it.
   func acquire(for transfer: HTTPTransfer) {
     if queue.isEmpty, hasIdleConnection(for: transfer), engine.backpressure?.admits(self) ?? true {
       if transfer.mayStart() { takeIdle().assign(to: transfer) }
@@ -83,6 +87,7 @@ final class HTTP1ConnectionPool {
         dial(for: transfer, handshakes)
       }
     }
+    // Any remaining idle connections go to transfers that are still waiting for their own dial.
     while let dial = claimedDials.first, let transfer = dial.transfer, transfer.isActive,
       hasIdleConnection(for: transfer)
     {
@@ -101,8 +106,8 @@ final class HTTP1ConnectionPool {
 
   // MARK: Connections
 
-  /// Adds `connection` to the idle list without serving the queue. The caller calls `serve()` once the `RequestGate`
-  /// has been given the outcome of the previous request.
+  /// Adds `connection` to the idle list without serving the queue. The caller calls `serve()` later, once the rate
+  /// limiter (`RequestGate`) has the outcome of the previous request, because that outcome may delay the next request.
   func connectionDidBecomeIdle(_ connection: HTTP1Connection) {
     idle.append(connection)
     engine.connectionDidBecomeIdle(connection)
@@ -122,13 +127,15 @@ final class HTTP1ConnectionPool {
     }
     openCount -= 1
     engine.connectionDidClose(connection)
-    // Serving is deferred, because the `RequestGate` has not yet been notified of why the connection closed.
+    // Serving is deferred until the rate limiter (`RequestGate`) has been notified of why the connection closed,
+    // because that outcome may delay the next request.
     if !queue.isEmpty { engine.loop.schedule(after: .zero) { self.serve() } }
     retireIfEmpty()
   }
 
-  /// Returns whether `transfer` can use the most recent idle connection, after closing obsolete ones at the end of
-  /// `idle`.
+  /// Returns whether `transfer` can use the most recently used idle connection. Obsolete connections at the end of
+  /// `idle` are closed first. A request that must not be resent gets the connection only if the server is unlikely to
+  /// be closing it at that moment.
   private func hasIdleConnection(for transfer: HTTPTransfer) -> Bool {
     let now = engine.loop.now
     while let newest = idle.last, newest.isObsolete(at: now) { newest.close() }
@@ -146,12 +153,14 @@ final class HTTP1ConnectionPool {
 
   // MARK: Dials
 
+  /// Returns whether to dial a new connection for `transfer` now. If the transfer should first wait for a busy
+  /// connection, this also sets `growthTimer`.
   private func mayDial(for transfer: HTTPTransfer) -> Bool {
     guard dialCredit > 0, queue.count > spareDials.count else { return false }
     guard let maxWait = engine.maxReuseWait(of: transfer, isTLS: key != .plain) else { return true }
     guard openCount > 0 else {
-      // While the CPU is busy with handshakes, a second one for this host delays all hosts more than it speeds up this
-      // one.
+      // This pool has no connection yet. If its first TLS handshake is in progress and the CPU is busy with handshakes,
+      // a second one would delay all hosts more than it would speed up this host.
       let awaitsFirstHandshake = key != .plain && dialCredit < ClientLimits.initialDials.tls
       return !(awaitsFirstHandshake && engine.handshakes.isBusy)
     }
@@ -162,7 +171,8 @@ final class HTTP1ConnectionPool {
     let due = growth.nextDial(
       queued: queue.count, connections: connections, maxWait: maxWait, load: engine.load)
     guard due > engine.loop.now else { return true }
-    // The pool is not notified when the load changes, so it may reevaluate the decision before `due`.
+    // `due` depends on `engine.load`, which changes without notice, so the timer may be set earlier than `due` to check
+    // again.
     let recheckAt = min(due, engine.loop.now + ClientLimits.slowDial)
     if recheckAt < growthTimer?.due ?? .distantFuture {
       growthTimer?.handle.cancel()
@@ -202,8 +212,8 @@ final class HTTP1ConnectionPool {
     retireIfEmpty()
   }
 
-  /// Returns the credit of a slow dial early. The credit grows as on success, so that all requests to a dead host fail
-  /// quickly instead of a few per connect timeout.
+  /// Handles a dial that is taking long by returning its credit early, doubled as on success. Otherwise only a few
+  /// requests to a dead host could fail per connect timeout, and the rest would wait in the queue.
   func dialIsSlow(_ dial: HTTP1Dial) { returnCredit(of: dial, growing: true) }
 
   func dial(_ dial: HTTP1Dial, didConnect connection: HTTP1Connection) {
@@ -225,8 +235,8 @@ final class HTTP1ConnectionPool {
     retireIfEmpty()
   }
 
-  /// Dequeues the transfer that gets a spare dial's connection. A new connection is safe for any transfer, even one
-  /// that must not be resent.
+  /// Dequeues the transfer that gets the connection of an unclaimed dial. A new connection is safe for any transfer,
+  /// even one that must not be resent.
   private func nextTransferForSpare() -> HTTPTransfer? {
     while let transfer = queue.popFirst() {
       if transfer.mayStart() { return transfer }
@@ -234,6 +244,9 @@ final class HTTP1ConnectionPool {
     return nil
   }
 
+  /// Returns the dial's credit and handshake slot, unless that has already happened, and serves the queue.
+  ///
+  /// - Parameter growing: whether to return two credits instead of one.
   private func returnCredit(of dial: HTTP1Dial, growing: Bool) {
     if let permit = dial.takePermit() {
       dialCredit += growing ? 2 : 1

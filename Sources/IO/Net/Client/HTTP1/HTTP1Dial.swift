@@ -8,6 +8,7 @@ import TLS
 /// Guarded by: the client's event loop.
 final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   enum Failure {
+    // The client's SSRF protection denies all of the host's addresses.
     case forbidden
     case connect(LoopError)
     case tunnel(String)
@@ -16,12 +17,14 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     case handshakeTimeout
   }
 
-  /// The dial's claim on one unit of its pool's dial credit and, with TLS, on one of the engine's handshake slots.
+  /// The concurrency limits that a dial occupies: one of the concurrent dials that its pool allows and, with TLS, one
+  /// of the engine's concurrent handshakes. The pool takes the permit back when the dial ends or becomes slow.
   struct Permit {
     let handshakes: HandshakeQueue?
   }
 
   private enum State {
+    // The dial has not started, or is waiting for its `TLSContext`.
     case loadingContext
     case connecting(HappyEyeballsConnector)
     /// The process has run out of file descriptors or local ports, and the dial is waiting to retry.
@@ -36,6 +39,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   private(set) var transfer: HTTPTransfer?
   var link = ListLink<HTTP1Dial>()
 
+  /// The origin to connect to: the proxy if there is one, otherwise the server.
   private let dialed: Origin
   private let addresses: [SocketAddress]
   private let timeout: Duration
@@ -46,6 +50,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   private var connectedAt = Instant.zero
   /// The timer for the steps that the timeout of `HappyEyeballsConnector` does not cover.
   private var timer: LoopTimer?
+  /// The timer that reports the dial to its pool as slow, after which it no longer counts toward the concurrency
+  /// limits.
   private var slowTimer: LoopTimer?
 
   init(for transfer: HTTPTransfer, in pool: HTTP1ConnectionPool, handshakes: HandshakeQueue?) {
@@ -62,7 +68,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
 
   /// Starts the dial. The outcome is reported to the pool asynchronously, never from within this call.
   func start() {
-    // The target rules may deny every address, because the DNS records may have changed since the hop was checked.
+    // `addresses` omits the addresses that the SSRF protection denies. The request passed that check earlier, but the
+    // DNS records may have changed since, so that none is left.
     guard !addresses.isEmpty else { return timer = loop.schedule(after: .zero) { self.fail(.forbidden) } }
     slowTimer = loop.schedule(after: ClientLimits.slowDial) { self.pool.dialIsSlow(self) }
     guard case .tls(let settings, _, _) = pool.key else { return connect() }
@@ -103,6 +110,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
       })
   }
 
+  /// Retries after the process has run out of sockets: at once if idle connections could be closed, otherwise after a
+  /// delay.
   private func waitForSocket() {
     guard !pool.engine.reclaimSockets() else { return connect() }
     state = .awaitingSocket
@@ -147,6 +156,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     pool.dial(self, didFail: failure)
   }
 
+  /// Cancels the timers, enters the `finished` state, and returns the previous state.
   private func finish() -> State {
     timer.take()?.cancel()
     slowTimer.take()?.cancel()
@@ -181,7 +191,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     case .forbidden: transfer.fail(.forbidden, "its name now resolves only to denied addresses")
     case .connect(let error): transfer.fail(.connect, cause(of: error))
     case .tunnel(let reason): transfer.fail(.connect, reason)
-    // Requests to a cluster member cannot fall back to libcurl, which cannot verify the member name in a certificate.
+    // An ALPN mismatch usually means that the server speaks only HTTP/2, so the transfer falls back to libcurl. A
+    // request to a cluster member cannot, because libcurl cannot verify the member name in a certificate.
     case .tls(let failure) where failure.isALPNMismatch && transfer.request.member == nil:
       transfer.protocolWasRefused()
     case .tls(let failure):

@@ -20,6 +20,7 @@ final class HTTP1Engine {
   /// The idle connections of all pools, least recently used first.
   @exclusivity(unchecked) private var idle = LinkedList<HTTP1Connection>()
   private var idleTimer: LoopTimer?
+  /// The highest recent number of requests in flight, and the time at which it was seen.
   private var peakLoad = (requests: 0, at: Instant.zero)
 
   init(_ configuration: HTTPClientConfiguration, slots: ConnectionSlots, on loop: EventLoop) {
@@ -55,10 +56,11 @@ final class HTTP1Engine {
   /// Returns how long `transfer` may wait for a busy connection instead of dialing a new one, or nil if it should not
   /// wait.
   ///
-  /// The limit grows with the number of requests in flight: the more work the event loop has, the less one wait delays
-  /// the workload as a whole.
+  /// The limit grows with the number of requests in flight. With many requests, the event loop has other work to do
+  /// during the wait, so the wait costs little throughput.
   func maxReuseWait(of transfer: HTTPTransfer, isTLS: Bool) -> Duration? {
-    // The `RequestGate` has already paced a rate-limited request, and a further delay would lower its rate.
+    // A request that is rate limited (`isGated`) or scheduled (`notBefore`) is already paced. Making it wait for a
+    // connection too would push the request rate below the configured one.
     guard configuration.prefersReuse, transfer.hop?.isGated != true, transfer.request.notBefore == nil else {
       return nil
     }
@@ -77,7 +79,8 @@ final class HTTP1Engine {
     return backpressure?.hasThrottledRecently == true ? .congested : .light
   }
 
-  /// Returns the addresses of `origin` that the target rules allow `transfer` to connect to.
+  /// Returns the addresses of `origin` that `transfer` may connect to under the client's SSRF protection (see
+  /// `HTTPClient.denial`).
   func addresses(of origin: Origin, for transfer: HTTPTransfer) -> [SocketAddress] {
     if configuration.isInProcess { return [.inProcess(port: origin.port)] }
     return origin.addresses.all.filter { transfer.client.denial(of: origin.host, at: $0, for: transfer) == nil }
@@ -107,8 +110,9 @@ final class HTTP1Engine {
 
   func connectionDidBecomeBusy(_ connection: HTTP1Connection) { idle.remove(connection) }
 
-  /// Closes idle connections that exceed `maxConnections`. Every slot in use may need a file descriptor, and idle
-  /// connections get only the remainder. Called before this engine or libcurl dials.
+  /// Closes the oldest idle connections, so that the idle connections and the requests in flight together do not exceed
+  /// `maxConnections`. Each request in flight holds one of `slots` and may need a file descriptor. Called before this
+  /// engine or libcurl dials.
   func closeSurplusIdleConnections() {
     let surplus = idle.count + slots.inUse - configuration.maxConnections
     for _ in 0..<min(max(0, surplus), ClientLimits.maxClosesPerIteration) { idle.first?.close() }

@@ -4,6 +4,11 @@ import HTTP
 /// Serializes the request line and header section of an HTTP/1.1 request, with the same fields in the same order as
 /// libcurl.
 enum HTTP1RequestHead {
+  /// Appends the request head to `bytes`.
+  ///
+  /// - Parameters:
+  ///   - hop: the transfer's current request/response exchange, which supplies the route and the cookies.
+  ///   - userAgent: the complete default `User-Agent` header line.
   static func append(_ transfer: HTTPTransfer, _ hop: Hop, userAgent: [UInt8]?, into bytes: inout [UInt8]) {
     let endpoint = hop.route.endpoint
     let isForwarded = hop.route.proxy != nil && !endpoint.isTLS
@@ -102,6 +107,7 @@ enum HTTP1RequestHead {
     }
   }
 
+  /// Appends the request target: the path and query of `url`, which begin at the byte offset `start`.
   private static func appendTarget(_ url: String, from start: Int, to bytes: inout [UInt8]) {
     var url = url
     url.withUTF8 { text in
@@ -120,21 +126,23 @@ enum HTTP1RequestHead {
     return start.distance(to: UnsafeRawPointer(hash))
   }
 
+  /// Appends the caller's headers, except those that `appendFields` writes itself or that must not be sent.
   private static func append(_ headers: HTTPHeaders, decodes: Bool, isProxied: Bool, to bytes: inout [UInt8]) {
     headers.forEach { name, value in
+      // Switching on the length of the name avoids most string comparisons.
       switch name.count {
       case 4 where name.elementsEqual("host".utf8, by: equalsIgnoringCase): return
-      // `Expect` is dropped because the body is always sent immediately. A server that would send 100 (Continue) still
-      // gets the body, and no server can keep rejecting the expectation with 417.
+      // `Expect: 100-continue` is dropped, because this client never waits for 100 (Continue) before it sends the body.
+      // The header would only let a server reject the request with 417 (Expectation Failed).
       case 6 where name.elementsEqual("expect".utf8, by: equalsIgnoringCase): return
-      // The cookie jar's cookies and the request's own have already been written as one field.
+      // `appendFields` has already merged the request's cookies and the cookie jar's into one `Cookie` field.
       case 6 where name.elementsEqual("cookie".utf8, by: equalsIgnoringCase): return
       // The client sets the framing fields itself.
       case 14 where name.elementsEqual("content-length".utf8, by: equalsIgnoringCase): return
       case 15 where decodes && name.elementsEqual("accept-encoding".utf8, by: equalsIgnoringCase): return
       case 17 where name.elementsEqual("transfer-encoding".utf8, by: equalsIgnoringCase): return
-      // This field has already been sent to the proxy, and the origin server at the end of a tunnel must not receive
-      // it.
+      // This field is meant only for the proxy. It has already been written by `appendFields` or, for a tunnel, in the
+      // `CONNECT` request; the origin server at the end of a tunnel must not receive it.
       case 19 where isProxied && name.elementsEqual("proxy-authorization".utf8, by: equalsIgnoringCase): return
       default: break
       }
@@ -145,6 +153,8 @@ enum HTTP1RequestHead {
     }
   }
 
+  /// Compares two ASCII bytes, ignoring case. `right` must be lowercase. Setting bit 0x20 converts a letter to
+  /// lowercase.
   private static func equalsIgnoringCase(_ left: UInt8, _ right: UInt8) -> Bool {
     left == right || (left | 0x20 == right && right >= UInt8(ascii: "a") && right <= UInt8(ascii: "z"))
   }

@@ -5,10 +5,13 @@ final class HandshakeQueue {
   private let limit: Int
   private let pools = PoolQueue()
   private var active = 0
+  /// Whether `release()` is serving the queue. A pool that is being served may call `release()` again, which must not
+  /// recurse.
   private var isServing = false
 
   init(limit: Int) { self.limit = limit }
 
+  /// Whether enough handshakes are in progress to saturate a CPU. This threshold is far below `limit`.
   var isBusy: Bool { active >= ClientLimits.busyHandshakes }
 
   /// Acquires a handshake slot for `pool`. If this returns false, the pool is queued, and its `serve()` is called when

@@ -6,6 +6,7 @@ import Loop
 /// Guarded by: the client's event loop.
 final class PoolQueue {
   @exclusivity(unchecked) private var waiting = FIFO<HTTP1ConnectionPool>()
+  /// The identities of the pools in `waiting`, so that no pool is queued twice.
   private var members: Set<ObjectIdentifier> = []
   /// The pool whose turn it is; nil once it has used that turn.
   private var current: HTTP1ConnectionPool?
@@ -22,6 +23,8 @@ final class PoolQueue {
     return false
   }
 
+  /// Dequeues the first pool and gives it a turn: while its `serve()` runs, `admits` lets it go ahead of the queue
+  /// once.
   func serveNext() {
     guard let pool = waiting.popFirst() else { return }
     members.remove(ObjectIdentifier(pool))

@@ -10,7 +10,8 @@ struct TunnelHandshake {
   private var parser = HTTPResponseParser(limits: ClientLimits.message)
   private var receivedBytes = 0
 
-  /// Parses the response as if to a `HEAD` request: only its head matters, whatever framing it declares.
+  /// Configures the parser as if the request were `HEAD`, so that it expects no response body, even if the proxy sends
+  /// `Content-Length` or `Transfer-Encoding`.
   init() { parser.requestMethod = "HEAD" }
 
   /// Returns the serialized `CONNECT` request.

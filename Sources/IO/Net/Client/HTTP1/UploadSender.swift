@@ -12,8 +12,8 @@ struct UploadSender {
   }
 
   private let upload: HTTPUpload
-  /// The request head; nil once written. If the upload has a `source`, the head is held back and sent with the first
-  /// block, so that a fast server cannot respond between the two.
+  /// The request head; nil once written. If the upload reads its data from an `UploadSource`, the head is held back and
+  /// sent with the first block of the body, so that a fast server cannot respond between the two.
   private var head: [UInt8]?
   private var sent = 0
   private(set) var isFinished = false
@@ -34,8 +34,8 @@ struct UploadSender {
     while !isFinished, !connection.isCongested {
       let remaining = upload.byteCount.map { $0 - sent } ?? .max
       if remaining == 0 { break }
-      // An `UploadSource` limits the memory of its blocks, so they must not accumulate in the connection's write
-      // buffer.
+      // An upload from an `UploadSource` is meant to hold only one block in memory. The next block therefore waits
+      // until the previous one has left the connection's write buffer.
       if upload.source != nil, sent > 0, connection.queuedBytes > 0 {
         connection.requestDrainCallback()
         break

@@ -11,6 +11,7 @@ struct AddressCache {
   /// The number of times that `all` has changed; always 0 for an IP literal.
   private(set) var generation = 0
   private var refreshAt = Instant.zero
+  /// The time after which the addresses are too stale to use, even while a refresh is pending.
   private var usableUntil = Instant.zero
 
   init() {}

@@ -12,9 +12,12 @@ final class ConnectionSlots: @unchecked Sendable {
   final class Host: @unchecked Sendable {
     fileprivate let name: String
     @exclusivity(unchecked) fileprivate var inUse = 0
-    /// The number of slots borrowed from `SharedSlots`, which all event loops share.
+    /// The number of slots borrowed from `SharedSlots`. The per-host limit is divided evenly among the event loops, and
+    /// `SharedSlots` lends out the remainder.
     fileprivate var borrowed = 0
+    /// Whether a request for a shared slot is pending.
     fileprivate var isBorrowing = false
+    /// Whether the host is in `starved`, waiting because of the total limit.
     fileprivate var isStarved = false
     @exclusivity(unchecked) fileprivate var queue = LinkedList<HTTPTransfer>()
 
@@ -71,6 +74,7 @@ final class ConnectionSlots: @unchecked Sendable {
     inUse += 1
   }
 
+  /// Grants slots to the host's queued transfers, as far as the limits allow.
   private func serve(_ host: Host, atMost limit: Int = .max) {
     var served = 0
     while served < limit, hasFreeSlot(host), inUse < total, let transfer = host.queue.popFirst() {
@@ -81,8 +85,8 @@ final class ConnectionSlots: @unchecked Sendable {
     wait(host)
   }
 
-  /// Makes a host with queued transfers wait on the limit that blocks it: it borrows a shared slot at the per-host
-  /// limit, and joins `starved` at the total limit.
+  /// Arranges for a host with queued transfers to be served later. If the per-host limit blocks it, it requests a
+  /// shared slot. If the total limit blocks it, it joins `starved`.
   private func wait(_ host: Host) {
     guard !host.queue.isEmpty else { return }
     guard hasFreeSlot(host) else { return borrow(for: host) }

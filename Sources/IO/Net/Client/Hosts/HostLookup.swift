@@ -7,8 +7,11 @@ import Loop
 /// Guarded by: the client's event loop.
 final class HostLookup {
   private let origin: Origin
+  /// The fairness group of the lookup. The resolver serves groups round-robin, so that slow names in one group do not
+  /// delay another.
   private let group: UInt64
   private let client: HTTPClient
+  /// The time until which a lookup that fails for lack of file descriptors is retried.
   private let deadline: Instant
   private let completion: (_ failure: String?) -> Void
   private var lookup: Resolver.Lookup?
@@ -28,7 +31,8 @@ final class HostLookup {
 
   /// Starts the lookup.
   ///
-  /// - Parameter completion: called once, after this initializer returns, unless the lookup is canceled.
+  /// - Parameter completion: called once, after this initializer returns, unless the lookup is canceled. Its argument
+  ///   is the error message, or nil on success.
   init(_ origin: Origin, group: Int, in client: HTTPClient, completion: @escaping (_ failure: String?) -> Void) {
     self.origin = origin
     self.client = client

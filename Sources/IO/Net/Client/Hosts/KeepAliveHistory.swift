@@ -5,8 +5,8 @@ import Clockwork
 /// Some servers close every connection right after the response without sending `Connection: close`. A request that is
 /// in flight at that moment is lost, and the client cannot know whether it took effect.
 struct KeepAliveHistory {
-  /// The idle time that shows that the server supports keep-alive. After a shorter time, its FIN may still be in
-  /// flight.
+  /// How long a connection must stay open while idle to prove that the server supports keep-alive. Before that, the
+  /// server may already have closed it, with the FIN still in flight.
   private static let minConclusiveIdleTime: Duration = .milliseconds(50)
   /// The upper bound on the estimate. Common servers have a keep-alive timeout of five seconds or more.
   private static let maxTimeoutEstimate: Duration = .seconds(4)
@@ -17,8 +17,8 @@ struct KeepAliveHistory {
   /// Records that a connection is still open after being idle for the given time.
   mutating func recordStillOpen(_ idleTime: Duration) {
     longestIdleTime = max(longestIdleTime, idleTime)
-    // The connection outlived the estimated timeout, so the earlier close was due to a restart or to another server
-    // with the same host name.
+    // This connection outlived the estimate, so the close that lowered the estimate was not a keep-alive timeout of
+    // this server. It came from a restart, or from another server with the same host name.
     if idleTime > estimatedTimeout { estimatedTimeout = min(idleTime * 2, Self.maxTimeoutEstimate) }
   }
 

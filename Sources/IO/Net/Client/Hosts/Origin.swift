@@ -13,17 +13,22 @@ final class Origin {
   let slots: ConnectionSlots.Host
   @exclusivity(unchecked) var addresses: AddressCache
   @exclusivity(unchecked) var keepAlive = KeepAliveHistory()
+  /// Whether the server has refused HTTP/1.1 in a TLS handshake, so that its requests must go through libcurl.
   @exclusivity(unchecked) var requiresHTTP2 = false
   /// The URL prefixes under which the `OriginTable` stores this origin's endpoints.
   var prefixes: [String] = []
   /// The generation of `addresses` that was last loaded into libcurl's DNS cache.
   var curlGeneration = 0
 
-  /// The only connection pool of nearly every origin. `otherPools` holds those for additional TLS settings and proxies.
+  /// The first connection pool. Nearly every origin has only this one, which saves a dictionary lookup.
   @exclusivity(unchecked) private var mainPool: HTTP1ConnectionPool?
+  /// The pools for requests with other TLS settings or proxies than those of `mainPool`.
   private var otherPools: [PoolKey: HTTP1ConnectionPool] = [:]
   private var curlOnlyEncodingUntil = Instant.zero
+  /// The number of requests in progress (`Hop`s) that use this origin.
   private var activeHops = 0
+  /// Whether a request has started using this origin since the last `sweep()`: the reference bit of the CLOCK eviction
+  /// algorithm.
   private var wasUsed = false
 
   init(_ parts: URLParts, name: String) {
@@ -57,7 +62,8 @@ final class Origin {
     }
   }
 
-  /// Closes the origin's idle connections and spare dials. No `Hop` may be using the origin.
+  /// Closes the origin's idle connections, and cancels the dials that no request is waiting for. No request may be
+  /// using the origin.
   func close() {
     mainPool.take()?.close()
     for pool in exchange(&otherPools, with: [:]).values { pool.close() }
@@ -65,13 +71,14 @@ final class Origin {
 
   // MARK: Eviction
 
+  /// Protects the origin from eviction from the `OriginTable` until `release()` is called.
   func retain() {
     activeHops += 1
     wasUsed = true
   }
   func release() { activeHops -= 1 }
 
-  /// Clears the CLOCK reference bit, and returns whether the origin can be evicted: no `Hop` retains it now, and none
-  /// has started using it since the previous call.
+  /// Clears `wasUsed`, and returns whether the origin can be evicted: no request is using it now, and none has started
+  /// using it since the previous call.
   func sweep() -> Bool { !exchange(&wasUsed, with: false) && activeHops == 0 }
 }

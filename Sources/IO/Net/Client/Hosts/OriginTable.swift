@@ -3,8 +3,8 @@ import Glibc
 import HTTP
 import Loop
 
-/// A client's cache of origins and endpoints. It maps each request to its `Route`, and evicts origins that are no
-/// longer used.
+/// A client's cache of origins (the state for one host and port) and endpoints (the state for one URL prefix, such as
+/// `https://host:port`). It maps each request to its `Route`, and evicts origins that are no longer used.
 ///
 /// Guarded by: the client's event loop.
 final class OriginTable {
@@ -25,7 +25,8 @@ final class OriginTable {
   /// Returns the route for `request`. Also normalizes the request's URL, which moves any credentials from the URL into
   /// a header.
   func route(for request: inout HTTPClientRequest) throws(URLParseError) -> Route {
-    // Eviction runs first, so that neither the target nor the proxy of this route is evicted before the hop retains it.
+    // Eviction runs first. If it ran afterward, it could evict the origins of the new route before the caller has
+    // retained them.
     if origins.count >= ClientLimits.origins { evict() }
     let endpoint = if let cached = cachedEndpoint(of: request.url) { cached } else { try parse(&request) }
     guard let text = request.proxy else { return Route(endpoint: endpoint, proxy: nil) }
@@ -78,8 +79,8 @@ final class OriginTable {
     return origin
   }
 
-  /// Evicts unused origins. Each call examines more origins than one route can add, so the table shrinks again after a
-  /// burst.
+  /// Evicts unused origins. Each call examines more origins than one request can add (two: the target and the proxy),
+  /// so the table shrinks again after a burst.
   private func evict() {
     for _ in 0..<ClientLimits.originsSwept {
       guard origins.count >= ClientLimits.origins, let origin = ring.popFirst() else { return }
@@ -115,6 +116,7 @@ final class OriginTable {
   private static func prefix(of url: String) -> String? {
     var url = url
     return url.withUTF8 { url in
+      // The authority starts after `://`, three bytes from the colon.
       guard let colon = url.firstIndex(of: UInt8(ascii: ":")), url.count > colon + 3 else { return nil }
       let end = url[(colon + 3)...].firstIndex { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "?") } ?? url.count
       guard end == url.count || RequestTarget.isNormalized(url, from: end) else { return nil }

@@ -5,7 +5,8 @@ struct Route: CustomStringConvertible {
   let endpoint: Endpoint
   let proxy: Proxy?
 
-  /// The origin in the request's URL. Connection slots and limits apply to this origin, even if a proxy is used.
+  /// The origin in the request's URL. The per-host limit on concurrent requests applies to this origin, even if a proxy
+  /// is used.
   var target: Origin { endpoint.origin }
   /// The origin that the client resolves and connects to: the proxy if there is one, otherwise the target.
   var dialed: Origin { proxy?.origin ?? endpoint.origin }
@@ -14,6 +15,7 @@ struct Route: CustomStringConvertible {
 
   var description: String { proxy.map { "\(target.name) through the proxy \($0.origin.name)" } ?? target.name }
 
+  /// Returns the URL, host and scheme that cookies are matched against for a request to `url`.
   func cookiePlace(_ url: String) -> CookieOrigin { CookieOrigin(url: url, host: target.host, isTLS: endpoint.isTLS) }
 
   /// Prevents the route's origins from being evicted from the `OriginTable` until `release` is called.

@@ -1,9 +1,9 @@
 import Clockwork
 package import Loop
 
-/// The connection slots that remain after a per-host limit is divided evenly among several event loops. Each is lent
-/// for one request at a time, in FIFO order. For example, a limit of three on two loops gives each loop one slot, and
-/// leaves one to share.
+/// The connection slots that remain after a per-host limit on concurrent requests is divided evenly among several event
+/// loops. Each slot is lent for one request at a time, in FIFO order. For example, a limit of three on two loops gives
+/// each loop one slot, and leaves one to share.
 ///
 /// Guarded by: `loop`; other event loops submit their calls to it.
 package final class SharedSlots: @unchecked Sendable {
@@ -22,8 +22,8 @@ package final class SharedSlots: @unchecked Sendable {
   /// The state of each host that currently has a slot on loan.
   private var hosts: [String: Host] = [:]
 
-  /// Divides `limit` among `clients`. Returns the number of slots that each client owns, and the shared remainder if
-  /// there is one.
+  /// Divides `limit` among `clients` HTTP clients, one per event loop. Returns the number of slots that each client
+  /// owns, and the shared remainder if there is one.
   ///
   /// - Parameter loop: the event loop that manages the remainder.
   package static func divide(_ limit: Int, among clients: Int, on loop: EventLoop) -> (own: Int, shared: SharedSlots?) {

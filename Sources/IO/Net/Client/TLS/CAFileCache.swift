@@ -31,6 +31,8 @@ enum CAFileCache {
     }
   }
 
+  /// Loads the file, or reuses the cached trust store if the file is unchanged, and notifies the waiters. This call
+  /// blocks.
   private static func readNow(_ path: String) {
     if let merged, path == merged.path { merged.refresh() }
     let fileStatus = try? FileStatus(at: path)
@@ -61,11 +63,14 @@ enum CAFileCache {
   /// there is none.
   static let system: String? = merged?.path ?? bundle
 
-  /// Fills the merged bundle, if there is one. Call this before opening `system` by any means other than `read`. The
-  /// first call may block for a few milliseconds.
+  /// Writes the contents of `merged`, if it exists; its file may be empty until then. Call this before opening the path
+  /// `system` by any means other than `read`. The first call may block for a few milliseconds.
   static func prepareSystem() { _ = firstMerge }
 
+  /// A lazy static, whose initializer fills `merged` and starts its periodic refresh exactly once.
   private static let firstMerge: Void? = merged?.startRefreshing()
+  /// The in-memory file that combines `bundle` with the certificates in `SSL_CERT_DIR`; nil if that variable is not set
+  /// or the file cannot be created.
   private static let merged = getenv("SSL_CERT_DIR").flatMap {
     MergedCABundle(bundle: bundle, directories: String(cString: $0))
   }

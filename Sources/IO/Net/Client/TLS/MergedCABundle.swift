@@ -6,17 +6,19 @@ import TLS
 /// A single PEM bundle, kept in an anonymous in-memory file, that combines the system CA bundle with the certificates
 /// in `SSL_CERT_DIR`.
 ///
-/// If they were given the directory itself, OpenSSL would search it on the event loop during handshakes, and libcurl
-/// would parse the whole bundle again for each connection.
+/// Passing the directory itself to the libraries would be slow: OpenSSL would search it on the event loop during
+/// handshakes, and libcurl would parse the whole system bundle again for each connection.
 final class MergedCABundle: Sendable {
   private static let maxFileBytes = 16 << 20
   private static let refreshSeconds: UInt32 = 60
 
+  /// The path of the system CA bundle, if there is one.
   private let bundle: String?
   private let directories: [String]
-  /// The file descriptor of the bundle, open for the life of the process. A refresh atomically points it at a new file.
+  /// The file descriptor of the merged bundle, open for the life of the process. A refresh atomically points it at a
+  /// new file.
   private let descriptor: Int32
-  /// The current contents of the bundle. Guarded by: its lock, which also serializes refreshes.
+  /// The current contents of the merged bundle. Guarded by: its lock, which also serializes refreshes.
   private let contents = Lock<[UInt8]>([])
 
   var path: String { "/proc/self/fd/\(descriptor)" }
@@ -37,8 +39,9 @@ final class MergedCABundle: Sendable {
     }
   }
 
-  /// Rereads the system bundle and the directories, and replaces the file if they have changed. This call blocks. The
-  /// file may be empty until the first call, so that commands that use no TLS avoid the cost.
+  /// Rereads the system bundle and the directories, and replaces the in-memory file if they have changed. This call
+  /// blocks. The initializer skips it if there is a system bundle, so that commands that use no TLS avoid the cost; the
+  /// file is then empty until the first call.
   func refresh() {
     contents.withLock { contents in
       let merged = merge()
@@ -78,8 +81,8 @@ final class MergedCABundle: Sendable {
     return merged
   }
 
-  /// Returns the contents of a regular file, or nil for anything else, such as a directory or a pipe, which could block
-  /// forever.
+  /// Returns the contents of a regular file. Returns nil for any other file type, because reading a pipe, for example,
+  /// could block forever.
   private static func read(_ path: String) -> [UInt8]? {
     guard (try? FileStatus(at: path).isRegular) == true else { return nil }
     return try? File.contents(at: path, limit: maxFileBytes)

@@ -3,13 +3,14 @@ import TLS
 /// A cache of one server's TLS session tickets, which let later connections resume a session instead of doing a full
 /// handshake.
 struct SessionTickets {
-  /// The TLS context of the latest dial. It changes when the CA file does, and tickets are valid only for the context
-  /// that received them.
+  /// The TLS context of the latest connection attempt. The client creates a new context when the CA file changes, and a
+  /// ticket is valid only with the context that received it.
   private(set) var context: TLSContext?
   /// The cached tickets, newest last.
   private var tickets: [TLSTicket] = []
 
-  /// Returns the newest ticket. A ticket is used only once (RFC 8446, appendix C.4), unless it is the last one left.
+  /// Returns the newest ticket, after discarding all tickets if `context` has changed. A ticket is used only once (RFC
+  /// 8446, appendix C.4), unless it is the last one left.
   mutating func take(for context: TLSContext) -> TLSTicket? {
     if context !== self.context {
       self.context = context

@@ -5,7 +5,9 @@ struct TLSClientSettings: Hashable, Sendable {
   enum TrustRoots: Hashable, Sendable {
     /// Certificate verification is disabled.
     case noVerification
+    // The path of a PEM bundle.
     case file(String)
+    // The contents of a PEM bundle.
     case text(String)
     /// Verification is required, but no CA certificates are available.
     case unavailable

@@ -39,8 +39,8 @@ final class TLSContextCache: @unchecked Sendable {
     "this machine has no CA certificates to verify it with: install Debian's ca-certificates, or set "
       + "SSL_CERT_FILE or SSL_CERT_DIR")
 
-  /// Gets the context for a new connection, creating it or rechecking its CA file as needed. Calls `completion` once,
-  /// synchronously if the context is cached.
+  /// Gets the context for a new connection, creating it or rechecking its CA file as needed. Calls `completion` once;
+  /// the call is synchronous if the context is cached.
   func get(_ settings: TLSClientSettings, _ completion: @escaping Completion) {
     if entries[settings] == nil, entries.count >= ClientLimits.tlsContexts { evictLeastRecentlyUsed() }
     var entry = entries[settings] ?? Entry()
@@ -58,7 +58,8 @@ final class TLSContextCache: @unchecked Sendable {
     switch settings.trustRoots {
     case .noVerification: make(settings, trusting: nil)
     case .unavailable:
-      // The failure is reported asynchronously, because the caller is still initializing.
+      // The failure is reported asynchronously, because the caller (`HTTP1Dial.start`) must not fail before it has
+      // returned.
       loop.execute { [self] in finish(settings, .failure(Self.noCACertificates), nil) }
     case .file(let path):
       CAFileCache.read(path, on: loop) { [self] result in
@@ -75,6 +76,7 @@ final class TLSContextCache: @unchecked Sendable {
     }
   }
 
+  /// Creates the context for `settings`, unless the cached one already uses the same trust store.
   private func make(_ settings: TLSClientSettings, trusting authorities: TLSTrustStore?) {
     if let entry = entries[settings], entry.context != nil, entry.authorities === authorities {
       return finish(settings, .success(entry.context!), authorities)
@@ -126,7 +128,7 @@ final class TLSContextCache: @unchecked Sendable {
   }
 
   /// Evicts the least recently used half of the entries that are not being loaded, so that the cache stays bounded even
-  /// if every task has its own client certificate.
+  /// if every request has its own client certificate.
   private func evictLeastRecentlyUsed() {
     let idle = entries.filter { !$0.value.isLoading }.sorted { $0.value.lastUsed < $1.value.lastUsed }
     for (settings, _) in idle.prefix((idle.count + 1) / 2) { entries[settings] = nil }

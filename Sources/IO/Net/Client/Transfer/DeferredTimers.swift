@@ -16,7 +16,8 @@ final class DeferredTimers {
 
   init(on loop: EventLoop) { self.loop = loop }
 
-  /// Defers the timer of `transfer`. Returns false if the transfer must arm its timer now instead.
+  /// Defers the timer of `transfer`. Returns false, and leaves the timer to the transfer, if `deadline` is nil or
+  /// within two seconds of the transfer's start, or if `capacity` is reached.
   func add(_ transfer: HTTPTransfer, deadline: Instant?) -> Bool {
     guard let deadline, deadline > transfer.startedAt + .seconds(2), transfers.count < Self.capacity else {
       return false
@@ -27,6 +28,7 @@ final class DeferredTimers {
     return true
   }
 
+  /// Removes `transfer`, if it is deferred, in constant time by moving the last element to its index.
   func remove(_ transfer: HTTPTransfer) {
     let index = exchange(&transfer.deferredIndex, with: -1)
     guard index >= 0, case let last = transfers.removeLast(), last !== transfer else { return }

@@ -24,17 +24,21 @@ struct FollowUps {
   var isPending: Bool { pending != nil }
   var isRedirect: Bool { if case .redirect = pending { true } else { false } }
 
+  /// Records whether the response with this head requires a follow-up request.
   mutating func inspect(_ head: HTTPClientResponse.Head, of request: HTTPClientRequest) {
     if request.followsRedirects, let redirect = Redirect.Response(head) {
       pending = .redirect(redirect)
     } else if head.status == 401, request.digest != nil, let challenge = DigestChallenge(head.headers) {
-      // A second challenge means that the credentials were rejected, unless it says that only the nonce was stale.
+      // A second challenge means that the credentials were rejected, so its 401 response is final. The exception is a
+      // challenge with `stale=true`: only the nonce had expired, so the request is retried a limited number of times.
       let isFirst = challenges == 0 || challenge.isStale && challenges < ClientLimits.maxDigestChallenges
       pending = isFirst ? .challenge(challenge) : nil
     }
   }
 
   /// Returns the follow-up request, or nil if the current response is final.
+  ///
+  /// - Parameter masks: the secrets that a redirect must not carry to another origin.
   mutating func next(after request: HTTPClientRequest, masks: [SecretMask]) throws(Failure) -> HTTPClientRequest? {
     switch pending.take() {
     case nil: nil

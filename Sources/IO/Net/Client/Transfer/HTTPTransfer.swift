@@ -5,11 +5,14 @@ import Loop
 /// An HTTP request in progress, including its redirects and authentication retries, each of which is a `Hop`. It feeds
 /// events to `TransferStateMachine` and performs the actions that the state machine returns.
 ///
+/// Each hop is run by one of two engines: the built-in `HTTP1Engine` or libcurl. The transfer's owner is the caller
+/// that started it and receives the response.
+///
 /// Guarded by: the event loop's thread; every entry point from another module asserts this.
 package final class HTTPTransfer: ListElement, @unchecked Sendable {
   let client: HTTPClient
-  // Exclusivity checks are disabled where every access is a plain load or store, because they would cost a tenth of a
-  // request's CPU time.
+  // Swift's runtime exclusivity checks would cost a tenth of a request's CPU time, so they are disabled for properties
+  // whose every access is a plain load or store.
   /// The request of the current hop. Access its properties directly: copying the struct retains each of its fields.
   @exclusivity(unchecked) private(set) var request: HTTPClientRequest
   let startedAt = MonotonicClock.now
@@ -36,6 +39,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   init(_ client: HTTPClient, _ request: consuming HTTPClientRequest, observer: (any TransferObserver)? = nil) {
     let clock = TransferClock(timeout: request.timeout, idleTimeout: request.idleTimeout, at: startedAt)
     machine = TransferStateMachine(clock: clock)
+    // For a request with an observer or a gate (such as a rate limiter), time spent in the client's queues does not
+    // count toward the timeouts.
     if observer != nil || request.gate != nil { machine.excludeWaits() }
     self.client = client
     self.observer = observer
@@ -44,18 +49,20 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   // MARK: Called by the owner
 
-  /// Overrides the request's `bodyUse`, for an owner that chooses where the body goes based on the final response head.
+  /// The delegate that chooses where the body goes once the final response head has arrived. If set, it overrides the
+  /// request's `bodyUse`.
   @exclusivity(unchecked) package var sink: (any BodySink)?
 
-  /// The delay between the request's `notBefore` time and the time at which it was written.
+  /// How long after its scheduled `notBefore` time the request was written; nil if it has no such time or has not been
+  /// written.
   @exclusivity(unchecked) package private(set) var lateness: Duration?
 
   /// Whether a redirect was followed. If so, a server may have acted on the request, whatever the final status is.
   package var wasRedirected: Bool { followUps.redirects > 0 }
 
-  /// Cancels the transfer, which closes its connection or resets its HTTP/2 stream. `onEnd` is called with the code
-  /// `cancelled` before this returns or, if this is called from within `onHead` or `onBody`, right after that callback
-  /// returns.
+  /// Cancels the transfer, which closes its connection or resets its HTTP/2 stream. The owner's `onEnd` callback is
+  /// called with the code `cancelled` before this returns or, if this is called from within the owner's `onHead` or
+  /// `onBody`, right after that callback returns.
   package func cancel() {
     client.loop.assertCurrent()
     fail(.cancelled, "cancelled")
@@ -89,6 +96,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   // MARK: Called by the client and its queues
 
   var isActive: Bool { machine.isActive }
+  /// Whether delivery of the body is paused, by the owner or because the memory budget for response bodies is
+  /// exhausted.
   var isPaused: Bool { isPausedByOwner || machine.wait == .memory }
   /// Whether the request may be sent on a connection that has already carried another request.
   var mayReuseConnection: Bool { !machine.needsNewConnection }
@@ -109,6 +118,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     handle(.start)
   }
 
+  /// Continues once the hop has a slot in `ConnectionSlots`, which limits the requests in flight.
   func slotWasGranted() {
     currentHop.holder = .none
     currentHop.hasSlot = true
@@ -135,6 +145,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// Records that the transfer is waiting for a file descriptor, a local port or memory.
   func block() { handle(.blocked) }
 
+  /// Resumes a response body that the memory budget had paused.
   func unblockBody() {
     handle(.unblocked)
     resumeBody()
@@ -150,13 +161,17 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   // MARK: Called by the engines
 
+  /// Restarts the idle timeout.
   func recordActivity() { machine.clock.recordActivity(at: client.loop.now) }
+  /// Records that a server may have processed the request, so that a later error is not reported as safe to retry.
   func recordTransmission() { machine.recordTransmission() }
   func removeHeader(_ name: String) { request.headers.remove(name) }
 
   /// Handles the head of a response.
   ///
-  /// - Parameter length: the length of the body on the wire, if the response declares it.
+  /// - Parameters:
+  ///   - length: the length of the body on the wire, if the response declares it.
+  ///   - isDecoded: whether the engine decompresses the body itself.
   /// - Returns: whether the engine should continue reading.
   func receive(_ head: HTTPClientResponse.Head, length: Int?, isDecoded: Bool = false) -> Bool {
     guard machine.isActive, let hop else { return false }
@@ -174,6 +189,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     return body.wantsMore
   }
 
+  /// Returns the destination of the response body. The body of a redirect or Digest challenge is discarded, and only
+  /// the first bytes of an error response's body are kept.
   private func route(_ head: HTTPClientResponse.Head) -> BodyRoute {
     if followUps.isPending { return BodyRoute(.dropped) }
     if request.isError?(head.status) == true { return BodyRoute(.sampled) }
@@ -283,6 +300,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     handle(.blocked)
   }
 
+  /// Checks the hop's addresses against the SSRF protection, and then waits for the request's gate to admit the hop.
   private func requestAdmission(_ hop: Hop) {
     if let denial = client.denial(of: hop.route, for: self) { return failSoon(.forbidden, denial) }
     request.recordAddresses(of: hop.route)
@@ -310,6 +328,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     if machine.phase == .awaitingConnection { handle(.blocked) }
   }
 
+  /// Waits until the request may be written: its `notBefore` time has come, and its gate allows it.
   private func requestStart(_ hop: Hop) {
     if let time = request.notBefore, time > MonotonicClock.now {
       hop.startTimer = client.loop.schedule(at: time) { self.requestStart(hop) }
@@ -365,7 +384,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   // MARK: Ending
 
-  /// Fails the transfer, and ends it as soon as no engine is on the stack. Only the first failure is reported.
+  /// Fails the transfer. It ends at once or, if this is called from within an engine's callback, when that engine call
+  /// returns. Only the first failure is reported.
   ///
   /// - Returns: false, for engine callbacks that return whether to continue.
   @discardableResult
@@ -374,17 +394,18 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     return false
   }
 
-  /// Aborts the transfer now, but ends it in a later event loop job, because the caller may be the code that started it
-  /// or a queue that is serving its waiters.
+  /// Fails the transfer now, but notifies the owner in a later event loop job. Use this where the owner's callbacks
+  /// must not run: inside `start(for:)`, or while a queue is serving its waiters.
   func failSoon(_ code: HTTPClientError.Code, _ cause: String) {
-    // The event loop may flush a buffered request before that job runs.
+    // The request may already be in a write buffer, which the event loop may flush before the transfer ends, so it
+    // counts as sent.
     if machine.phase == .exchanging { machine.recordTransmission() }
     guard let error = abort(code, cause, nil) else { return }
     client.loop.execute { self.end(.failure(error)) }
   }
 
   /// Records the first failure, and returns the error to end the transfer with. Returns nil if the transfer has already
-  /// ended, or if it has not started, in which case `start` ends it.
+  /// ended, or if it has not started, in which case `start(for:)` ends it.
   private func abort(
     _ code: HTTPClientError.Code, _ cause: String, _ certificate: HTTPClientError.Certificate?
   ) -> HTTPClientError? {

@@ -3,14 +3,16 @@ import HTTP
 import Loop
 
 /// A single request/response exchange of an `HTTPTransfer`: the initial request, a redirect or an authentication retry.
-/// It tracks the route and the resources that must be released when the exchange ends.
+/// It tracks the route and the resources that must be released when the hop ends.
 ///
 /// Guarded by: the client's event loop.
 final class Hop {
-  /// The lookup, queue or dial that the hop is waiting on, or the connection or libcurl exchange that is running it.
+  /// The stage that the hop is in, with the object that it must be detached from if it ends there: a DNS lookup, a
+  /// queue, a dial, a connection or a libcurl request.
   enum Holder {
     case none
     case lookup(HostLookup)
+    // The hop is waiting for a slot, because too many requests are in flight to its host or in total.
     case slotQueue
     case poolQueue(HTTP1ConnectionPool)
     case dial(HTTP1Dial)
@@ -23,13 +25,15 @@ final class Hop {
   @exclusivity(unchecked) private(set) var cookies: [UInt8]?
   /// The time at which the hop left the last queue before getting its connection.
   var startedAt: Instant
-  /// The hop's current `Holder`. Outside this type, only its `HTTPTransfer` sets this.
+  /// The hop's current stage. Outside this type, only its `HTTPTransfer` sets this.
   @exclusivity(unchecked) var holder = Holder.none
+  /// Whether the hop holds a slot in `ConnectionSlots`, which limits the requests in flight.
   @exclusivity(unchecked) var hasSlot = false
   @exclusivity(unchecked) private var permit: (any RequestPermit)?
   /// The timer that runs while the hop waits for its request's `notBefore` time.
   @exclusivity(unchecked) var startTimer: LoopTimer?
   private var sentAt: Instant?
+  /// The outcome to report to the request gate, once it is known.
   private var outcome: HopOutcome?
 
   init(_ route: Route, at now: Instant) {
@@ -47,6 +51,7 @@ final class Hop {
     }
   }
 
+  /// Whether the response is complete, but the server has not yet received the whole request body.
   var awaitsDelivery: Bool { if case .connection(let connection) = holder { connection.awaitsDelivery } else { false } }
 
   /// Builds the `Cookie` header. Called after all queueing, so that the cookie jar is read as late as possible.
@@ -57,10 +62,14 @@ final class Hop {
 
   // MARK: The request gate
 
+  /// Whether a `RequestGate`, which is an admission control hook such as a rate limiter, limits or observes this hop.
   var isGated: Bool { permit != nil }
 
+  /// Gets the hop's permit from `gate`.
   func enter(_ gate: (any RequestGate)?) { permit = gate?.permit(host: route.target.host, port: route.target.port) }
+  /// Returns whether the gate lets the hop acquire a connection slot. If not, `resume` is called once it does.
   func admit(orResume resume: @escaping () -> Void) -> Bool { permit?.admit(orResume: resume) ?? true }
+  /// Returns whether the gate lets the hop send its request. If not, `resume` is called once it does.
   func clearToSend(orResume resume: @escaping () -> Void) -> Bool { permit?.clearToSend(orResume: resume) ?? true }
 
   func didSend() {
@@ -74,9 +83,9 @@ final class Hop {
     outcome = .response(status: head.status, headers: head.headers, latency: MonotonicClock.now - sentAt)
   }
 
-  /// Records that the server closed the connection during the TLS handshake, as a killed server does, or a TCP load
-  /// balancer without a backend. This counts as a connection failure; other TLS failures say nothing about the host's
-  /// health.
+  /// Records that the server closed the connection during the TLS handshake, which is typical of a killed server or of
+  /// a TCP load balancer without a backend. The gate is given this as a connection failure. Other TLS failures say
+  /// nothing about the host's health.
   func didCloseDuringHandshake() { outcome = .connectionFailed }
 
   // MARK: Ending

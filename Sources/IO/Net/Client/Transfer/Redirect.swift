@@ -3,8 +3,9 @@ import Messages
 
 /// The rules for building the request that follows a redirect (RFC 9110, section 15.4).
 ///
-/// The client follows redirects itself instead of leaving that to libcurl, so that each hop goes through DNS resolution
-/// and waits for a connection slot like any other request, and callers never see the head of an intermediate response.
+/// The client follows redirects itself instead of leaving that to libcurl, so that each redirected request goes through
+/// the client's DNS resolution and concurrency limits like any other request, and callers never see the head of an
+/// intermediate response.
 enum Redirect {
   /// A redirect response: status 301, 302, 303, 307 or 308, with a `Location`.
   struct Response {
@@ -48,6 +49,9 @@ enum Redirect {
     case methodChangeRefused(String)
   }
 
+  /// Builds the request that follows a redirect of `request` to `url`.
+  ///
+  /// - Parameter masks: the secrets that must not be sent to another origin.
   static func follow(_ request: HTTPClientRequest, status: Int, to url: WebURL, masks: [SecretMask]) -> Outcome {
     var next = request
     let becomesGet = (status == 303 && request.method != "HEAD") || (status <= 302 && request.method == "POST")
@@ -82,6 +86,8 @@ enum Redirect {
     return .request(next)
   }
 
+  /// Returns whether a redirect from the URL `source` to the URL `target` may carry the request's credentials: the
+  /// origin is the same, or only changes from `http` to `https`.
   static func keepsCredentials(from source: String, to target: String) -> Bool {
     guard let source = try? ParsedURL(request: Array(source.utf8)),
       let target = try? ParsedURL(request: Array(target.utf8))

@@ -1,4 +1,5 @@
-/// A reentrancy guard that defers work while an HTTP engine is on the call stack.
+/// A reentrancy guard that defers work while an HTTP engine (libcurl or the built-in HTTP/1.1 engine) is on the call
+/// stack.
 ///
 /// A transfer's callbacks run inside libcurl or inside the HTTP/1.1 response parsing loop, and any operation that they
 /// request must wait until the outermost engine call has returned. libcurl must never be reentered from one of its

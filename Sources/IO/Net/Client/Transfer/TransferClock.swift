@@ -1,6 +1,7 @@
 import Clockwork
 
-/// Tracks a transfer's total timeout and idle timeout on a clock that can be paused.
+/// Tracks a transfer's total timeout and idle timeout. `stop` suspends both timeouts, and `pauseIdleTimeout` suspends
+/// only the idle timeout.
 struct TransferClock {
   enum Expiry: Equatable {
     case total(Duration)
@@ -31,6 +32,7 @@ struct TransferClock {
     return min(total ?? .distantFuture, lastActivity + idleTimeout)
   }
 
+  /// Returns the timeout that has expired by `now`, if any.
   func expiry(at now: Instant) -> Expiry? {
     guard let deadline, deadline <= now else { return nil }
     if let timeout, origin + timeout <= now { return .total(timeout) }

@@ -1,11 +1,13 @@
 import Clockwork
 
-/// The error messages that the HTTP/1.1 engine and the libcurl engine share.
+/// The error messages that the HTTP/1.1 engine and the libcurl engine share. Each is printed after the host name, which
+/// "its" in a message refers to.
 enum TransferFailure {
   /// A snapshot of a transfer's progress, for timeout messages.
   struct Progress: CustomStringConvertible {
     let phase: TransferStateMachine.Phase
     let isSent: Bool
+    // Whether the response is complete, but the server has not yet received the whole request body.
     let awaitsDelivery: Bool
     let status: Int?
     let bodyBytes: Int

@@ -3,17 +3,18 @@ package import Messages
 /// Observes a transfer as it moves through the client's queues. The timeouts of an observed transfer are paused while
 /// it waits in a queue.
 package protocol TransferObserver: AnyObject {
-  /// Called when the transfer enters or leaves a queue; nil means that it is not waiting. In the last call before the
-  /// transfer ends, `new` is nil.
+  /// Called when the transfer enters or leaves a queue. A nil `old` or `new` means that it was or is not waiting. In
+  /// the last call before the transfer ends, `new` is nil.
   func transferWaitDidChange(from old: RequestWait?, to new: RequestWait?)
-  /// Called when a hop has left the queues and is about to dial or take a connection. Returning false cancels the
-  /// transfer.
+  /// Called when a request of the transfer (the first, a redirect or an authentication retry) has left the queues and
+  /// is about to dial or take a connection. Returning false cancels the transfer.
   func transferMayStart() -> Bool
-  /// The secrets that a redirect must not carry outside their `CredentialScope`.
+  /// The secrets that must not be sent along when a redirect leads to another origin (see `CredentialScope`).
   var masks: [SecretMask] { get }
 }
 
-/// The queue in which a transfer waits.
+/// What a queued transfer is waiting for: a DNS lookup, its `RequestGate` (such as a rate limiter), a connection, or
+/// memory.
 package enum RequestWait: Sendable {
   case dns, gate, connection
   /// The response body is paused because the memory budget is exhausted.

@@ -10,6 +10,7 @@ enum TransferOwner {
     let onEnd: (Outcome) -> Void
   }
 
+  /// The transfer has not been started.
   case none
   /// The owner receives the response through callbacks as it arrives.
   case streaming(Callbacks)

@@ -7,14 +7,20 @@ import Clockwork
 ///
 ///     resolving → awaitingAdmission → awaitingSlot → awaitingConnection → [connecting] → awaitingStart → exchanging
 ///
+/// The request's `RequestGate`, such as a rate limiter, is consulted twice: in `awaitingAdmission` for permission to
+/// proceed, and in `awaitingStart` for permission to send. In `awaitingSlot`, the hop waits until the limits on
+/// requests in flight allow it. In `exchanging`, the request is sent and the response is read.
+///
 /// Each input names the step that has completed, and the returned action names the next one. `HTTPTransfer` reports
-/// `blocked` when a step cannot complete immediately, so a request that never waits never stops or resumes its clock.
+/// `blocked` only when a step cannot complete immediately, so a request that never waits never stops or resumes its
+/// clock.
 struct TransferStateMachine {
   enum Phase {
     case created, resolving, awaitingAdmission, awaitingSlot, awaitingConnection, connecting, awaitingStart, exchanging
     /// The connection closed while the transfer was waiting for permission to send.
     case awaitingStartUnconnected
-    /// The transfer has failed but cannot end yet, because an engine or the code that started it is still on the stack.
+    /// The transfer has failed, but cannot notify its owner yet, because libcurl, the HTTP/1.1 parser or the code that
+    /// started the transfer is still on the call stack.
     case aborting
     case ended
   }
@@ -29,8 +35,8 @@ struct TransferStateMachine {
     case connectionLost(wasReused: Bool, wasSent: Bool, isIdempotent: Bool)
     /// The server refused HTTP/1.1 during the TLS handshake (ALPN), so the hop must fall back to libcurl.
     case protocolRefused
-    /// The response requires a follow-up request. A Digest challenge, unlike a redirect, means that the server did not
-    /// process the request.
+    /// The response requires a follow-up request. `mayHaveActed` is whether the server may have processed the request:
+    /// true after a redirect, and false after a Digest challenge.
     case nextHop(mayHaveActed: Bool)
     case abort, end
   }
@@ -40,17 +46,18 @@ struct TransferStateMachine {
     case fail(ConnectionLoss)
   }
 
+  /// The reason why a request whose connection was lost is not resent.
   enum ConnectionLoss { case newConnectionClosed, notIdempotent }
 
   private(set) var phase = Phase.created
   /// The queue that the transfer is waiting in, if any.
   private(set) var wait: RequestWait?
-  /// Whether a server may have processed an earlier transmission, of this hop or a previous one.
+  /// Whether a server may have processed the request when it was sent earlier, in this hop or a previous one.
   private(set) var mayHaveActed = false
   /// Whether the next attempt must use a new connection. Set after a reused connection is lost, so that a request that
   /// crashes its server is resent only once.
   private(set) var needsNewConnection = false
-  /// Whether the `RequestGate` has granted permission to send, and no transmission has consumed it yet.
+  /// Whether the `RequestGate` has granted permission to send, and that permission is still unused.
   private var isClearedToSend = false
   private var excludesWaits = false
   var clock: TransferClock
@@ -63,8 +70,8 @@ struct TransferStateMachine {
   /// pauses the response body.
   mutating func excludeWaits() { excludesWaits = true }
 
-  /// Records that a server may have processed the request. Used, for example, when an engine resends by itself or hands
-  /// the response to the other engine.
+  /// Records that a server may have processed the request. Used, for example, when libcurl resends the request on its
+  /// own, or when the HTTP/1.1 engine hands the response over to libcurl.
   mutating func recordTransmission() { mayHaveActed = true }
 
   mutating func handle(_ input: Input, at now: Instant) -> Action {
@@ -85,8 +92,8 @@ struct TransferStateMachine {
     case (.awaitingStart, .startGranted):
       isClearedToSend = true
       return enter(.exchanging, .send, at: now)
-    // Servers routinely close a connection on which no request arrives. The transfer redials only once it is cleared to
-    // send, because redialing now could repeat forever.
+    // Servers routinely close a connection on which no request arrives. The transfer reconnects only once it may send.
+    // If it reconnected now, the new connection would be idle and closed too, and this could repeat forever.
     case (.awaitingStart, .connectionLost):
       phase = .awaitingStartUnconnected
       return .none
