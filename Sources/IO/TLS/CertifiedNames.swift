@@ -2,9 +2,10 @@ import COpenSSL
 
 /// The cluster member names that a certificate is valid for.
 ///
-/// `ignareo certs` stores the name in a URI SAN, such as `ignareo:member:node-1` or `ignareo:member:node-*`, because a
-/// member name need not be a valid host name. For a certificate without such a URI, as issued by other CAs, the DNS and
-/// IP SANs are used, or the subject's common name if there are none.
+/// The `ignareo certs` command stores the member name in a subject alternative name (SAN) of type URI, such as
+/// `ignareo:member:node-1` or `ignareo:member:node-*`, because a member name need not be a valid host name. For a
+/// certificate without such a URI, as issued by other CAs, the DNS and IP SANs are used, or the subject's common name
+/// if there are none.
 package struct CertifiedNames: Sendable, Equatable {
   static let scheme = "ignareo:member:"
 

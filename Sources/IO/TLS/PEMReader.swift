@@ -15,7 +15,9 @@ enum PEMReader {
     deinit { X509_free(pointer) }
 
     var text: String { withPointer { pointer in PEMReader.text { PEM_write_bio_X509($0, pointer) } } }
+    // The cluster member names that the certificate is valid for.
     var names: CertifiedNames { withPointer { CertifiedNames(of: $0) } }
+    // The DNS names and IP addresses among the certificate's subject alternative names.
     var hosts: [String] { withPointer { TLSPeerName.alternativeNames(in: $0).hosts } }
 
     /// The expiry time, in seconds since the Unix epoch.
@@ -95,6 +97,7 @@ enum PEMReader {
     return key
   }
 
+  /// Returns the text that `write` writes to an in-memory BIO.
   private static func text(_ write: (OpaquePointer?) -> Int32) -> String {
     let memory = BIO_new(BIO_s_mem())
     defer { BIO_free(memory) }
@@ -105,6 +108,7 @@ enum PEMReader {
     return String(decoding: UnsafeRawBufferPointer(start: bytes, count: count), as: UTF8.self)
   }
 
+  /// Calls `body` with a BIO that reads from `text`, and returns its result.
   private static func read(_ text: String, _ body: (OpaquePointer?) -> Bool) -> Bool {
     var text = text
     ERR_clear_error()

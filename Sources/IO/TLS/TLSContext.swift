@@ -7,6 +7,7 @@ import COpenSSL
 package final class TLSContext: @unchecked Sendable {
   /// The `SSL_CTX`, owned by this object. Each connection holds its own reference.
   let pointer: OpaquePointer
+  /// The ALPN protocols in wire format: each name is preceded by its length in one byte.
   private let protocols: [UInt8]
   /// The cache of server certificate chains that this context has recently verified.
   fileprivate let verifiedChains = VerifiedChainCache()
@@ -50,7 +51,8 @@ package final class TLSContext: @unchecked Sendable {
       SSL_CTX_set_cert_verify_callback(context.pointer, verifyServerCertificate, nil)
     } else {
       SSL_CTX_set_verify(context.pointer, SSL_VERIFY_NONE, nil)
-      // A caller that disables verification also wants to reach legacy servers that lack secure renegotiation.
+      // A caller that disables verification is assumed to prefer compatibility, so legacy servers that lack secure
+      // renegotiation (RFC 5746) are allowed too.
       shim_allow_old_servers(context.pointer)
     }
     return context
@@ -81,6 +83,8 @@ package final class TLSContext: @unchecked Sendable {
     try context.useIdentity(identity)
     // An unretained pointer is safe: each connection retains this context, so it outlives every callback.
     SSL_CTX_set_alpn_select_cb(context.pointer, alpnSelectCallback, Unmanaged.passUnretained(context).toOpaque())
+    // OpenSSL requires a session ID context to resume sessions when client certificates are verified. Its value is
+    // arbitrary.
     var name = Array("ignareo".utf8)
     SSL_CTX_set_session_id_context(context.pointer, &name, UInt32(name.count))
     if let clientCAs {
@@ -131,8 +135,8 @@ package final class TLSContext: @unchecked Sendable {
     }
   }
 
-  /// Selects the ALPN protocol. The result points into `offered`, which OpenSSL keeps valid until it has copied the
-  /// selection.
+  /// Selects the ALPN protocol, and returns a pointer to its name and the name's length. The pointer refers to
+  /// `offered`, which OpenSSL keeps valid until it has copied the selection.
   fileprivate func selectProtocol(among offered: UnsafeBufferPointer<UInt8>) -> (UnsafePointer<UInt8>, UInt8)? {
     protocols.withUnsafeBufferPointer { supported in
       var chosen: UnsafeMutablePointer<UInt8>?  // Points into `supported`: valid within this closure.
@@ -147,8 +151,8 @@ package final class TLSContext: @unchecked Sendable {
   }
 }
 
-/// The client's certificate verification callback. It verifies the chain with OpenSSL, and then checks the member name
-/// or host name.
+/// The callback with which a client verifies the server's certificate. It verifies the chain with OpenSSL, and then
+/// checks the cluster member name if one is expected, or else the host name.
 private let verifyServerCertificate: @convention(c) (OpaquePointer?, UnsafeMutableRawPointer?) -> Int32 = {
   storeContext, _ in
   guard let stream = TLSStream.of(shim_connection(storeContext)), let host = stream.peerName else { return 0 }

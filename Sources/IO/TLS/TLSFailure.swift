@@ -23,9 +23,11 @@ package struct TLSFailure: Error, Sendable, Equatable {
     self.text = text
   }
 
-  /// Whether the peer supports none of the offered ALPN protocols. This is usually a server that speaks only HTTP/2.
+  /// Whether the peer supports none of the offered ALPN protocols (alert 120, `no_application_protocol`). This is
+  /// usually a server that speaks only HTTP/2.
   package var isALPNMismatch: Bool { cause == .alert(120) }
 
+  /// The failure for alert 116, `certificate_required`.
   static let clientCertificateRequired = TLSFailure(
     .alert(116), "the peer requires a client certificate, but none was given")
 
@@ -33,6 +35,8 @@ package struct TLSFailure: Error, Sendable, Equatable {
   /// the client's handshake has completed, and the peer has processed none of the data sent in the meantime.
   package var isLocalCertificateRejected: Bool {
     switch cause {
+    // Alerts 42 to 46 report a bad, unsupported, revoked, expired or otherwise unacceptable certificate. Alert 48 is
+    // `unknown_ca`, and 116 is `certificate_required`.
     case .alert(42...46), .alert(48), .alert(116): true
     default: false
     }
@@ -56,6 +60,7 @@ package struct TLSFailure: Error, Sendable, Equatable {
     let reason = Int(ERR_GET_REASON(error))
     let reasonText = ERR_reason_error_string(error).map { String(cString: $0) } ?? "error \(reason)"
     guard library == ERR_LIB_SSL else { return TLSFailure(.other, "TLS failed: \(reasonText)") }
+    // OpenSSL reports an alert from the peer as the alert number plus `SSL_AD_REASON_OFFSET`.
     if reason >= Int(SSL_AD_REASON_OFFSET) { return alert(reason - Int(SSL_AD_REASON_OFFSET), reasonText) }
     if !isHandshakeComplete, Self.notTLSReasons.contains(Int32(reason)) {
       return TLSFailure(.notTLS, "its response is not TLS; this port may serve plain HTTP (http://)")

@@ -3,7 +3,7 @@ package struct TLSIdentity: Sendable {
   let certificates: [PEMReader.Certificate]
   let key: PEMReader.Key
 
-  /// Returns the member names and hosts that the first certificate in a PEM text is valid for.
+  /// Returns the cluster member names and the hosts that the first certificate in a PEM text is valid for.
   package static func names(in text: String) throws(TLSFailure) -> (members: CertifiedNames, hosts: [String]) {
     let leaf = try PEMReader.certificates(in: text, describedAs: "certificate")[0]
     return (leaf.names, leaf.hosts)
@@ -11,6 +11,7 @@ package struct TLSIdentity: Sendable {
 
   /// The cluster member names that the leaf certificate is valid for.
   package var names: CertifiedNames { certificates[0].names }
+  /// The DNS names and IP addresses that the leaf certificate is valid for.
   package var hosts: [String] { certificates[0].hosts }
 
   /// The earliest expiry time of any certificate in the chain, in seconds since the Unix epoch.

@@ -82,6 +82,7 @@ enum TLSPeerName {
     String(decoding: bytes.prefix(maxLength).map { $0 > 0x20 && $0 < 0x7f ? $0 : UInt8(ascii: "?") }, as: UTF8.self)
   }
 
+  /// Formats the 4 or 16 bytes of an IP address as text.
   private static func address(_ bytes: UnsafeBufferPointer<UInt8>) -> String? {
     guard bytes.count == 4 || bytes.count == 16 else { return nil }
     var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))

@@ -5,8 +5,8 @@ import COpenSSL
 ///
 /// Guarded by: the connection's owner, which uses it from one thread at a time.
 package final class TLSStream {
-  /// The capacity that the plaintext buffer of `receive` needs in addition to the size of its input. It covers one
-  /// record that was partially received earlier.
+  /// The number of bytes by which the plaintext buffer of `receive` must exceed the size of its input. The input may
+  /// complete a record that was partially received earlier, so this is the maximum record size (16 KiB) plus a margin.
   package static let recordBytes = 16_384 + 512
   /// The maximum number of renegotiations. Some TLS 1.2 servers renegotiate to request a client certificate.
   private static let maxRenegotiations = 3
@@ -106,7 +106,8 @@ package final class TLSStream {
       // Each call reads one record. `plaintext` is large enough for all records that `bytes` can complete.
       if SSL_read_ex(ssl, plaintext.baseAddress! + filled, plaintext.count - filled, &count) == 1 {
         filled += count
-        // Another read would allocate a record buffer only to find no input.
+        // Return as soon as all input is consumed, because another `SSL_read_ex` would allocate a record buffer only to
+        // find nothing to read.
         guard input.isEmpty, SSL_has_pending(ssl) == 0, SSL_in_init(ssl) == 0 else { continue }
         // Reading a session ticket allocates a write buffer, which an idle connection would keep. Freeing is safe only
         // here, between records (CVE-2024-4741).
@@ -119,7 +120,8 @@ package final class TLSStream {
         return filled
       } else if SSL_get_shutdown(ssl) & SSL_RECEIVED_SHUTDOWN != 0, SSL_in_init(ssl) == 0 {
         // The peer sent `close_notify`. A fatal alert also sets `SSL_RECEIVED_SHUTDOWN`, but must not count as a clean
-        // end of the response. It returns OpenSSL to the handshake state, which `SSL_in_init` detects.
+        // end of the stream. The `SSL_in_init` check excludes that case, because a fatal alert puts OpenSSL back in the
+        // handshake state.
         receivedCloseNotify = true
         return filled
       } else {
@@ -193,6 +195,7 @@ package final class TLSStream {
     return name.map { String(decoding: UnsafeBufferPointer(start: $0, count: Int(count)), as: UTF8.self) }
   }
 
+  /// Returns the stream that owns an `SSL` object, for use in OpenSSL callbacks.
   static func of(_ ssl: OpaquePointer?) -> TLSStream? {
     guard let owner = shim_owner(ssl) else { return nil }
     return Unmanaged<TLSStream>.fromOpaque(owner).takeUnretainedValue()

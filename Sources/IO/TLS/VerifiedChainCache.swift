@@ -37,6 +37,7 @@ final class VerifiedChainCache: Sendable {
   private static func digest(of storeContext: OpaquePointer?) -> [UInt8]? {
     let chain = X509_STORE_CTX_get0_untrusted(storeContext)
     let count = shim_count_certificates(chain)
+    // A chain of more than 10 certificates is not cached, which bounds the size of a key.
     guard count > 0, count <= 10 else { return nil }
     var digest: [UInt8] = []
     for index in 0..<count {

@@ -2,9 +2,10 @@ import COpenSSL
 
 /// A cluster's private CA. It issues the members' certificates, and cross-signs its successor during a CA rotation.
 package struct CertificateAuthority: Sendable {
-  /// The validity of a CA certificate, in days. It far exceeds `memberDays`, which is the longest validity that clients
-  /// accept for any server certificate.
+  /// The validity of a CA certificate, in days.
   private static let days = 3650
+  /// The validity of a cluster member's certificate, in days. Some TLS clients reject a server certificate that is
+  /// valid for longer.
   private static let memberDays = 825
 
   /// A certificate and its private key, in PEM format.
@@ -17,6 +18,7 @@ package struct CertificateAuthority: Sendable {
   private let caKey: PEMReader.Key
   /// The CA certificate that members trust, in PEM format.
   package let certificate: String
+  /// The CA's private key, in PEM format.
   package let key: String
 
   /// Generates a new self-signed CA.
@@ -100,9 +102,11 @@ private struct CertificateBuilder {
     certificate = PEMReader.Certificate(owning: X509_new())
     self.key = key
     let pointer = certificate.pointer
+    // The version field is zero-based, so 2 means X.509 v3.
     X509_set_version(pointer, 2)
     var serial = [UInt8](repeating: 0, count: 16)
     precondition(RAND_bytes(&serial, 16) == 1, "the system gives no randomness")
+    // Clearing the top bit keeps the serial number positive in DER without a padding byte.
     serial[0] &= 0x7f
     let number = BN_bin2bn(serial, 16, nil)
     BN_to_ASN1_INTEGER(number, X509_get_serialNumber(pointer))
@@ -112,6 +116,7 @@ private struct CertificateBuilder {
     X509_set_pubkey(pointer, key.pointer)
   }
 
+  /// Adds an X.509 extension, given its OpenSSL numeric identifier and its value in OpenSSL's configuration syntax.
   func add(_ nid: Int32, _ value: String) { add(nid, value, issuer: nil) }
 
   private func add(_ nid: Int32, _ value: String, issuer: OpaquePointer?) {
