@@ -60,8 +60,8 @@ package final class BackgroundThread: Sendable {
   package func run(_ body: @escaping @Sendable () -> Void) { queue.append(body) }
 }
 
-/// A completion callback that crosses threads. Guarded by: the background thread only passes it back to the event loop
-/// that created it, and it is called only there.
+/// Wraps a non-`Sendable` completion callback so that it can cross threads. Guarded by: the background thread only
+/// passes the callback back to the event loop that created it, and only that loop calls it.
 private struct LoopCompletion<Value>: @unchecked Sendable {
   let call: (Value) -> Void
 }
@@ -73,7 +73,7 @@ private final class BlockingWorkQueue: @unchecked Sendable {
 
   private var pending: [Work] = []
   private var isClosed = false
-  // Heap-allocated because neither may move. Owned by this object and freed with it.
+  // `mutex` and `notEmpty` are heap-allocated because pthread objects must not move. This queue owns and frees them.
   private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
   private let notEmpty = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
 

@@ -14,8 +14,9 @@ final class BlockingThread: Sendable {
 
   /// Starts the thread. Returns 0 on success, or the error number from `pthread_create`.
   func start() -> Int32 {
-    // The new thread inherits this signal mask. A store starts its threads before the process blocks these signals at
-    // startup, and delivering one to such a thread would terminate the whole process.
+    // The new thread inherits the caller's signal mask, so block the termination signals while creating it. Some
+    // threads, such as those of a download store, start before the process has blocked these signals at startup. If
+    // such a thread received one, the default action would terminate the process without a graceful shutdown.
     var mask = sigset_t()
     pthread_sigmask(SIG_BLOCK, nil, &mask)
     Signals.block([SIGTERM, SIGINT, SIGHUP])

@@ -3,10 +3,10 @@ package import Clockwork
 /// A write coalescing policy: decides how long output may be buffered, so that a steady trickle of small writes costs
 /// one flush per interval.
 package struct CoalescingPolicy {
-  /// Output is delayed by at most 1/`ageDivisor` of the time it took to produce. A client that sends new work only
-  /// after it receives a result loses no more than that fraction of its throughput.
+  /// Output is delayed by at most 1/`ageDivisor` of the time that it took to produce. This bounds the cost for a client
+  /// that waits for each result before it sends more work: it loses at most that fraction of its throughput.
   private static let ageDivisor = 16
-  /// The resolution of the event loop's timers.
+  /// The shortest delay that is worth a timer: the resolution of the event loop's timers.
   private static let shortestWait = Duration.milliseconds(1)
 
   private let interval: Duration
@@ -45,7 +45,8 @@ package final class Coalescer {
 
   /// Schedules `flush`, replacing any flush that is pending for the same writer.
   ///
-  /// - Returns: false if the output is due now. Nothing is scheduled, and the caller must flush it.
+  /// - Parameter start: the arrival time of the work that produced the output.
+  /// - Returns: false if the output is due now. Nothing is scheduled, and the caller must flush the output itself.
   package func postpone(for writer: AnyObject, workSince start: Instant, flush: @escaping () -> Void) -> Bool {
     guard let deadline = policy.deadline(forWorkSince: start, at: loop.now) else {
       policy.recordFlush(at: loop.now)

@@ -22,12 +22,14 @@ enum ControlGroup {
     File.text(at: path).split(whereSeparator: \.isWhitespace).compactMap { Int($0) }.filter { $0 > 0 }
   }
 
-  /// Returns the directories of this process's cgroup and its ancestors. Includes the mount point, which in a container
-  /// is the container's own cgroup, whatever its path on the host.
+  /// Returns the directories of this process's cgroup and its ancestors, up to and including the cgroup mount point. In
+  /// a container, the path in `/proc/self/cgroup` may be the host's and not exist; the container's own limits are then
+  /// found at the mount point.
   ///
   /// - Parameter controller: the cgroup v1 controller, or empty for cgroup v2.
   private static func directories(of controller: String) -> [String] {
     File.text(at: "/proc/self/cgroup").split(separator: "\n").flatMap { line -> [String] in
+      // Each line is `hierarchy-ID:controller-list:cgroup-path`. The controller list is empty for cgroup v2.
       let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
       guard fields.count == 3,
         fields[1].split(separator: ",", omittingEmptySubsequences: false).contains(controller[...])

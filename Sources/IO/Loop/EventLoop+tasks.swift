@@ -11,23 +11,26 @@ extension LoopActor {
 
 /// The actor that isolates every Swift task of an event loop.
 ///
-/// A nonisolated task would hop to the generic executor after each `await`. That costs two extra enqueues each time,
-/// because jobs run with the loop as their serial executor. `nonisolated(nonsending)` callees inherit this isolation,
-/// so a whole async call chain stays on the loop.
+/// The loop runs each job with itself as the serial executor, so after each `await` a nonisolated task would have to
+/// hop off that executor to the generic one, at the cost of two extra enqueues. A task that is isolated to this actor
+/// needs no hop. `nonisolated(nonsending)` callees inherit the isolation, so a whole async call chain stays on the
+/// loop.
 package actor LoopIsolation: LoopActor {
   /// The event loop owns this actor and outlives it.
   nonisolated package unowned(unsafe) let loop: EventLoop
 
   init(_ loop: EventLoop) { self.loop = loop }
 
+  // The methods below call `body` with this actor's isolation.
   func start(_ body: @Sendable (isolated LoopIsolation) async -> Void) async { await body(self) }
   func run<Value: Sendable>(_ body: @Sendable () async -> Value) async -> Value { await body() }
   func run<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value { try await body() }
 }
 
 extension EventLoop {
-  /// Starts a Swift task with this event loop as its executor. All tasks are created in this file, because a task
-  /// created without the executor preference resumes through the global thread pool, which is 25 times slower.
+  /// Starts a Swift task with this event loop as its executor. All unstructured tasks are created in this file, so that
+  /// each gets the executor preference. A task without it resumes through the global thread pool, which is 25 times
+  /// slower.
   @discardableResult
   package func spawn<Value: Sendable>(
     _ body: @escaping @Sendable () async -> Value
@@ -50,11 +53,11 @@ extension EventLoop {
     Task(executorPreference: self) { [isolation] in await isolation.start(body) }
   }
 
-  /// Starts a pooled task for `SwiftTaskPool`. There may be very many of them, so the closure captures only one
-  /// reference.
+  /// Starts a reusable Swift task for `SwiftTaskPool`. There may be very many such tasks, so to save memory the closure
+  /// captures only one reference.
   func spawnPooledTask() -> Task<Void, Never> {
-    // The isolation is captured directly: a closure that had to load it would start on the generic executor, which
-    // costs two extra enqueues.
+    // Capture `isolation` itself. If the closure read it through `self`, the task would start on the generic executor
+    // and then hop to the actor, which costs two extra enqueues.
     Task(executorPreference: self) { [isolation] in await isolation.runPooledTask() }
   }
 
@@ -74,7 +77,8 @@ extension EventLoop {
     }
   }
 
-  /// Runs `work` on the event loop: inline if already on its thread, which saves an iteration.
+  /// Runs `work` on the event loop. If the caller is already on the loop's thread, it runs inline instead of being
+  /// queued.
   private func runOnLoop(_ work: @escaping @Sendable (EventLoop) -> Void) {
     if isCurrent { work(self) } else { execute { [self] in work(self) } }
   }

@@ -6,20 +6,23 @@ import TLS
 
 /// A single-threaded, epoll-based event loop that is also a Swift concurrency executor.
 ///
-/// The loop is both the serial executor of the actors pinned to it and the task executor of the tasks spawned on it,
-/// and it runs each job as both. Resuming a continuation from a loop callback then costs one enqueue on this loop; with
-/// only one of the two it would cost two, or a hop through the global thread pool (`HopBudgetTests` counts them). The
-/// data plane uses plain callbacks on the loop's thread; async functions are for multi-step control flow.
+/// The loop has two executor roles: it is the `SerialExecutor` of the actors pinned to it and the `TaskExecutor` of the
+/// tasks spawned on it, and it runs each job in both roles. Resuming a continuation from a loop callback then costs one
+/// enqueue on this loop. If the loop had only one role, it would cost two enqueues or a hop through the global thread
+/// pool (`HopBudgetTests` counts them). The data plane uses plain callbacks on the loop's thread; async functions are
+/// for multi-step control flow.
 ///
 /// Each iteration:
 /// 1. Waits in `epoll_wait` for ready file descriptors or the next timer.
 /// 2. Calls their handlers. After each batch of events, runs the jobs they enqueued and flushes pending writes.
 /// 3. Fires expired timers, runs the remaining jobs, including those from other threads, and flushes again.
 ///
-/// `UrgentWatches` are also polled during a long iteration. `now` is updated once per iteration.
+/// High-priority file descriptors (`UrgentWatches`) are also polled in the middle of a long iteration. `now` is updated
+/// once per iteration.
 ///
 /// Guarded by: atomics for the cross-thread state, including `inbox`; the loop's thread for everything else.
 package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable {
+  /// A queued job: either a Swift concurrency job or a closure passed to `execute`.
   enum Work {
     case job(UnownedJob)
     case call(@Sendable () -> Void)
@@ -28,10 +31,11 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   package let name: String
   /// The actor that isolates this loop's tasks. Lazy only because it refers back to the loop; `init` creates it.
   private(set) lazy var isolation = LoopIsolation(self)
-  /// The pool of reusable Swift tasks, for jobs that run in large numbers.
+  /// The pool of reusable Swift tasks, for short async operations that are too numerous to get a new task each.
   package private(set) lazy var swiftTaskPool = SwiftTaskPool(loop: self)
   /// The DNS resolver, created at the first lookup. Guarded by: the loop's thread.
   package lazy var resolver = Resolver(loop: self, files: .system)
+  /// The work that other threads have submitted.
   private let inbox = Inbox()
   private let isStopping = Atomic<Bool>(false)
   /// The `pthread_t` of the thread in `run()`: 0 before it runs, `.max` after. Only that thread writes it.
@@ -42,13 +46,18 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   // Guarded by: the loop's thread. Exclusivity checks are disabled for variables that cannot be accessed reentrantly,
   // because the check costs more than the access.
   @exclusivity(unchecked) private var localQueue: [Work] = []
+  /// The index in `localQueue` of the next job to run.
   private var localQueueHead = 0
+  /// The scratch array of `removeCompletedWork`; empty between calls.
   private var completedWork: [Work] = []
+  /// The number of jobs that may still run in this iteration.
   private var jobBudget = 0
   @exclusivity(unchecked) private var timers = TimerHeap()
   /// The expired timers that were removed from the heap and fire in this iteration.
   @exclusivity(unchecked) private var expiredTimers: [HeapTimer] = []
+  /// The connections with output for the next flush.
   @exclusivity(unchecked) private var pendingFlushes: [TCPConnection] = []
+  /// The connections that the current flush is writing to.
   private var activeFlushes: [TCPConnection] = []
   private var iterationStart = Instant.zero
   private var iterationEnd = Instant.zero
@@ -91,7 +100,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
 
   package var isCurrent: Bool { thread.load(ordering: .relaxed) == UInt(pthread_self()) }
 
-  /// Traps unless called on the loop's thread. Thread confinement is the only guard of the state that callers access.
+  /// Traps unless called on the loop's thread. Objects that are confined to the loop call it, because no lock guards
+  /// their state.
   package func assertCurrent(_ function: StaticString = #function) {
     precondition(isCurrent, "\(function) was called off the thread of loop '\(name)'")
   }
@@ -161,8 +171,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
 
   private func runIteration(canBlock: Bool) {
     drainInbox()
-    // Do not block if a delegate wrote from `connectionDrained` during the last flush: no epoll event reports that
-    // data.
+    // Do not block while jobs are queued or output is waiting for a flush. Such output is left over if a delegate wrote
+    // from `connectionDrained` during the last flush, and no epoll event would report it.
     let isBusy = localQueueHead < localQueue.count || !pendingFlushes.isEmpty
     poller.wait(until: !canBlock || isBusy ? .zero : timers.earliest ?? .distantFuture, now: iterationEnd)
     iterationStart = MonotonicClock.now
@@ -224,9 +234,9 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     }
   }
 
-  /// Removes the completed work from the queue. It is released only after it has been swapped out of `localQueue`,
-  /// because a closure may hold the last reference to an object whose `deinit` enqueues more work. Swapping two arrays
-  /// avoids allocation.
+  /// Removes the jobs that have run from `localQueue`, and keeps `remaining`. The jobs are released only after they
+  /// have been swapped out of `localQueue`, because a closure may hold the last reference to an object whose `deinit`
+  /// appends to that queue. Swapping two arrays avoids allocation.
   private func removeCompletedWork(keeping remaining: ArraySlice<Work>) {
     completedWork.append(contentsOf: remaining)
     swap(&localQueue, &completedWork)
@@ -270,8 +280,9 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
 }
 
 extension EventLoop {
-  /// Starts the loop's thread, which retains the loop forever. References to executors are unowned, and a task that
-  /// resumes after `stop()` must find its loop's inbox instead of freed memory.
+  /// Starts the loop's thread, and leaks a reference so that the loop is never deallocated. Swift tasks hold unowned
+  /// references to their executor, so a task that resumes after `stop()` would otherwise enqueue itself on freed
+  /// memory.
   private func startThread() throws(LoopError) {
     var handle = pthread_t()
     let argument = Unmanaged.passRetained(self).toOpaque()  // Guarded by: only the new thread receives it.

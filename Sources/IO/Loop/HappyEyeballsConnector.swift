@@ -84,7 +84,8 @@ package final class HappyEyeballsConnector: @unchecked Sendable {
     for attempt in others { attempt.cancel() }
   }
 
-  /// Interleaves the address families: `a6 b6 c4 d4` becomes `a6 c4 b6 d4`.
+  /// Interleaves the address families. Two IPv6 addresses followed by two IPv4 addresses, `a6 b6 c4 d4`, become `a6 c4
+  /// b6 d4`.
   static func interleaveFamilies(_ addresses: [SocketAddress]) -> [SocketAddress] {
     let isFirst = { (address: SocketAddress) in address.isIPv6 == addresses[0].isIPv6 }
     let first = addresses.filter(isFirst)

@@ -1,8 +1,8 @@
 import CLinux
 import Glibc
 
-/// A listener that accepts a single connection from this same process. It is used to feed data to libcurl, which only
-/// reads from sockets that it has connected.
+/// A listener that accepts a single connection from this same process. It is used to feed data to libcurl, which reads
+/// only from sockets that libcurl itself has connected.
 ///
 /// It listens on a Unix domain socket with a kernel-assigned abstract address (unix(7), "autobind"). Connections from
 /// other processes are closed immediately.

@@ -3,7 +3,8 @@ package enum LoopLimits {
   /// The size in bytes of the largest document that is parsed or serialized on the event loop. Larger ones are
   /// offloaded to a thread.
   static let maxInlineParseBytes = 64 << 10
-  /// The maximum number of `SwiftTaskPool` jobs started per iteration, so that a burst does not starve other work.
+  /// The maximum number of `SwiftTaskPool` jobs started per iteration of the event loop, so that a burst does not
+  /// starve other work. `Resolver` also uses it as the batch size for its queues.
   package static let jobStartsPerIteration = 256
   /// The maximum number of idle pooled Swift tasks per event loop; each holds 1.4 KB.
   static let maxIdlePooledTasks = 256
@@ -11,8 +12,9 @@ package enum LoopLimits {
   static let eventsPerIteration = 512
   /// The number of events dispatched before the jobs they enqueued are run and their writes are flushed.
   static let eventsPerBatch = 32
-  /// The interval at which a long iteration polls its `UrgentWatches`, and the maximum number of events per poll.
+  /// The interval at which a long iteration polls its high-priority file descriptors (`UrgentWatches`).
   static let urgentInterval: Duration = .milliseconds(5)
+  /// The maximum number of events dispatched per poll of the high-priority file descriptors.
   static let urgentEventsPerPoll = 8
   /// The maximum number of jobs run per iteration, so that a flood of jobs cannot starve I/O.
   static let jobsPerIteration = 4096
@@ -33,17 +35,19 @@ package enum LoopLimits {
   static let tlsChunkBytes = 65_536
   /// The largest ciphertext buffer capacity that an idle TLS connection retains.
   static let retainedCiphertextBytes = 2048
-  /// The write size from which copying into the send queue costs more than a separate system call.
+  /// The buffer size from which a write bypasses the send queue, because copying would cost more than a system call.
   static let directWriteThreshold = 32_768
-  /// The high and low watermarks of a connection's send queue. Above the first it is congested; at or below the second
-  /// it calls `connectionDrained`.
+  /// The size in bytes of a connection's send queue above which the connection is congested.
   package static let highWatermark = 262_144
+  /// The send queue size in bytes at or below which a congested connection calls `connectionDrained`.
   package static let lowWatermark = 65_536
-  /// The high and low watermarks for a pipe. The high one equals the kernel's pipe capacity, so that a reader that
-  /// keeps up never waits.
+  /// The size in bytes of a pipe's write queue above which the pipe is congested. It equals the kernel's pipe capacity,
+  /// so that a reader that keeps up never waits for data.
   package static let pipeHighWatermark = 65_536
+  /// The write queue size in bytes at or below which a congested pipe reports that it has drained.
   static let pipeLowWatermark = 16_384
-  /// The maximum number of reads from a pipe per readiness event. One read may hold many short lines to process.
+  /// The maximum number of reads from a pipe per readiness event. It is low because even one read can return many short
+  /// lines, which take time to process.
   static let pipeReadsPerEvent = 1
   /// The maximum number of reads that drain a pipe after its writer has exited. That is enough to empty a full pipe,
   /// but bounded in case another process keeps writing to it.
@@ -52,20 +56,24 @@ package enum LoopLimits {
   static let orphanReapInterval: Duration = .seconds(2)
   /// The interval at which a child process is polled for exit if its exit cannot be watched with epoll.
   static let exitPollInterval: Duration = .milliseconds(20)
-  /// The maximum number of threads that call `getaddrinfo`, and of lookups queued for them. A call can block for 30
-  /// seconds if a name server does not respond.
+  /// The maximum number of threads that call `getaddrinfo`. A call can block for 30 seconds if a name server does not
+  /// respond.
   package static let resolverThreads = 32
+  /// The maximum number of lookups that wait for a `getaddrinfo` thread.
   static let resolverQueueCapacity = 200_000
-  /// The maximum time that a lookup waits in the queue for a resolver thread.
+  /// The maximum time that a lookup waits in the queue for a `getaddrinfo` thread. It is also the connect timeout for
+  /// DNS over TCP.
   static let resolverQueueTimeout: Duration = .seconds(60)
+  /// The timeout of a `getaddrinfo` call, from when a thread starts it.
   package static let systemLookupTimeout: Duration = .seconds(10)
   /// How long a result of `getaddrinfo`, which reports no TTL, is cached.
   static let systemLookupTTL: Duration = .seconds(30)
   /// How long lookups wait for resolv.conf and hosts to be reloaded before they use the previous configuration.
   static let resolverReloadTimeout: Duration = .seconds(2)
+  /// The minimum delay before the resolver configuration is read again after reading it has failed.
   static let resolverReloadRetryDelay: Duration = .milliseconds(100)
-  /// The maximum number of DNS responses read per readiness event: a full window of in-flight queries, so that a busy
-  /// event loop drops none.
+  /// The maximum number of DNS responses read per readiness event. It covers the resolver's whole congestion window
+  /// (`QueryWindow`), so that responses do not pile up and get dropped while the event loop is busy.
   static let dnsResponsesPerEvent = 512
   /// The Happy Eyeballs Connection Attempt Delay: the wait before also trying the next address (RFC 8305, section 8).
   static let connectionAttemptDelay: Duration = .milliseconds(250)

@@ -30,7 +30,8 @@ package enum LocalAddresses {
 
   /// The addresses of the interface that has the IPv4 default route.
   package static var ofDefaultRoute: [SocketAddress] {
-    // Columns: interface, destination, gateway, flags, references, use, metric, mask. Lower metrics come first.
+    // Columns: interface, destination, gateway, flags, references, use, metric, mask. A default route has a zero mask.
+    // Lower metrics come first, so the first match is the preferred route.
     let routes = File.text(at: "/proc/net/route").split(separator: "\n").map { $0.split(separator: "\t") }
     guard let route = routes.first(where: { $0.count > 7 && $0[7] == "00000000" }) else { return [] }
     return all.filter { $0.interface == route[0] }.map(\.address)

@@ -44,8 +44,9 @@ package struct Log: Sendable {
   }
   package func error(_ event: StaticString, _ fields: @autoclosure () -> Fields = [:]) { log(.error, event, fields) }
 
-  /// Logs output forwarded from a user's worker process. It is logged as `info`, but also appears at log level
-  /// `warning`, because that level is meant to quiet this process and not the user's program.
+  /// Logs output forwarded from a user's worker process. The line is labeled `info`, but is written even if the
+  /// configured level is `warning`: a user sets that level to quiet this process, not to hide their own program's
+  /// output.
   package func relay(_ event: StaticString, _ fields: @autoclosure () -> Fields = [:]) {
     if level <= .warning { log(.info, event, fields, isRelayed: true) }
   }
@@ -67,6 +68,8 @@ package struct Log: Sendable {
     }
   }
 
+  /// Returns the JSON value of a field: a number if the key has a unit suffix and `text` is numeric, otherwise a
+  /// string.
   private static func value(_ text: String, of key: String) -> String {
     ["_s", "_ms", "_bytes"].contains { key.hasSuffix($0) } && isNumber(text) ? text : quoted(text)
   }

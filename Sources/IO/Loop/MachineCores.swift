@@ -15,6 +15,7 @@ package enum MachineCores {
     let line = File.text(at: "/proc/self/status").utf8.split(separator: 0x0a).lazy.map(Substring.init).first {
       $0.hasPrefix(label)
     }
+    // The mask is in hexadecimal, with one bit set per allowed CPU.
     return line?.dropFirst(label.count).compactMap(\.hexDigitValue).reduce(0) { $0 + $1.nonzeroBitCount }
   }
 }

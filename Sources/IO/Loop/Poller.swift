@@ -21,6 +21,7 @@ package final class Watch: @unchecked Sendable {
   // Guarded by: the event loop's thread; each entry point asserts it.
   package let descriptor: Int32
   private let loop: EventLoop
+  /// The `epoll_data` of this registration: its slot index in `Poller` (high 32 bits) and that slot's generation.
   fileprivate var key: UInt64
   fileprivate var handler: ((Readiness) -> Void)?
   private(set) var interest: Readiness
@@ -89,8 +90,10 @@ final class Poller: @unchecked Sendable {
   @exclusivity(unchecked) private var events = [epoll_event](
     repeating: epoll_event(), count: LoopLimits.eventsPerIteration)
   private var readyCount = 0
+  /// The high-priority registrations, which are also polled in the middle of a long iteration.
   let urgent = UrgentWatches()
 
+  /// The `epoll_data` that identifies the eventfd.
   private static let wakeUpKey = UInt64.max
 
   init() throws(LoopError) {
@@ -98,7 +101,7 @@ final class Poller: @unchecked Sendable {
     guard epoll >= 0 else { throw LoopError(errno: errno, "epoll_create1") }
     wakeUpDescriptor = eventfd(0, Int32(EFD_CLOEXEC | EFD_NONBLOCK))
     guard wakeUpDescriptor >= 0 else { throw LoopError(errno: errno, "eventfd") }
-    // Edge-triggered: each write is an event, so the 64-bit counter never has to be read.
+    // The eventfd is edge-triggered: each write causes a new event, so its counter never has to be read to reset it.
     var event = epoll_event(events: Readiness.read.rawValue | EPOLLET.rawValue, data: epoll_data_t(u64: Self.wakeUpKey))
     guard epoll_ctl(epoll, EPOLL_CTL_ADD, wakeUpDescriptor, &event) == 0 else {
       throw LoopError(errno: errno, "epoll_ctl of the wake-up")
@@ -150,7 +153,7 @@ final class Poller: @unchecked Sendable {
   /// inlined, so that a profile distinguishes idle time from work.
   @inline(never)
   func wait(until deadline: Instant, now: Instant) {
-    // Round up: waking early would find no expired timer and busy-loop.
+    // Round the timeout up to whole milliseconds: waking early would find no expired timer and busy-loop.
     let milliseconds: Int32 =
       deadline == .distantFuture
       ? -1 : deadline <= now ? 0 : Int32(clamping: (deadline.nanoseconds - now.nanoseconds + 999_999) / 1_000_000)

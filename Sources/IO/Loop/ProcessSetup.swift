@@ -42,16 +42,16 @@ package enum ProcessSetup {
   }
 
   /// Tunes malloc to retain freed memory. By default glibc returns memory to the kernel as soon as 128 KiB are free, so
-  /// every buffer for a web page would be faulted in and zeroed again. It also grows a thread's arena with one system
-  /// call per page.
+  /// the buffer of every downloaded page would be faulted in and zeroed again. By default glibc also makes one system
+  /// call for each memory page by which a thread's arena grows, which `M_TOP_PAD` avoids.
   package static func retainFreedPages() {
     mallopt(M_MMAP_THRESHOLD, 1 << 20)
     mallopt(M_TRIM_THRESHOLD, 4 << 20)
     mallopt(M_TOP_PAD, 1 << 20)
   }
 
-  /// Returns the free pages of all malloc arenas to the kernel. Each thread has its own arena, so other threads could
-  /// not reuse them.
+  /// Returns the free pages of all malloc arenas to the kernel. Each thread has its own arena, so memory that one
+  /// thread has freed would otherwise stay resident without being usable by the others.
   package static func releaseFreedPages() { malloc_trim(0) }
 
   /// Makes malloc grow its arenas in 4 MiB steps. By default they grow a page at a time, which takes much of a

@@ -39,7 +39,8 @@ package struct ProcessUsage: Sendable {
   /// Reads the start time, which the kernel reports in clock ticks since boot, and converts it to Unix time.
   private static func readStart() -> Double? {
     let status = (try? File.contents(at: "/proc/self/stat", limit: 1_024)) ?? []
-    // Field 2, the parenthesized command name, may contain any character. `starttime` is field 22.
+    // Field 2, the parenthesized command name, may contain any character, so parse from the last `)`. `fields` then
+    // starts at field 3, which puts `starttime` (field 22) at index 19.
     guard let closingParenthesis = status.lastIndex(of: UInt8(ascii: ")")) else { return nil }
     let fields = status[(closingParenthesis + 1)...].split(separator: UInt8(ascii: " "))
     guard fields.count > 19, let ticks = Double(String(decoding: fields[19], as: UTF8.self)) else { return nil }

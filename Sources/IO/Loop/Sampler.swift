@@ -9,9 +9,11 @@ package final class Sampler<Value: Sendable>: Sendable {
   private let sample = Lock<(value: Value, at: Instant)?>(nil)
   private let maxAge: Duration
 
+  /// Starts the thread, which calls `measure` and then sleeps for `period`, repeatedly.
+  ///
   /// - Parameters:
   ///   - name: the thread name, at most 15 bytes. If the thread cannot be started, `latest` is always nil.
-  ///   - state: passed from each measurement to the next.
+  ///   - state: the initial value of the state that `measure` keeps between calls.
   package init<State: Sendable>(
     _ name: String, every period: Duration, state: State, _ measure: @escaping @Sendable (inout State) -> Value?
   ) {
@@ -26,8 +28,8 @@ package final class Sampler<Value: Sendable>: Sendable {
     }.start()
   }
 
-  /// The most recent value. Nil once a measurement has hung for two periods, so that a stale value is not mistaken for
-  /// a current one.
+  /// The most recent value, or nil if there is none or it is at least three periods old. A value gets that old if a
+  /// measurement hangs, and must not be mistaken for a current one.
   package var latest: Value? {
     sample.withLock { $0 }.flatMap { MonotonicClock.now - $0.at < maxAge ? $0.value : nil }
   }

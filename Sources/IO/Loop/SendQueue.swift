@@ -3,7 +3,7 @@ struct SendQueue {
   var bytes: [UInt8] = []
   /// The offset of the first unsent byte.
   private(set) var start = 0
-  /// The number of bytes sent without being queued since the last `compact()`.
+  /// The number of bytes since the last `compact()` that `send` wrote straight to the socket, without queuing them.
   private(set) var bypassedBytes = 0
 
   var count: Int { bytes.count - start }

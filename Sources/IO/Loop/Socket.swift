@@ -29,6 +29,7 @@ enum Socket {
   /// Returns the number of datagrams dropped because the socket's receive buffer was full (`SO_MEMINFO`, Linux 4.12),
   /// or 0 if the kernel does not report it.
   static func droppedDatagrams(_ descriptor: Int32) -> Int {
+    // These are the values of `SO_MEMINFO` and of `SK_MEMINFO_DROPS`, the index of the drop counter in its result.
     let option: Int32 = 55
     let index: Int = 8
     var counters = [UInt32](repeating: 0, count: index + 1)
@@ -62,7 +63,8 @@ enum Socket {
   static func send(_ parts: [ArraySlice<UInt8>], to descriptor: Int32) -> Int {
     var vectors: [iovec] = []
     vectors.reserveCapacity(parts.count)
-    // Recursive, because each pointer is valid only within its closure.
+    // `gather` adds one `iovec` per call and recurses, because a buffer's pointer is valid only inside its
+    // `withUnsafeBytes` closure, and all pointers must be valid during `sendmsg`.
     func gather() -> Int {
       guard vectors.count < parts.count else {
         return vectors.withUnsafeMutableBufferPointer { vectors in
@@ -88,7 +90,8 @@ enum Socket {
     setOption(descriptor, Int32(IPPROTO_TCP), TCP_KEEPCNT, 4)
   }
 
-  /// Returns whether this machine has a source address for the destination. Connecting a UDP socket sends nothing.
+  /// Returns whether this machine has a source address for the destination. It tests this by connecting a UDP socket,
+  /// which sends nothing. If the test itself fails for lack of a socket or a local port, it returns true.
   static func hasSourceAddress(for destination: SocketAddress) -> Bool {
     guard let descriptor = try? open(destination, stream: false) else { return true }
     defer { close(descriptor) }

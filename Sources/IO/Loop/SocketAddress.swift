@@ -6,6 +6,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
   /// The address in network byte order: 4 bytes for IPv4, 16 for IPv6. IPv4 is never stored in IPv4-mapped form.
   package let ipBytes: [UInt8]
   package let port: UInt16
+  /// Whether this address stands for a Unix domain socket that only this process can use; see `inProcess(port:)`.
   private(set) var isInProcess = false
 
   /// Returns an address that no other process can connect to, whichever user runs it. It prints as 127.0.0.1, but is an

@@ -2,10 +2,10 @@ import Glibc
 
 /// Writes log lines to standard error, dropping them instead of blocking indefinitely if the reader stalls.
 ///
-/// An event loop that blocked on a paused terminal or a hung log collector would stop responding, and the cluster would
-/// declare this member dead. A line is dropped if the file descriptor is not writable within `writeTimeout`, and the
-/// number of dropped lines is reported before the next line that is written. `O_NONBLOCK` is not set, because the open
-/// file description may be shared with other processes.
+/// An event loop that blocked on a paused terminal or a hung log collector would stop responding, and the other members
+/// of the cluster would declare this process dead. A line is dropped if the file descriptor is not writable within
+/// `writeTimeout`, and the number of dropped lines is reported before the next line that is written. `O_NONBLOCK` is
+/// not set, because the open file description may be shared with other processes.
 package final class StandardError: Sendable {
   package static let shared = StandardError(STDERR_FILENO)
 
@@ -49,6 +49,7 @@ package final class StandardError: Sendable {
 
   private func isWritable(within limit: Duration) -> Bool {
     var request = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+    // A millisecond is 10^15 attoseconds. Whole seconds are ignored, so `limit` must be less than one second.
     let milliseconds = Int32(limit.components.attoseconds / 1_000_000_000_000_000)
     return poll(&request, 1, milliseconds) != 0
   }

@@ -57,8 +57,9 @@ package final class SwiftTaskPool: @unchecked Sendable {
     loop.execute { [self] in dispatch() }
   }
 
-  /// Wakes or creates one pooled task. That task is enqueued on the event loop before the next `dispatch`, so if jobs
-  /// are still queued by then, every task is suspended in a job and another one is needed.
+  /// Wakes or creates one pooled task, and schedules another `dispatch`. The event loop runs that task first, and the
+  /// task keeps taking jobs until one suspends it. So if jobs are still queued at the next `dispatch`, another task is
+  /// needed.
   private func dispatch() {
     isDispatchScheduled = false
     guard !queuedJobs.isEmpty else { return }
@@ -83,6 +84,8 @@ package final class SwiftTaskPool: @unchecked Sendable {
 
   // MARK: Called by pooled tasks
 
+  /// Returns the handle of the calling task, which has just started. Tasks start in creation order, so it is the
+  /// oldest.
   fileprivate func takeUnstartedTask() -> PooledTask {
     guard let task = unstartedTasks.popFirst() else { preconditionFailure("a carrier begins that nobody has made") }
     assert(withUnsafeCurrentTask { $0?.hashValue } == task.hashValue, "carriers begin in another order than that")
@@ -96,15 +99,16 @@ package final class SwiftTaskPool: @unchecked Sendable {
     return next
   }
 
+  /// Whether a task without a job may stay in the pool as an idle task, instead of exiting.
   fileprivate var canPark: Bool { !isClosed && idleTasks.count < LoopLimits.maxIdlePooledTasks }
 
   fileprivate func park(_ task: UnsafeContinuation<Void, Never>) { idleTasks.append(task) }
 }
 
 extension LoopIsolation {
-  /// The main loop of a pooled task. It is split into non-inlined functions to keep its async frame small: 100,000
-  /// tasks may be suspended at once, and each should fit, together with its job, in the first slab of its task
-  /// allocator.
+  /// The main loop of a pooled task. It is split into non-inlined functions to keep its async frame small. 100,000
+  /// tasks may be suspended at once, and the frames of each task and its job should fit in the first slab of memory
+  /// that the Swift runtime gives a task, so that no second slab is allocated.
   func runPooledTask() async {
     let task = loop.swiftTaskPool.takeUnstartedTask()
     repeat {

@@ -18,16 +18,16 @@ package protocol TCPConnectionDelegate: AnyObject {
 /// are buffered until the event loop's next flush.
 ///
 /// Until it is closed, the event loop retains the connection and the connection retains its delegate, so the owner must
-/// close it explicitly. (Weak references would put every retain of either object on the slow path, several times per
-/// message.)
+/// close it explicitly. Weak references are avoided because they move an object's reference counts to a side table,
+/// which slows down the retains and releases of both objects, several per message.
 ///
 /// Guarded by: the event loop's thread; each entry point asserts it.
 package final class TCPConnection: @unchecked Sendable {
   private enum State {
     case open
-    /// The send queue is being flushed. Next comes `lingering`: FIN is sent, and the connection briefly waits for the
-    /// peer to close.
+    /// `closeAfterFlush` was called, and the send queue is being flushed.
     case closing
+    /// The send queue is flushed and FIN is sent. The connection briefly discards input until the peer closes.
     case lingering
     case closed
   }
@@ -67,8 +67,8 @@ package final class TCPConnection: @unchecked Sendable {
     self.peer = peer
     // Writes are already coalesced until the next flush, so Nagle's algorithm would only add latency.
     Socket.setOption(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, 1)
-    // A host that vanishes sends no FIN or RST. Without keepalive, a pending response would hold its connection
-    // forever.
+    // A host that vanishes sends no FIN or RST. Without keepalive, a connection that is only waiting for data, such as
+    // a response, would stay open forever.
     Socket.enableKeepAlive(descriptor)
     do throws(LoopError) {
       watch = try loop.watch(descriptor, []) { [self] in handle($0) }
@@ -112,8 +112,8 @@ package final class TCPConnection: @unchecked Sendable {
   /// is still reported.
   package func pauseReading() { setInterest(.read, false) }
 
-  /// Like `pauseReading()`, but a close by the peer is not reported either, unless output is pending. Use it to read
-  /// everything that the peer sent before closing at a later time.
+  /// Like `pauseReading()`, but a close by the peer is not reported either, unless output is pending. After
+  /// `startReading()`, the delegate therefore receives all data that the peer sent before it receives the EOF.
   package func stopReading() {
     ignoresEOF = true
     setInterest([.read, .peerClosed], false)
@@ -121,7 +121,8 @@ package final class TCPConnection: @unchecked Sendable {
 
   private func handle(_ readiness: Readiness) {
     if ignoresEOF, interest.isEmpty, state == .open {
-      // `EPOLLHUP` and `EPOLLERR` cannot be masked, so deregister; they would wake the event loop forever.
+      // `stopReading()` was called, so this event is `EPOLLHUP` or `EPOLLERR`. They cannot be masked and would wake the
+      // event loop forever, so deregister. `setInterest` registers the socket again when it is needed.
       watch?.cancel()
       watch = nil
       return
@@ -194,7 +195,7 @@ package final class TCPConnection: @unchecked Sendable {
       plaintextCount = try tlsState.stream.receive(
         UnsafeRawBufferPointer(start: loop.receiveBuffer.baseAddress, count: count), into: plaintext)
     } catch {
-      // Send the TLS alert or error response, on a best-effort basis.
+      // Send the TLS alert, or the plaintext error response for a client that does not speak TLS. Best effort.
       _ = try? send(tlsState)
       return end(
         with: LoopError(error), sentErrorResponse: error.cause == .notTLS && tlsState.stream.respondsToPlaintext)
@@ -238,9 +239,9 @@ package final class TCPConnection: @unchecked Sendable {
 
   /// The number of buffered bytes that have not yet been written to the socket.
   package var queuedBytes: Int { output.count + (tlsState?.pendingBytes ?? 0) }
-  /// Whether the send queue is above the high watermark, so that the owner should wait for `connectionDrained` before
-  /// it writes more. Bytes that bypassed the queue count until the next flush; otherwise writing to a fast peer could
-  /// keep the iteration from ever ending.
+  /// Whether the send queue is above the high watermark, in which case the owner should wait for `connectionDrained`
+  /// before it writes more. Bytes that `write(slices:)` sent directly also count until the next flush. Otherwise a fast
+  /// peer would never cause congestion, and an owner that writes until congested would never return to the event loop.
   package var isCongested: Bool { queuedBytes + output.bypassedBytes > LoopLimits.highWatermark }
 
   /// Requests a `connectionDrained` callback from a later flush, as if the connection had been congested.
@@ -338,6 +339,7 @@ package final class TCPConnection: @unchecked Sendable {
     scheduleFlush()
   }
 
+  /// Closes the connection if a whole `LoopLimits.closeStallTimeout` passes in which no data is sent.
   private func startStallTimer() {
     let sent = sentBytes
     closingTimer = loop.schedule(after: LoopLimits.closeStallTimeout) { [self] in
@@ -392,8 +394,8 @@ package final class TCPConnection: @unchecked Sendable {
 
   /// Reports EOF or an error to the delegate, at most once. An error also closes the connection.
   ///
-  /// - Parameter sentErrorResponse: whether the peer was sent an error response. The close is then graceful, because
-  ///   RST could destroy that response.
+  /// - Parameter sentErrorResponse: whether a peer that does not speak TLS was sent a plaintext error response. The
+  ///   close is then graceful, because RST could destroy that response.
   private func end(with error: LoopError?, sentErrorResponse: Bool = false) {
     let delegate = self.delegate
     if sentErrorResponse { closeAfterFlush() } else if error != nil { close() }

@@ -30,7 +30,8 @@ final class TCPConnector: @unchecked Sendable {
       let errorNumber = errno
       guard result == 0 || errorNumber == EINPROGRESS else {
         Glibc.close(descriptor)
-        // `EADDRNOTAVAIL` means either ephemeral port exhaustion or no source address, as on a host without IPv6.
+        // `EADDRNOTAVAIL` means either ephemeral port exhaustion or no source address, as on a host without IPv6. If
+        // there is a source address, the ports must be exhausted.
         if errorNumber == EADDRNOTAVAIL, Socket.hasSourceAddress(for: address) {
           throw LoopError(.exhausted, "connect to \(address)", errno: errorNumber)
         }

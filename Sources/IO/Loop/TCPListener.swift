@@ -3,7 +3,7 @@ import Glibc
 
 /// A listening TCP socket that passes each accepted connection to a callback on the event loop.
 package final class TCPListener: @unchecked Sendable {
-  // Guarded by: the event loop's thread, which `init` and `watch` assert.
+  // Guarded by: the event loop's thread; `init` and the methods of `Watch` assert it.
   package let loop: EventLoop
   /// The bound address. If port 0 was requested, it has the port that the kernel assigned.
   package let localAddress: SocketAddress
@@ -93,6 +93,8 @@ package final class TCPListener: @unchecked Sendable {
         }
         return
       }
+      // An in-process listener (`SocketAddress.inProcess`) is a Unix domain socket. It rejects other processes, and
+      // uses its own address as the peer address, since its peers have no IP address.
       let peer = !localAddress.isInProcess ? remote : Socket.isPeerInProcess(connected) ? localAddress : nil
       guard let peer, let connection = try? TCPConnection(loop: loop, descriptor: connected, peer: peer) else {
         Glibc.close(connected)

@@ -17,8 +17,8 @@ package class HeapTimer: @unchecked Sendable {
   func fire() { preconditionFailure("a timer that does nothing") }
 }
 
-/// A cancellable callback that is scheduled on an event loop. Guarded by: the event loop's thread, which asserts it
-/// when the timer is inserted or removed.
+/// A cancellable callback that is scheduled on an event loop. Guarded by: the event loop's thread; the loop asserts
+/// this when the timer is inserted or removed.
 package final class LoopTimer: HeapTimer, @unchecked Sendable {
   private unowned let loop: EventLoop
   @exclusivity(unchecked) private var work: (() -> Void)?
@@ -50,6 +50,7 @@ struct TimerHeap {
 
     func isBefore(_ other: Entry) -> Bool {
       guard deadline == other.deadline else { return deadline < other.deadline }
+      // Serial number arithmetic: the signed difference stays correct when the sequence number wraps around.
       return Int32(bitPattern: timer.sequenceNumber &- other.timer.sequenceNumber) < 0
     }
   }
@@ -81,7 +82,8 @@ struct TimerHeap {
     if index < entries.count { sift(index) }
   }
 
-  /// Sifts an entry up or down to restore the heap order. It swaps entries, because copying one would retain its timer.
+  /// Sifts an entry up or down to restore the heap order. It swaps entries instead of copying them, because each copy
+  /// would cost a retain and a release of the timer.
   private mutating func sift(_ start: Int) {
     entries.withUnsafeMutableBufferPointer { entries in
       var index = start

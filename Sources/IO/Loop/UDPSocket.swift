@@ -9,7 +9,7 @@ package final class UDPSocket: @unchecked Sendable {
   private let descriptor: Int32
   private var watch: Watch?
   /// The number of datagrams that `sendto` rejected, for example because the send buffer was full or there was no
-  /// route. They are not retried, since gossip tolerates packet loss.
+  /// route. They are not retried: this socket carries the cluster's gossip protocol, which tolerates packet loss.
   package private(set) var sendErrorCount = 0
 
   /// - Parameter onDatagram: called on the event loop for each datagram. The bytes are valid only during the call.
@@ -18,7 +18,7 @@ package final class UDPSocket: @unchecked Sendable {
   ) throws(LoopError) {
     loop.assertCurrent()
     let descriptor = try Socket.open(address, stream: false)
-    // Request a large receive buffer, so that a burst is queued instead of causing other datagrams to be dropped.
+    // Request a large receive buffer, so that the kernel does not drop datagrams during a burst.
     Socket.setOption(descriptor, SOL_SOCKET, SO_RCVBUF, LoopLimits.datagramBufferBytes)
     try Socket.bind(descriptor, to: address)
     self.loop = loop

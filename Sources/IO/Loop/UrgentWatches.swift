@@ -1,11 +1,12 @@
 import Clockwork
 import Glibc
 
-/// The high-priority epoll registrations of an event loop, which do not wait for a long iteration to end. An example is
-/// the coordinator's API while a thousand nodes send results. epoll reports events in arrival order, so these file
-/// descriptors are also checked with poll(2) between the iteration's callbacks.
+/// The high-priority file descriptors of an event loop, which are served without waiting for a long iteration to end.
+/// For example, the coordinator's HTTP API must stay responsive while its loop processes results from a thousand nodes.
+/// epoll has no priorities and reports events in arrival order, so these file descriptors are also checked with poll(2)
+/// between the iteration's callbacks. Each such check, with the handlers that it calls, is a pass.
 ///
-/// The pause after a pass is at least as long as the pass took, so they use at most half of a long iteration.
+/// The pause after a pass is at least as long as the pass took, so passes use at most half of a long iteration.
 ///
 /// Guarded by: the event loop's thread.
 final class UrgentWatches {
@@ -29,16 +30,18 @@ final class UrgentWatches {
     guard !watches.isEmpty, case let start = MonotonicClock.now, start >= nextPass,
       start >= iterationStart + LoopLimits.urgentInterval
     else { return }
-    // The second poll reads the request of a connection that the first one accepted.
+    // Poll twice: if the first poll accepts a connection, the second one reads its request in the same pass.
     if dispatchReady() { _ = dispatchReady() }
     flush()
     let end = MonotonicClock.now
     nextPass = end + max(LoopLimits.urgentInterval, end - start)
   }
 
+  /// Polls without blocking, and calls the handlers of up to `LoopLimits.urgentEventsPerPoll` ready file descriptors.
+  /// Returns whether any was ready.
   private func dispatchReady() -> Bool {
     let all = Array(watches.values)
-    // poll and epoll use the same bits.
+    // poll(2) and epoll use the same values for their event flags, so no translation is needed.
     var requests = all.map { pollfd(fd: $0.descriptor, events: Int16($0.interest.rawValue), revents: 0) }
     guard poll(&requests, nfds_t(requests.count), 0) > 0 else { return false }
     let ready = all.indices.filter { requests[$0].revents != 0 }

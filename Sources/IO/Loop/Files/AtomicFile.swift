@@ -1,6 +1,7 @@
 /// A file that is written under a temporary name and then atomically renamed over its destination. If it is never
 /// renamed, `deinit` removes the temporary file. Every call blocks.
 package final class AtomicFile {
+  /// The durability of a replacement whose rename has succeeded.
   package enum Outcome: Sendable, Equatable {
     case onDisk
     /// The rename succeeded, but fsync(2) of the directory failed, so a power failure may restore the old file.
@@ -33,7 +34,7 @@ package final class AtomicFile {
 
   /// Atomically replaces the file at `path` with `bytes`, and syncs the file and its directory.
   ///
-  /// - Throws: only if the old file is unchanged.
+  /// - Throws: if a step up to and including the rename fails. The old file is then unchanged.
   @discardableResult
   package static func write(_ bytes: [UInt8], to path: String) throws(FileError) -> Outcome {
     let replacement = try AtomicFile(replacing: path)
@@ -44,7 +45,7 @@ package final class AtomicFile {
 
   /// Renames the file over its destination and syncs the directory. The caller must sync the file first.
   ///
-  /// - Throws: only if the old file is unchanged.
+  /// - Throws: if the rename fails. The old file is then unchanged. A failure to sync is returned as `unsynced`.
   package func publish() throws(FileError) -> Outcome {
     try replace()
     do { try Directory.syncParent(of: path) } catch { return .unsynced(error) }

@@ -94,6 +94,8 @@ package struct Directory: Sendable {
   // MARK: Moving and removing
 
   /// Renames `path`, atomically replacing the destination if it exists.
+  ///
+  /// - Parameter parent: the base of a relative `destination`. It does not apply to `path`.
   package static func move(_ path: String, to destination: String, in parent: Directory? = nil) throws(FileError) {
     try FileError.check(renameat(AT_FDCWD, path, base(parent), destination), "move \(path)")
   }
@@ -111,8 +113,8 @@ package struct Directory: Sendable {
       unlink(path)
       return true
     }
-    // FUSE mounts such as rclone's support neither. This fallback is racy: another process may create the destination
-    // after the check.
+    // FUSE mounts such as rclone's support neither `RENAME_NOREPLACE` nor hard links, so check and then rename. This is
+    // racy: another process may create the destination after the check.
     let check = faccessat(base(parent), destination, F_OK, AT_SYMLINK_NOFOLLOW)
     guard try !succeeded(check, unless: ENOENT, "move \(path)") else { return false }
     try move(path, to: destination, in: parent)
@@ -136,6 +138,7 @@ package struct Directory: Sendable {
     rmdir(path)
   }
 
+  /// Returns the `dirfd` argument for system calls such as openat(2).
   private static func base(_ parent: Directory?) -> Int32 { parent?.file.descriptor ?? AT_FDCWD }
 
   /// Checks the result of a system call.

@@ -10,7 +10,7 @@ package struct DiskSpace: Sendable {
   package init?(at path: String) {
     var statistics = statvfs()
     guard statvfs(path, &statistics) == 0 else { return nil }
-    // Some FUSE file systems report the maximum possible block count, so the product saturates.
+    // Some FUSE file systems report the maximum possible block count, so clamp the byte count instead of overflowing.
     func bytes(_ blocks: fsblkcnt_t) -> Int {
       let (product, overflows) = blocks.multipliedReportingOverflow(by: statistics.f_frsize)
       return overflows ? .max : Int(clamping: product)

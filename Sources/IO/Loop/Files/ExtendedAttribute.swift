@@ -13,6 +13,7 @@ package struct ExtendedAttribute {
   /// Sets the attribute and ignores errors, so it has no effect on a file system without extended attributes.
   package func set(to value: [UInt8]) { lsetxattr(path, name, value, value.count, 0) }
 
+  /// Returns whether the attribute exists and has exactly this value.
   package func equals(_ value: [UInt8]) -> Bool {
     var stored = [UInt8](repeating: 0, count: value.count)
     return lgetxattr(path, name, &stored, stored.count) == value.count && stored == value

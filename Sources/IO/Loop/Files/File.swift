@@ -80,6 +80,8 @@ package final class File: Sendable {
   }
 
   /// Creates a file with mode 0600, whose path is `prefix` followed by six random characters.
+  ///
+  /// - Parameter name: the name to use in error messages instead of the random path.
   package static func createTemporary(prefix: String, name: String) throws(FileError) -> (file: File, path: String) {
     let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789")
     var attempts = 100
@@ -114,8 +116,8 @@ package final class File: Sendable {
     try File(path).readToEnd(limit: limit)
   }
 
-  /// Like `contents`, but returns nil if the file does not exist. Errors name the operation `read`, even if it was the
-  /// open that failed.
+  /// Like `contents`, but returns nil if the file does not exist. Every other error is reported as `read <path>`, even
+  /// if opening the file failed.
   package static func contentsIfExists(at path: String, limit: Int) throws(FileError) -> [UInt8]? {
     do { return try contents(at: path, limit: limit) } catch {
       guard error.code == ENOENT else { throw FileError("read \(path)", code: error.code) }
@@ -194,7 +196,7 @@ package final class File: Sendable {
       if count > 0 {
         done += count
       } else if code == EAGAIN {
-        // Another process has made an inherited pipe non-blocking.
+        // Another process has made an inherited pipe non-blocking, so wait until it is writable.
         var writable = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
         poll(&writable, 1, -1)
       } else if code != EINTR {
@@ -203,7 +205,7 @@ package final class File: Sendable {
     }
   }
 
-  /// Like `write`, but escapes control characters if the file is a terminal, so that it does not interpret them.
+  /// Like `write`, but escapes control characters if the file is a terminal, which would otherwise interpret them.
   package func writeForDisplay(_ bytes: ArraySlice<UInt8>) throws(FileError) {
     try write(isatty(descriptor) == 1 ? TerminalEscaping.escape(bytes) : bytes)
   }

@@ -11,6 +11,7 @@ package struct FileStatus: Equatable, Sendable {
   let owner: uid_t
   let group: gid_t
   package let permissions: UInt32
+  /// The status change time (ctime). It is stored only so that `==` compares it.
   private let changed: Duration
   private let device: dev_t
 

@@ -2,6 +2,7 @@ import Glibc
 
 /// Creates temporary directories under `TMPDIR`. The caller deletes its directory when it no longer needs it.
 package enum ScratchDirectory {
+  /// The value of `TMPDIR`, or `/tmp` if it is unset or empty.
   package static var parent: String {
     getenv("TMPDIR").map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
   }
@@ -21,6 +22,7 @@ package enum ScratchDirectory {
     return path
   }
 
+  /// Removes a scratch directory of this user whose creator has exited. Throws if the creator still holds its lock.
   private static func removeIfAbandoned(_ path: String) throws(FileError) {
     let directory = try Directory(path, followsLink: false)
     // Skip an empty directory: another process may have just created it and not locked it yet.

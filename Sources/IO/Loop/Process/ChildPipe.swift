@@ -6,8 +6,9 @@ import Glibc
 struct ChildPipe {
   enum Direction { case toChild, fromChild }
 
-  /// The lowest descriptor number allowed for the child's end. Descriptors 0 to 3 are dup2(2) targets during the spawn,
-  /// so a source descriptor in that range could be overwritten before it is duplicated.
+  /// The lowest descriptor number allowed for the child's end. The spawn uses dup2(2) to set up descriptors 0 to 3 (the
+  /// standard streams and `ChildStreams.lifeline`), so a pipe end with one of those numbers could be overwritten before
+  /// it is duplicated.
   static let minChildDescriptor: Int32 = 4
 
   let parentEnd: Int32

@@ -18,8 +18,8 @@ package protocol ChildProcessDelegate: AnyObject {
 /// A child process that runs in its own process group and is driven by an event loop. Writes to its stdin are queued;
 /// its output and its exit are reported to the delegate.
 ///
-/// The object keeps itself alive until the child is reaped, so it never leaves a zombie. It sends no signal after that,
-/// because the PID may have been reused.
+/// The object keeps itself alive until the child is reaped, so it never leaves a zombie. It sends no signal after
+/// reaping, because the PID may have been reused.
 ///
 /// Guarded by: the loop's thread; each entry point asserts it.
 package final class ChildProcess: @unchecked Sendable {
@@ -49,8 +49,8 @@ package final class ChildProcess: @unchecked Sendable {
   private var input: PipeWriter?
   private var output: PipeReader?
   private var errors: PipeReader?
-  /// The write end of the lifeline pipe, whose closing signals the child's process group (see
-  /// `ProcessCommand.parentDeathSignal`). It is closed when the child is reaped.
+  /// The write end of a pipe that lets the child detect this process's death: when it closes, the kernel sends
+  /// `ProcessCommand.parentDeathSignal` to the child's process group. It is closed when the child is reaped.
   private let lifeline: Int32?
   private var exit: ExitWatch?
   /// The number of bytes written to stdin that the child never read. Set when the child is reaped.
@@ -58,7 +58,7 @@ package final class ChildProcess: @unchecked Sendable {
 
   /// Spawns the child.
   ///
-  /// - Parameter usesPidfd: false polls for the exit instead of using a pidfd, as on kernels without pidfds.
+  /// - Parameter usesPidfd: pass false to poll for the exit instead of using a pidfd, as on kernels without pidfds.
   /// - Throws: if a resource limit is reached or the program cannot be executed. No process or descriptor is leaked.
   package init(_ command: ProcessCommand, on loop: EventLoop, usesPidfd: Bool = true) throws(LoopError) {
     loop.assertCurrent()
@@ -73,8 +73,9 @@ package final class ChildProcess: @unchecked Sendable {
     Self.spawnCounter.withLock { $0 += 1 }
     lifeline = streams.lifeline?.parentEnd
     if let lifeline = streams.lifeline, let signal = command.parentDeathSignal {
-      // The `O_ASYNC` setting belongs to the open file description, so it persists in the child after the parent closes
-      // its copy. If the kernel refuses it, the child can still detect the parent's death by EOF on stdin.
+      // Set `O_ASYNC` on the read end, so that the kernel signals the child's group when the write end closes. The
+      // setting belongs to the open file description, so it persists in the child after the parent closes its copy. If
+      // the kernel refuses it, the child can still detect the parent's death by EOF on stdin.
       _ = shim_signal_group_at_close(lifeline.childEnd, pid, signal)
     }
     streams.closeChildEnds()
@@ -120,7 +121,7 @@ package final class ChildProcess: @unchecked Sendable {
   /// The total number of bytes passed to `write`, including those still queued.
   package var writtenBytes: Int { input?.writtenBytes ?? 0 }
 
-  /// Lets `body` append directly to the stdin queue, which is flushed in the next iteration of the event loop.
+  /// Lets `body` append directly to the stdin queue, and schedules a flush on the event loop.
   package func write(_ body: (inout [UInt8]) -> Void) { input?.write(body) }
 
   /// Closes the child's stdin once the queue has been flushed.
@@ -149,7 +150,7 @@ package final class ChildProcess: @unchecked Sendable {
     }
   }
 
-  /// Sends SIGTERM to the process group, and SIGKILL after the grace period `gracePeriod`.
+  /// Sends SIGTERM to the process group, and SIGKILL after `gracePeriod`.
   package func terminate(gracePeriod: Duration) {
     loop.assertCurrent()
     guard case .running = state else { return }
@@ -167,8 +168,8 @@ package final class ChildProcess: @unchecked Sendable {
   /// - Parameter isReapable: false if other code in this program has already reaped the child.
   private func exited(_ isReapable: Bool) {
     switch state {
-    // Do not wait for EOF here. Reaping kills the whole group, and a process outside the group that still has an output
-    // pipe open cannot be signaled.
+    // Reap at once instead of waiting for EOF on the output pipes. Reaping kills the rest of the group, and a process
+    // that has left the group could keep a pipe open forever.
     case .running, .killed: reap(isReapable)
     case .terminating(let timer) where hasOpenOutput && isReapable: state = .awaitingGroupExit(timer)
     case .terminating(let timer):
@@ -190,8 +191,8 @@ package final class ChildProcess: @unchecked Sendable {
 
   /// Kills the rest of the process group, drains the output pipes, reaps the child and notifies the delegate.
   ///
-  /// The group is killed before `waitpid`, while the PID, which is also the group ID, cannot be reused. Nothing else
-  /// would terminate its remaining processes.
+  /// Nothing else would terminate the group's remaining processes. They are killed before `waitpid`, because until then
+  /// the child's PID, which is also the group ID, cannot be reused.
   private func reap(_ isReapable: Bool = true) {
     state = .reaping
     if isReapable { send(SIGKILL) }

@@ -9,6 +9,7 @@ struct ChildStreams {
   /// A pipe that detects the parent's death. The parent holds the write end and never writes to it; when that end
   /// closes, the kernel signals the child's process group.
   private(set) var lifeline: ChildPipe?
+  /// The descriptor of `/dev/null`; nil if no stream is redirected to it.
   private var null: Int32?
 
   /// Opens the descriptors that `command` needs.
@@ -27,7 +28,8 @@ struct ChildStreams {
     }
   }
 
-  /// Returns the descriptors to pass to the child, indexed by their number in the child. A nil entry is inherited.
+  /// Returns the descriptors to pass to the child, indexed by their number in the child. For a nil entry, the child
+  /// inherits this process's descriptor with that number.
   func descriptors(for command: ProcessCommand) -> [Int32?] {
     let standard = [(command.input, input), (command.output, output), (command.errors, errors)].map {
       stream, pipe -> Int32? in

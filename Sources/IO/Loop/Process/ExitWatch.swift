@@ -1,7 +1,8 @@
 import CLinux
 import Glibc
 
-/// Reports the exit of a child process once, without reaping it, so that its PID cannot be reused until the owner does.
+/// Reports the exit of a child process, once. It does not reap the child, so the PID cannot be reused until the caller
+/// has reaped it.
 ///
 /// It uses a pidfd, which refers to this one process, because a SIGCHLD handler would interfere with other code in the
 /// program that spawns processes. If `pidfd_open` fails (before Linux 5.3, in some sandboxes, or at the descriptor
@@ -17,8 +18,8 @@ final class ExitWatch: @unchecked Sendable {
   /// Starts watching `pid`.
   ///
   /// - Parameters:
-  ///   - usesPidfd: false polls even if pidfds are available.
-  ///   - onExit: called once. `isOurs` is false if other code in this program has already reaped the child.
+  ///   - usesPidfd: pass false to poll even if pidfds are available.
+  ///   - onExit: called once. Its argument is false if other code in this program has already reaped the child.
   init(
     _ pid: pid_t, on loop: EventLoop, usesPidfd: Bool = true, onExit: @escaping (_ isOurs: Bool) -> Void
   ) {

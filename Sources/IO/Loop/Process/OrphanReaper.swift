@@ -3,8 +3,9 @@ import Glibc
 /// Reaps orphaned zombies when this process is PID 1 of a container. Orphans are reparented to PID 1, and nothing else
 /// would wait for them.
 ///
-/// Children that this program spawned are left to the code that waits for them: a zombie is reaped only if two
-/// consecutive scans, several seconds apart, both find it.
+/// A child that this program spawned must be left to the code that waits for its exit status. That code reaps it
+/// promptly, so this class reaps only zombies that two consecutive scans, `LoopLimits.orphanReapInterval` apart, both
+/// find.
 ///
 /// Guarded by: the loop's thread.
 package final class OrphanReaper: @unchecked Sendable {

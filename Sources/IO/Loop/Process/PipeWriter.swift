@@ -17,6 +17,7 @@ package final class PipeWriter: @unchecked Sendable {
   private var state = State.open
   private var watch: Watch?
   private var queue: [UInt8] = []
+  /// The offset in `queue` of the first byte that has not been written to the pipe.
   private var queueStart = 0
   private var isFlushScheduled = false
   private var wasCongested = false
@@ -148,8 +149,8 @@ package final class PipeWriter: @unchecked Sendable {
     broken()
   }
 
-  /// Drains the pipe's buffer through a new read end and returns the byte count. No other reader can have seen bytes
-  /// that are read here.
+  /// Reopens the pipe for reading through `/proc`, empties its buffer and returns the byte count. Reading the bytes,
+  /// instead of only counting them, guarantees that no other process reads them later.
   private func drainPipe() -> Int {
     let reader = open("/proc/self/fd/\(descriptor)", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
     // Without `/proc` the count is unknown, so assume that everything was read.

@@ -24,8 +24,9 @@ package struct ProcessCommand: Sendable {
   package var parentDeathSignal: Int32?
   /// The `RLIMIT_NOFILE` of the child and its descendants; nil inherits this process's limit.
   package var openFileLimit: Int?
-  /// The mark that the child and its descendants inherit. `spawn` sets only its resource limit; the caller must add its
-  /// variable to `environment`.
+  /// A marker that the child and its descendants inherit, so that they can be found later. It is stored both in
+  /// `RLIMIT_LOCKS` and in an environment variable. `spawn` sets only the limit; the caller must add
+  /// `ProcessMark.variable` to `environment`.
   package var mark: ProcessMark?
 
   package init(executable: String, arguments: [String], environment: [String]) {
@@ -60,8 +61,8 @@ package struct ProcessCommand: Sendable {
 }
 
 extension ProcessCommand {
-  /// Spawns the child in its own process group, with no signals blocked or ignored. It inherits only `descriptors`,
-  /// each under the number of its index.
+  /// Spawns the child in its own process group, with no signals blocked or ignored. The child gets `descriptors[i]` as
+  /// its file descriptor `i`, and all higher descriptors are closed.
   ///
   /// The calling thread blocks until the child has called exec, about a millisecond. In return, a failure to start is
   /// reported synchronously.

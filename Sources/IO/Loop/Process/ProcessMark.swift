@@ -10,7 +10,8 @@ package struct ProcessMark: Sendable {
   private let name: String
   /// A random twelve-digit number that identifies the mark.
   let number: UInt
-  /// A sub-ID of up to six digits that distinguishes process trees with the same mark; 0 matches all of them.
+  /// A number of up to six digits that distinguishes process trees with the same mark. A mark whose sub-ID is 0 matches
+  /// all of those trees.
   private var subID: UInt = 0
 
   private static let subIDCount: UInt = 1_000_000
@@ -47,8 +48,8 @@ package struct ProcessMark: Sendable {
       || Self.find(Array("\0\(entry)\0".utf8), in: [0] + environment() + [0]) != nil
   }
 
-  /// Returns the offset of `needle` in `bytes`. It uses C for speed, because each scan searches the files of every
-  /// process.
+  /// Returns the offset of `needle` in `bytes`. The search is done in C for speed, because finding the marked processes
+  /// searches the `/proc` files of every process on the machine.
   private static func find(_ needle: [UInt8], in bytes: [UInt8]) -> Int? {
     bytes.withUnsafeBytes { buffer in
       guard let start = buffer.baseAddress else { return nil }

@@ -12,6 +12,8 @@ package enum ProcessTermination: Equatable, Sendable {
 
   /// Decodes a status from waitpid(2).
   init(waitStatus status: Int32) {
+    // The low 7 bits are the terminating signal (`WTERMSIG`), or 0 after a normal exit. Bits 8 to 15 are the exit
+    // status (`WEXITSTATUS`).
     let signal = status & 0x7f
     self = signal == 0 ? .exited(status: status >> 8 & 0xff) : .killed(signal: signal)
   }

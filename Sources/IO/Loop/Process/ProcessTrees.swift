@@ -10,6 +10,7 @@ package enum ProcessTrees {
     package var cpuTime: Duration = .zero
   }
 
+  /// A process in one of the measured trees.
   struct Member {
     let id: pid_t
     let root: pid_t
@@ -17,6 +18,7 @@ package enum ProcessTrees {
     let cpuTime: Duration
   }
 
+  /// The fields of `/proc/PID/stat` that are needed: the parent's PID, the process group ID and the CPU time in ticks.
   private struct Entry {
     let parent: pid_t
     let group: pid_t
@@ -80,11 +82,13 @@ package enum ProcessTrees {
     let fields = text[(close + 1)...].split(separator: UInt8(ascii: " ")).map {
       Int(String(decoding: $0, as: UTF8.self))
     }
+    // `fields[0]` is field 3 in proc(5), the state. It is followed by the parent's PID and the process group ID.
     guard fields.count > 14, let parent = fields[1], let group = fields[2] else { return nil }
     // The ticks are the sum of utime, stime, cutime and cstime (proc(5), fields 14 to 17).
     return Entry(parent: pid_t(parent), group: pid_t(group), ticks: fields[11...14].compactMap(\.self).reduce(0, +))
   }
 
+  /// Returns the sum of the given `smaps_rollup` fields, converted from KiB to bytes.
   private static func memory(of id: pid_t, counting labels: [String]) -> Int {
     let lines = File.text(at: "/proc/\(id)/smaps_rollup").split(separator: "\n")
     return lines.filter { line in labels.contains { line.hasPrefix($0) } }

@@ -9,16 +9,18 @@ package struct ResourceMeter: Sendable {
     package let residentBytes: Int
   }
 
+  /// The result of a scan of this process's descendants.
   private struct Descendants {
-    /// `ChildProcess.startCount` before the scan.
+    /// The number of children that this process had spawned before the scan (`ChildProcess.startCount`).
     var startCount = 0
+    /// Each descendant's CPU clock at the time of the scan.
     var cpuClocks: [pid_t: Duration] = [:]
     var cpuTime = Duration.zero
     var residentBytes = 0
 
-    /// Whether the last scan is still accurate. A scan is expensive, since it reads a file for every process on the
-    /// machine. Descendants that have used no CPU time cannot have forked or allocated, so an idle member never
-    /// rescans.
+    /// Whether this scan is still accurate: no child has been spawned since, and no descendant has used CPU time, so
+    /// none can have forked or allocated memory. The check spares an idle process from rescanning, which is expensive
+    /// because it reads a file for every process on the machine.
     var areCurrent: Bool {
       startCount == ChildProcess.startCount && cpuClocks.allSatisfy { ResourceMeter.cpuClock(of: $0) == $1 }
     }
@@ -43,13 +45,14 @@ package struct ResourceMeter: Sendable {
     if !descendants.areCurrent { descendants = .scan() }
     let cpuTime = Self.ownCPUTime + descendants.cpuTime
     let now = MonotonicClock.now
-    // Clamp at zero: the total CPU time decreases when a descendant is orphaned.
+    // Clamp at zero: the total CPU time decreases when an orphaned process is reparented and stops being a descendant.
     let cores = previous.map { max(0, (cpuTime - $0.cpuTime) / max(now - $0.at, .milliseconds(1))) } ?? 0
     previous = (cpuTime, now)
     return Reading(cores: cores, residentBytes: ResidentMemory.bytes + descendants.residentBytes)
   }
 
-  /// The CPU time of this process and its reaped children, so that the total does not drop when a worker is replaced.
+  /// The CPU time of this process and its reaped children. The children are included so that the total does not drop
+  /// when a child exits.
   private static var ownCPUTime: Duration {
     var usage = tms()
     times(&usage)

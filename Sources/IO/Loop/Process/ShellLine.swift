@@ -3,8 +3,8 @@ import Glibc
 /// Prepares a command line for `sh -c`.
 enum ShellLine {
   /// Prefixes a simple command with `exec`, so that the child's exit status, signals and memory usage are the command's
-  /// own. Most shells would otherwise remain as its parent. Anything more complex, such as a pipeline, a list or an
-  /// assignment, is returned unchanged, and the shell waits for it.
+  /// own. Most shells would otherwise remain as the command's parent. Anything more complex, such as a pipeline, a list
+  /// or an assignment, is returned unchanged, and the shell waits for it.
   static func replacingShell(_ line: String) -> String { isSimpleCommand(line) ? "exec \(line)" : line }
 
   /// Returns whether the line is a single external program with arguments. Returns false when in doubt, because `exec`
@@ -23,8 +23,8 @@ enum ShellLine {
     return isName && isExecutable(String(word))
   }
 
-  /// Returns whether `name` is an executable file, searching `PATH` if it has no slash. The builtins that matter here
-  /// (`exec`, `exit`, `eval`, `.`) have no executable of the same name.
+  /// Returns whether `name` is an executable file, searching `PATH` if it has no slash. This rules out the builtins
+  /// that exist only inside the shell, such as `exec`, `exit`, `eval` and `.`.
   private static func isExecutable(_ name: String) -> Bool {
     guard !name.isEmpty else { return false }
     if name.contains("/") { return access(name, X_OK) == 0 }

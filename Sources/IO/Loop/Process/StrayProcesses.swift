@@ -2,8 +2,8 @@ import Glibc
 
 /// Finds leftover descendants and zombies by scanning `/proc`. Every call blocks.
 package enum StrayProcesses {
-  /// Sends SIGTERM to every other process that has inherited `mark`, in any process group or session. Sends SIGKILL to
-  /// those that remain after the grace period `gracePeriod`.
+  /// Sends SIGTERM to every process that has inherited `mark`, in any process group or session, except this one. Sends
+  /// SIGKILL to those that remain after `gracePeriod`.
   package static func terminate(with mark: ProcessMark, gracePeriod: Duration) {
     func strays() -> [pid_t] {
       all.filter { id in
@@ -25,6 +25,7 @@ package enum StrayProcesses {
     return Set(all.filter { id in state(of: id).map { $0.isZombie && $0.parent == ownPID } ?? false })
   }
 
+  /// The PIDs of all processes in `/proc`.
   static var all: [pid_t] { ((try? Directory.names(in: "/proc")) ?? []).compactMap { pid_t($0) } }
 
   /// Returns the contents of `/proc/PID/environ`; empty if the process has exited or belongs to another user.

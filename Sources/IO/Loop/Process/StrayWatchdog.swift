@@ -1,12 +1,16 @@
 import Glibc
 
-/// A watchdog that terminates all processes with a given `ProcessMark` if this process is killed and cannot clean up
-/// itself. It is a child shell that waits for this process to die.
+/// A watchdog that terminates this process's descendants if this process is killed and cannot clean them up itself. It
+/// is a child shell that waits for this process to die, and then finds the descendants by the `ProcessMark` that they
+/// inherited.
 ///
 /// Guarded by: the loop's thread.
 package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
   /// The watchdog's script. EOF on stdin means that this process has died. The script then sends SIGTERM to every
   /// marked process, and SIGKILL two seconds later.
+  ///
+  /// A process is marked if its environment has the entry `$1`, or if its `RLIMIT_LOCKS` ("Max file locks") starts with
+  /// the digits `$2`. `ProcessMark` uses that otherwise unused limit because it survives a change of environment.
   private static let script = """
     trap '' INT TERM HUP
     while read -r line; do :; done

@@ -9,12 +9,15 @@ import Glibc
 ///
 /// Guarded by: the loop's thread.
 final class QuerySockets {
+  /// One UDP socket, with its own source port, that is connected to a name server.
   private final class Port {
     let server: NameServer
     let descriptor: Int32
     /// The socket's registration with the loop; nil once the socket is closed.
     var watch: Watch?
+    /// The total number of queries sent on this socket.
     var sent = 0
+    /// The number of queries on this socket that have not finished.
     var pending = 0
 
     init(_ server: NameServer, _ descriptor: Int32) {
@@ -30,6 +33,7 @@ final class QuerySockets {
   private let report: (ResolverInput) -> Void
   /// The open sockets, oldest first.
   private var ports: [Port] = []
+  /// The socket of each unfinished query, by DNS query ID.
   private var byID: [UInt16: Port] = [:]
 
   /// Creates an empty set of sockets.
@@ -54,6 +58,7 @@ final class QuerySockets {
     }
   }
 
+  /// Stops waiting for the response to a query, and closes its socket if no other query uses it.
   func forget(_ id: UInt16) {
     guard let port = byID.removeValue(forKey: id) else { return }
     port.pending -= 1
@@ -92,11 +97,13 @@ final class QuerySockets {
       let count = recv(port.descriptor, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count, 0)
       guard count >= 0 else { return errno == EAGAIN || errno == EINTR ? () : fail(port) }
       guard count >= 2 else { continue }
+      // A DNS message starts with its 16-bit ID.
       let id = UInt16(loop.receiveBuffer[0]) << 8 | UInt16(loop.receiveBuffer[1])
       if byID[id] === port { report(.received(Array(loop.receiveBuffer[..<count]), id: id)) }
     }
   }
 
+  /// Closes the socket and reports all of its queries as undeliverable.
   private func fail(_ port: Port) {
     close(port)
     for id in byID.keys.filter({ byID[$0] === port }) where byID[id] === port {

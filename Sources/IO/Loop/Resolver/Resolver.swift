@@ -5,6 +5,7 @@ import DNS
 ///
 /// Guarded by: the loop's thread; each entry point asserts it.
 package final class Resolver: @unchecked Sendable {
+  /// The result of a successful lookup.
   package struct Answer: Sendable {
     fileprivate let ips: [IPBytes]
     /// The remaining time for which the addresses may be cached.
@@ -16,6 +17,7 @@ package final class Resolver: @unchecked Sendable {
     }
   }
 
+  /// A handle for canceling a lookup.
   package struct Lookup: Sendable {
     fileprivate let resolver: Resolver
     fileprivate let id: WaiterID
@@ -38,10 +40,13 @@ package final class Resolver: @unchecked Sendable {
   package static let maxDescriptors = QuerySockets.maxDescriptors + DNSLimits.tcpConnections
 
   private let loop: EventLoop
+  /// The `getaddrinfo` thread pool, for names that the state machine does not resolve itself.
   private let system: SystemResolver
+  /// The TTL of results that have none of their own: those from `getaddrinfo`, and IP address literals.
   private let systemTTL: Duration
   /// The source of the system's resolver configuration; nil if the configuration is fixed.
   private let files: ResolverFiles?
+  /// The time from which the next lookup triggers a reload of `files`; `.distantFuture` during a reload.
   private var reloadAt = Instant.zero
   /// Limits how long new lookups wait for the configuration to be reloaded; nil when they are not waiting.
   private var reloadTimer: LoopTimer?
@@ -56,9 +61,9 @@ package final class Resolver: @unchecked Sendable {
 
   private var callers: [WaiterID: Caller] = [:]
   private var lastWaiterID = 0
-  /// The lookups not yet passed to the state machine. A separate loop job drains this queue and `finished`, a bounded
-  /// number of entries per iteration of the event loop.
+  /// The lookups not yet passed to the state machine. `scheduleJob` drains this queue.
   private var pendingLookups = FIFO<WaiterID>()
+  /// The results not yet passed to their callers. `scheduleJob` drains this queue.
   private var finished = FIFO<(WaiterID, Resolution)>()
   private var isJobScheduled = false
 
@@ -88,8 +93,9 @@ package final class Resolver: @unchecked Sendable {
     self.init(loop: loop, files: nil, system: SystemResolver(blocking), systemTTL: ttl)
   }
 
-  /// Resolves a host with `getaddrinfo`, without caching. May be called from any thread. It is meant for the few names
-  /// that a member listens on, advertises or joins, which therefore never queue behind the DNS queries of tasks.
+  /// Resolves a host with `getaddrinfo`, without caching. May be called from any thread. It is meant for the few host
+  /// names that a cluster member listens on, advertises or joins. It bypasses the loop's resolver, so that these
+  /// lookups never queue behind the DNS queries for downloads.
   ///
   /// - Throws: `unresolved` with the reason, `timeout`, or `exhausted`.
   package static func resolve(
@@ -142,6 +148,8 @@ package final class Resolver: @unchecked Sendable {
     }
   }
 
+  /// Schedules a job on the event loop that starts pending lookups and delivers finished ones. The job handles a
+  /// bounded batch and then reschedules itself, so that a burst does not starve other work.
   private func scheduleJob() {
     guard !isJobScheduled, !finished.isEmpty || (!pendingLookups.isEmpty && reloadTimer == nil) else { return }
     isJobScheduled = true
@@ -173,6 +181,7 @@ package final class Resolver: @unchecked Sendable {
     }
     isHandling = false
     scheduleJob()
+    // If the batch limit has left inputs in the queue, a timer that is already due continues with them.
     let deadline = inputs.isEmpty ? machine.nextDeadline : loop.now
     guard deadline != timer?.deadline else { return }
     timer.take()?.handle.cancel()

@@ -28,6 +28,8 @@ final class ResolverFiles: Sendable {
 
   func read() -> ResolverConfiguration? {
     var configuration = ResolverConfiguration()
+    // The default configuration delegates every lookup to `getaddrinfo`. Use it if `HOSTALIASES` or a preloaded library
+    // changes how names resolve, because direct DNS queries would then give different results.
     guard getenv("HOSTALIASES") == nil, !root.isEmpty || !Self.isInterposed else { return configuration }
     guard var resolvConf = text(of: "resolv.conf"), let nsswitch = text(of: "nsswitch.conf"),
       let gaiConf = text(of: "gai.conf"), let hosts = readHosts(), let interfaces = Self.interfaces()
@@ -67,12 +69,13 @@ final class ResolverFiles: Sendable {
 
   private static func address(_ text: String) -> IPBytes? { SocketAddress(ip: text, port: 0)?.ipBytes }
 
-  /// Returns this machine's IPv6 addresses from `/proc`. `getifaddrs` needs netlink, which service sandboxes often
-  /// deny.
+  /// Returns this machine's IPv6 addresses. They are read from `/proc` because `getifaddrs` needs netlink, which
+  /// service sandboxes often deny.
   private static func interfaces() -> [IPBytes]? {
     let path = "/proc/self/net/if_inet6"
     guard access(path, R_OK) == 0 else { return [] }
     return (try? File.contents(at: path))?.split(separator: UInt8(ascii: "\n")).compactMap { line in
+      // Each line starts with the address as 32 hexadecimal digits.
       UInt128(String(decoding: line.prefix(32), as: UTF8.self), radix: 16).map {
         withUnsafeBytes(of: $0.bigEndian) { Array($0) }
       }

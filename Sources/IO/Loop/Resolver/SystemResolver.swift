@@ -62,6 +62,7 @@ final class SystemResolver: Sendable {
     }
   }
 
+  /// The body of a pool thread: runs queued lookups, and returns when the queue is empty.
   private func work() {
     while let call = next() {
       guard !call.isFinished.load(ordering: .relaxed) else { continue }
@@ -71,6 +72,7 @@ final class SystemResolver: Sendable {
     }
   }
 
+  /// Dequeues the next lookup. If there is none, returns nil and stops counting the calling thread, which must exit.
   private func next() -> Call? {
     backlog.withLock { backlog in
       if let call = backlog.calls.popFirst() { return call }
@@ -119,7 +121,9 @@ private final class Call: @unchecked Sendable {
     self.completion = completion
   }
 
-  /// Replaces the previous deadline.
+  /// Makes the lookup fail with `timeout` after `duration`, replacing any earlier timeout.
+  ///
+  /// - Parameter context: the operation to name in the error.
   func setTimeout(_ duration: Duration, _ context: String) {
     guard completion != nil else { return }
     timer?.cancel()

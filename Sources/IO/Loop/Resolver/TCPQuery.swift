@@ -23,6 +23,7 @@ final class TCPQuery: TCPConnectionDelegate {
       case .success(let connection):
         self.connection = connection
         connection.delegate = self
+        // Over TCP, each DNS message is prefixed with its length as a 16-bit big-endian integer.
         connection.write([UInt8(query.count >> 8), UInt8(query.count & 255)] + query)
         connection.startReading()
       }
@@ -37,11 +38,13 @@ final class TCPQuery: TCPConnectionDelegate {
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
     bytes.withUnsafeBufferPointer { input += $0 }
+    // Bytes 0 and 1 are the length prefix; bytes 2 and 3 are the message ID.
     guard input.count >= 4 else { return }
     let end = 2 + (Int(input[0]) << 8 | Int(input[1]))
     guard input.count >= end else { return }
     if UInt16(input[2]) << 8 | UInt16(input[3]) == id { report?(.received(Array(input[2..<end]), id: id)) }
     // If the resolver accepted the response, it has closed this query, so `report` is nil and this does nothing.
+    // Otherwise the response had the wrong ID or was rejected, and the query fails.
     report?(.undeliverable(id: id, .malformed))
   }
 
