@@ -13,7 +13,8 @@ package final class ClusterKeys: @unchecked Sendable {
   /// Queries the members for the keys in their keyrings.
   func report() async -> KeyReport {
     let members = targets
-    // Dead members are queried too: one may only be partitioned, or may have lacked the key to decrypt gossip.
+    // Dead members are queried too: a member may be declared dead although it is running, because it is partitioned or
+    // lacks the key to decrypt gossip.
     let dead = Set(
       members.filter { $0.state == .dead }.sorted { $0.since > $1.since }.prefix(GossipLimits.maxDeadMemberKeyRequests)
         .map(\.name))
@@ -24,7 +25,7 @@ package final class ClusterKeys: @unchecked Sendable {
   /// Applies a keyring change on every member.
   ///
   /// The first member in name order gets the request first, and the others only after it has responded. This serializes
-  /// concurrent changes: the later one is rejected by that member and is sent to no other.
+  /// concurrent changes: that member rejects the later change, which is then sent to no other member.
   ///
   /// - Parameter isForced: whether to proceed although some members' keys are unknown, which may cut them off.
   /// - Throws: `UnsafeKeyChange`, before anything is changed, if the change would cut off a member.
@@ -42,8 +43,9 @@ package final class ClusterKeys: @unchecked Sendable {
     return after.mergingFailures(from: before)
   }
 
-  /// Throws if `change` could cut off a member. A member that lacks the new primary key can no longer decrypt the
-  /// others' messages, and one whose primary key the others remove can no longer be decrypted by them.
+  /// Throws if `change` could cut off a member from gossip. With `use`, a member that lacks the new primary key could
+  /// no longer decrypt the others' messages. With `remove`, the others could no longer decrypt the messages of a member
+  /// that still uses the key as its primary key.
   private func check(_ change: KeyChange, _ report: KeyReport, _ isForced: Bool) throws(UnsafeKeyChange) {
     let fingerprint = change.fingerprint
     switch change {
@@ -81,6 +83,7 @@ package final class ClusterKeys: @unchecked Sendable {
 
   /// Sends the requests, at most `GossipLimits.concurrentKeyRequests` at a time.
   ///
+  /// - Parameter received: the responses that the caller already has, by member name, to include in the result.
   /// - Returns: a row for each of `members`, in the same order.
   private func send(
     _ requests: [(ClusterMember, KeyRequest)], of members: [ClusterMember], received: [String: KeyResponse] = [:]
@@ -105,7 +108,9 @@ package final class ClusterKeys: @unchecked Sendable {
     }
   }
 
-  /// The unsent requests of one round, and the responses received so far. Guarded by: the loop's thread.
+  /// The state shared by the concurrent tasks of one `send`: the unsent requests, and the responses received so far.
+  ///
+  /// Guarded by: the loop's thread.
   private final class Round: @unchecked Sendable {
     private var requests: ArraySlice<(ClusterMember, KeyRequest)>
     var responses: [String: KeyResponse]
@@ -134,9 +139,13 @@ extension Membership {
 
 /// The error for a key change that was rejected because it could cut off the named members. Nothing was changed.
 enum UnsafeKeyChange: Error, Equatable {
+  /// These members lack the key that would become the primary key.
   case notInstalledOn([String])
+  /// These members still use the key to be removed as their primary key.
   case inUse([String])
+  /// These live members did not report their keys.
   case unknownKeys([String])
+  /// These members are dead and did not respond, so they would miss the change.
   case missedBy([String])
 
   var text: String {

@@ -1,8 +1,8 @@
 import Loop
 import Swim
 
-/// The client side of one key request to another member. The request and the response are memberlist user messages on
-/// an encrypted stream, and the exchange has a deadline.
+/// The client side of one key request, which lists or changes another member's gossip keys. The request and the
+/// response are memberlist user messages on an encrypted stream, and the whole call has a deadline.
 ///
 /// Guarded by: the loop's thread.
 final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
@@ -93,8 +93,9 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
     }
   }
 
-  /// Retries on a new connection with `key`, or else with the next key: the peer may have been down when the cluster
-  /// changed its primary key. Returns false if there is no key left to try.
+  /// Retries on a new connection with `key` or, if `key` is nil, with the next untried key. The peer may need another
+  /// key because it was down when the cluster changed its primary key. Returns false if there is no such key left to
+  /// try.
   private func tryNextKey(preferring key: GossipKey? = nil) -> Bool {
     let remaining = keys.dropFirst().filter { key == nil || $0 == key }
     guard case .awaitingResponse(let connection) = state, !remaining.isEmpty else { return false }
@@ -106,8 +107,10 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
     return true
   }
 
+  /// Handles a response that `key` decrypted.
   private func handle(_ message: StreamMessage, in key: GossipKey) {
     switch message {
+    // An error encrypted with another key means that the peer could not decrypt the request, so retry with that key.
     case .error where key != keys.first && tryNextKey(preferring: key): break
     case .user(let bytes): finish(KeyResponse(bytes) ?? .refused("did not respond like an Ignareo member"))
     case .error(let text): finish(.refused(text))

@@ -1,17 +1,20 @@
 import Clockwork
 import Swim
 
-/// Issues and verifies the challenges that protect key requests from replay. A challenge is valid once, for one minute.
-/// Encryption alone is not enough, because the key of a captured request may still be in the keyring.
+/// Issues and verifies the challenges that protect requests to change gossip keys from replay. A challenge is valid
+/// once, for one minute. Encryption alone does not prevent replay: a captured request stays decryptable as long as the
+/// key that encrypted it is in the keyring.
 ///
 /// A challenge is its creation time, encrypted with a per-process secret. Issuing one stores no state, so requesting
-/// many cannot exhaust memory. Used challenges are stored until they expire, but only requests encrypted with a valid
-/// gossip key get that far.
+/// many cannot exhaust memory. Used challenges are stored until they expire, but a challenge is only redeemed if its
+/// request was encrypted with a valid gossip key, so outsiders cannot fill that table.
 struct KeyChallenge {
   /// The per-process secret. It is lazy because initializing OpenSSL adds to startup time and memory.
   private lazy var secret = GossipKey.generate()
+  /// The challenges that were redeemed, each with the time when it was issued.
   private var used: [[UInt8]: Instant] = [:]
 
+  /// Returns a new challenge: a random nonce, followed by the encryption of `now` as 8 little-endian bytes.
   mutating func issue(at now: Instant) -> [UInt8] {
     let time = UInt64(bitPattern: now.nanoseconds)
     let bytes = (0..<8).map { UInt8(truncatingIfNeeded: time >> (8 * UInt64($0))) }

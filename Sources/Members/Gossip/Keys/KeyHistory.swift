@@ -1,10 +1,12 @@
 import Flags
 import Loop
 
-/// A member's most recent keyring and the fingerprints of the keys that it has removed, stored next to its key file.
+/// A member's most recent gossip keyring and the fingerprints of the keys that it has removed, stored next to its key
+/// file.
 ///
-/// A certificate renewal copies the whole credentials directory, whose key file may predate a key rotation. The copy
-/// does not contain the history file, so the member can use the history to restore its keyring.
+/// To renew certificates, an operator copies a whole credentials directory over the member's. The key file in that copy
+/// may predate a key rotation, and would bring back removed keys. The copy contains no history file, so the member's
+/// history survives, and the member uses it to restore its keyring.
 struct KeyHistory: Sendable {
   private static let removedPrefix = "# removed "
   private static let maxRemovedKeys = 100
@@ -26,8 +28,8 @@ struct KeyHistory: Sendable {
       keyring: keyring, removed: lines.compactMap { KeyFingerprint(String($0.dropFirst(removedPrefix.count))) })
   }
 
-  /// Records a change that has already been written to the key file. Installing a removed key makes it valid again.
-  /// Blocks on file I/O.
+  /// Records a change that has already been written to the key file. A removed key that is installed again is taken off
+  /// the list of removed keys. Blocks on file I/O.
   static func record(_ change: KeyChange, _ keyring: Keyring, for keyFile: String, log: Log) {
     let earlier = try? reading(for: keyFile)
     var removed = (earlier?.removed ?? []).filter { !keyring.fingerprints.contains($0) }
@@ -36,8 +38,10 @@ struct KeyHistory: Sendable {
     KeyHistory(keyring: keyring, removed: removed.suffix(maxRemovedKeys)).write(for: keyFile, log: log)
   }
 
-  /// Returns the keyring to start with. That is `found`, the key file's, unless it contains a removed key; then it is
-  /// the history's keyring plus the file's other keys, and the key file is rewritten. Blocks on file I/O.
+  /// Returns the keyring to start with, given the keyring `found` in the key file. Blocks on file I/O.
+  ///
+  /// Normally the result is `found`. If `found` contains a removed key, the key file is stale: the result is then the
+  /// history's keyring plus the file's keys that were not removed, and the key file is rewritten.
   static func reconcile(_ found: Keyring, in keyFile: String, log: Log) throws(UsageError) -> Keyring {
     guard let history = try reading(for: keyFile), history.keyring.keys != found.keys else { return found }
     let valid = found.keys.filter { !history.removed.contains($0.fingerprint) }

@@ -3,11 +3,13 @@ import HTTP
 import JSON
 import Swim
 
-/// The result of a cluster-wide key request: for each member, its gossip keys or the reason why they are unknown.
+/// The result of listing or changing gossip keys cluster-wide: for each member, the fingerprints of its keys or the
+/// reason why they are unknown.
 struct KeyReport {
   struct Row {
     enum Outcome: Equatable {
-      /// The member responded, and the request succeeded.
+      /// The request succeeded. `keys` starts with the primary key; `challenge` is the anti-replay token that the
+      /// member requires with the next change request.
       case done(keys: [KeyFingerprint], challenge: [UInt8])
       case failed(String)
       /// The member is dead or is not an Ignareo member. The value is a human-readable explanation.
@@ -44,18 +46,20 @@ struct KeyReport {
 
     /// Whether the member is alive or suspect but its keys are unknown, so that a change might cut it off.
     var isLiveWithUnknownKeys: Bool { keys == nil && (state == .alive || state == .suspect) }
-    /// Whether the member would miss a change: it is dead or partitioned, and will return with its old keyring.
+    /// Whether the member would miss a change: it is listed as dead and did not report its keys. If it returns, it will
+    /// still have its old keyring.
     var wouldMissChange: Bool { state == .dead && keys == nil }
   }
 
   private(set) var members: [Row]
 
+  /// Returns the named member's response if it succeeded, or else nil.
   func response(of name: String) -> KeyResponse? {
     guard case .done(let keys, let challenge) = members.first(where: { $0.name == name })?.outcome else { return nil }
     return .success(keys: keys, challenge: challenge)
   }
 
-  /// Returns a copy in which members without keys show their failure reason from `earlier`, if they failed there.
+  /// Returns a copy in which each member whose keys are unknown shows the reason why it failed in `earlier`, if it did.
   func mergingFailures(from earlier: KeyReport) -> KeyReport {
     var merged = self
     let reasons = Dictionary(earlier.members.map { ($0.name, $0.outcome) }) { first, _ in first }

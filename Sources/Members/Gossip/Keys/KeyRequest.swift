@@ -7,8 +7,8 @@ import JSON
 /// key requests and are not sent any.
 enum KeyRequest: Equatable {
   case list
-  /// Changes the keyring. `expected` lists the keys that the change was validated against; the receiver rejects the
-  /// request if its keyring no longer matches.
+  /// Changes the keyring. `challenge` is the anti-replay token from the receiver's last response. `expected` lists the
+  /// keys that the change was validated against; the receiver rejects the request if its keyring no longer matches.
   case change(KeyChange, challenge: [UInt8], expected: [KeyFingerprint])
 
   /// Decodes a user message. Returns nil if it is not a valid key request.
@@ -17,6 +17,7 @@ enum KeyRequest: Equatable {
       let value = try? JSONValue.parse(bytes), value["ignareo"]?.string == KeyResponse.subject,
       let verb = value["order"]?.string
     else { return nil }
+    // On the wire, the `order` field names the operation, and `tell` means list.
     if verb == "tell" {
       self = .list
     } else {
@@ -78,6 +79,7 @@ enum KeyResponse: Equatable {
   /// The request conflicts with another change that reached the member first.
   case conflict
 
+  /// The value of the `ignareo` field, which identifies a user message as a key request or response.
   static let subject = "keys"
 
   init?(_ bytes: [UInt8]) {

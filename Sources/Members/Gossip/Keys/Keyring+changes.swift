@@ -11,7 +11,8 @@ extension Keyring {
       guard let key = keys.first(where: { $0.fingerprint == fingerprint }) else { throw .unknownKey }
       return reordered(primary: key)
     case .remove(let fingerprint):
-      // Other members may still encrypt with this member's primary key, so removing it could cut them off.
+      // Refuse to remove the primary key: other members may still encrypt with it, and this member could then no longer
+      // decrypt their messages.
       guard keys[0].fingerprint != fingerprint else { throw .primaryKey }
       return Keyring(keys: keys.filter { $0.fingerprint != fingerprint })!
     }
@@ -45,12 +46,15 @@ package enum KeyChange: Equatable, Sendable {
 
 /// The reason why a member rejects a keyring change. `text` gives the cause and the remedy.
 enum KeyRefusal: Error, Equatable {
+  /// The member has no keyring, because its gossip is unencrypted.
   case noKeys
   case tooManyKeys
   case unknownKey
+  /// The key to be removed is the member's primary key.
   case primaryKey
   /// The keyring no longer matches the one that the change was validated against, or another change is in progress.
   case conflict
+  /// The request's anti-replay challenge has expired, was already used, or was not issued by this member.
   case staleChallenge
   case writeFailed(String)
 

@@ -5,8 +5,8 @@ package import Swim
 /// A member's gossip keyring. The first key is the primary key and encrypts outgoing messages; all keys are tried in
 /// order to decrypt incoming ones.
 ///
-/// Messages are encrypted into `EncryptionFrame`s. Encryption version 0 pads the message and version 1 does not. Both
-/// are accepted; version 1 is sent.
+/// Messages are encrypted into `EncryptionFrame`s. memberlist's encryption version 0 pads the message (PKCS #7) and
+/// version 1 does not. Both are accepted; version 1 is sent.
 package struct Keyring: Sendable {
   private static let fileLimit = GossipLimits.keyFileBytes
   private static let paddingBlock = 16
@@ -19,9 +19,10 @@ package struct Keyring: Sendable {
     self.keys = keys
   }
 
-  /// Reads a key file, which has one base64 key per line. Blank lines and lines that begin with `#` are skipped.
+  /// Reads a key file, which has one base64 key per line. Blank lines and lines that begin with `#` are skipped. Error
+  /// messages never contain a key.
   ///
-  /// - Parameter origin: the flag or argument that named the file, for error messages. They never contain a key.
+  /// - Parameter origin: the flag or argument that named the file, for error messages.
   package static func reading(
     file path: String, origin: String = "flag --gossip-key-file"
   ) throws(UsageError) -> Keyring {
@@ -77,8 +78,8 @@ package struct Keyring: Sendable {
     return seal(plain, version: EncryptionFrame.unpaddedVersion, nonce: nonce, associated: associated)
   }
 
-  /// Encrypts `plain` with the given nonce. Only tests choose their own: reusing a nonce with the same key exposes both
-  /// messages.
+  /// Encrypts `plain` with the given nonce. Only tests pass a fixed nonce, since reusing a nonce with the same key
+  /// exposes both messages.
   func seal(_ plain: [UInt8], version: UInt8, nonce: [UInt8], associated: [UInt8]) -> [UInt8] {
     var padded = plain
     if version == EncryptionFrame.paddedVersion {
@@ -125,6 +126,7 @@ package struct Keyring: Sendable {
 package enum CipherError: Error, Equatable {
   /// The frame is too short, has an unknown encryption version, or has invalid padding.
   case badFrame(WireError.Code)
-  /// No key in the keyring decrypts the frame. It may also be unencrypted: the two cases are indistinguishable.
+  /// No key in the keyring decrypts the frame. An unencrypted message gives this error too, because it is
+  /// indistinguishable from one encrypted with an unknown key.
   case noMatchingKey
 }

@@ -28,8 +28,8 @@ final class KeyringService: @unchecked Sendable {
     return transport.envelope.keyring
   }
 
-  /// Makes `key`, which must be in the keyring, the primary key, because it is the one that the cluster accepts. The
-  /// key file is left unchanged: the order of its keys is the operator's decision.
+  /// Makes `key`, which must be in the keyring, the primary key in memory. Called when the cluster accepts `key` but
+  /// not the current primary key. The key file is left unchanged: the order of its keys is the operator's decision.
   func adopt(_ key: GossipKey) {
     loop.assertCurrent()
     guard let keyring = transport.envelope.keyring, keyring.keys.contains(key) else { return }
@@ -92,7 +92,8 @@ final class KeyringService: @unchecked Sendable {
     handle(request) { [transport] in transport.reply(.user($0.bytes), to: exchange) }
   }
 
-  /// Verifies and consumes the challenge of a cluster-wide request (`POST /keys`). Returns whether it was valid.
+  /// Verifies and consumes the anti-replay challenge of a cluster-wide request (`POST /keys`). Returns whether it was
+  /// valid.
   func redeemChallenge(_ challenge: [UInt8]) -> Bool {
     loop.assertCurrent()
     return challenges.redeem(challenge, at: loop.now)

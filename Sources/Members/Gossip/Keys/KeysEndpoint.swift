@@ -15,7 +15,7 @@ package final class KeysEndpoint: @unchecked Sendable {
 
   package func respond(to exchange: HTTPExchange) {
     guard keyringService.keyring != nil else { return exchange.respond(.gossipUnencrypted) }
-    // Each request fans out to every member, so limit concurrency to keep one client from loading the whole cluster.
+    // Each request fans out to every member, so limit concurrency to keep one client from overloading the cluster.
     guard requestsInFlight < GossipLimits.concurrentKeyReports else { return exchange.respond(.busy) }
     guard exchange.request.methodIs("POST") else {
       requestsInFlight += 1

@@ -40,7 +40,7 @@ struct PeerKeys {
       entries = entries.filter { now - $0.value.recordedAt < GossipLimits.peerKeyLifetime }
       if entries.count >= GossipLimits.peerKeys { return }
     }
-    // Using an entry does not extend its lifetime, so that the primary key is eventually tried again.
+    // Do not renew an entry that is still valid: it must expire, so that the primary key is eventually tried again.
     if let known = entries[address], known.key == key, now - known.recordedAt < GossipLimits.peerKeyLifetime { return }
     entries[address] = Entry(key: key, recordedAt: now)
   }

@@ -2,13 +2,15 @@ import Digests
 import HTTP
 import JSON
 
-/// A cluster-wide key request, as sent to `POST /keys`. It is encrypted with a current gossip key, which authorizes the
-/// sender and protects a new key in transit. Its challenge prevents replay.
+/// A request to change the gossip keys cluster-wide, as sent to `POST /keys`. It is sealed (encrypted and
+/// authenticated) with a current gossip key, which authorizes the sender and protects a new key in transit. Its
+/// challenge prevents replay.
 package struct SealedKeyRequest {
   /// Associated data for domain separation: a gossip message cannot pass as a key request, or vice versa.
   private static let domain = Array("ignareo POST /keys".utf8)
 
   package let change: KeyChange
+  /// Whether to apply the change even if some members' keys are unknown, which may cut those members off.
   package let isForced: Bool
   let challenge: [UInt8]
 
@@ -39,6 +41,7 @@ package struct SealedKeyRequest {
 
   enum UnsealError: Error { case notSealed, noMatchingKey, invalidRequest }
 
+  /// Decrypts and decodes the body of a `POST /keys` request.
   init(body: [UInt8], _ keyring: Keyring) throws(UnsealError) {
     guard let sealed = (try? JSONValue.parse(body))?["sealed"]?.string.flatMap(Base64.decode) else { throw .notSealed }
     guard let plain = try? keyring.open(sealed, associated: Self.domain) else { throw .noMatchingKey }

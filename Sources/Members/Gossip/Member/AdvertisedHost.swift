@@ -3,7 +3,7 @@ import Flags
 import HTTP
 import Loop
 
-/// Chooses the addresses that a member advertises to the others.
+/// Chooses a member's advertise addresses: the gossip and HTTP addresses that it publishes for other members to use.
 struct AdvertisedHost {
   /// The timeout for resolving a name that only helps to choose among this machine's addresses.
   private static let hintTimeout = Duration.seconds(2)
@@ -11,10 +11,11 @@ struct AdvertisedHost {
   private let options: MembershipOptions
   /// The host of `--advertise`; nil without that flag, or if it is this machine's name and resolves to loopback.
   private let host: String?
-  /// The addresses of `host`; without it, this machine's preferred addresses, the best first.
+  /// The addresses of `host`. If `host` is nil, this machine's preferred addresses, the best first; may be empty.
   private let candidates: [SocketAddress]
 
-  /// Call it before the port is bound: DNS may take seconds, and nothing would handle packets meanwhile.
+  /// Resolves the host names that the choice depends on. Call it before the gossip port is bound: DNS may take seconds,
+  /// and nothing would handle incoming packets meanwhile.
   ///
   /// - Parameter listening: the address that gossip is about to bind.
   init(_ options: MembershipOptions, listening: SocketAddress, on loop: EventLoop, log: Log) async throws(StartError) {
@@ -24,6 +25,7 @@ struct AdvertisedHost {
       Self.warnIfLoopback(http.host, addresses ?? [], flag: "--advertise-http", listening, log)
     }
     guard let advertise = options.advertise else {
+      // `ListeningAddress` substitutes the wildcard if `--gossip` is this machine's name and resolves to loopback.
       let isWidened = listening.isUnspecified && !options.gossip.hostIsAddress
       host = nil
       if isWidened {
@@ -47,13 +49,14 @@ struct AdvertisedHost {
       host = advertise
       candidates = resolved
     }
-    // The machine's own name is harmless if a network address has replaced it.
+    // Do not warn if this machine's own name resolved to loopback but a network address was found to replace it.
     if host != nil || candidates.isEmpty {
       Self.warnIfLoopback(advertise, resolved, flag: "--advertise", listening, log)
     }
   }
 
-  /// `localhost` is deliberate only on a member that no other host can reach.
+  /// Warns if the host name given to `flag` resolves to loopback. A name like `localhost` is exempt if gossip listens
+  /// on loopback too, since the member is then meant to be local. An IP literal is always exempt.
   private static func warnIfLoopback(
     _ name: String, _ addresses: [SocketAddress], flag: String, _ listening: SocketAddress, _ log: Log
   ) {
@@ -87,8 +90,8 @@ struct AdvertisedHost {
     return fitting.with(port: port)
   }
 
-  /// Returns the HTTP address to advertise. Without `--advertise-http`, a loopback address is kept, since no other host
-  /// could reach the API anyway.
+  /// Returns the HTTP address to advertise. Without `--advertise-http`, an API that is bound to loopback is advertised
+  /// with that address, since it cannot be reached at any other.
   func http(bound: SocketAddress, gossip: SocketAddress) -> Authority {
     if let given = options.advertisedHTTP {
       return Authority(host: given.host, port: given.port == 0 ? bound.port : given.port)
@@ -97,8 +100,9 @@ struct AdvertisedHost {
     return Authority(host: host ?? (bound.isUnspecified ? gossip.ip : bound.ip), port: bound.port)
   }
 
-  /// Returns replacements for a name that resolves to loopback: its other addresses, those that lead to the seed
-  /// members, and those of the default route. The first private address might belong to a container bridge.
+  /// Returns routable addresses to advertise in place of this machine's host name, which resolves to loopback. In order
+  /// of preference: the name's other addresses, the source addresses toward the seed members, and those of the default
+  /// route. Routes are consulted because the first private interface address might belong to a container bridge.
   private static func addresses(
     forOwnName name: String, _ options: MembershipOptions, on loop: EventLoop
   ) async -> [SocketAddress] {

@@ -2,20 +2,21 @@ package import Clockwork
 package import JSON
 package import Net
 
-/// When one of the certificates that a member depends on expires.
+/// The expiry time of a member's TLS certificate or of its CA certificate.
 package struct CertificateExpiry: Hashable, Sendable {
   package enum Kind: String, CaseIterable, Sendable {
     case member, ca
 
-    /// The field's name in `GET /nodes`.
+    /// The name of the field that reports this expiry in the response to `GET /nodes`.
     var field: String { self == .member ? "certificate_expires_at" : "ca_expires_at" }
 
+    /// The instructions that show an operator how to renew this kind of certificate.
     package var remedy: String {
       "run `ignareo certs \(self == .member ? "issue NAME" : "rotate")`, copy the new files, and send SIGHUP"
     }
   }
 
-  /// The end of the year 9999, the latest time that X.509 and RFC 3339 can express.
+  /// The end of the year 9999 in Unix time, the latest time that X.509 and RFC 3339 can express.
   private static let latest = 253_402_300_799
   private static let warningPeriod: Duration = .seconds(30 * 86_400)
 
@@ -30,6 +31,7 @@ package struct CertificateExpiry: Hashable, Sendable {
 
   package var time: Timestamp { Timestamp(milliseconds: Int64(seconds) * 1_000) }
 
+  /// Returns whether the certificate has expired or expires within `warningPeriod`.
   package func isNear(at now: Timestamp) -> Bool { now.duration(to: time) < Self.warningPeriod }
 
   /// Returns whole days, rounded toward zero. The result is negative after the expiry.
@@ -37,7 +39,7 @@ package struct CertificateExpiry: Hashable, Sendable {
 }
 
 extension [CertificateExpiry] {
-  /// Reads a member's row of `GET /nodes`.
+  /// Reads the expiry times from one member's JSON object in the response to `GET /nodes`.
   package init(ofMember row: JSONValue) {
     self = CertificateExpiry.Kind.allCases.compactMap { kind in
       guard let text = row[kind.field]?.string, let time = Timestamp(rfc3339: text) else { return nil }

@@ -3,15 +3,15 @@ import Loop
 import Swim
 
 /// The I/O side of joining a cluster: it resolves the seed addresses, holds up startup until the first response, and
-/// remembers why the last attempt failed. The `Swim` machine decides when to contact which seed.
+/// remembers why the last attempt failed. The `Swim` state machine decides when to contact which seed.
 ///
 /// Guarded by: the loop's thread.
 final class ClusterJoin: @unchecked Sendable {
   /// The result that startup waits for.
   enum Outcome {
-    /// No conflict is known: a seed has responded, or none did in time. Joining continues in the background.
+    /// No name conflict is known: a seed has responded, or none did in time. Joining continues in the background.
     case proceed
-    /// A live member at this address already has the name.
+    /// A live member at this address already has the local member's name.
     case nameTaken(by: Swim.Address)
   }
 
@@ -21,7 +21,7 @@ final class ClusterJoin: @unchecked Sendable {
   private var seeds: JoinAddresses?
   /// The push/pulls in progress that are attempts to join.
   private var attempts: Set<Swim.OutgoingExchange> = []
-  /// Set while `start` waits.
+  /// The continuation and timeout of the `start` call that is waiting; nil if none is.
   private var startup: (continuation: UnsafeContinuation<Outcome, Never>, timeout: LoopTimer)?
 
   /// Whether `--join` named any seeds. Otherwise the only seeds are the peers saved before a restart.
@@ -69,7 +69,8 @@ final class ClusterJoin: @unchecked Sendable {
 
   func isAttempt(_ exchange: Swim.OutgoingExchange) -> Bool { attempts.contains(exchange) }
 
-  /// Records how an exchange ended, if it is an attempt to join.
+  /// Records how a push/pull ended, if it is an attempt to join. An attempt that got a response is recorded with the
+  /// cause `joinFailed`, which is shown only if the state machine then reports that the join is failing.
   func recordEnd(of exchange: Swim.OutgoingExchange, _ failure: StreamFailure) {
     if attempts.remove(exchange) != nil { lastFailure = failure }
   }
@@ -77,7 +78,7 @@ final class ClusterJoin: @unchecked Sendable {
   private func resolved(_ addresses: [SocketAddress], join: ([Swim.Address]) -> Void) {
     guard !addresses.isEmpty else { return }
     join(addresses.map { Swim.Address($0) })
-    // The machine never contacts its own address, so no response would come.
+    // The state machine never contacts its own address, so if that is the only seed, no response will come.
     if addresses == [ownAddress] { finishStartup(.proceed) }
   }
 }

@@ -13,16 +13,17 @@ package struct ClusterMember: Sendable {
   /// When `state` began, by this machine's wall clock.
   package let since: Timestamp
   package var meta: MemberMeta
-  /// The members that suspect this one. Set while it is suspect, and after the suspicion timed out.
+  /// The names of the members that suspect this one. Set while it is suspect, and after it was declared dead because
+  /// the suspicion timed out.
   package let suspectedBy: [String]
-  /// For a suspect, the time until this process declares it dead unless it refutes.
+  /// The time until this process declares a suspect dead, unless the suspect refutes; nil in any other state.
   package let diesIn: Duration?
   /// The smoothed round-trip time of probes. Nil for this process, before the first ack, and for a dead or departed
   /// member.
   package let roundTrip: Duration?
   /// A description of the member's problem and its remedy, for operators; nil if it has none.
   package let problem: String?
-  /// Whether this process's recent probes reached it only over TCP.
+  /// Whether this process's recent probes reached the member only over TCP, which suggests that UDP is blocked.
   package let lacksUDP: Bool
   /// Whether the member is this process.
   package let isSelf: Bool
@@ -55,7 +56,7 @@ package struct ClusterMember: Sendable {
   package var isAlive: Bool { state == .alive }
   package var isSuspect: Bool { state == .suspect }
   package var isDead: Bool { state == .dead }
-  /// Whether the member may still respond, which includes a suspect.
+  /// Whether the member is alive or suspect, and so may still respond.
   package var isListening: Bool { state == .alive || state == .suspect }
 }
 

@@ -4,9 +4,10 @@ import Swim
 package enum GossipProfile: String, CaseIterable, Sendable {
   case lan, wan, local
 
-  /// Returns the state machine's configuration for this profile.
+  /// Returns the SWIM configuration for this profile: memberlist's preset, except that a process at another address can
+  /// reclaim a dead member's name.
   ///
-  /// - Parameter overheadBytes: the overhead that the label and encryption add to each datagram.
+  /// - Parameter overheadBytes: the overhead that the cluster label and encryption add to each datagram.
   func configuration(overheadBytes: Int = 0) -> Swim.Configuration {
     var configuration: Swim.Configuration =
       switch self {

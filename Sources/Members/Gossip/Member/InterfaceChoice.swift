@@ -1,13 +1,15 @@
 import Loop
 
-/// Guesses which of this machine's addresses other hosts reach, when no route says so.
+/// Heuristics for choosing a member's advertise address among this machine's network interfaces.
 enum InterfaceChoice {
-  /// The default names that Docker, Podman, Kubernetes, LXC and libvirt give their networks within one host.
+  /// The prefixes of the interface names that Docker, Podman, Kubernetes, LXC and libvirt give their host-local
+  /// bridges.
   private static let bridgePrefixes = [
     "docker", "podman", "cni", "cbr", "flannel", "kube-", "lxcbr", "lxdbr", "incusbr", "virbr",
   ]
 
-  /// The first private address, else the first public one, with container bridges last; loopback if there is none.
+  /// Returns the address to advertise: the first private address, else the first public one. Addresses on container
+  /// bridges are the last resort, and the result is loopback if no address is routable.
   static func best(of interfaces: [(interface: String, address: SocketAddress)], isIPv6: Bool) -> SocketAddress {
     func rank(_ entry: (interface: String, address: SocketAddress)) -> Int {
       (isContainerBridge(entry.interface) ? 2 : 0) + (entry.address.isPrivate ? 0 : 1)
@@ -16,8 +18,9 @@ enum InterfaceChoice {
     return usable.min { rank($0) < rank($1) }?.address ?? SocketAddress(ip: isIPv6 ? "::1" : "127.0.0.1", port: 0)!
   }
 
-  /// Whether the address is on a container bridge although this machine has a private network. A seed member in a
-  /// local container reaches both, but members on other hosts reach only the latter.
+  /// Returns whether `address` is on a container bridge while another interface has a private address of the same
+  /// family. That other address is better to advertise: a seed member in a local container can reach both, but members
+  /// on other hosts cannot reach the bridge.
   static func isInferior(_ address: SocketAddress, among interfaces: [(interface: String, address: SocketAddress)])
     -> Bool
   {
@@ -27,7 +30,9 @@ enum InterfaceChoice {
       }
   }
 
-  /// Docker names a network's bridge `br-` and its ID, whereas `br0` or `br-lan` is usually the host's uplink.
+  /// Returns whether the interface name is that of a container bridge. Docker names the bridge of a user-defined
+  /// network `br-` followed by a hex ID. Names such as `br0` or `br-lan` do not count: they are usually the host's
+  /// uplink.
   private static func isContainerBridge(_ name: String) -> Bool {
     bridgePrefixes.contains(where: name.hasPrefix)
       || name.hasPrefix("br-") && name.count >= 9 && name.dropFirst(3).allSatisfy(\.isHexDigit)
@@ -35,13 +40,13 @@ enum InterfaceChoice {
 }
 
 extension SocketAddress {
-  /// Whether the address is neither loopback nor link-local.
+  /// Whether the address is neither loopback nor link-local (fe80::/10, 169.254.0.0/16).
   var isRoutable: Bool {
     if isLoopback { return false }
     return isIPv6 ? !(ipBytes[0] == 0xfe && ipBytes[1] & 0xc0 == 0x80) : !(ipBytes[0] == 169 && ipBytes[1] == 254)
   }
 
-  /// Whether the address is in a private range (RFC 1918, RFC 4193).
+  /// Whether the address is in a private range: those of RFC 1918, or fc00::/7 (RFC 4193).
   var isPrivate: Bool {
     if isIPv6 { return ipBytes[0] & 0xfe == 0xfc }
     switch (ipBytes[0], ipBytes[1]) {
@@ -50,6 +55,6 @@ extension SocketAddress {
     }
   }
 
-  /// Whether the address is in the shared range of RFC 6598, which VPNs such as Tailscale use.
+  /// Whether the address is in the shared address space 100.64.0.0/10 (RFC 6598), which VPNs such as Tailscale use.
   var isShared: Bool { !isIPv6 && ipBytes[0] == 100 && 64...127 ~= ipBytes[1] }
 }

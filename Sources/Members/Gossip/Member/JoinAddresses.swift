@@ -8,6 +8,7 @@ final class JoinAddresses: @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
   private let changed: ([SocketAddress]) -> Void
+  /// The latest addresses of each `--join` entry, in the order of the entries; empty until its name has resolved.
   private var resolved: [[SocketAddress]]
   private var tasks: [Task<Void, any Error>] = []
 

@@ -5,7 +5,8 @@ import Swim
 struct MemberLogRateLimit {
   enum Verdict: Equatable {
     case log
-    /// The line is suppressed. For the first one since the last summary, the caller schedules the next summary.
+    /// The line is suppressed. `isFirst` is true for the first such line since the last summary; the caller must then
+    /// schedule the next summary.
     case suppressed(isFirst: Bool)
   }
 
@@ -13,6 +14,7 @@ struct MemberLogRateLimit {
   private var lines = 0
   private var counts: [String: Int] = [:]
 
+  /// Counts one log line about an event of `kind`, such as `joined`, and returns whether it may be logged.
   mutating func admit(_ kind: String, at now: Instant) -> Verdict {
     if now - windowStart >= GossipLimits.memberLogInterval {
       windowStart = now
@@ -34,8 +36,8 @@ struct MemberLogRateLimit {
 }
 
 extension MemberEvent {
-  /// The name under which this event is rate limited; nil unless it is logged once per member, and so can flood the
-  /// log.
+  /// The name under which this event is rate-limited. Only events that are logged once per member can flood the log, so
+  /// this is nil for the others, and for those that are logged only at debug level.
   var kind: String? {
     switch self {
     case .joined: "joined"

@@ -14,7 +14,7 @@ package struct MemberMeta: Hashable, Sendable {
   /// memberlist's limit on a member's metadata.
   package static let limitBytes = 512
 
-  /// Nil for a memberlist peer that is not Ignareo, which lists show as "other".
+  /// The member's role; nil for a memberlist peer that is not Ignareo, which member listings show as "other".
   package var role: MemberRole?
   /// The advertised address of the member's HTTP API.
   package var http: Authority?
@@ -23,17 +23,20 @@ package struct MemberMeta: Hashable, Sendable {
   /// decides name conflicts.
   package var started: Int64?
   package var tags: [String: String]
+  /// Whether the member is draining: it finishes its current work before shutdown, and should get no more.
   package var isDraining: Bool
   /// Whether the member's event loops lag so much that it should get no new work. Unlike a suspicion, the member
   /// reports this itself.
   package var isSlow = false
-  /// Whether the member is a coordinator of a PostgreSQL group, and not the active one.
+  /// Whether the member is a standby coordinator: one of several that share a PostgreSQL database, but not the active
+  /// one.
   package var isStandby = false
   /// Whether other hosts can reach the member's API without authentication.
   package var isUnauthenticated = false
-  /// A node's direct tasks, which no coordinator knows, that were unfinished when its drain timed out.
+  /// The number of tasks submitted directly to this node, bypassing the coordinators, that were unfinished when its
+  /// drain timed out.
   package var lostDirectTasks = 0
-  /// Empty without TLS.
+  /// The expiry times of the member's certificate and CA; empty without TLS.
   package var expiries: [CertificateExpiry] = []
 
   package init(
@@ -77,8 +80,8 @@ package struct MemberMeta: Hashable, Sendable {
     }
   }
 
-  /// The encoded metadata. It omits the expiry times if long tags leave no space for them, because they must not
-  /// displace `draining` or `slow`.
+  /// The encoded metadata. If long tags leave no space for the certificate expiry times, those are omitted, so that the
+  /// more important `draining` and `slow` flags still fit.
   package var bytes: [UInt8] {
     let all = encoded(with: expiries)
     return all.count <= Self.limitBytes ? all : encoded(with: [])
@@ -109,10 +112,12 @@ package struct MemberMeta: Hashable, Sendable {
     return writer.bytes
   }
 
+  /// Checks that the encoded metadata stays within `limitBytes`.
+  ///
   /// - Throws: if the tags make the metadata too long, now or once the member drains or is slow.
   package func checkFits() throws(UsageError) {
     var longest = self
-    // `open` gets no reserved space: it is gossiped only if it fits.
+    // No space is reserved for `isUnauthenticated` (the `open` field): it is gossiped only if it fits.
     longest.isDraining = true
     longest.isSlow = true
     let excess = longest.bytes.count - Self.limitBytes

@@ -8,10 +8,10 @@ extension Membership {
   /// Binds the gossip port and starts to join the cluster. Call it on the loop.
   ///
   /// - Parameters:
-  ///   - http: the bound address of this process's API, from which the advertised address is derived.
+  ///   - http: the bound address of this process's HTTP API, from which the advertised HTTP address is derived.
   ///   - tags: this member's tags, shown at `/nodes`.
   ///   - dataDirectory: the directory in which peers are saved for rejoining after a restart; nil saves none.
-  /// - Throws: if the port is in use, a flag is invalid, the key file cannot be read, or the name is taken.
+  /// - Throws: if the port is in use, a flag is invalid, the key file cannot be read, or another member has the name.
   package static func start(
     _ options: MembershipOptions, role: MemberRole, http: SocketAddress, tags: [String: String] = [:],
     dataDirectory: String? = nil, on loop: EventLoop, log: Log
@@ -21,7 +21,8 @@ extension Membership {
       let membership = try await bind(options, role: role, http: http, tags: tags, on: loop, log: log)
       let outcome = await membership.begin(joining: options.join, savingPeersIn: dataDirectory)
       guard case .nameTaken(let other) = outcome else { return membership }
-      // A killed process stays listed until it is declared dead. Its successor in the same directory waits for that.
+      // A killed process keeps its name until the cluster declares it dead. If the data directory was used before and
+      // no saved peer has the name, the holder is presumably this member's previous process, so wait and retry.
       let name = membership.name
       let isSuccessor = membership.peers?.remembersCluster(without: name) == true && loop.now < deadline
       membership.close()
@@ -69,7 +70,7 @@ extension Membership {
       () throws(LoopError) in try transport.bind(address)
     }
     do throws(StartError) {
-      // Nothing may be awaited until the membership exists, or incoming packets would be dropped.
+      // The port is bound now. Do not await before the membership exists, or incoming packets would be dropped.
       let advertised = try host.gossip(bound: bound)
       let advertisedHTTP = host.http(bound: http, gossip: advertised)
       let meta = try Self.meta(role, advertisedHTTP, tags)
@@ -83,6 +84,7 @@ extension Membership {
     }
   }
 
+  /// Returns this member's initial gossip metadata. Throws if the tags make it too long.
   private static func meta(
     _ role: MemberRole, _ http: Authority, _ tags: [String: String]
   ) throws(StartError) -> MemberMeta {
@@ -95,6 +97,7 @@ extension Membership {
     return meta
   }
 
+  /// Returns `pattern` with its `*` replaced by `HOSTNAME-PORT`.
   private static func defaultName(_ pattern: String, port: UInt16) -> String {
     let parts = pattern.split(separator: "*", maxSplits: 1, omittingEmptySubsequences: false)
     return parts.joined(separator: "\(HostName.current ?? "member")-\(port)")

@@ -5,11 +5,11 @@ import Swim
 
 /// This process's membership in the cluster: it runs the `Swim` state machine on an event loop's sockets and timers.
 ///
-/// Packets and timers become inputs of the machine in `feed`, and `perform` carries out the effects that it returns.
-/// `start` returns once the port is bound and a seed member, if there is one, has had a moment to show that the name is
-/// taken. Joining continues in the background for as long as necessary.
+/// Packets and timers become inputs of the state machine in `feed`, and `perform` carries out the effects that it
+/// returns. `Membership.start` binds the port, then waits briefly for a seed member's response, to detect whether
+/// another member already has this name. Joining continues in the background for as long as necessary.
 ///
-/// Guarded by: the loop's thread; each entry asserts it.
+/// Guarded by: the loop's thread; each entry point asserts this.
 package final class Membership: @unchecked Sendable {
   package let loop: EventLoop
   package let name: String
@@ -29,7 +29,7 @@ package final class Membership: @unchecked Sendable {
   private var inputs: [Swim.Input] = []
   private var isFeeding = false
   private var timer: LoopTimer?
-  /// Resumes `leave`; set once leaving has begun.
+  /// The callback that lets `leave` return; set once leaving has begun.
   private var afterLeaving: OnceCallback?
   /// Counts of messages that changed nothing, by reason. Most are duplicates.
   private(set) var ignoredCounts: [IgnoreReason: Int] = [:]
@@ -38,6 +38,7 @@ package final class Membership: @unchecked Sendable {
   private let join: ClusterJoin
   private var conflict: NameConflict
   private let events: MembershipLog
+  /// Saves the other members' addresses for rejoining after a restart; nil without a data directory.
   private(set) var peers: PeerTracker?
   private var observers: [(MemberChange, ClusterMember) -> Void] = []
   private(set) var restarts = RestartDetector()
@@ -84,7 +85,7 @@ package final class Membership: @unchecked Sendable {
   /// All listed members, including this process, sorted by name.
   package var members: [ClusterMember] {
     loop.assertCurrent()
-    // Sorting the members themselves would move hundreds of bytes at each step.
+    // Sort indices, because each member is hundreds of bytes and would be expensive to move.
     let members = machine.members(at: loop.now)
     let names = members.map(\.name)
     return names.indices.sorted { names[$0] < names[$1] }.map { describe(members[$0]) }
@@ -101,7 +102,8 @@ package final class Membership: @unchecked Sendable {
     observers.append(observer)
   }
 
-  /// Why the cluster does not list this process, for operators; nil unless another live member holds its name.
+  /// An explanation for operators of why the cluster does not list this process; nil unless another live member holds
+  /// its name.
   package var nameConflict: String? {
     loop.assertCurrent()
     return conflict.problem
@@ -110,6 +112,7 @@ package final class Membership: @unchecked Sendable {
   /// Whether this process lost a name conflict in its first seconds. It should then exit with `nameLostText`.
   package var hasLostName: Bool { conflict.mustExit }
 
+  /// The error message to exit with when `hasLostName` is true.
   package var nameLostText: String {
     "\(conflict.problem ?? "the name '\(name)' is taken"); choose another --name, or stop that one first"
   }
@@ -152,11 +155,13 @@ package final class Membership: @unchecked Sendable {
   package var gossipInterval: Duration { machine.configuration.gossipInterval }
   var pushPullInterval: Duration { machine.pushPullInterval }
 
-  /// Asks a suspect or dead member to refute; see `Swim.Input.challenge`.
+  /// Sends a suspect message to the named suspect or dead member, so that it can refute directly to this one.
+  ///
+  /// - Parameter overStream: whether to also start a push/pull over TCP, for a member that UDP does not reach.
   package func challenge(_ name: String, overStream: Bool) { feed(.challenge(name, overStream: overStream)) }
 
-  /// Leaves gracefully, and returns once that was gossiped: after about a second, and `Swim.Limits.leaveTimeout` at
-  /// most.
+  /// Leaves the cluster gracefully, and returns once the leave message has been gossiped. That usually takes about a
+  /// second, and at most `Swim.Limits.leaveTimeout`.
   package func leave() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in
@@ -179,7 +184,7 @@ package final class Membership: @unchecked Sendable {
     arrivals.membership = nil
     observers = []
     peers?.close()
-    // With the timer cancelled, the machine would never report the end of a leave in progress.
+    // With the timer canceled, the state machine would never finish a leave in progress, so let `leave` return now.
     afterLeaving?.call()
   }
 
@@ -222,6 +227,7 @@ package final class Membership: @unchecked Sendable {
     }
   }
 
+  /// Sets the state machine's timer. If it fires late, the lag is reported too, as a sign that this process is slow.
   private func wake(at deadline: Instant) {
     timer?.cancel()
     timer = loop.schedule(at: deadline) { [weak self] in
@@ -249,9 +255,11 @@ package final class Membership: @unchecked Sendable {
     }
   }
 
+  /// Handles the response to a push/pull that this member started.
   private func handleResponse(_ pushPull: PushPull, in exchange: Swim.OutgoingExchange) {
     if join.isAttempt(exchange) {
-      // The machine may still reject the response, and then reports that joining fails.
+      // Record a provisional failure, because the state machine may still reject the response. It is shown only if the
+      // state machine then reports that the join is failing.
       join.recordEnd(of: exchange, StreamFailure(.joinFailed, ""))
       if join.isStartupWaiting, let holder = conflict.holderPreventingStart(in: pushPull.states) {
         return join.finishStartup(.nameTaken(by: holder))
@@ -283,8 +291,9 @@ package final class Membership: @unchecked Sendable {
 
   /// Handles a peer that responded only when the request was encrypted with `key` instead of the primary key.
   ///
-  /// If this member is joining and reaches no other, the cluster's choice counts, and `key` becomes its primary key.
-  /// Otherwise the primary key works with other members, so it is the peer that needs the key installed.
+  /// If this member is still joining and knows no live member, it assumes that the cluster uses `key`, and makes that
+  /// its own primary key. Otherwise the primary key works with other members, so the peer is the one that lacks a key,
+  /// and a warning is logged.
   private func handleKeyFallback(in exchange: Swim.OutgoingExchange, with peer: Swim.Address, to key: GossipKey) {
     if machine.reachableCount == 0, join.isAttempt(exchange) {
       keyringService.adopt(key)
@@ -295,6 +304,7 @@ package final class Membership: @unchecked Sendable {
 
   // MARK: Reporting members
 
+  /// Logs an event and, if it changes a member, updates the saved peers and notifies the observers.
   private func publish(_ event: MemberEvent) {
     events.record(event, join: join)
     if case .joinFailing = event { join.finishStartup(.proceed) }
@@ -307,6 +317,7 @@ package final class Membership: @unchecked Sendable {
     for observer in observers { observer(change, described) }
   }
 
+  /// Converts the state machine's record of a member to the snapshot that callers get.
   private func describe(_ member: Member) -> ClusterMember {
     let isListening = member.state == .alive || member.state == .suspect
     let began = max(member.since, restarts.restartTime(of: member.name) ?? .zero)

@@ -20,7 +20,8 @@ final class MembershipLog: @unchecked Sendable {
     self.address = address
   }
 
-  /// Logs an event of the `Swim` machine, which limits the rate of its own warnings.
+  /// Logs an event of the `Swim` state machine. Per-member events are rate-limited here; the state machine itself
+  /// limits how often it emits its other warnings.
   func record(_ event: MemberEvent, join: ClusterJoin) {
     if let kind = event.kind, !admitsLine(kind) { return }
     switch event {
@@ -62,7 +63,8 @@ final class MembershipLog: @unchecked Sendable {
         ])
     case .joinFailing(let addresses, let reason, let seconds):
       guard join.hasExplicitSeeds else {
-        // All saved peers may have stopped, as after `ignareo up`. Any that restarts will find this member.
+        // Without `--join`, the seeds are the peers saved before a restart. They may all have stopped, as when `ignareo
+        // up` ends, so this is not a warning. Any of them that restarts will find this member.
         log.info("known_members_unreachable", ["members": Self.listing(addresses), "cause": reason])
         return
       }
@@ -80,7 +82,7 @@ final class MembershipLog: @unchecked Sendable {
     logMember("member_restarted", member)
   }
 
-  /// Warns that a peer could not decrypt the primary key, and responded to `key` instead.
+  /// Warns that a peer could not decrypt a request encrypted with the primary key, but accepted `key`.
   func warnOfMissingKey(at peer: Swim.Address, accepting key: GossipKey) {
     if let lastKeyWarning, loop.now - lastKeyWarning < GossipLimits.warningInterval { return }
     lastKeyWarning = loop.now
@@ -110,7 +112,8 @@ final class MembershipLog: @unchecked Sendable {
     return (named + (omitted > 0 ? ["and \(omitted) more"] : [])).joined(separator: ",")
   }
 
-  /// Applies the rate limit. Writing a line blocks this thread, so a burst of changes must not log one line each.
+  /// Returns whether the rate limit allows a line about an event of `kind`, and schedules a summary if not. Writing a
+  /// line blocks this thread, so a burst of changes must not log one line each.
   private func admitsLine(_ kind: String) -> Bool {
     switch memberLines.admit(kind, at: loop.now) {
     case .log: return true

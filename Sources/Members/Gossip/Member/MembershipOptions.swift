@@ -4,24 +4,28 @@ package import HTTP
 package struct MembershipOptions: Sendable {
   /// The member's name in the cluster; nil derives one from the host name and the gossip port, such as `host-7946`.
   package var name: String?
-  /// The pattern that a derived name must match to fit the member's certificate. It replaces the single `*`.
+  /// The name pattern that the member's certificate allows, with a single `*`. If `name` is nil, the derived name is
+  /// substituted for the `*`.
   package var namePattern = "*"
   /// The address that gossip listens on, for both UDP and TCP. Port 0 picks a port that is free for both.
   package var gossip: Authority
-  /// The host that other members connect to; nil uses the bound address, or this machine's own if that is a wildcard.
+  /// The advertise host, which other members connect to. Nil uses the bound address or, if that is a wildcard, one of
+  /// this machine's addresses.
   package var advertise: String?
   /// The gossip port that other members connect to, if NAT maps it; nil uses the bound port.
   package var advertisedPort: UInt16?
-  /// The address at which other members reach the HTTP API; port 0 uses the bound port.
+  /// The advertise address of the HTTP API; port 0 stands for the bound port. Nil derives the address automatically.
   package var advertisedHTTP: Authority?
   /// Whether gossip is encrypted, and the API requires TLS and credentials.
   package var isSecured = false
+  /// The gossip addresses of the seed members to join through (`--join`).
   package var join: [Authority] = []
   package var profile = GossipProfile.lan
   /// The path of a file with one base64 key per line. The first key encrypts, and all are tried for decryption. Nil
   /// leaves gossip unencrypted.
   package var gossipKeyFile: String?
-  /// Set for a member with a credentials directory, which renewals overwrite: see `KeyHistory`.
+  /// Whether to record removed gossip keys in a `KeyHistory`. Set with `--secure`, because a certificate renewal
+  /// overwrites that directory, including the key file, and could bring back a removed key.
   package var keepsKeyHistory = false
   /// memberlist's label, which separates clusters on one network; empty for none. At most 255 bytes.
   package var gossipLabel = ""

@@ -1,4 +1,5 @@
-/// Each member's decoded meta. A coordinator describes every member each second, and the bytes rarely change.
+/// A cache of each member's decoded gossip metadata, by member name. It avoids parsing the same JSON repeatedly: a
+/// coordinator reads every member's metadata each second, and it rarely changes.
 struct MetaCache {
   private var entries: [String: (bytes: [UInt8], meta: MemberMeta)] = [:]
 

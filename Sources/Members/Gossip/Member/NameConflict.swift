@@ -1,14 +1,14 @@
 import Clockwork
 import Swim
 
-/// Decides whether this process or another live member with the same name keeps that name.
+/// Decides whether this process or a rival, another live member with the same name, keeps that name.
 ///
 /// If the two started within a minute of each other, the earlier start time wins, and the lower address breaks a tie.
-/// Both reach the same verdict, whichever of them the cluster learned of first. Otherwise the member that the cluster
-/// lists keeps the name, since the other one is new or was considered dead for a long time.
+/// Both reach the same verdict, whichever of them the cluster learned of first. Otherwise the one that is in the
+/// cluster's member list keeps the name, since the other one is new or was considered dead for a long time.
 ///
-/// Every push/pull is checked, not only the join: startup waits only briefly for a response, and the cluster knows
-/// neither of two members that start at the same moment.
+/// Every push/pull is checked, not only the join, because the join can miss a conflict: startup waits only briefly for
+/// a response, and if both members start at the same moment, the cluster does not list either of them yet.
 struct NameConflict {
   enum Verdict: Equatable {
     case weLose
@@ -22,26 +22,27 @@ struct NameConflict {
     case logTaken(by: Swim.Address)
     /// Log that the conflict is over.
     case logResolved
-    /// Push/pull with the loser, which may not learn of this member while the cluster lists the loser instead.
+    /// Start a push/pull with the loser at this address. While the cluster lists the loser under the name, gossip may
+    /// never inform the loser of this member.
     case notifyLoser(Swim.Address)
     /// Stop this process, which lost the name in its first seconds. Emitted at most once.
     case exit
   }
 
-  /// Start times that differ by no more than this decide a conflict.
+  /// The start times decide a conflict only if they differ by no more than this.
   private static let simultaneousMicroseconds: Int64 = 60_000_000
 
   private let name: String
   private let address: Swim.Address
-  /// The wall-clock start time in this process's metadata.
+  /// This process's wall-clock start time, as gossiped in its metadata.
   private let startMicroseconds: Int64
-  /// Until then, losing the name stops the process. Later it keeps running, and reports `problem`.
+  /// Losing the name before this deadline stops the process. After it, the process keeps running and reports `problem`.
   private let exitDeadline: Instant
   private var lastLost = Instant.zero
   private var lastLogged: Instant?
   private var lastNotified: Instant?
 
-  /// Why the cluster does not list this process, for operators; nil unless it has lost a conflict.
+  /// An explanation for operators of why the cluster does not list this process; nil unless it has lost a conflict.
   private(set) var problem: String?
   /// Whether `Effect.exit` was emitted.
   private(set) var mustExit = false
@@ -53,7 +54,8 @@ struct NameConflict {
     exitDeadline = now + GossipLimits.nameConflictExitWindow
   }
 
-  /// Checks the response to a push/pull that this member started. A rival in it is one that the cluster lists.
+  /// Checks the response to a push/pull that this member started. The response is the peer's member list, so a rival in
+  /// it counts as listed by the cluster.
   mutating func handleResponse(_ states: [PushPull.State], at now: Instant) -> [Effect] {
     guard let rival = rival(in: states) else { return expire(at: now) }
     switch verdict(on: rival) {
@@ -62,8 +64,9 @@ struct NameConflict {
     }
   }
 
-  /// Checks a push/pull that a peer started. A rival in it may be that peer itself, which the cluster need not list,
-  /// and which learns of the conflict from this member's response.
+  /// Checks a push/pull that a peer started. A rival in it may be that peer itself, so the cluster does not necessarily
+  /// list the rival. If the start times do not decide, nothing is done: the peer learns of the conflict from this
+  /// member's response.
   mutating func handleRequest(_ states: [PushPull.State], at now: Instant) -> [Effect] {
     guard let rival = rival(in: states) else { return [] }
     switch verdict(on: rival) {
@@ -73,7 +76,8 @@ struct NameConflict {
     }
   }
 
-  /// Returns the rival in a join response that makes startup fail: any that is not known to have started later.
+  /// Returns the address of the rival in a join response, which makes startup fail. Returns nil if there is no rival,
+  /// or if the start times decide the conflict and the rival started later.
   func holderPreventingStart(in states: [PushPull.State]) -> Swim.Address? {
     guard let rival = rival(in: states) else { return nil }
     let startedLater = verdict(on: rival) == .weWin && MemberMeta(bytes: rival.meta).started != startMicroseconds
@@ -113,8 +117,8 @@ struct NameConflict {
     return [.notifyLoser(rival.address)]
   }
 
-  /// Ends a conflict whose rival has not appeared for a while. One response without it proves nothing, because that
-  /// peer may never have learned of the rival.
+  /// Ends a lost conflict once no push/pull has shown the rival for `GossipLimits.warningInterval`. A single response
+  /// without the rival proves nothing, because the responding peer may never have learned of it.
   private mutating func expire(at now: Instant) -> [Effect] {
     guard problem != nil, now - lastLost >= GossipLimits.warningInterval else { return [] }
     problem = nil
@@ -124,6 +128,6 @@ struct NameConflict {
 }
 
 extension Swim.Address {
-  /// Any order will do, as long as every member uses the same one.
+  /// The key that breaks ties between equal start times. Any order will do, as long as every member uses the same one.
   fileprivate var sortKey: String { "\(self)" }
 }

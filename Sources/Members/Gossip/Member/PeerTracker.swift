@@ -1,23 +1,26 @@
 import Clockwork
 import Loop
 
-/// Keeps the `PeersFile` up to date: it tracks the other members, prefers live ones, and saves shortly after each
-/// change.
+/// Keeps the `PeersFile`, which lets a restarted member rejoin its cluster, up to date. It tracks the other members,
+/// prefers live ones, and saves shortly after each change.
 ///
-/// If the file is unusable, the member still starts, and warns that it cannot find its cluster after a restart. Guarded
-/// by: the loop's thread; each entry asserts it.
+/// If the file is unusable, the member still starts, and warns that it cannot find its cluster after a restart.
+///
+/// Guarded by: the loop's thread; each entry point asserts this.
 final class PeerTracker: @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
   private var file: PeersFile?
   private var peers: [String: SavedPeer] = [:]
   private var alive: Set<String> = []
+  /// Whether the file listed any peers at startup, which means that a member used the directory before.
   private var wasUsed = false
   private var isDirty = false
   private var isSaving = false
   private var timer: LoopTimer?
-  /// The number of failed saves. While `isRetryPending` is set, `timer` is the retry of the last one.
+  /// The total number of failed saves.
   private var failures = 0
+  /// Whether `timer` is the retry of a failed save, rather than the short delay after a change.
   private var isRetryPending = false
   private var lastWarning: Instant?
 
@@ -61,7 +64,8 @@ final class PeerTracker: @unchecked Sendable {
     return newest.map(\.address)
   }
 
-  /// Whether a member used this directory before, and none of its peers had the name.
+  /// Returns whether a member used this directory before, and none of its peers is called `name`. A live member with
+  /// that name is then presumably the directory's previous process.
   func remembersCluster(without name: String) -> Bool {
     loop.assertCurrent()
     return wasUsed && peers[name] == nil
@@ -133,12 +137,14 @@ final class PeerTracker: @unchecked Sendable {
     loop.assertCurrent()
     cancelTimer()
     file?.close()
-    // The closed descriptor's number may be reused.
+    // Drop the file so that it is not closed twice, since its descriptor number may be reused.
     file = nil
   }
 
+  /// The current Unix time in seconds.
   private var now: Int64 { WallClock.now.milliseconds / 1000 }
 
+  /// The peers to save: live ones first, then the most recently alive, up to `GossipLimits.maxSavedPeers`.
   private var newest: [SavedPeer] {
     let sorted = peers.values.sorted {
       let left = alive.contains($0.name)
@@ -158,7 +164,8 @@ final class PeerTracker: @unchecked Sendable {
     }
   }
 
-  /// Schedules a save. A new change replaces a pending retry, whose delay is much longer.
+  /// Schedules a save unless one is scheduled or running. A save for a new change replaces the pending retry of a
+  /// failed save, whose delay is much longer.
   private func scheduleSave(after delay: Duration) {
     if isRetryPending, delay < GossipLimits.warningInterval { cancelTimer() }
     guard timer == nil, !isSaving, file != nil else { return }

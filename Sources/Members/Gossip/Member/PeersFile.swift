@@ -7,19 +7,19 @@ import Loop
 struct SavedPeer: Hashable, Sendable {
   var name: String
   var address: SocketAddress
-  /// Seconds since 1970.
+  /// When the member was last known to be alive, in seconds since 1970.
   var lastAlive: Int64
 }
 
-/// The file `DIR/peers`, which lets a restarted member find its cluster without `--join`.
+/// The file `peers` in a member's data directory, which lets a restarted member find its cluster without `--join`.
 ///
 /// Each line is one peer, such as `10.0.0.7:7946 1767225600 n1`: its gossip address, when it was last known to be
 /// alive, and its name, which may contain spaces. The file is replaced atomically, so a crash leaves the old or the new
 /// version. Every call blocks.
 struct PeersFile: Sendable {
   private let directory: String
-  /// Held for the life of the process. Two members with one directory would overwrite each other's peers, and could
-  /// join unrelated clusters.
+  /// The lock on the directory, held for the life of the process. Without it, two members that share a directory would
+  /// overwrite each other's peers, and could join unrelated clusters.
   private let lock: File.DetachedLock
 
   private var path: String { "\(directory)/peers" }
@@ -33,6 +33,7 @@ struct PeersFile: Sendable {
       directory: directory, lock: try File("\(directory)/peers.lock", [.readWrite, .create]).lockUntilReleased())
   }
 
+  /// Returns the log message for an error from `open` or `read`.
   static func cause(of error: FileError, in directory: String) -> String {
     error.code == EWOULDBLOCK
       ? "another process uses the directory \(directory); give each its own with --data" : error.text
@@ -77,8 +78,8 @@ struct PeersFile: Sendable {
     return SavedPeer(name: String(parts[2]), address: address, lastAlive: lastAlive)
   }
 
-  /// Whether the name fits on a line. Another memberlist program can choose any name; one that does not fit is not
-  /// saved.
+  /// Returns whether the name can be stored on one line: it has 1 to 255 bytes and no ASCII control characters. Other
+  /// memberlist programs can choose any name, and a peer whose name fails this check is not saved.
   static func canStore(_ name: String) -> Bool {
     !name.isEmpty && name.utf8.count <= 255 && name.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7f }
   }

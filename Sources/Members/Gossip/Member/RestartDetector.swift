@@ -3,9 +3,11 @@ import Clockwork
 /// Detects members that restarted before any failure was detected. They never appear dead, so only the start time in
 /// their metadata reveals the restart.
 struct RestartDetector {
+  /// The process start time in each member's metadata, in microseconds since 1970, by member name.
   private var starts: [String: Int64] = [:]
   /// When each live member's restart was detected.
   private var restarts: [String: Instant] = [:]
+  /// The total number of restarts detected.
   private(set) var count = 0
 
   /// Records a change, and returns whether it reveals a restart.

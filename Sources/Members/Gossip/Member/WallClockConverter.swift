@@ -4,8 +4,8 @@ import Loop
 /// Converts monotonic instants to wall-clock time. An instant always gives the same millisecond, unless the system
 /// clock was set in between.
 struct WallClockConverter {
-  /// In milliseconds. Jitter between reading the two clocks is smaller; a larger difference means that the clock was
-  /// set.
+  /// The largest change in the offset between the two clocks, in milliseconds, that is ignored as jitter from reading
+  /// them one after the other. A larger change means that the system clock was set.
   private static let tolerance: Int64 = 500
 
   /// The wall-clock time of the monotonic clock's zero, in milliseconds.

@@ -1,9 +1,11 @@
-/// The offset of a node's wall clock from this process's (node minus local), estimated from one poll as in NTP.
+/// The offset of a node's wall clock from this process's (node minus local), estimated as in NTP from one `GET /status`
+/// request and its response.
 package struct ClockOffset: Equatable, Sendable {
   private static let tolerance = Duration.seconds(1)
 
   package let offset: Duration
-  /// The poll's round-trip time. The node read its clock within it, so the offset's error is at most half of it.
+  /// The request's round-trip time. The node read its clock during that time, so the offset's error is at most half of
+  /// it.
   let roundTrip: Duration
 
   /// - Parameters:
@@ -14,7 +16,8 @@ package struct ClockOffset: Equatable, Sendable {
     self.roundTrip = roundTrip
   }
 
-  /// A description of the offset, such as "12.0 s behind"; nil if the offset is within tolerance.
+  /// A phrase such as "12.0 s behind" or "3.5 s ahead of", which the caller completes with the name of the local clock.
+  /// Nil if the offset is within `tolerance` plus the round-trip time.
   package var discrepancy: String? {
     guard Self.magnitude(offset) > Self.tolerance + roundTrip else { return nil }
     let tenths = (Self.magnitude(offset) + .milliseconds(50)) / .milliseconds(100)
@@ -38,7 +41,8 @@ struct ClockFilter: Sendable {
 
   var best: ClockOffset? { samples.min { $0.roundTrip < $1.roundTrip } }
 
-  /// Adds a sample and discards those that contradict it, since they predate a step of one of the clocks.
+  /// Adds a sample, and discards the older samples that contradict it: one of the two clocks must have been set since
+  /// they were taken.
   mutating func add(_ sample: ClockOffset) {
     if samples.count == Self.sampleLimit { samples.removeFirst() }
     samples.removeAll { !sample.agrees(with: $0) }

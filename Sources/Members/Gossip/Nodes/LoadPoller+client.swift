@@ -29,6 +29,8 @@ extension LoadPoller {
     }
   }
 
+  /// Returns advice for the operator on how to make the node at `authority` reachable; nil if there is none for
+  /// `error`.
   private static func remedy(for error: HTTPClientError, at authority: Authority) -> String? {
     switch error.code {
     case .connect, .timeout, .dns:

@@ -9,8 +9,8 @@ import Swim
 /// Guarded by: the loop's thread; each entry point asserts this.
 package final class LoadPoller: @unchecked Sendable {
   package enum Mode: Sendable {
-    /// Polls every live node once a second, and immediately when it joins. In a large fleet, idle nodes are polled in
-    /// rotation. Coordinators use this mode.
+    /// Polls every live node once a second, and immediately when it joins. In a large cluster, idle nodes take turns,
+    /// `idlePollsPerRound` per second. Coordinators use this mode.
     case continuous
     /// Polls only when `refresh` is called for a client's request. Nodes use this mode.
     case onDemand
@@ -23,9 +23,9 @@ package final class LoadPoller: @unchecked Sendable {
     case failure(reason: String)
   }
 
-  /// A function that fetches a node's status, given its name, its address and a timeout. It must return before it calls
-  /// the callback, on the loop. It is not async because a task per poll would cost a quarter of an idle coordinator's
-  /// CPU time.
+  /// A function that fetches a node's status, given its name, its address and a timeout. It must call the callback on
+  /// the loop, and only after it has returned. It is not async because a Swift task per poll would cost a quarter of an
+  /// idle coordinator's CPU time.
   package typealias FetchStatus = (String, Authority, Duration, _ then: @escaping (PollResult) -> Void) -> Void
 
   /// The polling state of one node. It is a class so that a poll can update it without further lookups or copies.
@@ -38,7 +38,9 @@ package final class LoadPoller: @unchecked Sendable {
     var clock = ClockFilter()
     /// The sequence number of the poll that is queued or in flight; nil if there is none.
     var poll: Int?
+    /// The sequence number of the node's most recent poll. The idle nodes with the lowest numbers are polled next.
     var lastPoll = 0
+    /// When gossip last marked the node suspect or dead.
     var suspectedAt: Instant?
 
     init(http: Authority, history: PollHistory) {
@@ -47,8 +49,8 @@ package final class LoadPoller: @unchecked Sendable {
     }
 
     /// Returns whether the node is idle and healthy, so that it can be polled less often. A node that gossip recently
-    /// marked suspect or dead does not count: that is likely to recur, and only a recent response shows that the node
-    /// is running.
+    /// marked suspect or dead is never idle: it is likely to be suspected again, and then only a recent poll response
+    /// can show that it is still running.
     func isIdle(at now: Instant) -> Bool {
       guard let load, poll == nil, history.failures == 0 else { return false }
       return load.running + load.queued == 0 && !load.isSlow && !load.isDraining
@@ -65,7 +67,9 @@ package final class LoadPoller: @unchecked Sendable {
   /// The maximum number of idle nodes polled per round. A poll costs about 100 µs of CPU time, so an idle fleet of any
   /// size costs a few percent of a core.
   static let idlePollsPerRound = 256
+  /// How long a node does not count as idle after gossip marked it suspect or dead.
   private static let suspicionRetention: Duration = .seconds(120)
+  /// The number of consecutive failed polls after which a node counts as unresponsive.
   package static let failureThreshold = PollHistory.failureThreshold
 
   private let membership: Membership
@@ -78,6 +82,7 @@ package final class LoadPoller: @unchecked Sendable {
   private var freshSince: Instant?
   private var waiters: [() -> Void] = []
   private var queue = FIFO<(name: String, poll: Int)>()
+  /// The sequence number of the most recently queued poll, across all nodes.
   private var lastPoll = 0
   /// The number of nodes in the last round, including idle ones that it skipped.
   private var roundSize = 0
@@ -119,6 +124,7 @@ package final class LoadPoller: @unchecked Sendable {
     return loads
   }
 
+  /// Returns the diagnosis if the node counts as unresponsive to polls, or else nil.
   package func unresponsiveness(of member: ClusterMember) -> NodeUnresponsiveness? {
     loop.assertCurrent()
     return entries[member.name]?.history.unresponsiveness(
@@ -151,9 +157,9 @@ package final class LoadPoller: @unchecked Sendable {
   /// Polls the nodes unless the cached loads are fresh, and calls `done` when the polls complete or after half a
   /// second.
   ///
-  /// Loads that are a second old would show a batch as running after the user has seen it end, but polling a large
-  /// cluster for every request would be a significant load in itself. Loads therefore stay fresh for 100 ms or 1 ms per
-  /// node, whichever is longer.
+  /// Cached loads stay fresh for 100 ms or 1 ms per node, whichever is longer. This is a compromise: loads that are a
+  /// second old could show a batch as running after the user has seen it end, but polling a large cluster for every
+  /// client request would be expensive.
   ///
   /// In `continuous` mode with more than `concurrency` nodes, `done` is called immediately: busy nodes are polled every
   /// second anyway.
@@ -181,7 +187,7 @@ package final class LoadPoller: @unchecked Sendable {
     switch change {
     case .joined, .updated, .refuted:
       entries[member.name]?.history.recordGossip()
-      // Ignore a poll that started before the node died, since it may hang until its timeout.
+      // If a dead node rejoins, ignore any earlier poll, which may hang until its timeout and block new polls.
       if change == .joined { entries[member.name]?.poll = nil }
       guard mode == .continuous, !isClosed else { return }
       enqueue(member, hasJustJoined: true)
@@ -189,6 +195,7 @@ package final class LoadPoller: @unchecked Sendable {
     case .died where mode == .onDemand, .left, .forgotten: entries[member.name] = nil
     case .suspected, .died:
       guard mode == .continuous, !isClosed, let entry = entries[member.name] else { return }
+      // If idle nodes take turns, this node's last response may be old, so poll it now to see whether it still runs.
       let mayBeStale = roundSize > Self.idlePollsPerRound && entry.isIdle(at: loop.now)
       entry.suspectedAt = loop.now
       guard mayBeStale else { return }
@@ -197,8 +204,11 @@ package final class LoadPoller: @unchecked Sendable {
     }
   }
 
+  /// How long cached loads count as fresh: 100 ms or 1 ms per node, whichever is longer.
   private var freshness: Duration { max(.milliseconds(100), .milliseconds(roundSize)) }
 
+  /// Starts a round of polls: one for each node, except that `continuous` mode polls at most `idlePollsPerRound` idle
+  /// nodes, least recently polled first.
   func beginRound() {
     roundSize = 0
     var idle: [(member: ClusterMember, lastPoll: Int)] = []

@@ -2,8 +2,8 @@ package import HTTP
 import Loop
 package import Net
 
-/// Builds HTTP requests to other members, in plaintext or with mTLS. With mTLS, the server's certificate must name the
-/// intended member, because its address comes only from gossip.
+/// Builds HTTP requests to other members, in plaintext or with mTLS. With mTLS, the server's certificate is verified
+/// against the member's name rather than its address, because the address is known only from gossip.
 ///
 /// Guarded by: the loop's thread.
 package final class MemberRequestBuilder: @unchecked Sendable {
@@ -33,7 +33,8 @@ package final class MemberRequestBuilder: @unchecked Sendable {
     _ path: String, of member: String, at http: Authority, method: String = "GET"
   ) -> HTTPClientRequest {
     var request = HTTPClientRequest("\(tlsCredentials == nil ? "http" : "https")://\(http)\(path)", method: method)
-    // Cluster requests bypass the target rules, so following a redirect could reach any address (SSRF).
+    // Cluster-internal requests are exempt from `TargetRules`, the restrictions on which addresses may be contacted.
+    // Redirects are therefore not followed, since one could lead to any address (SSRF).
     request.isClusterInternal = true
     request.followsRedirects = false
     guard let tlsCredentials else { return request }

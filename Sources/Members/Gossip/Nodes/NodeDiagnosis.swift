@@ -16,16 +16,17 @@ package struct NodeProblem: Equatable, Sendable {
 
 /// The problems that this process has detected with one node, from its polls and from the node's task failures.
 package struct NodeDiagnosis: Sendable {
-  /// The reason why the node was ejected from scheduling; nil if it was not.
+  /// The reason why the scheduler ejected the node, that is, stopped giving it tasks because it fails to connect to
+  /// hosts that other nodes reach; nil if it is not ejected.
   package var ejection: String?
-  /// Any other cause of task failures on the node, with the remedy.
+  /// A cause of task failures on the node other than the one in `ejection`, with the remedy.
   package var impairment: String?
-  /// The reason why the node cannot load a program that other nodes may run, with the remedy.
+  /// The reason why the node cannot load a user's program, which other nodes may still be able to run, with the remedy.
   package var programLoadFailure: String?
   /// The reason why gossip with the node fails although it responds over HTTP, with the remedy.
   package var gossipFailure: String?
-  /// The number of batch tasks that were lost with the node, and whether that number is final. Only coordinators set
-  /// it.
+  /// The number of batch tasks that were lost with the node, and whether that number is final (`isSettled`). Only
+  /// coordinators set it.
   package var losses: (tasks: Int, isSettled: Bool)?
   /// The reason why the node does not respond over HTTP, with the remedy.
   var pollFailure: String?
@@ -37,7 +38,8 @@ package struct NodeDiagnosis: Sendable {
 
   /// Combines the detected problems into one description. Returns nil if there are none.
   ///
-  /// - Parameter observer: the local member. An unreachable node is an error only if the observer is a coordinator.
+  /// - Parameter observer: the local member. An unreachable node is an error only if the observer is a coordinator,
+  ///   which then cannot give it tasks.
   func problem(of member: ClusterMember, using resources: MemberResources? = nil, seenBy observer: ClusterMember?)
     -> NodeProblem?
   {

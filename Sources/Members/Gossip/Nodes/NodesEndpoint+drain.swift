@@ -9,7 +9,8 @@ extension NodesEndpoint {
 
   /// Handles `POST /nodes/{name}/drain` by forwarding it to the member's own `POST /drain`.
   ///
-  /// - Parameter drainSelf: drains this process if it is the named member; nil if its role has no drain endpoint.
+  /// - Parameter drainSelf: drains this process, and is called if this process is the named member. Nil if this
+  ///   process's role has no drain endpoint.
   package func drain(
     _ exchange: HTTPExchange, name: String, _ client: HTTPClient, _ requestBuilder: MemberRequestBuilder,
     drainSelf: (() -> Void)? = nil
@@ -53,6 +54,7 @@ extension NodesEndpoint {
     }
   }
 
+  /// Returns the body of the 202 response to a drain request.
   private static func draining(_ name: String) -> [UInt8] {
     var writer = JSONWriter()
     writer.object {

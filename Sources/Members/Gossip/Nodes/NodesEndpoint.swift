@@ -16,8 +16,9 @@ package final class NodesEndpoint: @unchecked Sendable {
 
   /// - Parameters:
   ///   - ownStatus: on a node, returns the body of its own `GET /status`, so that it need not poll itself.
-  ///   - ownResources: on a coordinator, its resource monitor. A node includes its resources in its status.
-  ///   - diagnoses: on a coordinator, returns the problems that it has detected with the nodes, by name.
+  ///   - ownResources: on a coordinator, its resource monitor. A node needs none, since `ownStatus` includes its
+  ///     resource usage.
+  ///   - diagnoses: on a coordinator, returns the problems that it has detected with the nodes, by node name.
   package init(
     membership: Membership, poller: LoadPoller, ownStatus: (() -> [UInt8])? = nil, ownResources: ResourceMonitor? = nil,
     diagnoses: @escaping ([ClusterMember]) -> [String: NodeDiagnosis] = { _ in [:] }

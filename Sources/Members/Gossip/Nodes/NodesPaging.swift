@@ -13,8 +13,10 @@ package struct NodesPaging: Equatable, Sendable {
     case cpu, memory
   }
 
-  /// The sort key of the last member on the previous page. An offset would shift as members join and leave.
+  /// The sort key of a member. The `after` parameter holds that of the last member on the previous page; a numeric
+  /// offset would shift as members join and leave.
   struct Cursor: Equatable, Sendable, Comparable {
+    /// The member's position under the requested `Order`, lowest first. Members of equal rank are sorted by name.
     let rank: Int
     let name: String
 
@@ -69,7 +71,8 @@ package struct NodesPaging: Equatable, Sendable {
   }
 
   private func rank(of member: ClusterMember, in report: NodesReport) -> Int {
-    // A rank must not be negative, because a hyphen separates it from the name in a cursor.
+    // Subtracting from 2^53 reverses the order without negative ranks. A rank must not be negative, because a hyphen
+    // separates it from the name in a cursor.
     func descending(_ amount: Int?) -> Int { amount.map { 1 << 53 - $0 } ?? .max }
     return switch order {
     case .name: 0
@@ -79,6 +82,7 @@ package struct NodesPaging: Equatable, Sendable {
     }
   }
 
+  /// Returns the rank for `Order.trouble`. An alive member that has a problem ranks with the slow ones.
   private func troubleRank(of member: ClusterMember, in report: NodesReport) -> Int {
     let rank =
       switch report.condition(of: member) {
@@ -89,6 +93,7 @@ package struct NodesPaging: Equatable, Sendable {
       case .alive: report.problem(of: member) == nil ? 4 : 2
       case .left: 5
       }
+    // Doubling leaves a gap, so that nodes precede other members in the same condition.
     return rank * 2 + (member.meta.role == .node ? 0 : 1)
   }
 
@@ -97,6 +102,7 @@ package struct NodesPaging: Equatable, Sendable {
     /// The number of members that match the filter, across all pages; nil if the request uses the default order and no
     /// pagination.
     let count: Int?
+    /// The cursor to pass as `after` for the next page; nil on the last page.
     let next: String?
 
     func write(into object: inout JSONWriter) {

@@ -15,7 +15,8 @@ package struct NodesReport: Sendable {
   private let diagnoses: [String: NodeDiagnosis]
   /// The local member.
   private let observer: ClusterMember?
-  /// The local resource usage, on a coordinator. A node's usage is part of its load, which coordinators do not report.
+  /// This process's resource usage if it is a coordinator. A node's usage is part of its entry in `loads`, but
+  /// coordinators have no such entry.
   private let ownResources: MemberResources?
 
   package init(
@@ -72,7 +73,7 @@ package struct NodesReport: Sendable {
     return all.min { $0.1.seconds < $1.1.seconds }
   }
 
-  /// The live nodes that lack features of this process's release.
+  /// The live nodes that run an older release, and so lack some features of this process's release.
   package var outdated: [ClusterMember] { members.filter(isOutdated) }
 
   func isOutdated(_ member: ClusterMember) -> Bool { MessageVersion.isOutdated(load(of: member)?.version ?? .max) }
@@ -179,6 +180,7 @@ package struct NodesReport: Sendable {
     object.member("loop_lag_ms", load.loopLagMilliseconds)
   }
 
+  /// Returns the duration in seconds, rounded to one decimal place and never negative.
   private static func seconds(_ duration: Duration) -> Double { max(0, (duration.inSeconds * 10).rounded() / 10) }
 
   /// Rounds to whole microseconds, the resolution of a probe's round-trip time.

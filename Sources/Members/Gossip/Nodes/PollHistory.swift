@@ -9,13 +9,15 @@ package struct NodeUnresponsiveness: Equatable, Sendable {
   package let isRunning: Bool
 }
 
-/// The recent poll results for one node process, used to distinguish an unreachable node from a crashed one. The
-/// history survives the node's death, because a node behind NAT is repeatedly declared dead and rejoins.
+/// The recent results of polling one node process over HTTP, used to distinguish an unreachable node from a crashed
+/// one. The history is kept when gossip declares the node dead, because a node behind NAT is repeatedly declared dead
+/// and rejoins.
 struct PollHistory: Sendable {
-  /// The number of consecutive failed polls after which a node is reported. A busy node may miss one or two.
+  /// The number of consecutive failed polls after which a node is reported as unresponsive. A busy node may miss one or
+  /// two.
   static let failureThreshold = 3
-  /// A single poll that hangs this long is enough to report a node that is known to be running, because gossip would
-  /// declare it dead before the third failure.
+  /// If gossip shows that a node is running, a single poll that hangs this long is enough to report it as unresponsive.
+  /// Waiting for `failureThreshold` such polls would take too long: gossip would declare the node dead first.
   private static let hangThreshold = Duration.seconds(4)
 
   /// The number of consecutive failed polls.
@@ -25,7 +27,8 @@ struct PollHistory: Sendable {
   /// Whether gossip has shown that the process is running, and no poll has succeeded since.
   private var isSeenOnlyByGossip: Bool
 
-  /// - Parameter hasJustJoined: false for a member that was already in the member list, and so may have crashed since.
+  /// - Parameter hasJustJoined: true if the node has just announced itself through gossip, which shows that it is
+  ///   running; false if it was already in the member list, and so may have crashed since.
   init(hasJustJoined: Bool) { isSeenOnlyByGossip = hasJustJoined }
 
   mutating func recordResponse(at now: Instant) {
@@ -39,8 +42,8 @@ struct PollHistory: Sendable {
     lastFailure = (reason, took, now)
   }
 
-  /// Records an alive message from the node. It counts only after a failed poll, since the node may have crashed after
-  /// an earlier message.
+  /// Records a gossiped alive message from the node. The message counts as evidence that the node is running only if a
+  /// poll has already failed. If it came before the failure, the node could have crashed in between.
   mutating func recordGossip() { if failures > 0 { isSeenOnlyByGossip = true } }
 
   /// Returns the diagnosis if the node counts as unresponsive, or else nil.

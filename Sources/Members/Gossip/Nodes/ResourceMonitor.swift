@@ -7,10 +7,11 @@ package struct ResourceMonitor: Sendable {
   private static let period = Duration.seconds(5)
 
   private let process: Sampler<ResourceMeter.Reading>
-  /// One sampler per store, each on its own thread, so that a hung mount does not delay other measurements.
+  /// One sampler per store (a directory that downloads are written to). Each has its own thread, so that a hung mount
+  /// does not delay other measurements.
   private let stores: [Sampler<MemberResources.Store>]
 
-  /// - Parameter stores: the directory stores whose free space is sampled.
+  /// - Parameter stores: the names and paths of the download directories whose free space is sampled.
   package init(stores: [(name: String, path: String)] = []) {
     process = Sampler("resources", every: Self.period, state: ResourceMeter()) { $0.measure() }
     self.stores = stores.map { name, path in

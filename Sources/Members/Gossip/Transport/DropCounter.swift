@@ -34,7 +34,7 @@ package struct DropCounter {
   /// - Parameters:
   ///   - detail: a human-readable description. It is evaluated only if the drop is logged, since there may be thousands
   ///     per second.
-  ///   - remedy: the remedy, in case the sender is a legitimate member.
+  ///   - remedy: advice for the operator, which applies if the sender is a legitimate member.
   mutating func record(
     _ reason: String, from source: SocketAddress, _ detail: @autoclosure () -> String, remedy: String, at now: Instant
   ) {

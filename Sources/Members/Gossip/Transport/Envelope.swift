@@ -37,7 +37,9 @@ struct Envelope: Sendable {
 
   // MARK: Packets
 
+  /// Encodes `messages` as one UDP packet: compressed if necessary, encrypted if there is a keyring, and labeled.
   func datagram(_ messages: [Message]) -> [UInt8] {
+    // A packet is compressed if it exceeds the limit, so a limit of 0 tries to compress every packet.
     let message = Packet.encode(messages, within: compresses ? 0 : maxPayloadBytes)
     let sealed = keyring?.seal(message, associated: label) ?? message
     return label.isEmpty ? sealed : LabelHeader.encode(label) + sealed
@@ -95,5 +97,6 @@ enum EnvelopeError: Error, Equatable {
   /// The label is not this cluster's. The value is a human-readable description.
   case label(String)
   case malformed(WireError)
+  /// The message cannot be decrypted.
   case sealed(CipherError)
 }

@@ -16,5 +16,6 @@ struct GossipTraffic: Sendable {
 
   var sent = Direction()
   var received = Direction()
+  /// The number of packets whose send failed locally.
   var unsentDatagrams = 0
 }

@@ -4,7 +4,7 @@ import Loop
 import Swim
 
 /// The network transport for the memberlist protocol: UDP packets and TCP streams on one port, encrypted if there is a
-/// keyring.
+/// keyring. A stream carries one request and its response, which together are called an exchange.
 ///
 /// Incoming data is decoded and delivered as an `Arrival`. Invalid data is dropped, counted, and logged at most once a
 /// second.
@@ -30,7 +30,7 @@ final class GossipTransport: @unchecked Sendable {
   private var incoming: [Swim.IncomingExchange: IncomingStream] = [:]
   private var awaitingReply: Set<Swim.IncomingExchange> = []
   private var outgoing: [Swim.OutgoingExchange: OutgoingStream] = [:]
-  /// The keys accepted by peers that do not accept the primary key.
+  /// The cache of which secondary key to use for each peer that does not accept the primary key.
   private(set) var peerKeys = PeerKeys()
   /// Called when an outgoing stream succeeds with a secondary key because the peer did not accept the primary key. It
   /// is called before the response is delivered.
@@ -114,8 +114,8 @@ final class GossipTransport: @unchecked Sendable {
   // MARK: Incoming streams
 
   private func accept(_ connection: TCPConnection) {
-    // Evict an existing stream instead of rejecting the new one, which may be a member's last attempt to probe this
-    // one.
+    // At the stream limit, evict an existing stream instead of rejecting the new one. The new stream may be a peer's
+    // TCP fallback ping, its last attempt to reach this member before suspecting it.
     if incoming.count >= Swim.Limits.incomingExchanges,
       let stalled = StreamEviction.victimForStreamLimit(among: incoming.values)
     {
@@ -136,8 +136,7 @@ final class GossipTransport: @unchecked Sendable {
   /// The number of streams that have sent their response and are waiting for the peer to close.
   var lingeringCount: Int { lingerSlots.inUse }
 
-  /// Evicts incoming streams until the buffered total is within `maxBufferedBytes`. Streams that buffer little are
-  /// spared.
+  /// Evicts incoming streams until the buffered total is within `maxBufferedBytes`. `StreamEviction` chooses them.
   func enforceBufferLimit() {
     var buffered = bufferedBytes
     while buffered > maxBufferedBytes, let victim = StreamEviction.victimForBufferLimit(among: incoming.values) {
@@ -202,6 +201,7 @@ final class GossipTransport: @unchecked Sendable {
     if let stream = incoming[exchange] { finish(stream, with: message) }
   }
 
+  /// Sends `response` on an incoming stream, which then closes.
   private func finish(_ stream: IncomingStream, with response: StreamMessage) {
     stream.finish(with: envelope.reply(response, key: stream.key), lingeringIn: lingerSlots)
   }
@@ -210,11 +210,13 @@ final class GossipTransport: @unchecked Sendable {
     if let stream = incoming[exchange] { end(stream) }
   }
 
+  /// Closes an incoming stream immediately and stops tracking it.
   func end(_ stream: IncomingStream) {
     stream.close()
     forget(stream)
   }
 
+  /// Stops tracking an incoming stream whose response has been flushed. Its connection finishes closing on its own.
   func detach(_ stream: IncomingStream) {
     stream.detach()
     forget(stream)
@@ -225,6 +227,7 @@ final class GossipTransport: @unchecked Sendable {
     if incoming[stream.exchange] === stream { incoming[stream.exchange] = nil }
   }
 
+  /// Decrypts and decodes a stream frame. Returns nil, and counts a drop, if that fails.
   private func open(
     _ frame: [UInt8], _ header: [UInt8], from source: SocketAddress
   ) -> (message: StreamMessage, key: GossipKey)? {
@@ -240,6 +243,7 @@ final class GossipTransport: @unchecked Sendable {
 
   // MARK: Outgoing streams
 
+  /// Connects to `address` and sends `request`. The response or failure is delivered as an `Arrival`.
   func open(_ exchange: Swim.OutgoingExchange, to address: Swim.Address, _ request: StreamMessage) {
     traffic.sent.streams += 1
     dial(exchange, address, request, keys(for: address))
@@ -250,6 +254,8 @@ final class GossipTransport: @unchecked Sendable {
     peerKeys.keysToTry(for: address, envelope.keyring, at: loop.now)
   }
 
+  /// Makes one attempt at an exchange, on a new connection.
+  ///
   /// - Parameter keys: the keys to try, in order, until the peer accepts one; empty if gossip is unencrypted.
   private func dial(
     _ exchange: Swim.OutgoingExchange, _ address: Swim.Address, _ request: StreamMessage, _ keys: [GossipKey]
@@ -264,6 +270,7 @@ final class GossipTransport: @unchecked Sendable {
     stream.start(to: target, request: envelope.request(request, key: keys.first), timeout: timeout, on: loop)
   }
 
+  /// Closes an outgoing stream without delivering a response or failure.
   func abandon(_ exchange: Swim.OutgoingExchange) { outgoing.removeValue(forKey: exchange)?.close() }
 
   func handle(_ event: StreamDecoder.Event, of stream: OutgoingStream, from source: SocketAddress) {
@@ -296,7 +303,7 @@ final class GossipTransport: @unchecked Sendable {
     if case .error(let text) = message {
       let failure = StreamFailure(.refused, "refused: \(text)")
       // A peer that decrypted the request responds with the same key. An error encrypted with a different key means
-      // that it could not, so retry with that key.
+      // that the peer could not decrypt the request, so retry with the key that the peer used.
       guard let key, key != stream.keys.first else { return fail(stream, failure) }
       return tryNextKey(stream, StreamFailure(.wrongKey, failure.text), preferring: key)
     }
@@ -312,8 +319,9 @@ final class GossipTransport: @unchecked Sendable {
     if key != primary { onSecondaryKeyAccepted?(stream.exchange, stream.address, key) }
   }
 
-  /// Resends the request on a new stream with `key`, or else with the next untried key. A peer that was down during a
-  /// key rotation has a different primary key from the rest of the cluster.
+  /// Resends the request on a new stream with `key` or, if `key` is nil, with the next untried key. Reports `failure`
+  /// if there is no such key left to try. Retrying helps with a peer that was down during a key rotation, and so has a
+  /// different primary key from the rest of the cluster.
   private func tryNextKey(_ stream: OutgoingStream, _ failure: StreamFailure, preferring key: GossipKey? = nil) {
     guard outgoing[stream.exchange] === stream else { return }
     let remaining = stream.keys.dropFirst().filter { key == nil || $0 == key }

@@ -3,8 +3,7 @@ import Swim
 
 /// The eviction policy for incoming gossip streams, applied when there are too many or they buffer too many bytes.
 ///
-/// An exchange normally takes milliseconds, so among equal candidates the oldest is presumed stalled and is evicted
-/// first.
+/// A stream normally lasts milliseconds, so among equal candidates the oldest is presumed stalled and is evicted first.
 enum StreamEviction {
   /// Returns the stream to evict when there are too many. Streams that have received no data go first, since merely
   /// connecting costs an attacker nothing. Next are those of the host with the most streams, since a legitimate member
@@ -19,8 +18,9 @@ enum StreamEviction {
 
   /// Returns the stream to evict when too many bytes are buffered.
   ///
-  /// If unsent responses make up most of the bytes, this is the oldest response. The largest would tend to be the
-  /// newest, whose peer may be reading normally. Otherwise it is the largest incomplete request.
+  /// If unsent responses make up most of the bytes, the victim is the oldest stream with an unsent response. Choosing
+  /// the largest response would tend to hit the newest stream, whose peer may be reading normally. If incomplete
+  /// requests make up most of the bytes, the victim is the stream with the largest one.
   static func victimForBufferLimit<Stream: EvictableStream>(among streams: some Collection<Stream>) -> Stream? {
     let responding = streams.filter { $0.hasResponded && $0.bufferedBytes > 0 }
     let receiving = streams.filter { !$0.hasResponded }
@@ -38,6 +38,7 @@ enum StreamEviction {
 protocol EvictableStream {
   /// A sequence number that increases in the order in which streams were accepted.
   var number: UInt64 { get }
+  /// The peer's IP address.
   var host: [UInt8] { get }
   var receivedBytes: Int { get }
   var bufferedBytes: Int { get }

@@ -5,16 +5,16 @@ struct StreamFailure: Error, Equatable {
     /// The peer did not respond before the deadline.
     case timedOut
     case wrongKey
-    /// Only one side has a gossip key: the peer (`noLocalKey`) or this member (`noPeerKey`).
+    /// Only one side has a gossip key. `noLocalKey`: this member has none. `noPeerKey`: the peer has none.
     case noLocalKey, noPeerKey
-    /// The peer closed the connection without responding, as members do when the label does not match.
+    /// The peer closed the connection without responding, as members do when the cluster label does not match.
     case closed
     /// The peer responded with an error message.
     case refused
     /// The response is not a valid memberlist message.
     case invalidResponse
-    /// The peer responded, but the join still failed: its protocol versions are incompatible, or this member considers
-    /// it dead.
+    /// The peer responded, but the join still failed: the peer's protocol versions are incompatible, or this member
+    /// considers the peer dead.
     case joinFailed
   }
 
