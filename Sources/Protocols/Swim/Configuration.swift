@@ -24,15 +24,17 @@ extension Swim {
     /// The number of random members that receive broadcasts in each gossip round.
     package var gossipNodes: Int
     /// How long a dead member still receives gossip, so that it can refute if it is in fact alive. After that it is
-    /// removed from the member table.
+    /// removed from the member table, at the end of the current round of probes.
     package var gossipToTheDeadTime: Duration
     package var pushPullInterval: Duration
     /// The timeout for a whole TCP exchange, including the connect.
     package var streamTimeout: Duration
-    /// How long a member must have been dead before another address may reclaim its name. Zero means never.
+    /// How long a member must have been dead before a process at another address may take its name. Zero means that the
+    /// name stays reserved for as long as the dead member is in the member table.
     package var deadNodeReclaimTime: Duration
-    /// The average interval between attempts to reconnect to a dead member. The attempts never stop, so that a healed
-    /// partition merges. The WAN preset keeps the LAN value, because recovery is just as urgent there.
+    /// The average interval between attempts to reconnect to a dead member. The attempts have no time limit, so that
+    /// the two sides of a network partition merge again however long it lasted. The WAN preset keeps the LAN value,
+    /// because recovery is just as urgent there.
     package var redialInterval: Duration
 
     /// The maximum size of an outgoing datagram, including all overhead.
@@ -42,6 +44,7 @@ extension Swim {
     package var overheadBytes: Int
     package var lifeguard = Lifeguard.all
 
+    /// The preset for a local network, like memberlist's `DefaultLANConfig`.
     package static let lan = Configuration(
       probeInterval: .seconds(1), probeTimeout: .milliseconds(500), indirectChecks: 3, retransmitMultiplier: 4,
       suspicionMultiplier: 4, suspicionMaxTimeoutMultiplier: 6, awarenessMaxMultiplier: 8,
@@ -79,16 +82,17 @@ extension Swim {
       return configuration
     }()
 
-    /// This preset as Ignareo members use it. It differs from memberlist's only in `deadNodeReclaimTime`: a process
-    /// that was killed and restarted at another address must get its name back without operator action.
+    /// A copy of this configuration with a `deadNodeReclaimTime` of 5 seconds instead of memberlist's zero. Ignareo
+    /// members use it, because a process that was killed and restarted at another address must get its name back
+    /// without operator action.
     package var withNameReclaim: Configuration {
       var configuration = self
       configuration.deadNodeReclaimTime = .seconds(5)
       return configuration
     }
 
-    /// Whether the configuration is usable: intervals are at least 1 ms, counts and multipliers are in range, and an
-    /// alive message with the longest name and metadata fits in a packet.
+    /// Whether the configuration is usable: intervals are at least 1 ms, counts and multipliers are in range, and a
+    /// packet has 1024 bytes for messages, enough for an alive message with the longest name and metadata.
     package var isValid: Bool {
       let intervals = [probeInterval, probeTimeout, gossipInterval, pushPullInterval, streamTimeout, redialInterval]
       return intervals.allSatisfy { $0 >= .milliseconds(1) } && payloadBytes >= 1024 && suspicionMultiplier > 0

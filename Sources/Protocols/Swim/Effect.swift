@@ -1,8 +1,8 @@
 package import Clockwork
 
 extension Swim {
-  /// An action that the `Swim` state machine asks its I/O shell to perform. The shell performs effects in order; see
-  /// `Swim` for the contract.
+  /// An action that the `Swim` state machine requests from its I/O shell, the caller that owns the sockets and the
+  /// clock. The shell performs effects in order; see `Swim` for the contract.
   package enum Effect: Sendable, Equatable {
     /// Send these messages in one datagram. They fit in `Configuration.packetBytes`, including the shell's overhead.
     case send([Message], to: Address)
@@ -47,7 +47,8 @@ package enum MemberEvent: Sendable, Equatable {
   case died(Member, by: String)
   /// A member left gracefully.
   case left(Member)
-  /// A dead or left member is no longer listed, because an hour has passed or its tombstone was evicted at the limit.
+  /// A dead or left member was dropped from the member list, because an hour has passed or because more than
+  /// `Limits.tombstones` such members had accumulated.
   case reaped(Member)
   /// A process at `conflicting` uses the name of the member at `existing`, which may be the local member. Reported at
   /// most once a minute per name.
@@ -58,25 +59,44 @@ package enum MemberEvent: Sendable, Equatable {
   /// A push/pull was not merged, because a member in the local or remote state uses a protocol version that not all
   /// alive members support. Reported at most once a minute.
   case versionMismatch(with: Swim.Address?, reason: String)
-  /// The local member is alone and no join address led to a cluster. Reported after the first failure, then once a
-  /// minute. `seconds` is the time since the first attempt.
+  /// The local member knows no live peer, and no seed address led to a cluster. Reported after the first failure, then
+  /// once a minute. `seconds` is the time since the first attempt.
   case joinFailing(addresses: [Swim.Address], reason: String, seconds: Int)
-  /// The local member was alone and has joined through this address, on the first attempt or after `joinFailing`.
+  /// The local member had no live peer and has joined through this seed address, on the first attempt or after
+  /// `joinFailing`.
   case joinSucceeded(through: Swim.Address)
 }
 
 /// The reason why an input, or one of its messages, had no effect.
 package enum IgnoreReason: Sendable, Hashable, CaseIterable {
+  /// The input does not apply at this time:
+  /// - `notStarted`, `alreadyStarted`: it came before `Input.start`, or is a second `Input.start`.
+  /// - `leaving`: the local member is leaving the cluster or has left.
+  /// - `nothingToDo`: it is valid, but calls for no action.
   case notStarted, alreadyStarted, leaving, nothingToDo
-  /// In order: a ping addressed to another name, an ack or nack with a sequence number that is not pending, and the
-  /// result of an exchange that is not pending.
+  /// The input matches nothing on the local member:
+  /// - `pingForAnother`: a ping is addressed to another member's name.
+  /// - `unknownSequence`: an ack or nack has a sequence number that is not pending.
+  /// - `unknownExchange`: a response or failure belongs to a TCP request that is not pending.
   case pingForAnother, unknownSequence, unknownExchange
-  /// A message about an unknown member, or one with stale or duplicate information.
+  /// The input does not change the state of the member that it is about:
+  /// - `unknownMember`: that member is not in the member table.
+  /// - `oldIncarnation`: the message's incarnation number is stale.
+  /// - `alreadyKnown`: the input repeats what the local member knows.
+  /// - `notAlive`: a suspect message is about a member that is already dead or has left.
   case unknownMember, oldIncarnation, alreadyKnown, notAlive
+  /// The message is rejected:
+  /// - `nameConflict`: the member's name is in use at another address.
+  /// - `unusableName`: a name is empty or too long.
+  /// - `unusableVersions`: the protocol versions are invalid or incompatible.
   case nameConflict, unusableName, unusableVersions
-  /// In order: an alive message or metadata too large to gossip, a full member table, and too many relayed pings.
+  /// A limit is exceeded:
+  /// - `tooLarge`: an alive message or the local metadata is too large to gossip.
+  /// - `tableFull`: the member table is full.
+  /// - `tooManyRelays`: too many pings for other members' indirect probes are pending.
   case tooLarge, tableFull, tooManyRelays
   /// A message about the local member carries the maximum incarnation number, so it cannot be refuted.
   case incarnationExhausted
+  /// The message is an application-defined payload (`Message.user`), which the state machine does not use.
   case userMessage
 }

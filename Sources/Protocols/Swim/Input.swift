@@ -12,7 +12,8 @@ extension Swim {
     package init(number: UInt64) { self.number = number }
   }
 
-  /// An event or command that the I/O shell feeds to the `Swim` state machine. See `Swim` for the contract.
+  /// An event or command for the `Swim` state machine. It comes from the I/O shell, the caller that owns the sockets
+  /// and the clock. See `Swim` for the contract between the two.
   package enum Input: Sendable, Equatable {
     /// Starts the protocol. Sent once, when the sockets are bound. Before it, only `setMeta`, `join` and `leave` take
     /// effect.
@@ -28,8 +29,9 @@ extension Swim {
     case join([Address])
     /// Starts a single push/pull with the member at this address.
     case pushPullWith(Address)
-    /// Sends a suspect message to the named suspect or dead member, so that it can refute directly to the local member.
-    /// `overStream` also starts a push/pull, for a member that UDP does not reach.
+    /// Asks the named suspect or dead member to prove that it is alive: sends it a suspect message and a ping, so that
+    /// its refutation comes straight back with the ack. If `overStream` is true, also starts a push/pull over TCP, in
+    /// case UDP does not reach that member.
     case challenge(String, overStream: Bool)
     /// A peer opened a stream and sent its state. A `.reply` or `.close` effect for the same exchange follows.
     case pushPullReceived(PushPull, exchange: IncomingExchange)

@@ -7,8 +7,9 @@ extension Swim {
     package let rawValue: UInt8
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
-    /// Local Health Aware Probe: a member that misses acks, or the nacks that relays send when a target does not
-    /// respond, raises its local health multiplier and probes more slowly.
+    /// Local Health Aware Probe, which memberlist calls awareness. A member that misses acks, or the nacks of the
+    /// members that relay its indirect probes, may itself be slow. It raises its local health multiplier and probes
+    /// more slowly.
     package static let awareness = Lifeguard(rawValue: 1)
     /// Local Health Aware Suspicion: a suspicion that no other member confirms has a longer timeout.
     package static let suspicion = Lifeguard(rawValue: 2)

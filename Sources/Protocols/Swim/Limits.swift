@@ -1,5 +1,5 @@
 extension Swim {
-  /// The fixed limits of the membership protocol and its wire format. Input that exceeds a limit is rejected with a
+  /// The fixed limits of the membership protocol and its wire format. A message that exceeds a limit is rejected with a
   /// reason instead of being truncated.
   package enum Limits {
     /// The maximum length of a member's name. Longer names would take up too much of a packet.
@@ -8,25 +8,27 @@ extension Swim {
     package static let metaBytes = 512
     /// The maximum number of members in the member table, excluding the local member.
     package static let members = 100_000
-    /// The maximum number of tombstones: dead or left members that were removed from the member table but are still
-    /// listed or redialed. The oldest is evicted first.
+    /// The maximum number of tombstones: records of dead or left members that were removed from the member table, kept
+    /// to list those members and to reconnect to the dead ones. The oldest is evicted first.
     package static let tombstones = 16_384
-    /// How long a dead or left member stays listed.
+    /// How long a dead or left member stays in the list that `Swim.members(at:)` returns.
     package static let tombstoneListingTime = Duration.seconds(3600)
-    /// The maximum duration of a graceful leave, from `.leave` to `.left`, on the state machine's `StallClock`.
+    /// The maximum duration of a graceful leave, from `Input.leave` to `Effect.left`. Time during which the process was
+    /// stalled does not count (see `StallClock`).
     package static let leaveTimeout = Duration.seconds(5)
     /// The maximum number of concurrent pings relayed for other members' indirect probes.
     package static let relays = 1024
-    /// The number of concurrent relayed pings at which requests from non-members are rejected.
+    /// The lower limit on concurrent relayed pings that applies when the requester is not a known member.
     package static let relaysForNonMembers = 256
-    /// The maximum number of addresses used from one `join`.
+    /// The maximum number of seed addresses used from one `Input.join`. Further addresses are ignored.
     package static let joinAddresses = 256
     /// The maximum number of incoming streams served concurrently, as in memberlist.
     package static let incomingExchanges = 127
-    /// The maximum number of dead members that one member redials per interval.
+    /// The maximum number of dead members that the local member tries to reconnect to per
+    /// `Configuration.redialInterval`.
     package static let redialsPerInterval = 8
-    /// The maximum number of concurrent push/pulls that challenge suspect or dead members. Each response carries the
-    /// whole member table.
+    /// The maximum number of concurrent push/pulls that ask a suspect or dead member to refute (`Input.challenge`).
+    /// They are limited because each response carries the whole member table.
     package static let challengeExchanges = 32
     /// The minimum interval between two reports of the same problem.
     package static let reportInterval = Duration.seconds(60)
@@ -38,30 +40,33 @@ extension Swim {
     /// The maximum total decompressed size of all compressed parts of one datagram. It matches what a datagram can
     /// carry uncompressed.
     package static let decompressedPacketBytes = 1 << 16
-    /// The minimum that each compressed part counts toward `decompressedPacketBytes`, because even the smallest part
-    /// allocates the decoder's tables.
+    /// The minimum number of bytes that each compressed part is charged against `decompressedPacketBytes`, because even
+    /// the smallest part allocates the decoder's tables.
     package static let minDecompressedPartCost = 4096
-    /// The defense against decompression bombs: data may decompress to `decompressionRatio` times its size or to
-    /// `decompressionAllowance` bytes, whichever is larger. Real member states compress about 10:1; much higher ratios
-    /// come from repeated bytes meant to exhaust the receiver.
+    /// The maximum ratio of decompressed to compressed size, a defense against decompression bombs. Real member states
+    /// compress about 10:1; much higher ratios come from repeated bytes meant to exhaust the receiver.
     package static let decompressionRatio = 64
+    /// The decompressed size up to which `decompressionRatio` is not enforced.
     package static let decompressionAllowance = 1 << 16
     /// The maximum nesting depth of compound and compressed messages.
     package static let nestingDepth = 8
-    /// The maximum size of one encrypted stream message, which is memberlist's own limit. `streamBytes` is the maximum
-    /// for an unencrypted one.
+    /// The maximum size of one encrypted stream message, which is memberlist's own limit.
     package static let encryptedStreamBytes = 20 << 20
+    /// The maximum size of one unencrypted stream message.
     package static let streamBytes = 40 << 20
     /// The maximum decompressed size of a stream message, enough for about 60,000 member states. Decompression runs in
     /// one step and blocks the event loop.
     package static let decompressedStreamBytes = 8 << 20
     /// The maximum number of states in a push/pull: a full member table plus the sender.
     package static let pushPullStates = members + 1
+    /// The maximum size of an application-defined payload on a stream: a user message, or a push/pull's user state.
     package static let userBytes = 20 << 20
-    /// The maximum number of fields in one message. The next two limits bound the number and nesting depth of the
-    /// values skipped in unknown fields.
+    /// The maximum number of fields in one message.
     package static let fields = 64
+    /// The maximum number of msgpack values that the decoder skips in the unknown fields of one message or member
+    /// state.
     package static let skippedValues = 4096
+    /// The maximum nesting depth of a skipped msgpack value.
     package static let skippedNestingDepth = 32
   }
 }

@@ -78,7 +78,7 @@ package struct Member: Sendable, Equatable {
   package var suspectedBy: [String]
   /// The smoothed round-trip time of direct probes; nil before the first ack and for the local member.
   package var roundTrip: Duration?
-  /// The number of consecutive probes that the member acked only over TCP.
+  /// The number of consecutive probes that the member acked over TCP but not over UDP.
   package internal(set) var streamOnlyProbes = 0
 
   package init(

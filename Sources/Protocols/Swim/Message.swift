@@ -43,7 +43,9 @@ package struct IndirectPing: Hashable, Sendable {
   package var sequence: UInt32
   /// The address to ping. Port 0 means the receiver's own listening port.
   package var target: Swim.Address
+  /// The name of the member to ping.
   package var node: String
+  /// Whether the receiver should send a `Nack` if the target does not ack in time.
   package var wantsNack: Bool
   package var source: PingSource?
 
@@ -115,7 +117,8 @@ package struct PushPull: Hashable, Sendable {
     package var meta: [UInt8]
     package var incarnation: UInt32
     package var state: MemberState
-    /// The member's versions. The compatibility check treats nil as six zeros.
+    /// The protocol versions that the member supports and uses, or nil if the sender omitted them. The compatibility
+    /// check treats nil as version 0 throughout.
     package var versions: Versions?
 
     package init(
@@ -130,6 +133,7 @@ package struct PushPull: Hashable, Sendable {
     }
   }
 
+  /// Whether the sender is joining or rejoining the cluster, as opposed to routinely synchronizing with it.
   package var isJoin: Bool
   package var states: [State]
   /// Application-defined state, opaque to the protocol.

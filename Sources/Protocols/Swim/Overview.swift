@@ -6,35 +6,40 @@
 // ## The model
 //
 // Every member keeps its own list of members, and no list is authoritative. An entry has a state and an incarnation
-// number:
+// number, a counter that orders the messages about that member. The states change like this:
 //
 //     alive --probe fails--> suspect --suspicion times out--> dead
-//       ^                       |
-//       +-------refutation------+          (a graceful leave goes straight to left)
+//       ^                       |                              |
+//       +------refutation-------+------------------------------+
+//
+// Gossip from other members causes the same changes, and can take an entry from alive straight to dead. A member that
+// leaves gracefully goes to a fourth state, left.
 //
 // Three mechanisms keep the lists correct and make them converge:
 //
 // - Probing detects failures. In each probe interval, a member pings the next one in round-robin order. Without an
 //   ack, it asks a few others to ping the target too, and tries TCP. If all of that fails, it suspects the target.
-// - Gossip spreads changes. Alive, suspect and dead messages go to a few random members and are piggybacked on probes,
-//   a number of times that grows with the logarithm of the cluster size.
+// - Gossip spreads changes. Alive, suspect and dead messages go to a few random members and are piggybacked on probes.
+//   Each is retransmitted a number of times that grows with the logarithm of the cluster size.
 // - Push/pull repairs what gossip missed. Two members exchange their whole lists over TCP, periodically and to join.
 //
-// A member that learns that it is suspected refutes that by gossiping a higher incarnation. Lifeguard keeps a slow
-// member from blaming healthy ones: it probes more slowly, and a suspicion that nobody confirms lasts longer.
+// A member that learns that it is suspected or declared dead refutes that by gossiping an alive message with a higher
+// incarnation. Lifeguard keeps a slow member from declaring healthy ones dead: a member that sees signs of its own
+// slowness probes less often, and a suspicion that no other member confirms takes longer to time out.
 //
 // ## Invariants
 //
-// - The machine is pure. Time, packets and a random seed go in, and effects come out, so the same inputs always give
-//   the same effects. `Membership` in the Gossip target runs it on sockets, and the simulator on a virtual network.
+// - The state machine, `Swim`, performs no I/O. Time, packets and a random seed go in, and effects come out, so the
+//   same inputs always give the same effects. Its caller, the I/O shell, performs the effects: `Membership` in the
+//   Gossip target does so on sockets, and the simulator on a virtual network.
 // - Only a member itself raises its incarnation. A higher incarnation overrides a lower one. At the same incarnation,
 //   suspect overrides alive, and dead overrides both.
-// - A name belongs to one address. Another address can take it only after its holder has left, or has been dead for
-//   `Configuration.deadNodeReclaimTime`.
+// - A name belongs to one address. Another address can take it only after its holder has left, has been dead for a
+//   nonzero `Configuration.deadNodeReclaimTime`, or has been dead long enough to be removed from the member table.
 // - `Swim.Limits` bounds the tables, queues and messages, whatever peers send.
-// - Nothing is dropped silently: an input that changes nothing produces `.ignored(reason)`.
+// - Nothing is dropped silently: a message or command that is rejected or redundant produces `.ignored(reason)`.
 //
-// ## Where to read on
+// ## Where to read next
 //
 // Start with `Machine/Swim.swift`, which has the state and the contract with the I/O shell, then `Input` and `Effect`.
 //

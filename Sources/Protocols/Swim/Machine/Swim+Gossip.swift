@@ -40,9 +40,9 @@ extension Swim {
 
   /// Dequeues the broadcasts for one gossip target, grouped by datagram.
   ///
-  /// If the backlog exceeds one uncompressed datagram, up to twice as much is dequeued and sent compressed. Alive
-  /// messages are similar and compress well, so a cluster whose members all start at once converges sooner. A batch
-  /// that does not fit even when compressed is split into several datagrams.
+  /// If the backlog exceeds one uncompressed datagram, up to two datagrams' worth is dequeued, to be compressed into
+  /// one. A backlog builds up when many members start at once; their alive messages are similar and compress well, so
+  /// the cluster converges sooner. A batch that does not fit even when compressed is split into several datagrams.
   private mutating func dequeueBroadcasts() -> [[Message]] {
     let capacity = configuration.payloadBytes - Packet.compoundHeaderBytes
     guard broadcastQueue.byteCount > capacity else {
@@ -79,12 +79,13 @@ extension Swim {
     emit(.send([message] + broadcasts, to: address))
   }
 
-  /// The number of times that each broadcast is sent: memberlist's formula, but at least `minTransmits` or the number
+  /// The number of times that each broadcast is sent: memberlist's formula, raised if necessary to 8 or to the number
   /// of other members, whichever is smaller.
   ///
-  /// If every member forwards a broadcast to f random members, a fraction of about e^-f never receives it. With the
-  /// local preset's f = 2 in a cluster of five, that happens every few broadcasts, and only a push/pull many seconds
-  /// later repairs it.
+  /// memberlist's formula alone is too low for small clusters. If every member forwards a broadcast to f random
+  /// members, a fraction of about e^-f of the members never receives it. `Configuration.local` gives f = 2 in a cluster
+  /// of five, so some member would miss one of every few broadcasts, until a push/pull repaired that many seconds
+  /// later.
   package var transmitLimit: Int {
     let minTransmits = 8
     let memberlistLimit = configuration.retransmitMultiplier * Logarithm.ceilLog10(clusterSize + 1)

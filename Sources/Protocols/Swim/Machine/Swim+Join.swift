@@ -5,42 +5,46 @@ struct JoinState: Sendable {
   var addresses: [Swim.Address] = []
   /// The seed addresses that turned out to lead to the local member.
   var localAliases: Set<Swim.Address> = []
+  /// The seed addresses with which a push/pull is in progress.
   var inFlight: Set<Swim.Address> = []
   /// The generation of the current join timer. Timers of earlier generations are ignored.
   var generation: UInt64 = 0
-  /// The number of join rounds since the local member last had a peer. `emptyResponses` counts the responses in that
-  /// time that added no live member.
+  /// The number of join rounds since the local member last had a live peer.
   var roundsAlone = 0
+  /// The number of join responses that added no live member, since the local member last had a live peer.
   var emptyResponses = 0
   var firstAttempt: Instant?
   var lastFailureReason = ""
   var failureReporting = FailureReporting.none
 
-  /// Whether `joinFailing` is being reported periodically. `series` identifies the timer of the current series of
-  /// reports.
+  /// Whether the `MemberEvent.joinFailing` event is being repeated periodically. Each run of failures gets a new
+  /// `series` number, so that a timer left over from an earlier run is ignored.
   enum FailureReporting: Sendable, Equatable {
     case none
     case active(series: UInt64)
   }
 
+  /// The latest `series` number given to a `FailureReporting`.
   var lastReportSeries: UInt64 = 0
   /// The number of join rounds made with live peers since the seed addresses were set.
   var roundsWithPeers = 0
-  /// The last time that a ping made the local member, while alone, start a push/pull with the sender.
+  /// The last time that `rejoinIfAlone` started a push/pull. Used to rate-limit those.
   var lastRejoin: Instant?
 }
 
 extension Swim {
-  /// The maximum retry delay while the local member is alone. The delay starts at 1 s and doubles.
+  /// The maximum delay between join rounds while the local member is alone, that is, has no live peer. The delay starts
+  /// at 1 s and doubles.
   private static let maxRetryDelayAlone = Duration.seconds(30)
-  /// The maximum retry delay while the local member has peers. Seed addresses that match no live member are still
-  /// retried, because one may lead to another partition. The delay starts short, because members that are started
-  /// together come up one after another.
+  /// The maximum delay between join rounds while the local member has live peers. Seed addresses that match no live
+  /// member are still retried, because one may lead to the other side of a partition. This delay also starts at 1 s,
+  /// because a seed that was launched together with the local member may be about to come up.
   private static let maxRetryDelayWithPeers = Duration.seconds(60)
   private static let maxDialsPerRound = 16
-  /// The delay before a push/pull is repeated to collect a peer's refutation. `maxFollowUps` is the maximum number of
-  /// repeats.
+  /// The delay before a follow-up: a push/pull that is repeated to collect the refutation of a peer that responded
+  /// although it is listed as dead.
   private static let followUpDelay = Duration.seconds(1)
+  /// The maximum number of follow-ups in a row.
   private static let maxFollowUps = 5
 
   /// Replaces the seed addresses and, if the protocol is running, dials the new ones.
@@ -125,6 +129,7 @@ extension Swim {
 extension Swim {
   mutating func handleJoinResponse(_ address: Address, _ state: PushPull) {
     joinState.inFlight.remove(address)
+    // A response that lists only the local member means that this seed address leads back to it.
     if !state.states.isEmpty, state.states.allSatisfy({ $0.name == me.name && $0.address == me.address }) {
       joinState.localAliases.insert(address)
       return ignore(.nothingToDo)
@@ -140,9 +145,10 @@ extension Swim {
     scheduleJoin()
   }
 
-  /// Handles a join response that added no live member. The peer may be dead in the local view and have responded
-  /// before it learned that. Its refutation then comes with the next response, so the first few retries skip the
-  /// backoff.
+  /// Handles a join response that added no live member.
+  ///
+  /// This happens if the local member lists the peer as dead. The peer builds its response before it reads that in the
+  /// request, so its refutation comes only with the next response. The first few retries therefore skip the backoff.
   private mutating func handleEmptyJoinResponse(_ address: Address) {
     joinState.emptyResponses += 1
     if joinState.emptyResponses <= Self.maxFollowUps {
@@ -187,11 +193,11 @@ extension Swim {
 // MARK: - Reconnecting to dead members
 
 extension Swim {
-  /// Dials random dead members, which may only be partitioned away.
+  /// Tries to reconnect to random dead members, because they may be alive on the other side of a network partition.
   ///
-  /// On average, one member of the cluster dials each dead member per interval. A large cluster therefore does not
-  /// flood a dead member, while a member that is alone dials in every interval. If most members are dead, each live
-  /// member dials several.
+  /// The local member dials with a probability of (dead members / live peers), so that across the cluster each dead
+  /// member is dialed about once per interval. A large cluster therefore does not flood a dead member, while a member
+  /// that is alone dials in every interval. If the dead outnumber the live, each live member dials several.
   mutating func redialTick() {
     guard phase == .running else { return }
     let interval = configuration.redialInterval
@@ -207,8 +213,12 @@ extension Swim {
     }
   }
 
-  /// Picks a dead member to redial. Half of the picks among tombstones favor the most recent deaths: those include the
-  /// members behind a partition, whereas a long-running cluster accumulates thousands that never return.
+  /// Picks a dead member to reconnect to, from the member table or from the tombstones of members that were removed
+  /// from it.
+  ///
+  /// Half of the picks among tombstones favor the most recent deaths, which include the members cut off by a current
+  /// partition. A uniform pick would rarely find those among the thousands of permanently dead members that a
+  /// long-running cluster accumulates.
   private mutating func randomDead() -> Member? {
     let deadInTable = table.count(.dead)
     let picksFromTable = Int.random(in: 0..<deadInTable + tombstones.deadCount, using: &generator) < deadInTable
@@ -233,8 +243,8 @@ extension Swim {
     openPushPull(.redial(name: name, address: address, triesLeft: triesLeft), to: address, isJoin: true)
   }
 
-  /// Schedules another push/pull if the redialed member is still dead in the local view. It built its response before
-  /// it learned that it was declared dead, so its refutation comes with the next response.
+  /// Schedules a follow-up push/pull if a member responded to a reconnect but is still listed as dead. That member
+  /// built its response before it learned that it was declared dead, so its refutation comes with the next response.
   mutating func handleRedialResponse(_ name: String, _ address: Address, _ triesLeft: Int) {
     guard triesLeft > 0, let index = table.index(of: name), table[index].member.state == .dead else { return }
     schedule(.retryRedial(name: name, address: address, triesLeft: triesLeft - 1), after: Self.followUpDelay)

@@ -1,8 +1,9 @@
 import Clockwork
 
 extension Swim {
-  /// The minimum duration of a graceful leave, which gives every member time to probe the leaving member once. The
-  /// leave lasts longer while its message is still being sent, up to `Limits.leaveTimeout`.
+  /// The minimum duration of a graceful leave, during which the local member still acks pings, so that probes already
+  /// aimed at it do not fail. The leave lasts longer while the leave message is still being sent, up to
+  /// `Limits.leaveTimeout`.
   private static let minLeaveDuration = Duration.seconds(1)
   private static let leavePollInterval = Duration.milliseconds(100)
   /// The maximum number of members that are sent the leave message directly. memberlist relies on gossip alone.
@@ -10,10 +11,11 @@ extension Swim {
   /// The maximum number of members that are notified over TCP because UDP does not reach them. They gossip the leave to
   /// the others.
   private static let maxNotifiedOverStreams = 4
-  /// How long a member counts as unreachable over UDP after it was last reported so.
+  /// How long a member counts as unreachable over UDP after the last `MemberEvent.unreachableByDatagram` about it.
   private static let datagramLossExpiry = Limits.reportInterval * 5
 
-  /// Starts a graceful leave: stops probing and joining, and broadcasts a dead message about the local member.
+  /// Starts a graceful leave: stops probing and joining, and broadcasts the leave message, which is a dead message from
+  /// the local member about itself.
   mutating func leave() {
     switch phase {
     case .leaving, .left: return ignore(.leaving)
@@ -45,8 +47,8 @@ extension Swim {
     schedule(.leave, after: Self.leavePollInterval)
   }
 
-  /// Starts a push/pull with a few members that UDP does not reach. The state that it sends lists the local member as
-  /// left.
+  /// Announces the leave over TCP to a few members that UDP does not reach, by starting push/pulls in which the local
+  /// member is listed as left.
   private mutating func announceLeaveOverStreams() {
     let unreachableByDatagram = Set(
       table.entries.lazy.filter { [now] in $0.datagramLossReportedAt.map { now - $0 < Self.datagramLossExpiry } ?? false

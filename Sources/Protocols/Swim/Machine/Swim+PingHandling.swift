@@ -2,8 +2,11 @@ import Clockwork
 
 /// A pending ping that the local member sent on behalf of another member's indirect probe.
 struct RelayedPing: Sendable {
+  /// The address of the member that requested the indirect probe.
   let requester: Swim.Address
+  /// The requester's name, if its request included one.
   let name: String?
+  /// The sequence number of the request, which the forwarded ack or the nack must carry.
   let sequence: UInt32
   let wantsNack: Bool
   var isNackSent = false
@@ -23,10 +26,12 @@ extension Swim {
     rejoinIfAlone(at: ping.source)
   }
 
-  /// Returns a dead message to send with the ack if the ping's sender is dead or left in the local view.
+  /// Returns a dead message about the sender of a ping, to be sent back with the ack, if the local member lists that
+  /// sender as dead or left.
   ///
-  /// Such a sender has restarted, and gossip has not brought that here yet. The dead message makes it refute. A
-  /// memberlist node instead waits for its next push/pull, which can take 30 seconds.
+  /// Such a sender has usually restarted, and its new alive message has not reached the local member. The dead message
+  /// makes the sender refute at once. With memberlist, the sender stays listed as dead until a push/pull, which can
+  /// take 30 seconds.
   ///
   /// - Returns: nil if the sender is not dead or left, or if such a message was sent within the last quarter of a probe
   ///   interval. The rate limit is needed because a member that has left may keep pinging.
@@ -42,8 +47,8 @@ extension Swim {
   /// Sends `message`, piggybacking broadcasts only if the receiver is a known member.
   ///
   /// Every transmission counts toward a broadcast's retransmit limit, so a non-member that pings continuously could use
-  /// up the broadcasts before any member received them. It could also amplify a few bytes with a spoofed source address
-  /// into a full packet.
+  /// up the broadcasts before any member received them. Piggybacking would also allow an amplification attack, in which
+  /// a small ping with a spoofed source address causes a full packet to be sent to the victim.
   private mutating func sendPiggybackingIfMember(_ message: Message, to address: Address, of name: String?) {
     guard let name, isMember(name, at: address) else { return emit(.send([message], to: address)) }
     send(message, to: address)
@@ -85,13 +90,14 @@ extension Swim {
     sendPiggybackingIfMember(.ack(Ack(sequence: relay.sequence)), to: relay.requester, of: relay.name)
   }
 
-  /// Handles the timer of a relayed ping: sends a nack if one was requested and not yet sent, and otherwise drops the
-  /// relay.
+  /// Handles the timer of a relayed ping: sends a nack if one was requested and not yet sent, and otherwise stops
+  /// waiting for the ack.
   ///
-  /// A requester that receives neither ack nor nack raises its local health multiplier, so the nack is sent at 80% of
-  /// the probe timeout (Lifeguard, section IV.A). memberlist waits for the full timeout. A healthy requester, which
-  /// sends its request halfway through the probe interval, then gets the nack one round trip after the interval ends,
-  /// and penalizes itself for every failure that it detects.
+  /// A requester that receives neither ack nor nack by the end of its probe interval concludes that it is slow itself,
+  /// and raises its local health multiplier. The nack is therefore sent early, at 80% of the probe timeout (Lifeguard,
+  /// section IV.A). memberlist waits for the full timeout, but the request is made only halfway through the interval,
+  /// so its nack arrives one round trip too late. A healthy requester then raises its multiplier for every real failure
+  /// that it detects.
   mutating func relayTimerFired(_ sequence: UInt32) {
     guard let relay = relays[sequence], relay.wantsNack, !relay.isNackSent else {
       relays[sequence] = nil
@@ -104,6 +110,7 @@ extension Swim {
 
   private var nackDelay: Duration { configuration.probeTimeout * 4 / 5 }
 
+  /// Returns `address` with port 0 replaced by the local member's port, which is what port 0 means on the wire.
   func withDefaultPort(_ address: Address) -> Address {
     address.port == 0 ? address.with(port: me.address.port) : address
   }

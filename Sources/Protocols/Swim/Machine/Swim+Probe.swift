@@ -114,8 +114,10 @@ extension Swim {
     self.probe = probe
   }
 
-  /// Ends a probe that got no ack over UDP, and suspects the target unless it acked over TCP. Each missed nack raises
-  /// the local health multiplier.
+  /// Ends a probe that got no ack over UDP, and suspects the target unless it acked over TCP.
+  ///
+  /// A relay that cannot reach the target sends a nack. A missing nack suggests that the problem is local, so each one
+  /// raises the local health multiplier by 1. If no nacks were expected, the failed probe raises it by 1.
   mutating func probeDeadlineReached(_ sequence: UInt32) {
     guard let probe, probe.sequence == sequence else { return }
     let target = probe.target
@@ -132,8 +134,8 @@ extension Swim {
     raiseSuspicion(target)
   }
 
-  /// Suspects `target` and sends it the suspect message directly. Gossip picks its receivers at random, so one more
-  /// lost packet could mean that the suspect never learns of the suspicion.
+  /// Suspects `target` and, with Lifeguard's buddy system, sends it the suspect message directly. Gossip picks its
+  /// receivers at random, so with gossip alone the suspect might never learn that it has to refute.
   private mutating func raiseSuspicion(_ target: Member) {
     let accusation = Accusation(incarnation: target.incarnation, node: target.name, from: me.name)
     apply(suspect: accusation)
@@ -143,10 +145,11 @@ extension Swim {
     emit(.send([.suspect(accusation)], to: table[index].member.address))
   }
 
-  /// Asks a suspect or dead member to refute directly to the local member.
+  /// Asks a suspect or dead member to refute directly to the local member, and also over TCP if `overStream` is true.
   ///
-  /// A refutation is normally gossiped to random members, which the suspect may be unable to reach. The suspect message
-  /// precedes the ping, so that the refutation is piggybacked on the ack.
+  /// A refutation is normally gossiped to random members, which the suspect may be unable to reach. This function sends
+  /// a suspect message followed by a ping in one datagram, so that the suspect refutes first and then piggybacks the
+  /// refutation on its ack.
   mutating func challenge(_ name: String, overStream: Bool) {
     guard let member = suspectOrDeadMember(name) else { return ignore(.nothingToDo) }
     let accusation = Accusation(incarnation: member.incarnation, node: name, from: me.name)
@@ -163,7 +166,8 @@ extension Swim {
   }
 
   /// Starts the indirect probe at once if the direct ping could not be sent, because other members or TCP may still
-  /// reach the target. Without this, a member at an address that no member can send to would stay alive forever.
+  /// reach the target. The probe is not abandoned as a local error: if it were, a member at an address that no member
+  /// can send to would be listed as alive forever.
   mutating func datagramSendFailed(to address: Address) {
     guard let probe, probe.target.address == address, case .direct = probe.stage else { return ignore(.nothingToDo) }
     probeIndirectly(probe.sequence)
@@ -182,6 +186,7 @@ extension Swim {
     if probeIsOverdue, phase == .running { startProbe() }
   }
 
+  /// Records that `target` acked over TCP but not over UDP, and reports that at most once a minute.
   private mutating func recordDatagramLoss(_ target: Member) {
     guard let index = table.index(of: target.name) else { return }
     table[index].member.streamOnlyProbes += 1
@@ -198,5 +203,6 @@ extension Swim {
     return lastSequence
   }
 
+  /// The local member's name and reply address, for the pings that it sends.
   var localSource: PingSource { PingSource(name: me.name, address: me.address) }
 }

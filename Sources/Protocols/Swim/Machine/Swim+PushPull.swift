@@ -1,17 +1,24 @@
 import Clockwork
 
-/// The reason why the local member opened a stream, which determines how the response is handled.
+/// The reason why the local member started an exchange (one request and its response on a TCP stream), which determines
+/// how the response is handled.
 enum ExchangePurpose: Sendable, Equatable {
+  /// The TCP fallback ping of the probe with this sequence number.
   case streamPing(UInt32)
+  /// An ordinary push/pull, such as the periodic one, whose response is merged without further action.
   case exchange
+  /// A push/pull that joins the cluster through this seed address.
   case join(Swim.Address)
+  /// A push/pull that reconnects to a member that is dead or unknown in the local view. It is repeated up to
+  /// `triesLeft` times while the member responds but is still listed as dead.
   case redial(name: String, address: Swim.Address, triesLeft: Int)
+  /// A push/pull that asks a suspect or dead member to refute. `isRepeat` is true for the second of two attempts.
   case challenge(name: String, isRepeat: Bool)
 }
 
 extension Swim {
-  /// The interval between periodic push/pulls. It grows logarithmically above 32 members, because each exchange gets
-  /// larger and gossip does most of the work.
+  /// The interval between periodic push/pulls. Above 32 members it is multiplied by 2, and by one more for each
+  /// doubling of the cluster, because each push/pull gets larger and gossip does most of the work.
   package var pushPullInterval: Duration {
     clusterSize <= 32
       ? configuration.pushPullInterval
@@ -29,8 +36,8 @@ extension Swim {
     open(purpose, to: address, sending: localState(isJoin: isJoin))
   }
 
-  /// Starts a push/pull that asks a suspect or dead member to refute. Sends only the local member's and the target's
-  /// states, because with the whole table each challenge would cost as much as a join.
+  /// Starts a challenge: a push/pull that asks a suspect or dead member to refute. Sends only the local member's and
+  /// the target's states, because with the whole table each challenge would cost as much as a join.
   mutating func openChallenge(to member: Member, isRepeat: Bool) {
     let challenged = exchanges.values.compactMap { if case .challenge(let name, _) = $0 { name } else { nil } }
     guard challenged.count < Limits.challengeExchanges, !challenged.contains(member.name) else { return }
@@ -44,6 +51,7 @@ extension Swim {
     emit(.openPushPull(exchange, to: address, state))
   }
 
+  /// Registers a pending exchange and returns its new ID.
   mutating func nextExchange(_ purpose: ExchangePurpose) -> OutgoingExchange {
     lastExchange += 1
     let exchange = OutgoingExchange(number: lastExchange)
@@ -75,10 +83,14 @@ extension Swim {
     }
   }
 
-  /// Handles the response to a challenge.
+  /// Handles the response to a challenge of the member `name`.
   ///
-  /// A member responds before it merges, so its refutation comes with a second exchange. Only its own state is merged:
-  /// it suspects every member that it cannot reach, and each of those would be challenged in turn.
+  /// The challenged member builds its response before it merges the request, so the first response cannot contain its
+  /// refutation. The challenge is therefore repeated once.
+  ///
+  /// Only the challenged member's entry in the response is merged. That member may be cut off from others and suspect
+  /// them all. If those entries were merged, the local member would suspect them too, and the application would
+  /// challenge each of them in turn.
   private mutating func handleChallengeResponse(_ name: String, _ state: PushPull, isRepeat: Bool) {
     let targetState = PushPull(isJoin: false, states: state.states.filter { $0.name == name })
     guard merge(targetState, with: nil), !isRepeat, let member = suspectOrDeadMember(name) else { return }
@@ -101,6 +113,8 @@ extension Swim {
 
   /// Merges a peer's state. Returns false and merges nothing if the protocol versions are incompatible or the local
   /// member has left.
+  ///
+  /// - Parameter address: the peer's address, used only to report a version mismatch; nil to report it without one.
   mutating func merge(_ remote: PushPull, with address: Address?) -> Bool {
     guard phase != .left else {
       ignore(.leaving)
@@ -140,6 +154,7 @@ extension Swim {
   /// A single incompatible member fails the whole push/pull. That is memberlist's rule, and all members of a cluster
   /// must apply the same one.
   private func versionMismatch(with remote: PushPull) -> String? {
+    // Start with the widest version ranges, and narrow them to those that every alive member supports.
     var common = Versions(0, 255, 0, 0, 255, 0)
     for state in remote.states where state.state == .alive {
       if let versions = state.versions { common.intersect(with: versions) }
@@ -151,8 +166,8 @@ extension Swim {
       (name: $0.name, address: $0.address, versions: $0.versions)
     }
     let incompatible = (remoteMembers + localMembers).filter { !common.contains($0.versions) }
-    // One incompatible member can make all members fail the check, so prefer to name one that is incompatible with the
-    // local member.
+    // One member with an unusual range can narrow `common` so much that every member fails the check. To name the real
+    // cause, prefer a member that is incompatible with the local member.
     guard let culprit = incompatible.first(where: { !$0.versions.isCompatible(me.versions) }) ?? incompatible.first
     else { return nil }
     return

@@ -1,9 +1,11 @@
 import Clockwork
 
-// Handles alive, suspect and dead messages about the local member. They come from other members, or are left over from
-// before the local member restarted.
+// Handles alive, suspect and dead messages about the local member (`me`). They come from other members, or are left
+// over from before the local member restarted.
 
 extension Swim {
+  /// Handles an alive message about the local member. Refutes it if it has a higher incarnation than the local one, or
+  /// the same incarnation with different contents.
   mutating func apply(localAlive message: Alive) {
     guard phase == .running else { return ignore(.leaving) }
     guard message.address == me.address else { return reportLocalNameConflict(message.address) }
@@ -22,8 +24,8 @@ extension Swim {
 
   /// Sends the current alive message to an accuser whose suspect or dead message was already refuted.
   ///
-  /// The accuser missed the refutation, and its broadcast may have ended. A memberlist node sends nothing here, so the
-  /// accuser declares it dead when the suspicion times out.
+  /// The accuser evidently missed the refutation, which may no longer be gossiped. Without this reply, which memberlist
+  /// does not send, the accuser would declare the local member dead when its suspicion timed out.
   private mutating func resendRefutation(_ accuser: String, at source: Address?) {
     ignore(.oldIncarnation)
     guard let source, isMember(accuser, at: source) else { return }
@@ -44,6 +46,7 @@ extension Swim {
     broadcast(.alive(localAliveMessage), about: me.name)
   }
 
+  /// Raises the local incarnation number above both its current value and `incarnation`. Returns false on overflow.
   private mutating func incrementIncarnation(above incarnation: UInt32) -> Bool {
     let (next, overflow) = max(incarnation, me.incarnation).addingReportingOverflow(1)
     if !overflow { me.incarnation = next }
@@ -57,11 +60,12 @@ extension Swim {
     emit(.event(.nameConflict(name: me.name, existing: me.address, conflicting: conflicting)))
   }
 
-  /// Schedules an attempt to reclaim the local member's name, which a peer lists as suspect or dead at the address that
-  /// it had before a restart.
+  /// Schedules an attempt to reclaim the local member's name. Called when the local member has restarted at a new
+  /// address, and a peer still lists the name at the old address, in `state`.
   ///
-  /// Peers reject alive messages from the new address until the old one has been dead for `deadNodeReclaimTime`. They
-  /// do not know the new address either, so they cannot report when that time has passed.
+  /// Peers reject alive messages from the new address until the old one has been dead for
+  /// `Configuration.deadNodeReclaimTime`. They do not store the new address either, so they cannot notify the local
+  /// member when that time has passed. It has to try again on a timer.
   mutating func scheduleNameReclaim(remoteState state: MemberState) {
     guard state == .dead || state == .suspect, phase == .running, !isNameReclaimScheduled,
       configuration.deadNodeReclaimTime > .zero

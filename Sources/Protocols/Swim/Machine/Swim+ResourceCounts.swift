@@ -6,7 +6,9 @@ extension Swim {
     package var tombstones = 0
     package var broadcasts = 0
     package var timers = 0
+    /// The number of pending pings sent on behalf of other members' indirect probes.
     package var relays = 0
+    /// The number of pending requests on outgoing TCP streams.
     package var exchanges = 0
 
     package init() {}
@@ -23,7 +25,7 @@ extension Swim {
     return counts
   }
 
-  /// The total number of broadcasts ever queued. Each is sent at most `transmitLimit` times.
+  /// The total number of broadcasts ever queued. Each is sent at most `Swim.transmitLimit` times.
   package var totalBroadcasts: Int { Int(broadcastQueue.lastID) }
 
   /// Preloads the member table without emitting events or broadcasts, so that a simulation of thousands of members can

@@ -17,8 +17,8 @@ extension Swim {
     }
   }
 
-  /// Adds a new member to the table. An unknown member counts as dead at incarnation 0, so an alive message with
-  /// incarnation 0 is stale.
+  /// Adds a new member to the table. Incarnation numbers start at 1, so a message with incarnation 0 is ignored as
+  /// stale.
   private mutating func addMember(_ message: Alive) {
     guard message.incarnation > 0 else { return ignore(.oldIncarnation) }
     guard table.count < Limits.members else { return ignore(.tableFull) }
@@ -65,8 +65,8 @@ extension Swim {
     }
   }
 
-  /// Returns whether another address may reclaim the name of `known`: it has left, or has been dead for longer than a
-  /// nonzero `deadNodeReclaimTime`.
+  /// Returns whether a process at another address may take the name of the member `known`. It may if that member has
+  /// left, or has been dead for longer than a nonzero `deadNodeReclaimTime`.
   private func canReclaimName(_ known: Member) -> Bool {
     switch known.state {
     case .left: true

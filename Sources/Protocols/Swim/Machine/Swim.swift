@@ -49,31 +49,38 @@ package struct Swim: Sendable {
   var localHealth: LocalHealthMultiplier
   var generator: SplitMix64
 
+  /// The probe in progress, if any.
   var probe: Probe?
   /// Whether the next probe became due while the current one was still running.
   var probeIsOverdue = false
   /// The pings relayed for other members' indirect probes, by the sequence number of the relayed ping.
   var relays: [UInt32: RelayedPing] = [:]
+  /// The sequence number of the latest ping.
   var lastSequence: UInt32 = 0
   var lastSuspicionID: UInt64 = 0
+  /// The pending requests on TCP streams that the local member opened, each with the reason for it.
   var exchanges: [OutgoingExchange: ExchangePurpose] = [:]
   var lastExchange: UInt64 = 0
   var joinState = JoinState()
   var gossipIsScheduled = false
   var lastGossip = Instant.zero
+  /// The last time that another process was reported to be using the local member's name.
   var localConflictReportedAt: Instant?
-  /// The last time that an ack carried a dead message about the sender of the ping.
+  /// The last time that the local member notified the sender of a ping that it is listed as dead or left. Used to
+  /// rate-limit those notices.
   var deadNoticeSentAt: Instant?
   var isNameReclaimScheduled = false
   var versionMismatchReportedAt: Instant?
+  /// The last time that a stall or event loop lag raised the local health multiplier.
   var lagCountedAt: Instant?
 
-  /// The time of the current input on the shell's clock. `time` is the same moment on the `StallClock`, which timers
-  /// use.
+  /// The time of the current input on the shell's clock.
   var now = Instant.zero
+  /// The time of the current input on the `StallClock`, which excludes stalls. Timers use this time.
   var time: Instant { clock.time }
   /// The caller's effects array, swapped in for the duration of `handle`.
   private var effects: [Effect] = []
+  /// The deadline that the shell's timer is set to, or nil if that timer is not running.
   private var lastWake: Instant?
 
   /// Creates an idle state machine, which the `.start` input starts.
@@ -225,8 +232,8 @@ extension Swim {
     timers = kept
   }
 
-  /// Returns whether the probe, relay, exchange, suspicion or join round that a timer belongs to is still pending.
-  /// Other timers are always kept.
+  /// Returns false if `timer` is obsolete, because the probe, relayed ping, TCP request, suspicion or join round that
+  /// it belongs to has ended. Returns true for all other timers.
   private func isPending(_ timer: Timer) -> Bool {
     switch timer {
     case .probeTimeout(let sequence), .probeDeadline(let sequence): probe?.sequence == sequence

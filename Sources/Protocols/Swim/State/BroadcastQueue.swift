@@ -17,18 +17,21 @@ struct BroadcastQueue: Sendable {
   }
 
   private var items: [UInt64: Item] = [:]
+  /// The ID of the queued item about each member, by member name.
   private var ids: [String: UInt64] = [:]
-  /// The buckets, indexed by transmit count. Each tier is sorted by message size, longest first.
+  /// The send order. `tiers[n]` holds the buckets of the items that have been sent n times, longest messages first.
   private var tiers: [[SizeBucket]] = []
   /// The ID of the newest item, which is also the number of items ever queued.
   private(set) var lastID: UInt64 = 0
 
-  /// The total size of the queued messages in a compound packet, including their length fields.
+  /// The total size that the queued messages would have as parts of a compound packet, including each part's length
+  /// field.
   private(set) var byteCount = 0
 
   var isEmpty: Bool { items.isEmpty }
   var count: Int { items.count }
 
+  /// Returns whether a message about the member `name` is queued.
   func contains(_ name: String) -> Bool { ids[name] != nil }
 
   /// Queues a message about the member `name`, replacing any earlier message about it.
@@ -111,6 +114,7 @@ struct BroadcastQueue: Sendable {
     return low
   }
 
+  /// Returns the index of `id` in the sorted array `ids`, or the index at which to insert it.
   private static func position(of id: UInt64, in ids: [UInt64]) -> Int {
     var low = 0
     var high = ids.count

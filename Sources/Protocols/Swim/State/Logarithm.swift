@@ -17,8 +17,8 @@ enum Logarithm {
 
   /// Returns the natural logarithm of a number ≥ 1, accurate to about 1e-15.
   ///
-  /// Splits the number into its exponent and significand m, and uses ln m = 2 artanh((m − 1) / (m + 1)). Each term of
-  /// that series is at most a ninth of the previous one.
+  /// Writes the number as m × 2^e, so that its logarithm is e × ln 2 + ln m. With r = (m − 1) / (m + 1), ln m is 2
+  /// artanh(r) = 2 (r + r³/3 + r⁵/5 + …). Each term is at most a ninth of the previous one, so 21 terms suffice.
   static func natural(_ number: Double) -> Double {
     precondition(number >= 1 && number.isFinite, "no logarithm of \(number) is needed here")
     let ratio = (number.significand - 1) / (number.significand + 1)
@@ -31,5 +31,6 @@ enum Logarithm {
     return Double(number.exponent) * 0.693_147_180_559_945_3 + 2 * sum
   }
 
+  /// Returns the base-10 logarithm of a number ≥ 1. The divisor is ln 10.
   static func base10(_ number: Double) -> Double { natural(number) / 2.302_585_092_994_045_7 }
 }

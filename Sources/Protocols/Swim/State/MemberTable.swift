@@ -18,13 +18,13 @@ struct MemberTable: Sendable {
       set { rareFields.suspicion = newValue }
     }
 
-    /// The last time that a name conflict was reported for this member. `datagramLossReportedAt` is the same for UDP
-    /// loss.
+    /// The last time that a name conflict was reported for this member.
     var conflictReportedAt: Instant? {
       get { rareFields.conflictReportedAt }
       set { rareFields.conflictReportedAt = newValue }
     }
 
+    // The last time that this member was reported to be reachable over TCP but not over UDP.
     var datagramLossReportedAt: Instant? {
       get { rareFields.datagramLossReportedAt }
       set { rareFields.datagramLossReportedAt = newValue }
@@ -52,7 +52,9 @@ struct MemberTable: Sendable {
 
   private(set) var entries: [Entry] = []
   private var indexByName: [String: Int] = [:]
+  /// The index in `entries` of the next member to probe.
   private var probeIndex = 0
+  /// The number of members in each state, indexed by the raw value of `MemberState`.
   private var counts = [0, 0, 0, 0]
 
   var count: Int { entries.count }
@@ -123,8 +125,10 @@ struct MemberTable: Sendable {
     for (index, entry) in entries.enumerated() { indexByName[entry.member.name] = index }
   }
 
-  /// Returns up to `count` distinct random members that satisfy `isEligible`. A large table is sampled at random, and
-  /// scanned in full only if too many samples are rejected.
+  /// Returns up to `count` distinct random members that satisfy `isEligible`.
+  ///
+  /// If the table is much larger than `count`, a few random indices per wanted member are tried first. The whole table
+  /// is scanned only if it is small or those tries find too few eligible members.
   func randomMembers(_ count: Int, using generator: inout SplitMix64, where isEligible: (Member) -> Bool) -> [Member] {
     var chosen: [Int] = []
     if entries.count > 8 * count {

@@ -1,11 +1,12 @@
 import Clockwork
 
-/// The clock that the `Swim` timers run on: the I/O shell's clock minus the time during which this process was stalled.
+/// The clock that the `Swim` timers run on: the time that the I/O shell (the caller of `Swim.handle`) passes in, minus
+/// the time during which this process was stalled.
 ///
 /// If the earliest timer is overdue by more than `tolerance`, the process was suspended or starved of CPU, and the acks
-/// that it waited for may be unread in its sockets. The clock then advances only to `tolerance` before that timer. This
-/// happens once per deadline: a timer that is late again fires, so that a process that is always slow still makes
-/// progress.
+/// that it waited for may be unread in its sockets. The clock then advances only to `tolerance` before that timer's
+/// deadline, which gives the process time to read them before the timer fires. Each deadline is postponed only once: a
+/// timer that is late again fires, so that a process that is always slow still makes progress.
 struct StallClock: Sendable {
   let tolerance: Duration
   private(set) var time = Instant.zero

@@ -8,8 +8,10 @@ struct Suspicion: Sendable {
   private let start: Instant
   private let minTimeout: Duration
   private let maxTimeout: Duration
+  /// The number of confirmations at which the timeout reaches `minTimeout`.
   private let expectedConfirmations: Int
-  /// The members that suspect the target. The first one raised the suspicion and does not count as a confirmation.
+  /// The names of the members that suspect this member. The first one raised the suspicion, and each later one is a
+  /// confirmation.
   private(set) var accusers: [String]
 
   /// Starts a suspicion raised by `accuser`.
@@ -20,6 +22,9 @@ struct Suspicion: Sendable {
     self.id = id
     self.start = start
     accusers = [accuser]
+    // These are memberlist's formulas. No confirmations are expected if the cluster, without the suspect and the first
+    // accuser, has too few members to send them. The minimum timeout is probeInterval × suspicionMultiplier × max(1,
+    // log10(clusterSize)), with the last factor rounded down to thousandths.
     let expected = configuration.suspicionMultiplier - 2
     expectedConfirmations = clusterSize - 2 < expected ? 0 : max(expected, 0)
     let scale = max(1, Logarithm.base10(Double(max(1, clusterSize))))
@@ -40,6 +45,7 @@ struct Suspicion: Sendable {
 
   var deadline: Instant { start + timeout }
 
+  /// The current timeout, which falls from `maxTimeout` to `minTimeout` with the logarithm of the confirmation count.
   private var timeout: Duration {
     guard expectedConfirmations > 0 else { return minTimeout }
     let fraction = Logarithm.natural(Double(accusers.count)) / Logarithm.natural(Double(expectedConfirmations + 1))

@@ -3,20 +3,35 @@ import Clockwork
 /// An action that the `Swim` state machine has scheduled. Timers are not canceled individually: the handler of an
 /// obsolete timer ignores it when it fires.
 enum Timer: Sendable, Equatable {
+  /// Starts the next periodic probe.
   case probe
+  /// Ends the wait for a direct ack to the probe with this sequence number, and starts the indirect probe.
   case probeTimeout(UInt32)
+  /// Ends the probe with this sequence number.
   case probeDeadline(UInt32)
+  /// Times out the ping with this sequence number, which was sent on behalf of another member's indirect probe.
   case relay(UInt32)
+  /// Runs the next gossip round.
   case gossip
+  /// Starts the next periodic push/pull.
   case pushPull
+  /// Times out a push/pull that the local member started.
   case exchange(Swim.OutgoingExchange)
+  /// Declares the named suspect dead, if the suspicion with this ID still stands.
   case suspicion(name: String, id: UInt64)
+  /// Runs the next round of join attempts, unless a timer with a later `generation` has replaced this one.
   case join(generation: UInt64)
+  /// Starts the next periodic attempt to reconnect to dead members.
   case redial
+  /// Reconnects again to a member that responded but is still listed as dead.
   case retryRedial(name: String, address: Swim.Address, triesLeft: Int)
+  /// Repeats the `MemberEvent.joinFailing` event, if the run of failures numbered `series` has not ended.
   case reportJoinFailure(series: UInt64)
+  /// Tries again to take back the local member's name, which peers list at its address from before a restart.
   case reclaimName
+  /// Checks whether the graceful leave is complete.
   case leave
+  /// Drops long-dead and long-left members from the member list.
   case housekeeping
 }
 
@@ -49,6 +64,7 @@ struct TimerQueue: Sendable {
     }
   }
 
+  /// Removes and returns the earliest timer if it is due at `now`, and otherwise returns nil.
   mutating func pop(until now: Instant) -> Timer? {
     guard let first = heap.first, first.deadline <= now else { return nil }
     heap.swapAt(0, heap.count - 1)
@@ -71,7 +87,7 @@ struct TimerQueue: Sendable {
   }
 
   /// Whether the heap has grown enough that obsolete timers should be dropped with `compact`. Every refuted suspicion
-  /// leaves one behind, and forged messages can cause thousands of those per second.
+  /// leaves an obsolete timer in the heap, and forged messages can cause thousands of those per second.
   var needsCompaction: Bool { heap.count > compactionThreshold }
 
   /// Drops the timers for which `isPending` returns false. The next threshold is twice the remaining count, so that

@@ -1,7 +1,9 @@
 import Clockwork
 
-/// The tombstones of dead and left members that were removed from the member table. A member stays listed for an hour
-/// after it died or left. A dead member is then kept unlisted, so that it can be redialed indefinitely.
+/// The records of dead and left members that were removed from the member table.
+///
+/// For an hour after a member died or left, its tombstone is listed: it appears in `Swim.members(at:)`. A dead member's
+/// tombstone is then kept unlisted, so that attempts to reconnect to it can continue indefinitely.
 struct Tombstones: Sendable {
   private struct Entry: Sendable {
     var member: Member
@@ -15,7 +17,7 @@ struct Tombstones: Sendable {
   private var entries: [Entry] = []
   private var indexByName: [String: Int] = [:]
   /// The insertion order, oldest first, which lets eviction find the oldest entry without a scan. Removal is lazy: the
-  /// record of a removed member stays here, with an `sequence` that matches no entry.
+  /// record of a removed member stays here, with a `sequence` that matches no entry.
   private var insertionOrder: [(name: String, sequence: UInt64)] = []
   /// The head of the `insertionOrder` queue. The records before this index have been consumed.
   private var head = 0
@@ -55,7 +57,7 @@ struct Tombstones: Sendable {
   }
 
   /// Stops listing the members that died or left before `cutoff`, and returns them. Left members are removed, and dead
-  /// members are kept for redialing.
+  /// members are kept for reconnect attempts.
   mutating func unlist(endedBefore cutoff: Instant) -> [Member] {
     var expired: [Member] = []
     for index in entries.indices.reversed() where entries[index].isListed && entries[index].member.since < cutoff {
@@ -73,8 +75,9 @@ struct Tombstones: Sendable {
 
   /// Returns a random dead member, biased toward the most recently added.
   ///
-  /// Picks a window of the last 1, 2, 4 … or 256 dead members with equal probability, then a member within it. Members
-  /// that were partitioned away together are added together, but their number is unknown.
+  /// The aim is to find the members that a recent partition cut off. They are the newest tombstones, but their number
+  /// is unknown. So this picks a window of the last 1, 2, 4 … or 256 dead members with equal probability, then a member
+  /// within it.
   func recentDead(using generator: inout SplitMix64) -> Member? {
     let windowSize = 1 << Int.random(in: 0...Self.maxWindowExponent, using: &generator)
     var recent: [Member] = []
@@ -86,6 +89,7 @@ struct Tombstones: Sendable {
     return recent.randomElement(using: &generator)
   }
 
+  /// Consumes `insertionOrder` up to the oldest record that is not stale, and returns that member's index in `entries`.
   private mutating func popOldest() -> Int? {
     while head < insertionOrder.count {
       let (name, sequence) = insertionOrder[head]

@@ -1,16 +1,18 @@
-/// memberlist's framing of an AES-GCM encrypted message: `version u8 | nonce 12 | ciphertext | tag 16`. The caller
-/// performs the encryption itself.
+/// memberlist's framing of an AES-GCM encrypted message: a version byte, a 12-byte nonce, the ciphertext and a 16-byte
+/// tag. The caller performs the encryption itself.
 ///
-/// A datagram is one such frame. On a stream, the frame follows a 5-byte header: the type byte `0A` and the 4-byte
-/// frame length. The additional authenticated data is that header, if any, followed by the label.
+/// A datagram is one such frame. On a stream, the frame follows a 5-byte header: the type byte 0x0A and the 4-byte
+/// frame length. The additional authenticated data is that header, if any, followed by the cluster's label (see
+/// `LabelHeader`).
 package enum EncryptionFrame {
   package static let nonceBytes = 12
   package static let tagBytes = 16
   package static let versionBytes = 1
   /// The number of bytes that a version 1 frame adds to a message. Only version 1 is sent.
   package static let overheadBytes = versionBytes + nonceBytes + tagBytes
-  /// The frame versions. Version 0 pads the plaintext to a multiple of 16 bytes (PKCS#7); version 1 does not.
+  /// The frame version that pads the plaintext to a multiple of 16 bytes (PKCS#7).
   package static let paddedVersion: UInt8 = 0
+  /// The frame version without padding.
   package static let unpaddedVersion: UInt8 = 1
   package static let streamHeaderBytes = 5
 
@@ -28,8 +30,8 @@ package enum EncryptionFrame {
     return (version, nonce..<ciphertext, ciphertext..<tag, tag..<bytes.endIndex)
   }
 
-  /// Returns the stream header, `0A` and the frame length, for a version 1 frame that holds `messageBytes` of
-  /// plaintext.
+  /// Returns the stream header, the type byte and the big-endian frame length, for a version 1 frame that holds
+  /// `messageBytes` of plaintext.
   package static func streamHeader(messageBytes: Int) -> [UInt8] {
     let length = UInt32(messageBytes + overheadBytes)
     return [MessageType.encrypt.rawValue] + (0..<4).map { UInt8(truncatingIfNeeded: length >> (24 - 8 * UInt32($0))) }

@@ -26,6 +26,7 @@ extension LZW {
       prefixCode = Int(byte)
     }
     codes.write(prefixCode, width: table.width)
+    // The decoder allocates a code after the last data code too, so do the same to keep the code widths in step.
     if !table.allocateCode() {
       codes.write(clearCode, width: maxCodeWidth)
       table.reset()
@@ -60,11 +61,13 @@ extension LZW {
 
   /// The encoder's dictionary, which maps a prefix code and the next byte to a code.
   ///
-  /// It is an open-addressing hash table with a load factor of at most 1/4. An entry holds a 20-bit key and a 12-bit
-  /// code. Zero marks an empty slot, because no dictionary entry has code 0.
+  /// It is an open-addressing hash table with a load factor of at most 1/4. An entry holds the key (a 12-bit prefix
+  /// code and the byte) in its upper 20 bits, and the code in its lower 12. Zero marks an empty slot, because no
+  /// dictionary entry has code 0.
   private struct CodeTable {
     private static let slotCount = 1 << 14
     private var entries = [UInt32](repeating: 0, count: slotCount)
+    /// The current code width in bits.
     private(set) var width = 9
     private(set) var lastCode = endCode
 

@@ -1,6 +1,6 @@
 /// The LZW variant that memberlist uses for compression: 8-bit literals and codes of 9 to 12 bits, packed least
-/// significant bit first. Code 256 clears the table and 257 ends the data. There is no early change of the code width
-/// (as in GIF, unlike TIFF).
+/// significant bit first. Code 256 clears the table and 257 ends the data. The code width grows as in GIF, not one code
+/// earlier as in TIFF.
 enum LZW {
   static let clearCode = 256
   static let endCode = 257
@@ -50,12 +50,16 @@ enum LZW {
     }
   }
 
-  /// The decoder's dictionary, which stores each entry as a prefix code, a last byte and a length. `defined` is one
-  /// past the last defined code. It differs from `next` before the first entry is defined and when the table is full.
+  /// The decoder's dictionary, which stores each entry as a prefix code, a last byte and a length.
   private struct Table {
+    /// The current code width in bits.
     private(set) var width = 9
+    /// The code that the next `append` defines. It starts one below the first free code, 258, because the first
+    /// `append` after a reset has no previous code to extend and defines nothing.
     private var next = 257
+    /// One past the highest code that is defined.
     private var defined = 258
+    /// The code that was decoded last; nil after a reset and while the dictionary is full.
     private var previous: Int?
     private var prefixes = [UInt16](repeating: 0, count: tableSize)
     private var suffixes = [UInt8](repeating: 0, count: tableSize)
@@ -75,6 +79,8 @@ enum LZW {
       if code < 256 || code < defined {
         if let previous { define(previous, last: firstByte(of: code)) }
       } else if code == next, let previous {
+        // The encoder used the entry that is only now being defined. Its bytes are those of the previous code followed
+        // by their own first byte.
         define(previous, last: firstByte(of: previous))
       } else {
         return false
@@ -84,6 +90,7 @@ enum LZW {
       next += 1
       if next == 1 << width {
         if width == 12 {
+          // The dictionary is full, so no entries are added until the next clear code.
           previous = nil
           next -= 1
         } else {

@@ -1,5 +1,6 @@
-/// memberlist's label header, `F4 | length u8 | label`, which identifies the cluster that traffic belongs to. It is
-/// sent unencrypted before every datagram and, by the connecting side only, at the start of a stream.
+/// memberlist's label header: the type byte 0xF4, a length byte, and the label, which identifies the cluster that
+/// traffic belongs to. It is sent unencrypted before every datagram and, by the connecting side only, at the start of a
+/// stream.
 package enum LabelHeader {
   package static func byteCount(of label: [UInt8]) -> Int { label.isEmpty ? 0 : 2 + label.count }
 
@@ -10,7 +11,7 @@ package enum LabelHeader {
   }
 
   /// Splits `bytes` into the label and the remaining bytes. The label is empty if there is no header. The caller must
-  /// drop a packet whose label differs from its own.
+  /// drop the packet if this label differs from the one configured for its cluster.
   package static func split(
     _ bytes: ArraySlice<UInt8>
   ) throws(WireError) -> (label: ArraySlice<UInt8>, rest: ArraySlice<UInt8>) {

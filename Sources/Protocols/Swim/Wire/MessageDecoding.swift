@@ -5,6 +5,7 @@ extension MessagePackReader {
   mutating func uint32() throws(WireError) -> UInt32 { UInt32(try unsigned(upTo: UInt64(UInt32.max))) }
   mutating func port() throws(WireError) -> UInt16 { UInt16(try unsigned(upTo: UInt64(UInt16.max))) }
 
+  /// Reads an integer that is a count or length, and throws `.tooLarge` if it exceeds `limit`.
   mutating func count(upTo limit: Int) throws(WireError) -> Int {
     let start = position
     let count = try unsigned(upTo: UInt64(Int64.max))
@@ -12,8 +13,8 @@ extension MessagePackReader {
     return Int(count)
   }
 
-  /// Reads a version vector, or nil if it is empty. Rejects a vector of 1 to 5 bytes, which crashes memberlist 0.2.2,
-  /// so that one is never gossiped to other members.
+  /// Reads a member's six protocol version bytes, or nil if the field is empty. Rejects a field of 1 to 5 bytes,
+  /// because gossiping it on would crash members that run memberlist 0.2.2.
   mutating func versions() throws(WireError) -> Versions? {
     let start = position
     guard let bytes = try data(), !bytes.isEmpty else { return nil }
@@ -114,7 +115,8 @@ extension MessagePackReader {
   /// Reads one member state of a push/pull. Returns a failure for a state that is well-formed but has invalid values,
   /// so that the caller can skip it and read the next one.
   ///
-  /// A missing name throws instead: a nameless state can be encoded in one byte, so a stream could hold millions.
+  /// A state without a name is not skipped but fails the whole message. Such a state can be encoded in a single byte
+  /// (an empty map), so a peer could otherwise make the decoder skip a huge number of them at little cost to itself.
   ///
   /// - Throws: `WireError` if the rest of the stream cannot be parsed, or if the name is missing.
   mutating func pushPullState() throws(WireError) -> Result<PushPull.State, WireError> {
@@ -158,6 +160,7 @@ extension MessagePackReader {
     try fields(["Algo", "Buf"]) { (reader, field) throws(WireError) in
       if field == 0 { algorithm = try reader.unsigned(upTo: 255) } else { compressed = try reader.data() ?? [] }
     }
+    // Algorithm 0 is LZW, the only one that memberlist defines.
     guard algorithm == 0 else { throw WireError(.unknownCompression, at: start) }
     let ratioLimit = max(Swim.Limits.decompressionAllowance, Swim.Limits.decompressionRatio * compressed.count)
     let decompressed = try LZW.decompress(compressed, limit: min(limit, ratioLimit))

@@ -146,11 +146,12 @@ extension PushPull.State {
 }
 
 extension MessagePackWriter {
+  /// Writes a member's application metadata, or nil if it is empty.
   fileprivate mutating func meta(_ meta: [UInt8]) {
     if meta.isEmpty { null() } else { raw(meta) }
   }
 
-  /// Writes six version bytes or nil, because memberlist 0.2.2 crashes on a vector of 1 to 5 bytes.
+  /// Writes all six version bytes, or nil if there are none. memberlist 0.2.2 would crash on a field of 1 to 5 bytes.
   fileprivate mutating func versions(_ versions: Versions?) {
     if let versions { raw(versions.bytes) } else { null() }
   }

@@ -1,10 +1,20 @@
 /// A lenient msgpack decoder. It accepts integers of any width, treats raw, str and bin alike, and allows nil values,
 /// unknown keys, and arrays in place of maps. Every length is checked against the available bytes before any
 /// allocation.
+///
+/// Each value starts with a marker byte that gives its format:
+/// - 00-7f, e0-ff: the byte is itself a positive or negative integer.
+/// - 80-8f, 90-9f, a0-bf: a map, array or str whose length is in the low bits.
+/// - c0: nil. c2, c3: false, true. ca, cb: a float of 4 or 8 bytes.
+/// - cc-cf, d0-d3: an unsigned or signed integer of 1, 2, 4 or 8 bytes.
+/// - c4-c6, d9-db, c7-c9: a bin, str or ext with a length field of 1, 2 or 4 bytes.
+/// - d4-d8: an ext of 1, 2, 4, 8 or 16 bytes. Every ext has a type byte before its data.
+/// - dc-dd, de-df: an array or map with a length field of 2 or 4 bytes.
 struct MessagePackReader {
   let bytes: [UInt8]
   var position: Int
   private let end: Int
+  /// The number of values in unknown fields that may still be skipped, which bounds the work that a message can cause.
   private var skipBudget = Swim.Limits.skippedValues
 
   init(_ bytes: [UInt8], from start: Int = 0, to end: Int? = nil) {
@@ -85,6 +95,7 @@ struct MessagePackReader {
     case 0xd0...0xd3:
       let width = 1 << Int(marker - 0xd0)
       value = try integer(width)
+      // Reject a negative value, whose sign bit is set.
       guard value >> UInt64(8 * width - 1) == 0 else { throw WireError(.outOfRange, at: start) }
     case 0xe0...0xff: throw WireError(.outOfRange, at: start)
     default: throw WireError(.wrongKind(marker), at: start)
@@ -93,6 +104,7 @@ struct MessagePackReader {
     return value
   }
 
+  /// Reads a Boolean. Also accepts the integers 0 and 1, and reads a msgpack nil as false.
   mutating func bool() throws(WireError) -> Bool {
     let start = position
     let marker = try byte()
@@ -110,6 +122,7 @@ struct MessagePackReader {
     return Array(bytes[position..<position + count])
   }
 
+  /// Reads a map key and returns its index in `names`, or nil if it is unknown or not a string.
   private mutating func key(among names: [StaticString]) throws(WireError) -> Int? {
     guard position < end else { throw WireError(.truncated, at: end) }
     switch bytes[position] {
@@ -143,6 +156,7 @@ struct MessagePackReader {
     return position - count..<position
   }
 
+  /// Skips one value of any type, including the values nested in it.
   private mutating func skip(depth: Int = 0) throws(WireError) {
     let start = position
     guard depth <= Swim.Limits.skippedNestingDepth, skipBudget > 0 else { throw WireError(.tooDeep, at: start) }
@@ -186,8 +200,10 @@ struct MessagePackReader {
     return bytes[position]
   }
 
+  /// Reads a length field of `width` bytes.
   private mutating func length(_ width: Int) throws(WireError) -> Int { Int(try integer(width)) }
 
+  /// Reads a big-endian unsigned integer of `width` bytes.
   private mutating func integer(_ width: Int) throws(WireError) -> UInt64 {
     guard width <= remaining else { throw WireError(.truncated, at: end) }
     var value: UInt64 = 0

@@ -1,19 +1,23 @@
-/// An encoder for the msgpack dialect that every memberlist version reads: raw strings only, no bin type, and the
-/// shortest encoding of each integer. The caller must write map keys in bytewise order.
+/// An encoder for the msgpack dialect that every memberlist version reads: the original specification, whose one "raw"
+/// type holds both text and binary data, with the shortest encoding of each integer. The caller must write map keys in
+/// bytewise order.
 struct MessagePackWriter {
   var bytes: [UInt8] = []
 
+  /// Writes the header of a map with `count` key-value pairs (fixmap).
   mutating func map(_ count: Int) {
     precondition(count < 16, "a message has \(count) fields; the short map header holds 15")
     bytes.append(0x80 | UInt8(count))
   }
 
+  /// Writes a map key (fixraw).
   mutating func key(_ name: StaticString) {
     precondition(name.utf8CodeUnitCount < 32, "a key longer than the short raw header holds")
     bytes.append(0xa0 | UInt8(name.utf8CodeUnitCount))
     name.withUTF8Buffer { bytes.append(contentsOf: $0) }
   }
 
+  /// Writes an integer as a positive fixint, or as a uint 8, 16, 32 or 64.
   mutating func unsigned(_ value: UInt64) {
     switch value {
     case 0..<0x80: bytes.append(UInt8(value))
@@ -28,6 +32,7 @@ struct MessagePackWriter {
 
   mutating func null() { bytes.append(0xc0) }
 
+  /// Writes a byte string as a fixraw, raw 16 or raw 32.
   mutating func raw(_ value: some Collection<UInt8>) {
     switch value.count {
     case 0..<32: bytes.append(0xa0 | UInt8(value.count))
@@ -37,6 +42,7 @@ struct MessagePackWriter {
     bytes.append(contentsOf: value)
   }
 
+  /// Writes the format byte `marker`, then the low `count` bytes of `value` in big-endian order.
   private mutating func bigEndian(_ value: UInt64, _ marker: UInt8, _ count: Int) {
     bytes.append(marker)
     for index in (0..<count).reversed() { bytes.append(UInt8(truncatingIfNeeded: value >> UInt64(8 * index))) }

@@ -2,6 +2,8 @@ import Checksum
 
 /// The codec for the plaintext of one UDP datagram: messages, optionally wrapped in checksum, compression and compound
 /// layers.
+///
+/// A compound message bundles several messages, its parts: `type u8 | part count u8 | one u16 length per part | parts`.
 package enum Packet {
   /// The result of decoding a datagram. A corrupt part of a compound message does not invalidate the other parts.
   package struct Contents: Sendable, Equatable {
@@ -9,8 +11,9 @@ package enum Packet {
     package var errors: [WireError] = []
   }
 
-  /// The size of a compound message's header. `partLengthBytes` is the size of the length field of each part.
+  /// The size of a compound message's header: the type byte and the part count.
   package static let compoundHeaderBytes = 2
+  /// The size of the length field of each part of a compound message.
   package static let partLengthBytes = 2
 
   /// Encodes a single message as is, or up to `Swim.Limits.compoundParts` messages as a compound message.
@@ -45,7 +48,8 @@ package enum Packet {
 
 private struct PacketDecoder {
   var contents = Packet.Contents()
-  /// The remaining decompression budget. All parts of the datagram share it, so that nesting cannot multiply it.
+  /// The number of bytes that decompression may still produce. All parts of the datagram share this budget, so that
+  /// nesting cannot multiply it.
   private var decompressionBudget = Swim.Limits.decompressedPacketBytes
 
   init() {}
@@ -53,6 +57,7 @@ private struct PacketDecoder {
   mutating func decodeDatagram(_ bytes: [UInt8]) {
     guard bytes.count <= Swim.Limits.incomingPacketBytes else { return recordError(.tooLarge, at: 0) }
     guard bytes.first == MessageType.checksum.rawValue else { return decode(bytes, 0, bytes.count, depth: 0) }
+    // The checksum layer is the type byte, a 4-byte big-endian CRC-32 of the message, and the message.
     guard bytes.count > 5 else { return recordError(.truncated, at: bytes.count) }
     let expectedChecksum = bytes[1..<5].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
     guard bytes[5...].withUnsafeBytes({ checksum_crc32(0, $0.baseAddress, $0.count) }) == expectedChecksum else {
@@ -81,7 +86,7 @@ private struct PacketDecoder {
       case .compound: decodeParts(bytes, start + 1, end, depth: depth + 1)
       case .compress:
         let limit = decompressionBudget
-        // A failed decompression uses up the whole budget, because its cost is unknown.
+        // If decompression throws, the budget stays at zero, because the amount of work done until then is unknown.
         decompressionBudget = 0
         guard limit > 0 else { throw WireError(.tooLarge, at: start) }
         let decompressed = try reader.decompressedBody(limit: limit)

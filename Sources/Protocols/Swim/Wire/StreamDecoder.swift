@@ -4,7 +4,8 @@
 /// stream yields its header and frame, which the caller decrypts and passes to `decode(decrypted:)`.
 package struct StreamDecoder: Sendable {
   package enum Event: Sendable, Equatable {
-    /// The label sent by the connecting peer. It is the first event, and occurs only if `readsLabel` is true.
+    /// The cluster label (see `LabelHeader`) that the connecting peer sent. It is the first event, and occurs only if
+    /// `readsLabel` is true.
     case label([UInt8])
     /// An encrypted message. `frame` is an `EncryptionFrame`, and `header` is the 5 bytes authenticated with it.
     case encrypted(header: [UInt8], frame: [UInt8])
@@ -106,8 +107,9 @@ package struct StreamDecoder: Sendable {
   }
 }
 
-/// A summary of the member states that were skipped in a push/pull because they had invalid values. They are skipped so
-/// that one bad entry, accepted by some other implementation, cannot keep two members from merging their state.
+/// A summary of the member states that were skipped in a push/pull because they had invalid values. Another
+/// implementation may have accepted such a state, and rejecting the whole message for it would keep the local member
+/// from ever merging with that peer.
 package struct SkippedMembers: Sendable, Equatable {
   package private(set) var count = 1
   /// The error for the first skipped state.
@@ -123,26 +125,34 @@ package struct SkippedMembers: Sendable, Equatable {
 private struct MessageProgress: Sendable {
   private struct PartialPushPull: Sendable {
     var isJoin = false
+    /// The number of member states that the header announces.
     var count = 0
+    /// The size of the application-defined state that follows the member states.
     var userBytes = 0
     var states: [PushPull.State] = []
     var skipped: SkippedMembers?
 
+    /// The number of member states read so far, including skipped ones.
     var readCount: Int { states.count + (skipped?.count ?? 0) }
   }
 
   private var position = 0
   private var members: PartialPushPull?
+  /// Whether a compressed message was received in full and decompressed. From then on, more input cannot cure a
+  /// `.truncated` error.
   private(set) var isDecompressed = false
 
   var skipped: SkippedMembers? { members?.skipped }
 
   init() {}
 
-  /// An estimate of the memory that the decoded states use. The array's capacity is at most twice its count. Names and
-  /// metadata may be separate allocations, which the caller approximates by counting the input bytes.
+  /// An estimate of the memory that the decoded states use. The factor of 2 allows for the array's spare capacity.
+  /// Names and metadata are not included: `StreamDecoder.bufferedBytes` approximates them by adding the size of the
+  /// input.
   var memberBytes: Int { (members?.states.count ?? 0) * 2 * MemoryLayout<PushPull.State>.stride }
 
+  /// Parses `bytes`, which is all input received so far, resuming after the last complete member state. Throws
+  /// `.truncated` if the message is incomplete.
   mutating func read(_ bytes: [UInt8]) throws(WireError) -> StreamMessage {
     if members != nil { return try readMembers(bytes) }
     guard let first = bytes.first else { throw WireError(.truncated, at: 0) }

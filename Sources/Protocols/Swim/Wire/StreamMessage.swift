@@ -3,6 +3,7 @@ package enum StreamMessage: Hashable, Sendable {
   case ping(Ping)
   case ack(Ack)
   case pushPull(PushPull)
+  /// An application-defined payload.
   case user([UInt8])
   /// A human-readable error from a peer that could not read the request.
   case error(String)
@@ -46,6 +47,7 @@ extension PushPull {
     writer.unsigned(UInt64(states.count))
     writer.key("UserStateLen")
     writer.unsigned(UInt64(userState.count))
+    // 96 bytes is an estimate of the encoded size of one member state.
     writer.bytes.reserveCapacity(writer.bytes.count + 96 * states.count + userState.count)
     for state in states { state.write(to: &writer) }
     writer.bytes += userState

@@ -11,16 +11,20 @@ package struct WireError: Error, Hashable, Sendable, CustomStringConvertible {
     /// compound message.
     case misplacedType(UInt8)
     case notAMap
+    /// A msgpack value has the wrong type for its field. The associated value is its first byte.
     case wrongKind(UInt8)
     case outOfRange
+    /// A string is not valid UTF-8.
     case badText
     case badLength
     case badChecksum
     case unknownCompression
     case badCompression
+    /// A compressed message decompresses to zero bytes.
     case emptyExpansion
     case tooLarge
     case tooDeep
+    /// A part of a compound message has a length of zero.
     case emptyPart
     case badLabel
     case badPadding
