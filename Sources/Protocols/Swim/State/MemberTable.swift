@@ -24,7 +24,7 @@ struct MemberTable: Sendable {
       set { rareFields.conflictReportedAt = newValue }
     }
 
-    // The last time that this member was reported to be reachable over TCP but not over UDP.
+    /// The last time that this member was reported to be reachable over TCP but not over UDP.
     var datagramLossReportedAt: Instant? {
       get { rareFields.datagramLossReportedAt }
       set { rareFields.datagramLossReportedAt = newValue }
