@@ -6,45 +6,51 @@ package enum ClientLimits {
 
   /// The maximum size of a response's status line and headers, interim (1xx) responses included.
   static let headBytes = 256 << 10
-  /// The parser limits of the HTTP/1.1 engine, which relays a response that exceeds them to libcurl.
+  /// The parser limits of the built-in HTTP/1.1 engine. A response head that exceeds them is handed over to libcurl's
+  /// parser.
   static let message: HTTPLimits = {
     var limits = HTTPLimits()
     limits.headerBlockBytes = headBytes
     limits.headerFields = 1024
     return limits
   }()
-  /// The maximum number of Digest challenges that a request responds to while the server reports a stale nonce.
+  /// The maximum number of Digest authentication challenges that one request replies to if the server keeps reporting a
+  /// stale nonce.
   static let maxDigestChallenges = 3
   /// How long requests to a host go through libcurl after that host sent a content coding that only libcurl decodes.
   static let unsupportedEncodingTTL: Duration = .seconds(60)
 
   // MARK: Response bodies
 
-  /// The largest body that `fetch` collects when its request sets no limit.
+  /// The maximum size of a body that `HTTPClient.fetch` collects in memory if its request sets no limit.
   package static let collectedBytes = 64 << 20
-  /// The maximum capacity reserved for a body before it arrives, and the typical compression ratio of a page, which is
-  /// used to estimate the decompressed size.
+  /// The maximum buffer capacity that is allocated for a body before it arrives.
   static let reservedBytes = 256 << 10
+  /// The typical compression ratio of a web page, used to estimate the decompressed size of a body.
   static let compressionRatio = 6
   /// The maximum number of bytes of an unwanted body that are read and discarded to keep the connection reusable.
   static let drainedBytes = 64 << 10
-  /// A body is charged to the memory budget in steps of this size.
+  /// The step size in which a growing body is counted against the memory budget (`BodyBudget`).
   package static let chargedBytes = 64 << 10
+  /// The interval at which a full memory budget is checked again while downloads are paused.
   static let budgetPoll: Duration = .milliseconds(20)
+  /// The maximum number of paused downloads that are resumed in one iteration of the event loop.
   static let maxResumesPerIteration = 32
-  /// A body that has not grown by `chargedBytes` for this long counts as stalled, and its exemption from `BodyThrottle`
-  /// passes to a paused body.
+  /// While the memory budget is full, `BodyThrottle` pauses all downloads but one. If that one has not grown by
+  /// `chargedBytes` for this long, it counts as stalled, and another download is resumed.
   static let bodyStall: Duration = .milliseconds(100)
 
   // MARK: Request bodies
 
   /// The largest body that is copied into libcurl and sent with the head. libcurl reads larger bodies in chunks.
   static let copiedBodyBytes = 64 << 10
-  /// The high and low watermarks of an upload's queue.
+  /// The high watermark of an upload's queue, above which the writer should wait.
   static let uploadCongestedBytes = 256 << 10
+  /// The low watermark of an upload's queue, at which a waiting writer is notified.
   static let uploadDrainedBytes = 64 << 10
   static let uploadChunkBytes = 64 << 10
-  /// A smaller request leaves with TCP's initial window (RFC 6928), so it counts as delivered once it is written.
+  /// The size of TCP's initial congestion window (RFC 6928). A request up to this size is transmitted without waiting
+  /// for an acknowledgment, so it counts as delivered as soon as it is written.
   static let initialWindowBytes = 14_600
   /// The range of intervals for polling whether the peer has acknowledged a request body. The kernel has no event for
   /// TCP acknowledgments, so they are polled with backoff.
@@ -52,47 +58,55 @@ package enum ClientLimits {
 
   // MARK: Hosts
 
-  /// The number of cached origins beyond which unused ones are evicted, and the number of candidates examined in each
-  /// eviction pass.
+  /// The number of cached origins beyond which unused ones are evicted.
   static let origins = 4096
+  /// The maximum number of cached origins that are examined in each eviction pass.
   static let originsSwept = 6
   /// How long addresses stay in use after their TTL while they cannot be refreshed (RFC 8767).
   static let staleAddressLifetime: Duration = .seconds(600)
+  /// The delay before retrying a failed DNS refresh.
   static let refreshRetry: Duration = .seconds(2)
   /// How long a DNS lookup waits for a free file descriptor.
   static let lookupDescriptorWait: Duration = .seconds(60)
 
   // MARK: Connections
 
-  /// The maximum number of concurrent dials to a host that has accepted no connection yet. Each dial that completes
-  /// allows one more.
+  /// The maximum number of concurrent dials (connection attempts) to a host that has accepted no connection yet. Each
+  /// dial that completes raises the limit by one.
   static let initialDials = (plain: 8, tls: 2)
   /// The maximum number of concurrent TLS handshakes.
   static let handshakes = 256
-  /// The number of concurrent TLS handshakes that may saturate a CPU, which makes every host look slow.
+  /// The number of concurrent TLS handshakes at which the CPU is presumed saturated. Measured latencies then reflect
+  /// the local load rather than the speed of the hosts.
   static let busyHandshakes = 8
-  /// How long a request may wait for a busy connection instead of dialing a new one: `reuseWaitPerRequest` times the
-  /// event loop's peak number of requests, capped at `maxReuseWait`.
+  /// The factor that sets how long a request may wait for a busy connection instead of dialing a new one. It is
+  /// multiplied by the event loop's peak number of concurrent requests.
   static let reuseWaitPerRequest = (plain: Duration.microseconds(300), tls: Duration.milliseconds(3))
+  /// The upper bound on the wait that is computed from `reuseWaitPerRequest`.
   static let maxReuseWait: Duration = .seconds(5)
-  /// Once a pool has served this many responses per connection, it may dial another one regardless of the expected
-  /// wait.
+  /// Once a connection pool has received this many responses per connection, it may dial another connection even if a
+  /// busy one would soon become free.
   static let responsesPerDial = (plain: 16, tls: 64)
-  /// A dial that takes longer than this stops counting toward the limits above, so that dead hosts do not block others.
+  /// A dial that takes longer than this stops counting toward the limits on concurrent dials and handshakes, so that
+  /// dead hosts do not block others.
   static let slowDial: Duration = .milliseconds(500)
   /// The delay before retrying a dial when the process is out of file descriptors or local ports.
   static let socketRetry: Duration = .milliseconds(50)
+  /// How long an idle keep-alive connection stays open.
   static let idleTimeout: Duration = .seconds(90)
   /// The maximum number of idle connections closed in one iteration of the event loop, because each sends a TLS alert.
   static let maxClosesPerIteration = 256
   /// A connection younger than this is reused even if DNS no longer lists its address, because many hosts rotate their
   /// records.
   static let addressGrace: Duration = .seconds(5)
+  /// The interval at which `HTTPClientConfiguration.isCongested` is polled while requests are held back because the
+  /// consumer of the responses has fallen behind.
   static let congestionPoll: Duration = .milliseconds(5)
-  /// How long pools grow cautiously after congestion, which tends to recur.
+  /// How long connection pools grow cautiously after the consumer was congested, because congestion tends to recur.
   static let congestionCooldown: Duration = .seconds(1)
-  /// Once congestion ends, each poll starts one more request than the previous poll, up to this number. Otherwise the
-  /// responses on all connections would arrive at once.
+  /// The maximum number of held-back requests that start per `congestionPoll`. Once congestion ends, each poll starts
+  /// one more than the previous poll, up to this number. If all started at once, their responses would arrive at once
+  /// too.
   static let startsPerPoll = 256
 
   // MARK: TLS and libcurl

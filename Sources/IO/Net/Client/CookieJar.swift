@@ -10,7 +10,7 @@ import Loop
 package final class CookieJar: CookieSource, @unchecked Sendable {
   /// The headers of the latest response that set cookies. They are parsed lazily, because most jars are never read.
   @exclusivity(unchecked) private var pending: PendingCookies?
-  /// Nil until there is a cookie.
+  /// The parsed cookies; nil until there is one.
   @exclusivity(unchecked) private var store: CookieStore?
 
   package init() {}

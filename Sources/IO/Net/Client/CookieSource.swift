@@ -3,8 +3,9 @@ package import HTTP
 /// A cookie store that supplies the cookies for a request and each of its redirects, and receives the cookies that the
 /// responses set. The client calls it on its event loop.
 package protocol CookieSource: AnyObject, Sendable {
-  /// Stores the cookies in a response's `Set-Cookie` headers.
+  /// Stores the cookies in a response's `Set-Cookie` headers. `context` describes the URL that the response came from.
   func storeCookies(_ headers: HTTPHeaders, from context: @autoclosure () -> CookieOrigin)
-  /// Returns the value of the `Cookie` header for a request, or nil if no cookie applies.
+  /// Returns the value of the `Cookie` header for a request to the URL that `context` describes, or nil if no cookie
+  /// applies.
   func cookieHeader(for context: @autoclosure () -> CookieOrigin) -> [UInt8]?
 }

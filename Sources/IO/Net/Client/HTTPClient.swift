@@ -4,10 +4,11 @@ package import Loop
 
 /// An HTTP client on one event loop, with connection pools, streamed responses, timeouts, redirects and proxies.
 ///
-/// The client owns the components that transfers share, and each `HTTPTransfer` drives itself through them:
-/// `OriginTable` finds its route, `ConnectionSlots` limits concurrency, and one of two engines performs the request.
-/// `HTTP1Engine` handles nearly all requests and `CurlEngine` the rest; callers cannot tell which one ran. A hop is a
-/// single request within a transfer: the first one, a redirect or a resend.
+/// Each request runs as an `HTTPTransfer`, which consists of one or more hops: the initial request, and one more for
+/// each redirect or authentication retry. The client owns the components that all transfers share: `OriginTable` maps a
+/// URL to its `Route` (the origin and the proxy, if any), `ConnectionSlots` limits concurrency, and one of two engines
+/// performs each hop. The built-in `HTTP1Engine` handles nearly all hops and the libcurl-based `CurlEngine` the rest;
+/// callers cannot tell which one ran.
 ///
 /// Guarded by: the event loop's thread; each entry point from another module asserts it.
 package final class HTTPClient: @unchecked Sendable {
@@ -62,8 +63,8 @@ package final class HTTPClient: @unchecked Sendable {
     return statistics
   }
 
-  /// Starts a request whose response is streamed. The callbacks run on the loop, after this returns; `onEnd` is called
-  /// exactly once.
+  /// Starts a request whose response is streamed. The callbacks run on the loop, never before this method returns;
+  /// `onEnd` is called exactly once.
   @discardableResult
   package func start(
     _ request: HTTPClientRequest,
@@ -88,9 +89,9 @@ package final class HTTPClient: @unchecked Sendable {
     return try transfer.takeResponse()
   }
 
-  /// Creates a transfer without starting it. Followed by `run` and `HTTPTransfer.takeResponse`, this is equivalent to
-  /// `fetch`, but the suspended task holds one reference instead of a request and a response, which saves three
-  /// kilobytes of async frames.
+  /// Creates a transfer without starting it. Following this call with `run` and `HTTPTransfer.takeResponse` is
+  /// equivalent to calling `fetch`. The difference is that the suspended task holds only a reference to the transfer
+  /// instead of a request and a response, which makes its async frames three kilobytes smaller.
   package func transfer(
     for request: consuming HTTPClientRequest, observer: (any TransferObserver)? = nil
   ) -> HTTPTransfer {
@@ -103,8 +104,9 @@ package final class HTTPClient: @unchecked Sendable {
       _ = isolation  // Captured so that the closure is isolated like its caller, which saves two enqueues.
       await withUnsafeContinuation { start(transfer, for: .awaiting($0)) }
     } onCancel: {
-      // On the event loop, the transfer stops immediately, so that it cannot acquire a slot freed by another canceled
-      // transfer.
+      // If the task is canceled on the event loop's thread, the transfer is stopped right here rather than in a later
+      // job. Otherwise, when many tasks are canceled together, it could start on a connection slot that another one has
+      // just freed.
       if loop.isCurrent { transfer.failSoon(.cancelled, "cancelled") } else { loop.execute { transfer.cancel() } }
     }
   }
@@ -137,6 +139,7 @@ package final class HTTPClient: @unchecked Sendable {
     transfer.start(for: owner)
   }
 
+  /// Removes a transfer that has ended from `transfers`, and counts its failure, if any.
   func remove(_ transfer: HTTPTransfer, failure: HTTPClientError.Code?) {
     if let failure { errors[failure, default: 0] += 1 }
     let last = transfers.removeLast()
@@ -145,8 +148,9 @@ package final class HTTPClient: @unchecked Sendable {
     last.index = transfer.index
   }
 
-  /// Returns the reason why a hop must not start, or nil if it may. Each hop is checked against the addresses that it
-  /// would connect to.
+  /// Returns the reason why a hop must not start, or nil if it may. The SSRF rules are applied to the resolved
+  /// addresses that the hop would connect to. A request to a cluster member needs `HTTP1Engine`, because only that
+  /// engine verifies the certificate against the member's name.
   func denial(of route: Route, for transfer: HTTPTransfer) -> String? {
     if transfer.request.member != nil, configuration.engines == .libcurl || route.dialed.addresses.all.isEmpty {
       return "the built-in HTTP client cannot connect to this member's address"
@@ -158,8 +162,8 @@ package final class HTTPClient: @unchecked Sendable {
     return transfer.request.isClusterInternal ? nil : configuration.targetGuard?.denial(of: route)
   }
 
-  /// Returns the reason why a transfer must not connect to one address of the host or proxy, or nil if it may. The
-  /// addresses may have changed since the hop started.
+  /// Returns the reason why a transfer must not connect to one address of the host or proxy, or nil if it may. This
+  /// second check is needed because DNS may have returned other addresses since the hop started.
   func denial(of host: String, at address: SocketAddress, for transfer: HTTPTransfer) -> String? {
     if transfer.request.forbidsPrivateAddresses, transfer.request.proxy == nil, PrivateAddresses.contain(address) {
       transfer.request.addressLog?.recordRefusal()

@@ -2,7 +2,8 @@
 package struct HTTPClientConfiguration: Sendable {
   /// The maximum number of in-flight requests to one host and port. Further requests are queued.
   package var maxConnectionsPerHost = 256
-  /// The slots left over when a per-host limit is divided evenly among several clients, which share them.
+  /// The connection slots that this client shares with others. When a per-host limit does not divide evenly among
+  /// several clients, they borrow the remaining slots from here, in addition to their own `maxConnectionsPerHost`.
   package var sharedSlots: SharedSlots?
   /// The maximum number of in-flight requests in total, and of keep-alive connections. Further requests are queued, and
   /// their hosts are served round-robin.
@@ -10,12 +11,15 @@ package struct HTTPClientConfiguration: Sendable {
   /// The memory budget for bodies that are being collected, shared with other clients. If nil, only each request's own
   /// size limit applies.
   package var bodyBudget: BodyBudget?
-  /// Whether requests may wait for busy connections to save dials: good for throughput, bad for latency.
+  /// Whether a request may wait for a busy connection to become free instead of opening a new one. This improves
+  /// throughput at the cost of latency.
   package var prefersReuse = false
-  /// Backpressure from the consumer of the responses: while it returns true, requests wait for a connection.
+  /// A callback that reports whether the consumer of the responses has fallen behind (backpressure). While it returns
+  /// true, the built-in HTTP/1.1 engine starts no queued requests.
   package var isCongested: (@Sendable () -> Bool)?
   /// The default `User-Agent`, sent if the request sets none. If nil, no default is sent.
   package var userAgent: String? = "ignareo"
+  /// The choice of HTTP implementations that perform the requests.
   package enum Engines: Sendable, CaseIterable {
     /// libcurl handles every request.
     case libcurl
@@ -31,7 +35,8 @@ package struct HTTPClientConfiguration: Sendable {
   /// The SSRF protection that restricts where requests may go. If nil, all targets are allowed.
   package var targetGuard: TargetGuard?
 
-  /// Whether cleartext HTTP/1.1 requests go to this process's own listeners. See `SocketAddress.inProcess`.
+  /// Whether cleartext HTTP/1.1 requests go to a listener in this process, over a Unix domain socket, instead of to the
+  /// URL's host. See `SocketAddress.inProcess`.
   package var isInProcess = false
 
   package init() {}

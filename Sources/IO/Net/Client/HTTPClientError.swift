@@ -35,9 +35,10 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
   package let host: String
   /// A one-line, human-readable message with the host and the cause.
   package let message: String
-  /// Whether none of the request was sent, so that it is safe to retry even if it is not idempotent.
+  /// Whether the server certainly has not processed the request, because none of it was sent or the server rejected it
+  /// unprocessed. Such a request is safe to retry even if it is not idempotent.
   package let surelyNoEffect: Bool
-  /// The certificate that was rejected, the server's or the client's own; nil for other failures.
+  /// Which certificate was rejected, the server's or the client's own; nil for other failures.
   package let certificate: Certificate?
   /// The status and URL of the final response, if its head arrived before the failure.
   package let response: Response?

@@ -9,6 +9,7 @@ package struct HTTPClientRequest: Sendable {
     /// A streamed body, whose bytes are sent as they become available.
     case upload(HTTPUpload)
 
+    /// Whether the body can be sent again from its start, as a redirect or a retry may require.
     @inline(__always) var isReplayable: Bool {
       if case .upload(let upload) = self { upload.source != nil } else { true }
     }
@@ -22,6 +23,8 @@ package struct HTTPClientRequest: Sendable {
       }
     }
 
+    /// The parts of the body that are in memory, or nil if there are none. They are searched for credentials before a
+    /// redirect to another origin is followed.
     var inlineBytes: [UInt8]? {
       switch self {
       case .none: nil
@@ -35,19 +38,20 @@ package struct HTTPClientRequest: Sendable {
     /// HTTP/1.1, or HTTP/2 if the server supports nothing else.
     case automatic
     case http1
-    /// HTTP/2. Over TLS it is negotiated by ALPN, with a fallback to HTTP/1.1. Without TLS it uses prior knowledge;
-    /// libcurl 7.88 breaks such a connection if it gets more concurrent requests than the server allows.
+    /// HTTP/2. Over TLS it is negotiated by ALPN, with a fallback to HTTP/1.1. Without TLS it uses prior knowledge
+    /// (h2c). libcurl 7.88 breaks an h2c connection that gets more concurrent requests than the server allows.
     case http2
   }
 
-  /// How the client handles the response body. `maxBodyBytes` applies only to bodies that are kept.
+  /// How the client handles the response body. `maxBodyBytes` applies only to `kept` and `truncated`.
   package enum BodyUse: Sendable {
+    /// The whole body is delivered to the caller. A body larger than `maxBodyBytes` fails the request.
     case kept
     /// The body is read to its end to measure its size, and discarded.
     case counted
     /// The body is discarded, so the response may end right after its head.
     case dropped
-    /// The first `ClientLimits.sampledBytes` are kept, and the rest is dropped.
+    /// Only the first `ClientLimits.sampledBytes` bytes of the body are kept, and the rest is discarded.
     case sampled
     /// The body is kept up to `maxBodyBytes`, at which point the response ends instead of failing.
     case truncated
@@ -70,8 +74,9 @@ package struct HTTPClientRequest: Sendable {
   package var headers: HTTPHeaders
   package var body: Body
 
-  /// The total timeout, from `start` to the last byte, redirects included; nil means unlimited. Time spent in the
-  /// client's queues counts only for a request without a gate or an observer.
+  /// The total timeout, from the creation of the `HTTPTransfer` to the last byte of the response, redirects included;
+  /// nil means unlimited. Time spent in the client's queues counts toward it, unless the request has a `gate` or its
+  /// transfer has a `TransferObserver`.
   package var timeout: Duration? = .seconds(60)
   /// The timeout from dialing to the end of the TLS handshake. It restarts for each redirect, and its expiry fails the
   /// request with the code `connect`.
@@ -79,8 +84,9 @@ package struct HTTPClientRequest: Sendable {
   /// The maximum time without a byte sent or received, for long-lived responses. It does not run while the transfer is
   /// paused.
   package var idleTimeout: Duration?
-  /// Whether a successful response is accepted only once the server has received the whole request body. Cluster
-  /// members leave this off, because they respond early to a body that they do not need.
+  /// Whether a successful response is accepted only once the server has received the whole request body. Requests
+  /// between cluster members leave this off, because a member that does not need a request's body responds without
+  /// reading it.
   package var requiresWholeBody = false
   package var followsRedirects = true
   /// A callback that runs on the event loop before a redirect changes the method to GET. If it returns a reason, the
@@ -91,9 +97,10 @@ package struct HTTPClientRequest: Sendable {
   /// `ClientLimits.collectedBytes` for `fetch`, and a streamed response has none.
   package var maxBodyBytes: Int?
   package var bodyUse = BodyUse.kept
-  /// A predicate for error statuses. The body of a matching response is `sampled`, regardless of `bodyUse`.
+  /// A predicate that identifies error statuses. Only the start of a matching response's body is kept
+  /// (`BodyUse.sampled`), regardless of `bodyUse`.
   package var isError: (@Sendable (_ status: Int) -> Bool)?
-  /// The earliest time at which the request is written. The connection is established immediately.
+  /// The earliest time at which the request is written. The connection is established in advance.
   package var notBefore: Instant?
   /// The proxy URL: `http://`, `https://`, `socks4a://` or `socks5h://`, followed by `host:port`. If nil, no proxy is
   /// used, regardless of environment variables.
@@ -108,10 +115,13 @@ package struct HTTPClientRequest: Sendable {
   package var member: String?
   /// Whether this is one of the cluster's internal requests, which are exempt from `TargetRules`.
   package var isClusterInternal = false
-  /// Whether every hop is barred from `PrivateAddresses` (SSRF protection), even if `TargetRules` allows them.
+  /// Whether the request and its redirects are forbidden to connect to `PrivateAddresses` (SSRF protection), even if
+  /// `TargetRules` allows them.
   package var forbidsPrivateAddresses = false
-  /// Whether `forbidsPrivateAddresses` is turned on by the first hop whose addresses are all public.
+  /// Whether to turn on `forbidsPrivateAddresses` as soon as the request or one of its redirects goes to a host whose
+  /// addresses are all public. This keeps a public site from redirecting to a private address.
   package var staysPublic = false
+  /// An object in which the client records whether the request and its redirects went to private addresses.
   package var addressLog: AddressLog?
   /// The credentials for Digest authentication (RFC 7616), which needs a challenge from the server first. For other
   /// schemes, set the `Authorization` header.
@@ -119,10 +129,11 @@ package struct HTTPClientRequest: Sendable {
   /// A callback that supplies the `Authorization` header when the request is written, because a token may expire while
   /// the request is queued. Returning nil cancels the request before any of it is sent.
   package var authorization: (@Sendable () -> String?)?
-  /// Whether redirects use the strict `CredentialScope`.
+  /// Whether a redirect to another origin removes nearly every header, instead of only those that look like
+  /// credentials. See `CredentialScope`.
   package var hasStrictScope = false
-  /// Whether the `Referer` header was generated rather than set by the user. If so, redirects apply the `Referrer`
-  /// policy to it.
+  /// Whether the `Referer` header was generated rather than set by the user. If so, each redirect recomputes it under
+  /// the `strict-origin-when-cross-origin` policy (see `Referrer`).
   package var hasAutomaticReferrer = false
   /// Whether to send `Accept-Encoding` and decompress the response. If false, a compressed body is delivered as is.
   package var acceptsCompression = false
@@ -131,10 +142,11 @@ package struct HTTPClientRequest: Sendable {
   /// Whether the request may be resent if a keep-alive connection turns out to be dead after the request was sent on
   /// it. If nil, the method decides (RFC 9110, section 9.2.2).
   package var isIdempotent: Bool?
-  /// The gate that decides when each hop may be sent to its host.
+  /// The admission control, such as a rate limiter, that decides when the request and each of its redirects may be
+  /// sent.
   package var gate: (any RequestGate)?
-  /// The group of the request's DNS lookups. The resolver serves groups round-robin, so that one batch's slow names do
-  /// not delay another's.
+  /// The fairness group of the request's DNS lookups. The resolver serves groups round-robin, so that slow lookups in
+  /// one group, such as a batch of tasks, do not delay those of another.
   package var lookupGroup = 0
 
   package init(
@@ -156,14 +168,17 @@ package struct HTTPClientRequest: Sendable {
     body.isReplayable && (isIdempotent ?? HTTPMethod.isIdempotent(method))
   }
 
-  /// Returns whether the rest of the request body must be sent after a response with this head. An error, or a redirect
-  /// that moves the request to another URL, means that the client should stop sending (RFC 9112, section 9.5).
+  /// Returns whether the rest of the request body must still be sent after a response with this status and these
+  /// headers has arrived. That is so for a success, or a redirect to the request's result, if `requiresWholeBody` is
+  /// set. An error, or a redirect that moves the request to another URL, means that the client should stop sending (RFC
+  /// 9112, section 9.5).
   @inline(__always) func mustFinishBody(after status: Int, _ headers: HTTPHeaders) -> Bool {
     requiresWholeBody && (status < 300 || status == 303 || status == 302 && redirectsToResult(headers))
   }
 
-  /// Returns whether a 302 response to a POST points to its result. Most frameworks send 302 where they mean 303. A
-  /// redirect to the same path at another origin means that the resource has moved.
+  /// Returns whether a 302 response to a POST points to the result of the POST, since most frameworks send 302 where
+  /// they mean 303 (See Other). The exception is a redirect to the same path at another origin, which means that the
+  /// resource has moved.
   private func redirectsToResult(_ headers: HTTPHeaders) -> Bool {
     guard method == "POST", let source = ParsedURL(url),
       let target = headers["location"].flatMap({ ParsedURL($0, base: source) })

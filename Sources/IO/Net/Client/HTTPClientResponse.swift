@@ -24,8 +24,8 @@ package struct HTTPClientResponse: Sendable {
   /// The size of the body after decompression, even if the body was not kept.
   package var bodyBytes: Int
   package var timing: HTTPClientTiming
-  /// The part of the client's `BodyBudget` reserved for a large body. It is returned when the last reference is
-  /// released.
+  /// The part of the client's `BodyBudget` (its memory limit for bodies) that a large body occupies. The bytes return
+  /// to the budget when the last reference to the reservation is released.
   package var reservation: BodyReservation?
   /// The number of redirects followed.
   package var redirects: UInt8 = 0
@@ -39,13 +39,14 @@ package struct HTTPClientResponse: Sendable {
 }
 
 extension HTTPClientResponse {
-  /// Creates a response without a body that does not come from a transfer.
+  /// Creates a synthetic response with an empty body, for a caller that did not perform a transfer.
   package init(_ head: Head) { self.init(head: head, body: [], bodyBytes: 0, timing: HTTPClientTiming()) }
 }
 
-/// The time at which each phase of a request completed, measured from `start`, queueing and redirects included.
+/// The time at which each phase of a request completed, measured from the creation of its `HTTPTransfer`, queueing and
+/// redirects included.
 ///
-/// A skipped phase takes no time: on a reused connection `connect` equals `dns`, and without a handshake `tls` is zero.
+/// On a reused connection `connect` equals `dns`, and without a TLS handshake `tls` is zero.
 package struct HTTPClientTiming: Hashable, Sendable {
   package var dns: Duration = .zero
   package var connect: Duration = .zero

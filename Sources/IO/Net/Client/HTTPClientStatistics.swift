@@ -8,13 +8,15 @@ package struct HTTPClientStatistics: Sendable, Equatable {
     package var opened = 0
   }
 
-  /// The number of requests that hold a connection slot, and the number that are waiting for a slot or for DNS.
+  /// The number of requests in flight, each of which holds one of the client's connection slots.
   package var running = 0
+  /// The number of requests that have no connection slot yet, for example because they are waiting for DNS.
   package var waiting = 0
   /// The total number of requests ever started.
   package var started = 0
   /// The connections of the built-in HTTP/1.1 engine.
   package var builtIn = Connections()
+  /// The connections of the libcurl engine.
   package var libcurl = Connections()
   /// The number of failed requests, by error code.
   package var errors: [HTTPClientError.Code: Int] = [:]

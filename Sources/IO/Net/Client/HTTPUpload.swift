@@ -1,7 +1,7 @@
 /// A streamed request body, either written in chunks or pulled from an `UploadSource`, and sent as fast as the server
 /// reads it.
 ///
-/// Guarded by: the event loop of the client that sends it; the transfer asserts it.
+/// Guarded by: the event loop of the client that sends it; `HTTPTransfer.uploadDataAvailable` asserts this.
 package final class HTTPUpload: @unchecked Sendable {
   enum ReadResult: Equatable {
     case bytes(Int)
@@ -70,13 +70,14 @@ package final class HTTPUpload: @unchecked Sendable {
     return true
   }
 
+  /// Refills the queue with the next block from `source`, asynchronously.
   private func readBlock() {
     guard let source, !isReading, !isFinished else { return }
     isReading = true
     source.read(at: sourceOffset) { [self, offset = sourceOffset] block in
       isReading = false
       guard let transfer, transfer.isActive, case .upload = transfer.request.body else { return }
-      // The upload was rewound during the read.
+      // If the upload was rewound during the read, this block is from the wrong offset, so the read is repeated.
       guard offset == sourceOffset else { return readBlock() }
       guard let block else { return _ = transfer.fail(.badRequest, "the request body cannot be read") }
       queue = block
@@ -86,6 +87,7 @@ package final class HTTPUpload: @unchecked Sendable {
     }
   }
 
+  /// Moves as many bytes as fit from the queue to `buffer`.
   func read(into buffer: UnsafeMutableRawBufferPointer) -> ReadResult {
     let count = min(buffer.count, queuedBytes)
     guard count > 0 else { return isFinished ? .end : .wouldBlock }
@@ -116,7 +118,8 @@ package final class HTTPUpload: @unchecked Sendable {
     }
   }
 
-  /// Whether `onDrain` must be called now. Reading true resets the flag, so each congestion is reported once.
+  /// Whether `onDrain` must be called now. The getter has a side effect: it returns true only once after each
+  /// congestion.
   var drainIsDue: Bool {
     guard wasCongested, queuedBytes <= ClientLimits.uploadDrainedBytes else { return false }
     wasCongested = false

@@ -2,7 +2,9 @@
 /// not allocate.
 struct LinkedList<Element: ListElement> {
   private(set) var first: Element?
-  /// Guarded by: the chain from `first`, which keeps it alive.
+  /// The last element, which is not retained here.
+  ///
+  /// Guarded by: the strong references that lead from `first` to this element, which keep it alive.
   private unowned(unsafe) var last: Element?
   private(set) var count = 0
 
@@ -35,13 +37,17 @@ struct LinkedList<Element: ListElement> {
   }
 }
 
+/// An object that can be in a `LinkedList`, in at most one at a time.
 protocol ListElement: AnyObject {
   var link: ListLink<Self> { get set }
 }
 
+/// The references from a list element to its neighbors, stored in the element itself.
 struct ListLink<Element: AnyObject> {
   fileprivate var next: Element?
-  /// Guarded by: the list, which keeps it alive.
+  /// The previous element, which is not retained here, to avoid a reference cycle.
+  ///
+  /// Guarded by: the list, which keeps every element alive while it is linked.
   fileprivate unowned(unsafe) var previous: Element?
   fileprivate(set) var isLinked = false
 }

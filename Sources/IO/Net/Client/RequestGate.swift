@@ -2,10 +2,10 @@ package import HTTP
 
 /// An admission control hook, such as a rate limiter, that decides when a request may be sent to its host.
 ///
-/// The client consults it for every hop: the first request, each redirect and each resend. All calls and callbacks
-/// happen on the client's event loop.
+/// The client consults it for every hop, that is, for the initial request and for each redirect or authentication
+/// retry. All calls and callbacks happen on the client's event loop.
 package protocol RequestGate: AnyObject, Sendable {
-  /// Returns the permit for a hop, or nil if the hop is neither limited nor observed.
+  /// Returns the permit for a hop, or nil if the gate neither limits the hop nor needs its outcome.
   ///
   /// - Parameter host: the lowercase host of the hop's URL, never that of a proxy; IPv6 without brackets.
   func permit(host: String, port: UInt16) -> (any RequestPermit)?
@@ -13,13 +13,17 @@ package protocol RequestGate: AnyObject, Sendable {
 
 /// The state of one hop in a `RequestGate`. Time spent waiting for the gate does not count toward any timeout.
 ///
-/// A method that returns false calls `resume` once, in a later iteration of the event loop, unless `finish` is called
-/// first. By then the step has been granted, so the client does not repeat the call.
+/// If `admit` or `clearToSend` returns false, the hop waits. The permit then calls `resume` once, in a later iteration
+/// of the event loop, unless the client has called `finish` first. Calling `resume` grants the permission, so the
+/// client does not ask again.
 package protocol RequestPermit: AnyObject {
-  /// Returns whether the hop may acquire a connection slot. It is called after DNS resolution.
+  /// Returns whether the hop may acquire a connection slot, which counts it toward the client's concurrency limits. It
+  /// is called after DNS resolution.
   func admit(orResume resume: @escaping () -> Void) -> Bool
-  /// Returns whether the request may be written. It is called once the connection is ready, or before the hop is handed
-  /// to libcurl.
+  /// Returns whether the request may be written. It is called once the connection is ready or, if libcurl performs the
+  /// hop, before libcurl connects.
+  ///
+  /// It is called again if the request has to be resent because its keep-alive connection turned out to be dead.
   func clearToSend(orResume resume: @escaping () -> Void) -> Bool
   /// Reports that the request is being written.
   func didSend()

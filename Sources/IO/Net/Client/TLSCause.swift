@@ -1,5 +1,6 @@
-/// The error messages for a server certificate that fails verification, shared by both engines. Each message follows
-/// the server's name, and includes a remedy if there is one.
+/// The error messages for a server certificate that fails verification, shared by `HTTP1Engine` and `CurlEngine`. Each
+/// message is appended to the server's name, as in "example.com:443: its certificate was revoked", and includes a
+/// remedy if there is one.
 enum TLSCause {
   static let unknownIssuer =
     "its certificate is signed by an unknown CA, or the server omits an intermediate certificate"
@@ -7,7 +8,7 @@ enum TLSCause {
   /// Returns the message for a certificate verification error.
   ///
   /// - Parameters:
-  ///   - code: an OpenSSL `X509_V_ERR_*` value.
+  ///   - code: an OpenSSL `X509_V_ERR_*` value from `x509_vfy.h`, such as 10 for `X509_V_ERR_CERT_HAS_EXPIRED`.
   ///   - names: the names that the certificate is valid for, if known.
   ///   - fallback: OpenSSL's own message, used for codes that have no message here.
   static func certificate(_ code: Int, names: [String] = [], or fallback: String) -> String {

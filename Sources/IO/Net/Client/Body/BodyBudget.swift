@@ -1,16 +1,22 @@
 import Synchronization
 
-/// The memory budget for response bodies and the values derived from them, shared by several clients. Without it, a
-/// thousand slow pages of one megabyte each would use a gigabyte before the first one is complete.
+/// A limit on the memory that response bodies, and the values parsed from them, may occupy. Several HTTP clients share
+/// it. Without it, a thousand slow downloads of one megabyte each would use a gigabyte before the first one is
+/// complete.
+///
+/// If everything waited while the budget is full, nothing would complete and free memory. The limit can therefore be
+/// exceeded in two ways: one `BodyReservation` at a time may ignore it, and `BodyThrottle` lets one download at a time
+/// continue. If that download stalls, the bytes that it received over the limit count as overdraft, and another one
+/// continues.
 package final class BodyBudget: Sendable {
-  /// Stalled bodies may together exceed the limit by an overdraft of `limit / overdraftDivisor`.
+  /// The overdraft is capped at `limit / overdraftDivisor`.
   private static let overdraftDivisor = 8
 
   private let limit: Int
   private let held = Atomic<Int>(0)
+  /// The bytes that stalled downloads hold beyond the limit.
   private let overdraft = Atomic<Int>(0)
-  /// Whether a `BodyReservation` has been allowed to exceed the limit. One at a time may, so that some task always
-  /// completes.
+  /// Whether one `BodyReservation` currently has the permission to exceed the limit.
   fileprivate let hasExcess = Atomic<Bool>(false)
 
   package init(limit: Int) { self.limit = limit }
@@ -21,7 +27,7 @@ package final class BodyBudget: Sendable {
   var heldBytes: Int { held.load(ordering: .relaxed) }
   var isFull: Bool { heldBytes >= limit }
 
-  /// Whether stalled bodies have used up the overdraft, so that no further body may exceed the limit.
+  /// Whether the overdraft has reached its cap, so that no further download may continue in place of a stalled one.
   var isOverdrawn: Bool { overdraft.load(ordering: .relaxed) >= limit / Self.overdraftDivisor }
   func changeOverdraft(by bytes: Int) { overdraft.wrappingAdd(bytes, ordering: .relaxed) }
 
@@ -34,10 +40,11 @@ package final class BodyBudget: Sendable {
   func release(_ bytes: Int) { held.wrappingSubtract(bytes, ordering: .relaxed) }
 }
 
-/// A reservation of bytes in a `BodyBudget`. The bytes are returned when this object is released.
+/// A reservation of bytes in a `BodyBudget`. The bytes return to the budget when this object is deallocated.
 package final class BodyReservation: Sendable {
   private let budget: BodyBudget
   private let held = Atomic<Int>(0)
+  /// Whether this is the one reservation that may exceed the budget's limit.
   private let isExcess = Atomic<Bool>(false)
 
   package init(of budget: BodyBudget) { self.budget = budget }

@@ -1,11 +1,13 @@
-/// A delegate that chooses the destination of the final response's body when the head arrives.
+/// A delegate of an `HTTPTransfer` that chooses where the response body goes, once the response head has arrived. It is
+/// not consulted for redirects that are followed.
 package protocol BodySink {
   /// Returns the destinations of the body. It may pause or cancel the transfer. It is not called for a status that
-  /// matches the request's `isError`.
+  /// matches `HTTPClientRequest.isError`.
   func route(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyRoute
 }
 
-/// The destinations of one response body. They share one stream, so backpressure from either pauses both.
+/// The destinations of one response body: the response's own buffer, and optionally the `tee` callback. Both are fed
+/// from the same stream, so pausing the transfer for one pauses the other too.
 package struct BodyRoute {
   /// How much of the body the response keeps in memory.
   package var use: HTTPClientRequest.BodyUse

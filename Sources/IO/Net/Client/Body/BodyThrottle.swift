@@ -3,14 +3,15 @@ import Loop
 
 /// Backpressure for response bodies: pauses a client's downloads while the shared memory budget is full.
 ///
-/// One body at a time is exempt, so that some body always completes and frees memory. If that body stalls, the
-/// exemption passes to the next one.
-///
-/// Guarded by: the event loop of its client.
+/// One download at a time is exempt and keeps running, so that some body always completes and frees memory. If that
+/// download stalls, the exemption passes to the next paused one. The bytes that the stalled download received over the
+/// limit count toward the budget's overdraft. Once the overdraft reaches its cap, a stalled download keeps the
+/// exemption.
 final class BodyThrottle {
   let budget: BodyBudget
   private let loop: EventLoop
   private var paused = LinkedList<HTTPTransfer>()
+  /// The exempt transfer, the time at which its body last grew, and the bytes that it has received while exempt.
   private var exempt: (transfer: HTTPTransfer, grewAt: Instant, bytes: Int)?
   /// The bytes that each stalled transfer received while it was exempt. They count toward the budget's overdraft.
   private var overdrafts: [ObjectIdentifier: Int] = [:]
@@ -22,8 +23,11 @@ final class BodyThrottle {
     self.loop = loop
   }
 
+  /// Pauses the transfer if the budget is full, unless the transfer is exempt or can become so.
   func bodyDidGrow(in transfer: HTTPTransfer, by bytes: Int) {
+    // A transfer that is linked into a list is already in `paused`.
     guard budget.isFull, !transfer.link.isLinked else { return }
+    // No download is exempt while a `BodyReservation` is allowed to exceed the limit (`isExceeded`).
     if !budget.isExceeded, exempt?.transfer === transfer || exempt == nil && paused.isEmpty {
       exempt = (transfer, loop.now, (exempt?.bytes ?? 0) + bytes)
       return
@@ -54,6 +58,7 @@ final class BodyThrottle {
     for _ in 0..<ClientLimits.maxResumesPerIteration { paused.popFirst()?.unblockBody() }
   }
 
+  /// Makes the first paused transfer exempt and resumes it, if no transfer is exempt or the exempt one has stalled.
   private func passExemption() {
     let isVacant = exempt.map { loop.now - $0.grewAt >= ClientLimits.bodyStall && !budget.isOverdrawn } ?? true
     guard isVacant, !budget.isExceeded, let next = paused.popFirst() else { return }

@@ -1,22 +1,24 @@
 import HTTP
 import Loop
 
-/// The body of one response, from either engine. It decompresses the body incrementally, enforces the size limit, and
-/// collects, streams or discards the bytes.
+/// The body of one response, fed by an engine (`HTTP1Engine` or `CurlEngine`). It decompresses the body incrementally,
+/// enforces the size limit, and collects, streams or discards the bytes.
 ///
-/// Guarded by: the event loop of its client. Every method that receives bytes runs with an engine on the call stack
-/// (see `ReentrancyGuard`).
+/// Guarded by: the event loop of its client. The methods that receive bytes run inside
+/// `ReentrancyGuard.withEngineOnStack`, so a transfer that fails during one of them is torn down only afterward.
 final class ResponseBody {
   /// The transfer, which owns this body and so outlives it. A checked `unowned` reference would force every transfer
   /// onto the runtime's slow deallocation path.
   private unowned(unsafe) let transfer: HTTPTransfer
   private let use: HTTPClientRequest.BodyUse
   private let stream: (([UInt8]) -> Void)?
+  /// A callback that receives a copy of every chunk, regardless of `use`.
   private let tee: (([UInt8]) -> Void)?
   private let decompresses: Bool
   @exclusivity(unchecked) private var collected: [UInt8] = []
   /// The body's reservation in the memory budget; nil until the body is large enough to be charged.
   @exclusivity(unchecked) private var share: BodyReservation?
+  /// The size of the body when `share` was last updated.
   private var chargedBytes = 0
   @exclusivity(unchecked) private var decoder: ContentDecoder?
   /// Whether the decoder has undelivered output, because the consumer paused or the output was too much for one
@@ -38,7 +40,8 @@ final class ResponseBody {
   }
 
   var wantsMore: Bool { transfer.isActive && !isSatisfied }
-  /// Whether the rest of the body is discarded, so that nothing is lost if the connection breaks in the middle of it.
+  /// Whether the caller needs at most the start of the body, so that nothing is lost if the connection breaks in the
+  /// middle of it.
   var isDropped: Bool { use == .dropped || use == .sampled }
 
   private var limit: Int { transfer.request.maxBodyBytes ?? (stream == nil ? ClientLimits.collectedBytes : .max) }
@@ -48,7 +51,8 @@ final class ResponseBody {
   /// - Parameter isDecoded: whether the engine decompresses the body itself.
   func begin(_ head: borrowing HTTPClientResponse.Head, length: Int?, isDecoded: Bool) {
     guard use != .dropped else {
-      // Reading a short body is cheaper than a new connection.
+      // An unwanted body is still read if it is short, because that keeps the connection reusable, which is cheaper
+      // than opening a new one.
       isSatisfied = length ?? 0 > ClientLimits.drainedBytes
       return
     }
@@ -67,8 +71,9 @@ final class ResponseBody {
     case .identity: break
     case .compressed(let layers): decoder = transfer.client.decoders.acquire(layers)
     case .unsupported:
-      // This is reached only with libcurl, whose decoding must be enabled before the request. The HTTP/1.1 engine
-      // relays such a response to libcurl instead.
+      // Only `CurlEngine` gets here, since `HTTP1Engine` hands such a response over to libcurl. libcurl decodes a body
+      // only if that was enabled before the request was sent, so this transfer fails. The origin is marked so that
+      // later requests to it enable libcurl's decoding.
       transfer.hop?.route.target.recordCurlOnlyEncoding(at: transfer.client.loop.now)
       failToDecode("the server used a content encoding that was not requested; the next request accepts it")
     }
@@ -93,13 +98,14 @@ final class ResponseBody {
   /// Handles the end of the response. Returns whether the whole body has been delivered; if not, call it again.
   func finish() -> Bool { drain() && endDecoding(atConnectionEnd: false, ignoringPause: false) }
 
-  /// Handles the end of the response for an engine that cannot call again. The rest of the body is delivered even if
-  /// the consumer has paused.
+  /// Handles the end of the response for a caller that cannot call `finish()` again later. The rest of the body is
+  /// delivered even if the consumer has paused.
   func finishNow(atConnectionEnd: Bool = false) {
     while !endDecoding(atConnectionEnd: atConnectionEnd, ignoringPause: true) {}
   }
 
-  /// Returns the decoder to its pool and leaves the throttle when the transfer has ended.
+  /// Returns the decoder to its pool, and removes the transfer from the `BodyThrottle`. Called when the transfer has
+  /// ended.
   func close() {
     if let decoder = decoder.take() { transfer.client.decoders.release(decoder) }
     if share != nil { transfer.client.throttle?.remove(transfer) }
@@ -115,7 +121,7 @@ final class ResponseBody {
     guard let decoder, wantsMore else { return true }
     decode(ignoringPause: ignoringPause) { output throws(ContentError) in
       do throws(ContentError) { return try decoder.end(atConnectionClose: atConnectionEnd, output) } catch {
-        // A range of a compressed stream is incomplete by design.
+        // A 206 response holds only a byte range of the compressed stream, so its truncation is not an error.
         if isPartialContent, error.isTruncated { return true }
         throw error
       }
@@ -123,6 +129,8 @@ final class ResponseBody {
     return !hasBacklog
   }
 
+  /// Runs one `step` of the decoder. The step passes its output to a closure, which returns whether to continue, and
+  /// itself returns whether all output was delivered.
   private func decode(
     ignoringPause: Bool = false, _ step: ((UnsafeRawBufferPointer) -> Bool) throws(ContentError) -> Bool
   ) {
@@ -134,7 +142,8 @@ final class ResponseBody {
     }
   }
 
-  /// Fails the transfer, unless the body is only sampled: the status of an error response matters more than its body.
+  /// Fails the transfer. The exception is a body of which only the start is kept (`sampled`), as for an error response:
+  /// it just ends here, because the status of such a response matters more than its body.
   private func failToDecode(_ cause: String) {
     if use == .sampled { isSatisfied = true } else { transfer.fail(.protocolError, cause) }
   }

@@ -16,8 +16,9 @@ final class CurlConnection {
     let localPort: Int32
   }
 
-  /// How long a keep-alive trial leaves a connection idle. A server that closes the connection after each response has
-  /// done so by then.
+  /// The duration of a keep-alive trial, in which a connection is left idle and then checked, to find out whether the
+  /// server keeps idle connections open. A server that closes the connection after each response will have done so
+  /// within this time.
   private static let trial: Duration = .milliseconds(60)
 
   let endpoints: Endpoints
@@ -35,8 +36,10 @@ final class CurlConnection {
   private var idleSince = Instant.distantFuture
   /// The time of the last socket event, or the time at which the idle connection got a request, whichever is later.
   private var lastActivity = Instant.distantFuture
-  /// How long the connection may stay silent: the connect timeout, within which a new connection could be established.
+  /// How long the server may send nothing before the connection is presumed dead. It is the request's connect timeout,
+  /// since a new connection could have been established in that time.
   private var silenceTimeout = Duration.zero
+  /// The timer that ends this connection's keep-alive trial; nil if none is in progress.
   private var trial: LoopTimer?
   /// The last stream ID that the server will process, according to its GOAWAY frame.
   private var lastStreamID = Int.max
@@ -56,6 +59,7 @@ final class CurlConnection {
     return request.isRetryable || origin.keepAlive.isSafe(after: loop.now - idleSince)
   }
 
+  /// Records that a transfer has started using the connection.
   func begin(_ request: HTTPClientRequest) {
     endTrial()
     if activeTransfers == 0 { lastActivity = loop.now }
@@ -75,13 +79,14 @@ final class CurlConnection {
     responseCount += 1
   }
 
-  /// Records that a transfer has stopped using the connection.
+  /// Records that a transfer has stopped using the connection. An unresponsive connection is shut down when its last
+  /// transfer ends, so that libcurl does not reuse it.
   func end() {
     if isUnresponsive, activeTransfers == 1, isOpen { shutdown(descriptor, Int32(SHUT_RDWR)) }
     activeTransfers -= 1
     idleSince = loop.now
-    // A trial leaves the connection idle briefly and checks that it is still open. If all requests to the origin are
-    // non-idempotent, nothing else would show that the server keeps connections alive.
+    // Non-idempotent requests reuse a connection only once the origin is known to keep idle connections open. If all
+    // requests to the origin are non-idempotent, no reuse would ever show that, so a keep-alive trial tests it.
     guard isIdle, !origin.keepAlive.isSafe(after: .zero), sockets.beginTrial(at: origin) else { return }
     trial = loop.schedule(after: Self.trial) { [unowned self] in
       endTrial()
@@ -103,7 +108,7 @@ final class CurlConnection {
 
   // MARK: Idle HTTP/1.1 connections
 
-  /// Whether the connection is known to use HTTP/1.x, which requires a first response.
+  /// Whether the connection is known to use HTTP/1.x. The version is unknown until the first response arrives.
   var speaksHTTP1: Bool { responseCount > 0 && !isMultiplexed }
 
   /// Whether this is an idle HTTP/1.x connection, on which any input is either unsolicited data or EOF.

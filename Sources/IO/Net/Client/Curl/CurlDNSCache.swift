@@ -1,10 +1,13 @@
 import Loop
 
-/// The pending updates that mirror the client's resolved addresses into libcurl's DNS cache, without which libcurl
-/// would start a thread for each lookup. They are passed with the next transfer, as `CURLOPT_RESOLVE` entries.
+/// A queue of updates that copy the client's own DNS results into libcurl's DNS cache. Without them, libcurl would
+/// resolve each name itself, starting a thread for each lookup. The updates are passed to libcurl with the next
+/// transfer, as `CURLOPT_RESOLVE` entries.
 struct CurlDNSCache {
   private var pending: [String] = []
 
+  /// Removes and returns all pending entries, including one for `origin` if its addresses have changed since libcurl
+  /// last got them. `generation` counts those changes, and `curlGeneration` is the count that libcurl has seen.
   mutating func takeEntries(for origin: Origin) -> [String] {
     if origin.curlGeneration != origin.addresses.generation {
       origin.curlGeneration = origin.addresses.generation
@@ -17,6 +20,7 @@ struct CurlDNSCache {
   /// Requeues the entries of a transfer that ended before it was added to libcurl.
   mutating func restore(_ entries: [String]) { pending.insert(contentsOf: entries, at: 0) }
 
+  /// Queues the removal of the origin from libcurl's cache (a leading "-"), if it was ever added.
   mutating func evict(_ origin: Origin) {
     if origin.curlGeneration > 0 { pending.append("-\(origin.host):\(origin.port)") }
   }

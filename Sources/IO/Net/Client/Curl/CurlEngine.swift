@@ -10,6 +10,7 @@ final class CurlEngine {
 
   private let loop: EventLoop
   private let nesting: ReentrancyGuard
+  /// The number of connections that libcurl may keep open in addition to one per active transfer.
   private let idleLimit: Int
   private let reclaimSockets: () -> Bool
   private var startedMulti: CurlMulti?
@@ -28,7 +29,8 @@ final class CurlEngine {
     idleLimit = max(1, configuration.maxConnections / ClientLimits.curlIdleDivisor)
   }
 
-  /// Returns whether the response may have a content coding that only libcurl decodes: `br` or `zstd`.
+  /// Returns whether libcurl must decompress the response, because it may have a content coding that the client's own
+  /// decoder does not support: `br` or `zstd`.
   static func mustDecode(_ transfer: HTTPTransfer, on route: Route) -> Bool {
     guard transfer.request.acceptsCompression else { return false }
     if route.target.usesCurlOnlyEncoding(at: transfer.client.loop.now) { return true }
@@ -42,6 +44,7 @@ final class CurlEngine {
     return HTTPClientStatistics.Connections(open: sockets.connections, opened: sockets.opened)
   }
 
+  /// The libcurl multi handle, which runs all transfers. It is created on first use.
   var multi: CurlMulti {
     if let startedMulti { return startedMulti }
     let multi = CurlMulti(loop: loop, nesting: nesting)
@@ -57,7 +60,9 @@ final class CurlEngine {
     return pooledHandles.popLast() ?? EasyHandle(sockets: multi.sockets)
   }
 
+  /// Stops the handle's transfer, and returns the handle to the pool.
   func release(_ handle: EasyHandle) {
+    // A handle that is still queued never reached libcurl, so its DNS cache updates must go with a later transfer.
     if handle.isQueued { names.restore(handle.resolveEntries) }
     multi.remove(handle)
     handle.releaseTransferState()

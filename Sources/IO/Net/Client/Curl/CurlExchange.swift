@@ -3,8 +3,9 @@ import Clockwork
 import HTTP
 import Loop
 
-/// One request/response exchange (a hop) performed by libcurl. It translates between the callbacks of an easy handle
-/// and the `HTTPTransfer`.
+/// One request and its response, performed by libcurl on behalf of an `HTTPTransfer`. A transfer that follows redirects
+/// has one exchange for each request (`Hop`). This class translates between the callbacks of an easy handle and the
+/// transfer.
 ///
 /// Guarded by: the event loop of its client.
 final class CurlExchange {
@@ -14,12 +15,16 @@ final class CurlExchange {
   let route: Route
   /// The easy handle; nil before `send()` and after `close()`.
   private var handle: EasyHandle?
-  /// The relay, if the HTTP/1.1 engine sent the request and libcurl only parses the response.
+  /// The relay that feeds the response to libcurl, if the built-in HTTP/1.1 engine sent the request and libcurl only
+  /// parses the response.
   private let relay: CurlRelay?
   private var startedAt: Instant
-  /// Whether libcurl has chosen a connection for the request. Bytes sent before that belong to a proxy handshake.
+  /// Whether libcurl has chosen a connection and begun to send the request. Any bytes sent before that belong to a
+  /// proxy handshake.
   private var isWritten = false
+  /// The number of request body bytes that libcurl has read.
   private var bodyOffset = 0
+  /// Whether the response counts only if the whole request body was sent. See `HTTPClientRequest.requiresWholeBody`.
   private var mustFinishBody = false
   private var isReceivingPaused = false
   private var isSendingPaused = false
@@ -36,12 +41,14 @@ final class CurlExchange {
 
   private var engine: CurlEngine { transfer.client.curl }
 
+  /// Whether any bytes of the request have been sent.
   var hasSent: Bool { isWritten && handle?.sentBytes ?? 0 > 0 }
   var cookies: [UInt8]? { transfer.hop?.cookies }
 
   var options: EasyOptions {
     let request = transfer.request
-    // libcurl would prefer HTTP/2, but a proxy must not change the version that a request gets.
+    // A direct request uses HTTP/1.1 unless the server requires HTTP/2. Some proxies need libcurl, which would
+    // negotiate HTTP/2 by default, so it is restricted to HTTP/1.1 to give the same version with and without a proxy.
     let keepsHTTP1 = request.version == .automatic && route.proxy != nil && !route.target.requiresHTTP2
     return EasyOptions(
       request, proxy: relay == nil ? route.proxy?.url.text : nil, policy: keepsHTTP1 ? .http1 : request.version,
@@ -65,6 +72,7 @@ final class CurlExchange {
 
   func resumeReceiving() {
     if let timing = endTiming.take() { return finishBody(timing) }
+    // The standard library's `exchange` sets the flag and returns its old value.
     if exchange(&isReceivingPaused, with: false) { updatePause() }
   }
 
@@ -96,8 +104,8 @@ final class CurlExchange {
 
   func couldNotOpenSocket(_ errno: Int32) { dialProblem = dialProblem ?? .noSocket(errno, isRelay: relay != nil) }
 
-  /// Returns whether to restart with HTTP/2, because the client offered only HTTP/1.1 by ALPN, instead of libcurl's
-  /// default, and the server rejected it.
+  /// Returns whether to restart the request with HTTP/2, and if so records that the origin requires it. That is the
+  /// case if `options` restricted ALPN to HTTP/1.1 and the server rejected that protocol.
   func switchesToHTTP2(after result: CURLcode) -> Bool {
     guard result == CURLE_SSL_CONNECT_ERROR, transfer.request.version == .automatic, handle?.options?.version == .http1,
       handle?.lacksCommonProtocol == true
@@ -112,6 +120,8 @@ final class CurlExchange {
   func maySendNow(on connection: CurlConnection?) -> Bool {
     guard transfer.isActive, let handle else { return false }
     transfer.recordActivity()
+    // libcurl is about to resend the request after a 417 (Expectation Failed). This attempt is aborted, so that the
+    // request is restarted on a new connection without its `Expect` header.
     if handle.heldHead != nil {
       handle.resetSentBytes()
       handle.heldHead = nil
@@ -130,15 +140,16 @@ final class CurlExchange {
     return true
   }
 
-  /// Whether the request has been sent and must not be sent again. Connect errors must check this too: when a
-  /// keep-alive connection dies, libcurl reconnects before it calls `maySendNow`.
+  /// Whether the request has been sent and must not be sent again. When a keep-alive connection dies, libcurl may
+  /// reconnect in order to resend. That can fail before `maySendNow` is called, so the handling of connect errors
+  /// checks this too.
   private var mustNotResend: Bool { hasSent && !transfer.request.isRetryable }
 
   /// Records that the server refused the request without processing it, so the next transmission counts as the first.
   func requestWasRefused() { isWritten = false }
 
-  /// Removes the `Expect` header after a 417 response (RFC 9110, section 15.5.18), because libcurl would resend it
-  /// forever. Returns whether the request can be sent again.
+  /// Removes the `Expect` header after a 417 response (RFC 9110, section 15.5.18), because libcurl would otherwise
+  /// resend the request with that header forever. Returns whether the request can be sent again.
   func removeExpectHeader() -> Bool {
     guard rewindBody(to: 0) else {
       return transfer.fail(.protocolError, "the server refuses `Expect`, and the uploaded body cannot be sent again")
@@ -214,9 +225,11 @@ final class CurlExchange {
       if let reason = framingError(headers, status, version) { return transfer.fail(.protocolError, reason) }
       mustFinishBody = transfer.request.mustFinishBody(after: status, headers)
       if status >= 300 {
-        // libcurl sends no more of the request body now, but would still wait for a paused upload.
+        // After an error or a redirect, libcurl sends no more of the request body, but it would not finish while the
+        // upload is paused. This call unpauses the upload.
         transfer.uploadDataAvailable()
         // With HTTP/2, libcurl also waits for the server to accept the end of the request body, which may never happen.
+        // Setting `remainingBodyBytes` ends the transfer at the last byte of the response instead.
         if version == "2", handle.options?.hasBody == true { handle.remainingBodyBytes = deliveredLength(headers) }
       }
       let head = HTTPClientResponse.Head(
@@ -254,7 +267,8 @@ final class CurlExchange {
         requestMethod: transfer.request.method)
       guard !isUnambiguous else { return nil }
       handle?.closeConnectionAfterTransfer()
-      // With a transfer coding other than chunked, libcurl ignores the length and waits for the connection to close.
+      // With a transfer coding other than chunked, libcurl ignores `Content-Length` and waits for the connection to
+      // close, so the handle counts the bytes and ends the transfer itself.
       if !headers.contains("Transfer-Encoding", token: "chunked") {
         handle?.remainingBodyBytes = deliveredLength(headers)
       }
@@ -266,6 +280,7 @@ final class CurlExchange {
   /// apply.
   private func deliveredLength(_ headers: HTTPHeaders) -> Int? {
     if handle?.options?.decompresses == true, headers.contains("content-encoding") { return nil }
+    // Up to 18 digits always fit in an `Int`.
     guard transfer.request.method != "HEAD", let digits = headers.firstValue("Content-Length"),
       (1...18).contains(digits.count), digits.allSatisfy({ $0 &- UInt8(ascii: "0") < 10 })
     else { return nil }
@@ -288,13 +303,14 @@ final class CurlExchange {
 
   private func hasUnsentBody(_ handle: EasyHandle) -> Bool {
     if let relay { return relay.isEarlyResponse }
-    // An HTTP/2 server that needs no body may end the stream before libcurl writes even a small one.
+    // A small body always counts as sent, because an HTTP/2 server that does not need it may end the stream before
+    // libcurl has written it.
     if case .bytes(let bytes) = transfer.request.body, bytes.count <= ClientLimits.initialWindowBytes { return false }
     return shim_get_offset(handle.easy, CURLINFO_SIZE_UPLOAD_T) < transfer.request.body.byteCount ?? 0
   }
 
-  /// Delivers the rest of the body and ends the response. Decompression of a highly compressed body yields to other
-  /// work on the event loop, and to backpressure.
+  /// Delivers the rest of the response body and ends the response. If the consumer has paused, or the decompressed
+  /// output is too much for one iteration of the event loop, `resumeReceiving` continues later.
   private func finishBody(_ timing: HTTPClientTiming) {
     guard handle != nil, transfer.isActive, let body = transfer.body else { return }
     if transfer.client.reentrancy.withEngineOnStack({ body.finish() }) { return transfer.responseDidEnd(timing) }
@@ -321,6 +337,7 @@ final class CurlExchange {
       timing.total = total
       return timing
     }
+    // libcurl measures from the start of this attempt, so the time that the transfer spent before it is added.
     let before = startedAt - transfer.startedAt
     func stage(_ info: CURLINFO) -> Duration {
       let microseconds = shim_get_offset(handle.easy, info)

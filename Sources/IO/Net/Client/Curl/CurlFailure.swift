@@ -6,12 +6,16 @@ import Loop
 struct CurlFailure {
   /// The reason why the client did not give libcurl a socket to connect with.
   enum DialError {
+    /// The SSRF rules forbid the address. The value is the error message.
     case denied(String)
+    /// Opening the socket failed with this `errno`. `isRelay` is true if the socket was not for the server, but for
+    /// reading a response that the built-in HTTP/1.1 engine hands over through a `CurlRelay`.
     case noSocket(Int32, isRelay: Bool)
   }
 
   let code: HTTPClientError.Code
   let cause: String
+  /// Which side's certificate was rejected; nil for other failures.
   private(set) var certificate: HTTPClientError.Certificate?
 
   /// Returns whether the result means that the connection or stream ended prematurely.
@@ -27,7 +31,12 @@ struct CurlFailure {
     self.cause = cause
   }
 
-  /// - Parameter bodyBytes: the number of body bytes received, or nil if no response head has arrived.
+  /// - Parameters:
+  ///   - bodyBytes: the number of body bytes received, or nil if no response head has arrived.
+  ///   - isWritten: whether libcurl had a connection, with all proxy and TLS handshakes done, and began to send the
+  ///     request.
+  ///   - mustNotResend: whether the request has been sent and is not safe to send again.
+  ///   - dialProblem: the reason why libcurl was refused a socket, if it was.
   init(
     _ result: CURLcode, _ handle: EasyHandle, _ request: HTTPClientRequest, bodyBytes: Int?, isWritten: Bool,
     mustNotResend: Bool, dialProblem: DialError?
@@ -47,6 +56,8 @@ struct CurlFailure {
     case CURLE_URL_MALFORMAT: self.init(.badURL, text)
     case CURLE_COULDNT_RESOLVE_HOST, CURLE_COULDNT_RESOLVE_PROXY: self.init(.dns, text)
     case CURLE_COULDNT_CONNECT, CURLE_PROXY, CURLE_INTERFACE_FAILED, CURLE_OPERATION_TIMEDOUT:
+      // If the request was already sent, this error comes from libcurl's attempt to reconnect after its keep-alive
+      // connection died. The lost connection is the failure to report.
       if mustNotResend {
         self.init(.closed, TransferFailure.notResent(request.method))
       } else if result == CURLE_OPERATION_TIMEDOUT {
@@ -72,8 +83,9 @@ struct CurlFailure {
     case CURLE_HTTP2_STREAM where detail.isEmpty:
       self.init(
         .closed, "the server reset the stream during the upload, and its response is lost (HTTP/1.1 would report it)")
-    // libcurl returns the same code for an invalid chunk as for a broken connection, but without an errno. HTTP/2 has
-    // no chunks.
+    // libcurl returns `CURLE_RECV_ERROR` both for a broken connection and for invalid chunked encoding. It is a broken
+    // connection if there is an errno, or if the transfer used HTTP/2 (it has a stream ID), which has no chunked
+    // encoding.
     case CURLE_RECV_ERROR where errno != 0 || handle.streamID > 0: self.init(.closed, closed)
     default: self.init(.protocolError, text)
     }

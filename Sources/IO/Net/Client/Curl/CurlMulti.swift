@@ -17,7 +17,7 @@ enum Curl {
   static func start() { _ = version }
 
   /// Whether this is libcurl 7.88, the only version that mishandles reused cleartext HTTP/2 connections. See
-  /// `EasyOptions.wantsFreshConnections`.
+  /// `EasyOptions.wantsFreshConnections`. libcurl encodes its version as 0xMMmmpp, and 0x58 is 88.
   static let hasH2CReuseBug = shim_version() >> 8 == 0x0758
 
   /// The status line of SHOUTcast radio servers, for `CURLOPT_HTTP200ALIASES`.
@@ -40,9 +40,9 @@ enum Curl {
 /// A libcurl multi handle driven by an event loop. Its sockets are registered with epoll, and its single timeout is a
 /// timer on the loop.
 ///
-/// New transfers are added in one batch after the events of a loop iteration, and libcurl is entered once for the
-/// batch. If they were added individually, each would be sent while the next one's event is handled, and the responses
-/// would arrive one at a time too.
+/// New transfers are queued, and added to libcurl in one batch after the I/O events of a loop iteration. That takes one
+/// `curl_multi_socket_action` call for the whole batch. The requests also go out together, so their responses tend to
+/// arrive together instead of waking the loop one at a time.
 ///
 /// libcurl must never be reentered from one of its callbacks; `nesting` tracks whether one is running.
 final class CurlMulti: @unchecked Sendable {
@@ -52,13 +52,17 @@ final class CurlMulti: @unchecked Sendable {
   private var rawHandle: UnsafeMutableRawPointer?
   let sockets: CurlSockets
   private var timer: LoopTimer?
+  /// The time at which `timer` fires, which may be earlier than `deadline`.
   private var timerDeadline = Instant.distantFuture
+  /// The time at which libcurl has asked to be called next.
   private var deadline = Instant.distantFuture
   private let nesting: ReentrancyGuard
   private var queued: [EasyHandle] = []
+  /// The timer that adds the `queued` handles to libcurl.
   private var addTimer: LoopTimer?
-  /// HTTP/2 connections on which a transfer has failed, and which must be read again. libcurl reports a closed
-  /// connection to only one of its transfers, and to the others at the next socket event, which may never come.
+  /// HTTP/2 connections on which a transfer has failed. When a connection closes, libcurl fails only one of its
+  /// transfers, and the others at the next socket event, which may never come. A read event is therefore simulated for
+  /// each connection in this list.
   private var brokenConnections: [CurlConnection] = []
 
   init(loop: EventLoop, nesting: ReentrancyGuard) {
@@ -75,7 +79,7 @@ final class CurlMulti: @unchecked Sendable {
   }
 
   /// The `CURLM` pointer. Any callback or transfer completion may close the client, so code that continues after one
-  /// must check `isClosed` first. Entering libcurl after that would be a use after free, so this traps instead.
+  /// must check `isClosed` first. Using the freed handle would be a use after free, so this getter traps instead.
   private var multi: UnsafeMutableRawPointer {
     guard let rawHandle else { preconditionFailure("libcurl is entered after close()") }
     return rawHandle
@@ -115,11 +119,12 @@ final class CurlMulti: @unchecked Sendable {
     _ = nesting.withEngineOnStack { curl_multi_remove_handle(multi, handle.easy) }
   }
 
-  /// Resumes a transfer that its callbacks paused, except for the directions in `paused`. A failure during this call is
-  /// returned instead of being reported to the exchange.
+  /// Resumes a transfer that its callbacks paused, except for the directions in `paused` (`CURLPAUSE_*` bits). If the
+  /// transfer fails during this call, the error is returned, and the caller must pass it to `CurlExchange.didEnd`.
   func unpause(_ handle: EasyHandle, keeping paused: Int32) -> CURLcode {
     let result = nesting.withEngineOnStack { curl_easy_pause(handle.easy, paused) }
-    // The abort after the last byte of the body is not a failure.
+    // If `remainingBodyBytes` is zero, the body callback aborted the transfer on purpose after the last byte, which is
+    // not a failure.
     return handle.remainingBodyBytes == 0 ? CURLE_OK : result
   }
 
@@ -133,6 +138,8 @@ final class CurlMulti: @unchecked Sendable {
     sockets.close()
   }
 
+  /// Passes a socket event, or the timeout (`CURL_SOCKET_TIMEOUT`), to libcurl, and then fails the remaining transfers
+  /// of any broken HTTP/2 connection.
   private func act(on descriptor: Int32, _ readiness: Int32) {
     enter(descriptor, readiness)
     // Each transfer that fails here appends its connection to `brokenConnections` again, so this repeats until all have
@@ -142,6 +149,7 @@ final class CurlMulti: @unchecked Sendable {
     }
   }
 
+  /// Calls `curl_multi_socket_action` once, and handles the transfers that it finished.
   private func enter(_ descriptor: Int32, _ readiness: Int32) {
     var running: Int32 = 0
     _ = nesting.withEngineOnStack { curl_multi_socket_action(multi, descriptor, readiness, &running) }
@@ -155,7 +163,8 @@ final class CurlMulti: @unchecked Sendable {
       guard message.pointee.msg == CURLMSG_DONE, let easy = message.pointee.easy_handle else { continue }
       // The message is valid only until its easy handle is removed.
       let handle = EasyHandle.of(easy)
-      // Each call below may end the exchange, after which the handle may serve another one.
+      // The `CurlExchange` is read once, because each call below may end it, after which the handle may belong to
+      // another request.
       guard let exchange = handle.exchange else { continue }
       let result = handle.hasCompleteResponse(message.pointee.data.result) ? CURLE_OK : message.pointee.data.result
       handle.hasFailed = result != CURLE_OK

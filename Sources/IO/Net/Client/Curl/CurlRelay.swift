@@ -9,9 +9,11 @@ import Loop
 ///
 /// Guarded by: the event loop of its client.
 final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
+  /// The reason why the built-in engine hands a response over.
   enum Reason {
     /// The content coding is `br` or `zstd`.
     case encoding
+    /// The built-in parser rejects the response head, which libcurl's more lenient parser may accept.
     case malformed
     /// The response is an unsolicited 101 (Switching Protocols).
     case switching
@@ -29,7 +31,8 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   private enum State {
-    /// libcurl has not connected yet.
+    /// libcurl has not connected yet. `bytes` buffers the response until it does, and `closesAfterFlush` says whether
+    /// the server has closed its connection in the meantime.
     case waiting(InProcessListener, bytes: [UInt8], closesAfterFlush: Bool)
     case open(TCPConnection)
     case closed
@@ -37,7 +40,7 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
 
   /// The connection to the server; nil once the whole response has been received.
   private var source: HTTP1Connection?
-  /// The timing that the connection to the server had measured at the handover.
+  /// The timing of the request up to the handover, as measured by the built-in engine.
   let timing: HTTPClientTiming
   /// Whether the response began before the server had the whole request body. The rest of that body is not sent.
   var isEarlyResponse = false
@@ -56,6 +59,8 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     return listener.address
   }
 
+  /// Passes bytes of the server's response to libcurl. Reading from the server is paused while libcurl is not connected
+  /// or not keeping up.
   func write(_ bytes: Span<UInt8>) {
     switch state {
     case .waiting(let listener, var buffered, let closesAfterFlush):
@@ -85,8 +90,10 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     if closesAfterFlush { connection.closeAfterFlush() } else { source?.resumeForRelay() }
   }
 
-  /// Handles the end of the server's response. If it ended by closing the connection, libcurl's connection is closed
-  /// too, after the buffered bytes.
+  /// Handles the end of the server's response.
+  ///
+  /// - Parameter withConnection: whether the response ended because the server closed the connection. If so, libcurl's
+  ///   connection is closed too, after the buffered bytes.
   func responseDidEnd(withConnection: Bool) {
     source = nil
     guard withConnection else { return }

@@ -6,12 +6,13 @@ import Loop
 /// The table of libcurl's sockets and their epoll registrations with the event loop.
 ///
 /// Between two transfers on a keep-alive connection, libcurl removes its interest in the socket and then adds it again.
-/// The registration is therefore kept until an unwanted event arrives, which saves two system calls per request, a
-/// third of the total.
+/// Instead of following each change, this table keeps the epoll registration until an unwanted event arrives. That
+/// saves two system calls per request, a third of the total.
 ///
-/// That is safe only for the file descriptors opened here, because libcurl either calls the close callback for them or
-/// removes its interest right after closing them (`wasClosedWhileConnecting`). libcurl closes all others (its
-/// resolver's socket pairs) without notice, so those are unregistered as soon as the interest is removed.
+/// Keeping a registration is safe only if the table learns when the socket is closed. It does for the sockets that it
+/// opens: libcurl either calls the close callback, or removes its interest right after closing them
+/// (`wasClosedWhileConnecting`). libcurl closes its own sockets (its resolver's socket pairs) without notice, so those
+/// are unregistered as soon as the interest is removed.
 ///
 /// Guarded by: the event loop's thread; libcurl is entered nowhere else.
 final class CurlSockets: @unchecked Sendable {
@@ -29,6 +30,7 @@ final class CurlSockets: @unchecked Sendable {
   private enum Kind {
     /// A socket that libcurl opens itself and closes without notice.
     case foreign
+    /// A socket to a server or proxy, opened by `open`.
     case connection
     /// libcurl's end of a local `CurlRelay` connection, which does not count as a connection to a server.
     case relay
@@ -38,8 +40,8 @@ final class CurlSockets: @unchecked Sendable {
   /// The sockets, indexed by file descriptor.
   private var sockets: [Socket] = []
   private var byEndpoints: [CurlConnection.Endpoints: CurlConnection] = [:]
-  /// The origins with a keep-alive trial in progress, in which a connection is left idle to see whether the server
-  /// closes it.
+  /// The origins for which a keep-alive trial is in progress: one connection is left idle briefly, to find out whether
+  /// the server keeps idle connections open.
   private var originsOnTrial: Set<ObjectIdentifier> = []
   /// The file descriptors that are corked (`TCP_CORK`) until libcurl returns.
   private var corked: [Int32] = []
@@ -95,8 +97,8 @@ final class CurlSockets: @unchecked Sendable {
   /// Starts a keep-alive trial for the origin. Returns false if one is already in progress.
   func beginTrial(at origin: Origin) -> Bool { originsOnTrial.insert(ObjectIdentifier(origin)).inserted }
   func endTrial(at origin: Origin) { originsOnTrial.remove(ObjectIdentifier(origin)) }
-  /// Returns whether non-idempotent requests must avoid the origin's idle connections, because its keep-alive trial is
-  /// in progress.
+  /// Returns whether a keep-alive trial is in progress and it is still unknown whether the origin keeps idle
+  /// connections open. Non-idempotent requests must avoid its idle connections until that is known.
   func isOnTrial(_ origin: Origin) -> Bool {
     originsOnTrial.contains(ObjectIdentifier(origin)) && !origin.keepAlive.isSafe(after: .zero)
   }
@@ -134,6 +136,7 @@ final class CurlSockets: @unchecked Sendable {
     return Int32(UInt16(bigEndian: address.sin6_port))
   }
 
+  /// Records a socket that was opened elsewhere as libcurl's end of a `CurlRelay`.
   func adopt(_ descriptor: Int32) {
     reserve(descriptor)
     sockets[Int(descriptor)] = Socket(kind: .relay)
@@ -203,12 +206,14 @@ final class CurlSockets: @unchecked Sendable {
     let index = Int(descriptor)
     let raw = readiness.rawValue
     guard sockets[index].wanted != 0 else {
+      // libcurl has no interest in this socket. If it is merely writable, it stays registered for reading only, to
+      // detect a close by the peer.
       if raw == Readiness.write.rawValue {
         sockets[index].registered = CURL_POLL_IN
         sockets[index].watch?.update(.read)
         return
       }
-      // If the socket stayed registered, it would wake the event loop forever.
+      // Nothing will read the pending input, so the socket is unregistered, or it would wake the event loop forever.
       sockets[index].watch?.cancel()
       sockets[index].watch = nil
       sockets[index].registered = 0
@@ -217,9 +222,10 @@ final class CurlSockets: @unchecked Sendable {
       if let connection = sockets[index].connection, connection.isIdle { connection.shutDownIdle() }
       return
     }
-    // The first request on a new connection is sent during this event, so no bits are passed. libcurl would treat them
-    // as the only possible operations and delay the body. Other transfers on the connection would read the response in
-    // the meantime, and it would be lost (see `cork`).
+    // On a connection that has no request yet, libcurl may send its first one during this event. No readiness bits are
+    // passed, so that libcurl polls the socket itself. Given bits, it would perform only those operations and postpone
+    // the request body. Another transfer on the same HTTP/2 connection could then read an early response to the
+    // request, which libcurl would lose (see `cork`).
     guard sockets[index].connection != nil || sockets[index].kind != .connection else { return onReady(descriptor, 0) }
     sockets[index].connection?.recordActivity()
     var bits: Int32 = 0
@@ -239,6 +245,7 @@ final class CurlSockets: @unchecked Sendable {
     sockets[Int(descriptor)] = Socket()
   }
 
+  /// Grows `sockets` until it has an entry for the file descriptor.
   private func reserve(_ descriptor: Int32) {
     while sockets.count <= Int(descriptor) { sockets.append(Socket()) }
   }

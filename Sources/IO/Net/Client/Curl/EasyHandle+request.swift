@@ -2,8 +2,8 @@ import CCurl
 import HTTP
 
 extension EasyHandle {
-  /// Prepares the handle for a transfer. It sets the per-request options, and the `EasyOptions` options if they have
-  /// changed.
+  /// Prepares the handle for the request of `exchange`. It sets the per-request options and, if they differ from those
+  /// of the handle's previous request, the rarely changing ones in `EasyOptions`.
   ///
   /// - Parameter resolveEntries: `CURLOPT_RESOLVE` entries for libcurl's DNS cache. `host:port:address,…` adds an
   ///   entry, and `-host:port` removes one.
@@ -11,6 +11,8 @@ extension EasyHandle {
     loadRequest(of: exchange)
     resetConnectionState()
     setVerbose(isOn: false)
+    // A request that must not be resent avoids idle connections while the client is still testing whether the server
+    // keeps them open.
     forceFreshConnection(
       wantsFreshConnection || options?.wantsFreshConnections == true
         || !exchange.transfer.request.isRetryable && sockets.isOnTrial(exchange.route.dialed))
@@ -68,7 +70,8 @@ extension EasyHandle {
     }
     resolveEntries = []
     endRelay()
-    // libcurl remembers a refused stream that it has not retried, and would act on that in a later transfer.
+    // After a failed HTTP/2 transfer, the libcurl handle is replaced. It may still have a flag set that says that its
+    // stream was refused, which would make libcurl resend a later, unrelated request.
     if streamID > 0, hasFailed { recreate() }
     resetConnectionState()
     restarts = 0
@@ -112,16 +115,16 @@ extension EasyHandle {
       switch String(decoding: name, as: UTF8.self).lowercased() {
       case "content-length", "transfer-encoding", "cookie": break
       case "accept-encoding" where clientDecodes: break
-      // These headers pass through a CONNECT or SOCKS tunnel to the origin server, which must not see proxy
-      // credentials.
+      // The lines built here may pass through a CONNECT or SOCKS tunnel to the origin server, which must not see proxy
+      // credentials. `loadRequest` sends those in `CURLOPT_PROXYHEADER` instead.
       case "proxy-authorization" where request.proxy != nil: break
       // libcurl omits a header with an empty value unless it is written as `Name;`.
       default: lines.append(Array(name) + (value.isEmpty ? ";" : ": ").utf8 + value)
       }
     }
     guard options.hasBody else { return lines }
-    // By default, libcurl adds a form `Content-Type` to any body, and sends `Expect: 100-continue` and waits a second
-    // before a large one. An empty header suppresses each.
+    // By default, libcurl adds a form `Content-Type` to any request with a body. Before a large body, it also sends
+    // `Expect: 100-continue` and waits up to a second. A line with no value, such as `Expect:`, suppresses that header.
     if !request.headers.contains("Content-Type") { lines.append(Array("Content-Type:".utf8)) }
     if !request.headers.contains("Expect") { lines.append(Array("Expect:".utf8)) }
     return lines

@@ -1,12 +1,14 @@
 import CCurl
 
-/// Restarts a request whose connection closed before any response arrived.
+/// The logic that restarts a request whose connection closed before any response arrived.
 ///
-/// libcurl would retry by itself on a connection that it considers stale, without checking whether the request is
-/// idempotent and without reporting why. Its retry is therefore disabled, and its failed transfers are examined here.
-/// libcurl still retries requests that an HTTP/2 server refused without processing them (RFC 9113, section 8.7). It
-/// reports those retries in its debug log, which is also the source of each request's stream ID and of the last stream
-/// ID in a GOAWAY frame.
+/// By default, libcurl resends such a request if it considers the connection stale, without checking whether the
+/// request is idempotent and without reporting why. That behavior is disabled, and this file decides instead whether to
+/// restart a failed transfer.
+///
+/// libcurl still resends a request that an HTTP/2 server refused without processing it (RFC 9113, section 8.7). It
+/// reports that only in its debug log, so the log is parsed here. The log also provides each request's stream ID, and
+/// the last stream ID in a GOAWAY frame.
 extension EasyHandle {
   /// The maximum number of restarts, so that a request fails eventually if the server refuses every attempt.
   private static let maxRestarts = 5
@@ -23,12 +25,14 @@ extension EasyHandle {
   func shouldRestart(after result: CURLcode) -> Bool {
     guard let exchange, exchange.transfer.isActive, case .none = relayAddress else { return false }
     let transfer = exchange.transfer
-    // libcurl does not retry a 417 that arrives after the whole request body was sent.
+    // After a 417 (Expectation Failed), the request is resent without its `Expect` header. libcurl does not do that
+    // itself if the 417 arrives after the whole request body was sent.
     if heldHead?.status == 417 {
       resetSentBytes()
       return exchange.removeExpectHeader()
     }
     guard headReader.isEmpty else { return false }
+    // `CurlExchange.maySendNow` aborted the attempt before anything was sent, because it needs another connection.
     if wantsFreshConnection, result == CURLE_ABORTED_BY_CALLBACK {
       return restarts < Self.maxRestarts
         || transfer.fail(.closed, "every connection to it closed before the request could be sent")
@@ -45,26 +49,30 @@ extension EasyHandle {
       || Self.retriesOnlyRefusedStreams && errorMessage.hasPrefix("Connection died")
   }
 
+  /// Returns whether to restart a request that the server refused without processing it. If not, fails the transfer.
   private func mayRestart(refused exchange: CurlExchange) -> Bool {
     resetSentBytes()
     guard restarts < Self.maxRestarts, exchange.rewindBody(to: 0) else {
       return exchange.transfer.fail(
         .closed, "the server refused the request \(restarts + 1) times without processing it")
     }
-    // Many concurrent retries may exceed the next connection's stream limit too, whereas the first stream on a new
-    // connection is always within it.
+    // From the second restart on, the request gets a new connection, where it is the first stream and so within the
+    // server's limit on concurrent streams. On a shared connection, many simultaneous retries could exceed that limit
+    // again.
     wantsFreshConnection = restarts > 0
     return true
   }
 
+  /// Returns whether to restart a request whose connection was lost, so that the server may have processed it.
   private func mayRestart(lost exchange: CurlExchange) -> Bool {
-    // If the connection never delivered a response, it was not stale: the server or the request caused the failure.
+    // Only a request on a reused connection is restarted, since that may have gone stale while idle. If the connection
+    // never delivered a response, the server or the request caused the failure.
     guard let connection, connection.responseCount > 0 else { return false }
     guard sentBytes == 0 || exchange.transfer.request.isRetryable else {
       return exchange.transfer.fail(.closed, TransferFailure.notResent(exchange.transfer.request.method))
     }
-    // Other idle HTTP/1.1 connections may be dead too. With HTTP/2, forcing a new connection would open one for each
-    // request that was in flight.
+    // With HTTP/1.1, the restart uses a new connection, because the other idle ones may be dead too. With HTTP/2 it
+    // does not, because every request that was in flight on the lost connection would then open its own.
     wantsFreshConnection = connection.speaksHTTP1
     return restarts < Self.maxRestarts && exchange.rewindBody(to: 0)
   }
@@ -87,6 +95,7 @@ extension EasyHandle {
   /// Parses one line of the log. An unrecognized message is harmless: it only leaves unknown whether the server
   /// processed the request.
   func read(log line: UnsafeRawBufferPointer) {
+    // The wording differs between libcurl versions, and "recveived" is libcurl's own typo.
     if let number = Self.number(after: "Using Stream ID: ", in: line) ?? Self.number(after: "[HTTP/2] [", in: line) {
       streamID = number
     } else if line.starts(with: "recveived GOAWAY".utf8) || line.starts(with: "received GOAWAY".utf8) {

@@ -3,18 +3,21 @@ import TLS
 
 /// Translates libcurl's TLS errors into the messages that the built-in HTTP/1.1 engine uses.
 extension EasyHandle {
+  /// Returns the error message for a failed TLS handshake. `text` is libcurl's own message.
   func tlsFailure(_ result: CURLcode, _ text: String) -> String {
-    // 0 means no verification error, and 1 means that there was no certificate to verify.
+    // The result is an OpenSSL `X509_V_ERR_*` code. 0 means no verification error, and 1 means that there was no
+    // certificate to verify.
     let verifyResult = shim_get_long(easy, CURLINFO_SSL_VERIFYRESULT)
     if verifyResult > 1 { return TLSCause.certificate(verifyResult, or: text) }
-    // libcurl verifies the host name itself, after OpenSSL has accepted the chain. 62 is
-    // `X509_V_ERR_HOSTNAME_MISMATCH`.
+    // A host name mismatch has no such code, because libcurl checks the name itself after OpenSSL has accepted the
+    // chain. It is recognized by libcurl's message, and reported as `X509_V_ERR_HOSTNAME_MISMATCH` (62).
     if result == CURLE_PEER_FAILED_VERIFICATION, text.contains(" match") {
       return TLSCause.certificate(62, names: certificateNames, or: text)
     }
     return Self.failure(in: text)?.text ?? text
   }
 
+  /// Returns whether the server's certificate failed verification.
   func isCertificateRejected(_ result: CURLcode) -> Bool {
     result == CURLE_PEER_FAILED_VERIFICATION || shim_get_long(easy, CURLINFO_SSL_VERIFYRESULT) > 1
   }

@@ -9,17 +9,22 @@ import Loop
 ///
 /// Guarded by: the event loop's thread; libcurl is entered nowhere else.
 final class EasyHandle: @unchecked Sendable {
-  /// The local address that the handle connects to when it reads a response from a `CurlRelay`.
+  /// The state of the handle's connection to a `CurlRelay`: a local socket from which libcurl reads a response that the
+  /// built-in HTTP/1.1 engine received but cannot process.
   enum RelayAddress {
+    /// The transfer uses no relay.
     case none
+    /// libcurl has yet to connect to this local socket address.
     case toDial([UInt8])
+    /// libcurl has been given its socket for the relay, and may not open another.
     case dialed
   }
 
   /// The `CURL` pointer, owned by this object and valid until `deinit` or `recreate()`.
   private(set) var easy: UnsafeMutableRawPointer
   let sockets: CurlSockets
-  /// The exchange that receives the callbacks; nil while the handle is in the pool.
+  /// The request/response exchange that is using the handle and receives its callbacks; nil while the handle is in the
+  /// pool.
   var exchange: CurlExchange?
   /// Whether the handle is waiting to be added to the multi handle.
   var isQueued = false
@@ -35,9 +40,11 @@ final class EasyHandle: @unchecked Sendable {
   var resolveList: UnsafeMutablePointer<curl_slist>?
   /// The entries of `resolveList`, kept so that they can be returned to `CurlDNSCache` if libcurl never saw them.
   var resolveEntries: [String] = []
+  /// The lines in `headerList`, kept so that the list is rebuilt only if the next request has different headers.
   var headerLines: [[UInt8]] = []
   var headReader = ResponseHeadReader()
-  /// The head of a 417 response, which is withheld because libcurl may resend the request and get another response.
+  /// The head of a 417 (Expectation Failed) response. It is withheld from the caller, because the request may be resent
+  /// without its `Expect` header and get another response.
   var heldHead: HTTPClientResponse.Head?
   private(set) var relayAddress = RelayAddress.none
   private var forcesFreshConnection = false
@@ -55,8 +62,8 @@ final class EasyHandle: @unchecked Sendable {
   var restarts = 0
   /// Whether the next attempt must use a new connection, because the one that libcurl chose was unsuitable.
   var wantsFreshConnection = false
-  /// The remaining bytes of the response body, if libcurl would not detect its end. At zero, the callbacks abort the
-  /// transfer.
+  /// The number of response body bytes still to come, set only if libcurl would keep waiting after the last one. When
+  /// it reaches zero, the callbacks abort the libcurl transfer, and the response counts as complete.
   var remainingBodyBytes: Int?
   /// Whether libcurl ended the transfer with an error.
   var hasFailed = false
@@ -96,7 +103,8 @@ final class EasyHandle: @unchecked Sendable {
 
   /// The number of bytes of the current request, head included, that were sent and may have had an effect.
   var sentBytes: Int {
-    // With HTTP/2, libcurl reports zero bytes for a request that it sent only in part.
+    // With HTTP/2, libcurl reports zero bytes for a request that it sent only in part, so a request that has a stream
+    // ID counts as at least one byte.
     max(shim_get_long(easy, CURLINFO_REQUEST_SIZE) - unprocessedBytes, streamID > 0 ? 1 : 0)
   }
 
@@ -131,9 +139,9 @@ final class EasyHandle: @unchecked Sendable {
 
   func clearErrorMessage() { errorBuffer[0] = 0 }
 
-  /// Returns whether the response is complete even though libcurl may report an error. Either the callbacks aborted the
-  /// transfer at the end of the body, or an HTTP/2 server reset the stream after its response to stop an unwanted
-  /// request body, in which case libcurl has no error message.
+  /// Returns whether the response is complete even though libcurl may report an error. There are two such cases: the
+  /// callbacks aborted the transfer at the end of the body, or an HTTP/2 server reset the stream after its response to
+  /// stop an unwanted request body. The second is recognized by libcurl's empty error message.
   func hasCompleteResponse(_ result: CURLcode) -> Bool {
     remainingBodyBytes == 0 || result == CURLE_HTTP2_STREAM && headReader.isComplete && errorMessage.isEmpty
   }
@@ -154,16 +162,20 @@ final class EasyHandle: @unchecked Sendable {
     guard let exchange else { return false }
     let connection = sockets.connection(endpoints, among: openedDescriptors, to: exchange.route.dialed)
     guard exchange.maySendNow(on: connection) else { return false }
+    // The debug log is needed only if the connection may use HTTP/2.
     setVerbose(isOn: options?.version == .http2 || options?.mayMultiplex == true && connection?.speaksHTTP1 != true)
-    // The previous connection is left only now, because a follow-up request may use the same one.
+    // If this is a resend, the handle still counts as a user of its previous connection. That is released only now,
+    // because libcurl may have chosen the same connection again.
     leaveConnection()
     connection?.begin(exchange.transfer.request)
+    // With HTTP/2, the head and the body must go out together; see `CurlSockets.cork`.
     if isVerbose, options?.hasBody == true, let connection { sockets.cork(connection.descriptor) }
     self.connection = connection
     openedDescriptors = []
     return true
   }
 
+  /// Records that this transfer no longer uses its connection.
   func leaveConnection() {
     connection?.end()
     connection = nil
@@ -178,8 +190,8 @@ final class EasyHandle: @unchecked Sendable {
     shim_set_long(easy, CURLOPT_FORBID_REUSE, isForbidden ? 1 : 0)
   }
 
-  /// Turns libcurl's debug log on or off. The log reports the fate of HTTP/2 streams. It must be off while connecting,
-  /// or libcurl would log every TLS record from then on.
+  /// Turns libcurl's debug log on or off. The log is parsed for HTTP/2 stream IDs, GOAWAY frames and refused streams.
+  /// It must be off while connecting, or libcurl would log every TLS record from then on.
   func setVerbose(isOn: Bool) {
     guard isOn != isVerbose else { return }
     isVerbose = isOn
@@ -209,7 +221,8 @@ final class EasyHandle: @unchecked Sendable {
   /// not reused.
   func relay(through address: [UInt8]) {
     relayAddress = .toDial(address)
-    // The relayed bytes are already decrypted, and a literal address needs no lookup.
+    // The real URL is replaced with a placeholder. It uses `http` because the relayed bytes are already decrypted, and
+    // an IP literal so that libcurl does no DNS lookup. `open` substitutes the relay's address.
     url = ""
     shim_set_string(easy, CURLOPT_URL, "http://127.0.0.1/")
     forceFreshConnection(true)

@@ -27,7 +27,7 @@ struct EasyOptions: Equatable {
   /// knowledge, it layers a second HTTP/2 session on top of the first.
   let wantsFreshConnections: Bool
 
-  /// - Parameter policy: the HTTP version policy, which overrides the request's own.
+  /// - Parameter policy: the HTTP version policy to use in place of `request.version`.
   init(_ request: HTTPClientRequest, proxy: String?, policy: HTTPClientRequest.VersionPolicy, decompresses: Bool) {
     let hasBody = if case .none = request.body { false } else { true }
     let isOverTLS = request.url.hasPrefix("https:")
@@ -36,7 +36,8 @@ struct EasyOptions: Equatable {
       case "GET" where !hasBody: .get
       case "HEAD": .head
       case "POST": .post
-      // These methods always get a body, even an empty one, because a server may wait for one (RFC 9110, section 8.6).
+      // These methods are always sent with a body, if only an empty one with `Content-Length: 0`, because a server may
+      // otherwise wait for a body (RFC 9110, section 8.6).
       case "PUT", "PATCH": .other(request.method, hasBody: true)
       default: .other(request.method, hasBody: hasBody)
       }
@@ -69,8 +70,8 @@ struct EasyOptions: Equatable {
     shim_set_string(easy, CURLOPT_PROTOCOLS_STR, "http,https")
     shim_set_list(easy, CURLOPT_HTTP200ALIASES, Curl.icyStatusAliases)
     shim_set_long(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1)
-    // The client resolves names and expires the entries itself. With any other value, libcurl scans its whole DNS cache
-    // after every transfer.
+    // -1 keeps libcurl's DNS cache entries forever, since the client resolves names and expires the entries itself.
+    // With any other value, libcurl scans its whole DNS cache after every transfer.
     shim_set_long(easy, CURLOPT_DNS_CACHE_TIMEOUT, -1)
     // TCP keepalive detects a dead peer during a long-lived response.
     shim_set_long(easy, CURLOPT_TCP_KEEPALIVE, 1)
@@ -85,13 +86,16 @@ struct EasyOptions: Equatable {
     if decompresses { shim_set_string(easy, CURLOPT_ACCEPT_ENCODING, "") }
     shim_set_long(easy, CURLOPT_HTTP_VERSION, Int(versionOption))
     if mayMultiplex { shim_set_long(easy, CURLOPT_PIPEWAIT, 1) }
+    // As a side effect, this RTSP option keeps libcurl from resending HTTP requests on its own, except for refused
+    // HTTP/2 streams.
     if EasyHandle.retriesOnlyRefusedStreams { shim_set_long(easy, CURLOPT_RTSP_REQUEST, CURL_RTSPREQ_RECEIVE) }
     applyMethod(to: easy)
     handle.options = self
   }
 
   private func applyTLS(to easy: UnsafeMutableRawPointer, _ configuration: HTTPClientConfiguration) {
-    // If a CA directory is set in addition to the CA file, libcurl reloads both for each connection.
+    // The default CA directory is cleared, because libcurl caches the parsed CAs only if no directory is set. Otherwise
+    // it reloads them for each connection.
     if caBundle != nil || configuration.caFile != nil {
       shim_set_string(easy, CURLOPT_CAPATH, nil)
       shim_set_long(easy, CURLOPT_CA_CACHE_TIMEOUT, Self.caCacheSeconds)
@@ -103,7 +107,8 @@ struct EasyOptions: Equatable {
     }
     if let caBundle {
       Self.set(caBundle, CURLOPT_CAINFO_BLOB, easy)
-      // An HTTPS proxy's certificate may be signed by the same CAs, or by one of the system's.
+      // The custom CAs are also used to verify an HTTPS proxy, whose certificate may be signed by one of them or by one
+      // of the system's CAs.
       Self.set(caBundle, CURLOPT_PROXY_CAINFO_BLOB, easy)
     }
     if let clientCertificate {

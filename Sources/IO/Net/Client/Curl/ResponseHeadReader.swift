@@ -2,6 +2,7 @@ import HTTP
 
 /// A parser that assembles a response head from the header lines that libcurl delivers one at a time.
 struct ResponseHeadReader {
+  /// The result of parsing one header block, which is a run of lines ended by an empty line.
   enum Event {
     /// The block was an interim (1xx) response or the trailer section of a chunked body, not the final head.
     case nothing
@@ -13,6 +14,7 @@ struct ResponseHeadReader {
   private var bytes: [UInt8] = []
   /// The total size of all header blocks so far. Limiting it keeps a peer from sending interim responses forever.
   private var total = 0
+  /// Whether the head of the final response has been parsed.
   private(set) var isComplete = false
 
   var isEmpty: Bool { total == 0 }
@@ -57,12 +59,15 @@ struct ResponseHeadReader {
       if byte == UInt8(ascii: ":"), colon < 0 { colon = index }
       if byte == UInt8(ascii: "\n") {
         var end = index
+        // Trailing whitespace, including the CR, is trimmed. 0x20 is the space, and lower values are control
+        // characters.
         while end > start, text[end - 1] <= 0x20 { end -= 1 }
         if start == 0 { first = 0..<end } else { add(start..<end, colon, text, &fields) }
         start = index + 1
         colon = -1
       } else if byte < 0x20, byte != UInt8(ascii: "\t") || index == start {
-        // A control character, especially a bare CR, would allow header injection if the headers are serialized again.
+        // Control characters are replaced with spaces, because one, especially a bare CR, would allow header injection
+        // if the headers are serialized again. A tab is kept, unless it starts a continuation line.
         text[index] = UInt8(ascii: " ")
       }
       index += 1
@@ -106,8 +111,10 @@ struct ResponseHeadReader {
     guard space >= 3, index == digits + 3, index == line.upperBound || text[index] == UInt8(ascii: " ") else {
       return nil
     }
-    // SHOUTcast radio servers send "ICY" in place of "HTTP/1.0".
+    // `space` is the length of the protocol token, which is normally "HTTP/" (5 bytes) and a version. SHOUTcast radio
+    // servers send the 3-byte token "ICY" in place of "HTTP/1.0".
     guard space > 5 else { return space == 3 ? ("1.0", status) : nil }
+    // Offsets 5 and 7 hold the two digits of "HTTP/1.1".
     let isHTTP11 = space == 8 && text[5] == UInt8(ascii: "1") && text[7] == UInt8(ascii: "1")
     return (isHTTP11 ? "1.1" : String(decoding: text[5..<space], as: UTF8.self), status)
   }

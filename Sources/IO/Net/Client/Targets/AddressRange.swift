@@ -2,6 +2,7 @@ package import Loop
 
 /// An IP address range in CIDR notation, such as `10.0.0.0/8`, or a single address.
 package struct AddressRange: Sendable, Equatable, CustomStringConvertible {
+  /// The network address: 4 bytes for IPv4, or 16 for IPv6.
   private let bytes: [UInt8]
   private let bits: Int
 
@@ -24,6 +25,7 @@ package struct AddressRange: Sendable, Equatable, CustomStringConvertible {
     let wholeBytes = bits / 8
     guard address.ipBytes[..<wholeBytes].elementsEqual(bytes[..<wholeBytes]) else { return false }
     let remainingBits = bits % 8
+    // If the prefix ends within a byte, only the leading `remainingBits` bits of that byte must match.
     return remainingBits == 0 || (address.ipBytes[wholeBytes] ^ bytes[wholeBytes]) >> (8 - remainingBits) == 0
   }
 

@@ -5,10 +5,11 @@ import Loop
 enum PrivateAddresses {
   enum AddressScope { case `public`, mixed, `private` }
 
+  /// The error message for a request that is refused because its address is private.
   static let denial = "a public site may not send requests to a private address"
 
-  /// The private ranges of RFC 1918, RFC 6598 and RFC 4193. `TargetRules` lists the loopback and link-local ranges and
-  /// the cloud metadata endpoints.
+  /// The private ranges of RFC 1918, RFC 6598 and RFC 4193. Loopback, link-local and cloud metadata addresses count as
+  /// private too, but are listed in `TargetRules`.
   private static let networks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
     .compactMap(AddressRange.init)
 
@@ -29,8 +30,8 @@ enum PrivateAddresses {
   }
 }
 
-/// A record of whether the hops of a request went to private addresses, which shows whether its site is on a private
-/// network.
+/// A record of whether the hops of a request (the initial request and its redirects) went to private addresses. The
+/// caller uses it to find out whether a site is on a private network.
 ///
 /// Guarded by: the event loop of the client that runs the request.
 package final class AddressLog: @unchecked Sendable {
@@ -51,7 +52,8 @@ package final class AddressLog: @unchecked Sendable {
 }
 
 extension HTTPClientRequest {
-  /// Updates `addressLog` and applies `staysPublic`. Call it for each hop that is allowed.
+  /// Records a hop's addresses in `addressLog`. If they are all public and `staysPublic` is set, it also forbids
+  /// private addresses for the following hops. Call it for each hop that has passed the SSRF checks.
   mutating func recordAddresses(of route: Route) {
     addressLog?.record(route)
     if staysPublic, PrivateAddresses.scope(of: route) == .public { forbidsPrivateAddresses = true }

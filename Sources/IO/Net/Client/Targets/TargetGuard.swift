@@ -4,7 +4,8 @@ package import Loop
 /// of the cluster's members so that they can be denied too.
 package final class TargetGuard: Sendable {
   private let rules: TargetRules
-  /// The members' listen addresses. The membership event loop writes them, and every client reads them.
+  /// The members' listen addresses. The event loop that tracks cluster membership writes them, and every client reads
+  /// them.
   ///
   /// Guarded by: its lock.
   private let members = Lock<Set<SocketAddress>>([])
@@ -19,7 +20,9 @@ package final class TargetGuard: Sendable {
     return rules.denial(of: host, at: address, isMemberAddress: isMemberAddress)
   }
 
-  /// Returns the reason why the route is denied, or nil if at least one of its addresses is allowed.
+  /// Returns the reason why a request must not take the route (its target, and its proxy if any), or nil if it may. At
+  /// least one address of the host that the client connects to must be allowed. If that host is a proxy, the target
+  /// must be allowed too.
   func denial(of route: Route) -> String? {
     if route.proxy != nil, let denial = denial(behindProxy: route.target) { return denial }
     let denials = route.dialed.addresses.all.map { denial(of: route.dialed.host, at: $0) }

@@ -1,10 +1,12 @@
 import Loop
 
-/// The allowlist and denylist for the outgoing requests of tasks (SSRF protection). An allow rule for a host name or
-/// address takes precedence over all deny rules.
+/// The allowlist and denylist for the outgoing requests of tasks (SSRF protection).
+///
+/// An allow rule for an address overrides every denial. An allow rule for a host name overrides the `denied` list, but
+/// not `deniesLocalTargets` for the addresses that the name resolves to.
 package struct TargetRules: Sendable, Equatable {
-  /// The loopback, link-local and cloud metadata ranges, which are meant only for this machine. A secured cluster
-  /// denies them unless an address rule allows them.
+  /// The loopback, unspecified, link-local and cloud metadata ranges, each with its description for error messages.
+  /// With `deniesLocalTargets`, which a secured cluster turns on, they are denied unless an address rule allows them.
   private static let localRanges: [(range: AddressRange, what: String)] = [
     ("127.0.0.0/8", "a loopback address"), ("::1/128", "a loopback address"),
     ("0.0.0.0/8", "an address of this machine"), ("::/128", "an address of this machine"),
@@ -14,7 +16,8 @@ package struct TargetRules: Sendable, Equatable {
     ("100.100.100.200/32", "a cloud metadata endpoint"),
     ("168.63.129.16/32", "a cloud metadata endpoint"),
   ].map { (AddressRange($0.0)!, $0.1) }
-  /// The host names of loopback and cloud metadata endpoints, checked when a proxy resolves the name.
+  /// The host names of loopback and cloud metadata endpoints. They are checked for requests through a proxy, where the
+  /// client never sees the target's address because the proxy resolves the name.
   private static let localHosts = ["localhost", "*.localhost", "metadata.google.internal", "instance-data"]
 
   package enum Pattern: Sendable, Equatable {
@@ -30,6 +33,7 @@ package struct TargetRules: Sendable, Equatable {
 
   package init() {}
 
+  /// Whether the rules deny nothing.
   package var isEmpty: Bool { denied.isEmpty && !deniesLocalTargets }
 
   /// Returns whether the address is loopback, unspecified, link-local or a cloud metadata endpoint.
@@ -131,7 +135,10 @@ extension SocketAddress {
   /// The effective destination: the IPv4 address embedded in a NAT64 (RFC 6052) or IPv4-compatible (`::a.b.c.d`) IPv6
   /// address, or else the address itself.
   var effectiveAddress: SocketAddress {
+    // The last four bytes are the candidate IPv4 address. One that starts with 0 is ignored, so that `::` and `::1`
+    // stay IPv6 addresses.
     guard isIPv6, ipBytes[12] != 0 else { return self }
+    // This is the well-known NAT64 prefix, `64:ff9b::/96`.
     let isTranslated = ipBytes.starts(with: [0, 0x64, 0xff, 0x9b, 0, 0, 0, 0, 0, 0, 0, 0])
     let isCompatible = ipBytes.prefix(12).allSatisfy { $0 == 0 }
     return isTranslated || isCompatible ? SocketAddress(ipBytes: Array(ipBytes[12...]), port: port) ?? self : self

@@ -2,7 +2,8 @@ package import HTTP
 
 /// A validated proxy URL. Its scheme is `http` (the default), `https`, `socks5h` or `socks4a`.
 package struct ProxyURL: Sendable, Equatable {
-  /// The normalized URL, without a path. The port is always explicit, so that both engines connect to the same one.
+  /// The normalized URL, without a path. The port is always explicit, so that the built-in HTTP/1.1 engine and libcurl
+  /// connect to the same one.
   package let text: String
   let parts: URLParts
   /// The URL's credentials as a `Proxy-Authorization` value.
@@ -11,8 +12,8 @@ package struct ProxyURL: Sendable, Equatable {
   package init(_ text: String) throws(URLParseError) {
     let absolute = text.contains("://") ? text : "http://\(text)"
     let url = try ParsedURL(request: Array(absolute.utf8), schemes: URLParts.Schemes.proxy.names)
-    // An unescaped delimiter in the password ends the authority early, so part of the credentials would be resolved as
-    // the host.
+    // An `@` after the authority means that an unescaped `/`, `?` or `#` in the password ended the authority early.
+    // Such a URL is rejected, or part of the credentials would be looked up as the host name.
     guard !url.pathQueryAndFragment.contains(UInt8(ascii: "@")) else {
       throw URLParseError(text: "its password has /, ? or #; percent-encode them as %2F, %3F and %23")
     }

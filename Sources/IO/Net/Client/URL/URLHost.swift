@@ -4,8 +4,9 @@ import Loop
 
 /// The normalization of a URL's host into the name or address to connect to.
 ///
-/// libcurl normalizes unusual names, because it has the complete IDNA tables, and because it must never parse a host as
-/// an IP address that the SSRF checks treated as a name.
+/// Ordinary ASCII names and IP addresses are handled here. Any other host, such as an internationalized name or
+/// `0x7f.1`, is delegated to libcurl's URL parser, for two reasons. libcurl has the complete IDNA tables. And both
+/// parsers must agree: if the SSRF checks saw a name where libcurl sees an IP address, the checks could be bypassed.
 enum URLHost {
   /// Returns the host in lowercase ASCII. An IPv6 address has no brackets and keeps its zone ID: `fe80::1%eth0`.
   static func normalized(for url: ParsedURL) throws(URLParseError) -> String {
@@ -27,9 +28,12 @@ enum URLHost {
     let name = host.last == UInt8(ascii: ".") ? host.dropLast() : host
     let label = name.lastIndex(of: UInt8(ascii: ".")).map { name[($0 + 1)...] } ?? name
     guard let first = label.first else { return false }
+    // A host whose last label does not start with a digit (0x30 is "0") is a name. Any other host is plain only if it
+    // is an IPv4 address in the standard dotted form.
     return first &- 0x30 > 9 || SocketAddress(ip: String(decoding: host, as: UTF8.self), port: 0) != nil
   }
 
+  /// Returns whether the byte is a lowercase ASCII letter (from 0x61), a digit (from 0x30), or one of `.-_~`.
   private static func isNameByte(_ byte: UInt8) -> Bool {
     byte &- 0x61 < 26 || byte &- 0x30 < 10 || ".-_~".utf8.contains(byte)
   }

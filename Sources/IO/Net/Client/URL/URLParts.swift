@@ -10,8 +10,8 @@ struct URLParts: Sendable, Equatable {
     var names: [String] {
       switch self {
       case .web: ["http", "https"]
-      // `socks4` and `socks5` are excluded, because libcurl would resolve the target locally, with one thread per
-      // transfer.
+      // `socks4` and `socks5` are excluded, because with those libcurl would resolve the target's name itself, starting
+      // one thread per transfer. With `socks5h` and `socks4a`, the proxy resolves it.
       case .proxy: ["http", "https", "socks5h", "socks4a"]
       }
     }
@@ -20,7 +20,7 @@ struct URLParts: Sendable, Equatable {
       switch self {
       case _ where scheme == "https": 443
       case .web: 80
-      // This is libcurl's default proxy port, which its users expect.
+      // 1080 is curl's default proxy port, so it is the one that users of curl expect.
       case .proxy: 1080
       }
     }
@@ -59,7 +59,8 @@ struct URLParts: Sendable, Equatable {
   }
 
   /// The addresses of a host that needs no DNS lookup. As in libcurl, `localhost` maps to both loopback addresses. The
-  /// list is empty for an IPv6 address with a zone ID, which only libcurl can connect to.
+  /// list is empty for an IPv6 address with a zone ID, which `SocketAddress` cannot represent; libcurl connects to
+  /// those.
   var literalAddresses: [SocketAddress] {
     if let address = SocketAddress(ip: host, port: port) { return [address] }
     guard isLiteral, !host.utf8.contains(UInt8(ascii: ":")) else { return [] }
