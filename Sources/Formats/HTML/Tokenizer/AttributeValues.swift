@@ -1,5 +1,6 @@
+/// Parsers for the raw bytes of an HTML attribute's value.
 extension UnsafeBufferPointer<UInt8> {
-  /// An attribute's value as a URL: decoded, and without surrounding whitespace.
+  /// The value as a URL string, with character references decoded and surrounding whitespace removed.
   var urlText: String {
     let start = skipSpaces(from: 0)
     var end = count
@@ -7,8 +8,8 @@ extension UnsafeBufferPointer<UInt8> {
     return TextDecoder.attribute.string(part(start..<end))
   }
 
-  /// The URLs in a `srcset` value. A comma ends a URL only if whitespace follows, so a URL may contain commas (HTML
-  /// Standard, "parse a srcset attribute").
+  /// The URLs in a `srcset` value. A URL extends to the next whitespace and only its trailing commas are removed, so it
+  /// may contain commas (HTML Standard, "parse a srcset attribute").
   var sourceSetURLs: [String] {
     var urls: [String] = []
     var index = 0
@@ -32,7 +33,8 @@ extension Tokenizer {
     var isValue = false
     for end in 0...value.count where end == value.count || value[end].isSpace || value.has(",", at: end) {
       if !isValue, value.part(start..<end).equals(word) { return true }
-      // `max-image-preview: none` is not the directive `none`.
+      // A token that follows `key:` is that key's value and must not match. For example, the robots directive
+      // `max-image-preview: none` must not be taken for the directive `none`.
       if end > start { isValue = value.has(":", at: end - 1) }
       start = end + 1
     }

@@ -1,12 +1,19 @@
+/// A borrowed view of UTF-8 source text.
 typealias Bytes = UnsafeBufferPointer<UInt8>
 
+/// ASCII character classes, as the HTML Standard defines them.
 extension UInt8 {
+  /// Whether the byte is a space, line feed, tab, carriage return or form feed.
   var isSpace: Bool { self == 0x20 || self == 0x0A || self == 0x09 || self == 0x0D || self == 0x0C }
+  /// Whether the byte is an ASCII letter. Setting bit 0x20 lowercases a letter, and the wrapping subtraction of `a`
+  /// (0x61) turns the range check into one comparison.
   var isLetter: Bool { (self | 0x20) &- 0x61 < 26 }
   var isAlphanumeric: Bool { isLetter || self &- 0x30 < 10 }
   var lowercased: UInt8 { self &- 0x41 < 26 ? self | 0x20 : self }
+  /// Whether the byte is whitespace, `/` or `>`. The constant is a bit set: bit n is set if byte n is one of those.
   var endsTagName: Bool { self <= 0x3E && (UInt64(0x4000_8001_0000_3600) &>> UInt64(self)) & 1 != 0 }
 
+  /// Lets a character literal match a byte, as in `case "<":` or `"<" ~= byte`.
   static func ~= (pattern: Unicode.Scalar, byte: UInt8) -> Bool { pattern.value == UInt32(byte) }
 }
 
@@ -19,6 +26,7 @@ extension Collection<UInt8> {
 
 /// Scanning primitives for source bytes. The `find` methods return `count` when there is no match.
 extension UnsafeBufferPointer<UInt8> {
+  /// Returns the bytes in `range` as a buffer whose indices start at zero.
   func part(_ range: Range<Int>) -> Bytes { Bytes(rebasing: self[range]) }
 
   func has(_ character: Unicode.Scalar, at index: Int) -> Bool { index < count && character ~= self[index] }
@@ -61,8 +69,9 @@ extension UnsafeBufferPointer<UInt8> {
       let a = word ^ (ones &* UInt64(first.value))
       let b = word ^ (ones &* UInt64(second.value))
       let c = word ^ (ones &* UInt64(third.value))
-      // A matching byte is now zero, so subtracting one sets its high bit. A false positive can only follow a real
-      // match.
+      // The XOR made each matching byte zero, so subtracting one sets its high bit. `~word` masks out non-ASCII bytes,
+      // whose high bit was already set. A borrow can also flag a later byte, but only after a real match, so the lowest
+      // flagged byte is always correct.
       let borrows: UInt64 = (a &- ones) | (b &- ones) | (c &- ones)
       let hits = borrows & ~word & (ones << 7)
       if hits != 0 { return index &+ hits.trailingZeroBitCount >> 3 }

@@ -3,10 +3,11 @@ struct Doctype {
   private(set) var name: String?
   private(set) var publicID: String?
   private(set) var systemID: String?
+  /// The HTML Standard's force-quirks flag, which is set if the doctype is malformed.
   private(set) var forcesQuirks = true
 
-  /// The public identifier prefixes that trigger quirks mode. The standard lists each DTD separately; shorter prefixes
-  /// suffice, because no other identifier that starts with them is in use.
+  /// The public identifier prefixes that trigger quirks mode, separated by `|`. The HTML Standard lists each DTD
+  /// separately. Here one shorter prefix covers a family of them, because no other identifier in use starts with it.
   private static let quirkyPrefixes = """
     +//silmaril//|-//as//|-//advasoft ltd//|-//ietf//dtd html|-//metrius//|-//microsoft//dtd internet explorer|\
     -//netscape comm. corp.//|-//o'reilly and associates//|-//sq//|-//softquad|-//spyglass//|\
@@ -15,7 +16,7 @@ struct Doctype {
     -/w3c/dtd html 4.0 transitional/en
     """
 
-  /// Reads the bytes of a doctype token.
+  /// Parses `token`, the text after `<!DOCTYPE`, including the closing `>` if there is one.
   init(_ token: Bytes) {
     let isClosed = token.last == UInt8(ascii: ">")
     let source = token.part(0..<token.count - (isClosed ? 1 : 0))
@@ -34,6 +35,7 @@ struct Doctype {
     forcesQuirks = !isClosed && index == source.count
   }
 
+  /// Whether the doctype selects quirks mode (HTML Standard, "the 'initial' insertion mode").
   var isQuirks: Bool {
     if publicID == nil, systemID == nil { return forcesQuirks || name != "html" }
     let id = publicID?.lowercased() ?? ""

@@ -1,5 +1,6 @@
 extension NamedReferences {
-  /// `name=code points` in hexadecimal, sorted by name. A string, because a literal of 2,231 pairs compiles slowly.
+  /// Whitespace-separated entries of the form `name=code points`, sorted by name. The code points are hexadecimal and
+  /// separated by commas. The table is a string because a collection literal of 2,231 pairs compiles slowly.
   ///
   /// The data is the HTML Standard's "Named character references" (https://html.spec.whatwg.org/entities.json), by way
   /// of Python's `html.entities`. Copyright WHATWG (Apple, Google, Mozilla, Microsoft), CC BY 4.0.

@@ -1,16 +1,20 @@
 /// The named character references, such as `&amp;`.
 enum NamedReferences {
   private struct Entry {
+    /// The range of the name in `table`.
     let name: Range<Int>
     let utf8: [UInt8]
   }
 
+  /// The maximum length of a name.
   private static let longestName = 32
-  /// The maximum length of a legacy name, such as `&copy`. Only those may omit the semicolon.
+  /// The maximum length of a legacy name, such as `copy`. Only legacy names may omit the semicolon.
   private static let longestLegacyName = 6
 
   private static var text: Bytes { Bytes(start: table.utf8Start, count: table.utf8CodeUnitCount) }
 
+  /// The entries of `NamedReferences.table`, sorted by name. Each is parsed from `name=hex` or `name=hex,hex`, where
+  /// the numbers are code points.
   private static let entries: [Entry] = text.split(whereSeparator: \.isSpace).map { entry in
     let equals = text.find("=", from: entry.startIndex)
     let scalars = entry[(equals + 1)...].split(separator: UInt8(ascii: ",")).map {

@@ -1,6 +1,8 @@
-/// Decodes source text: expands character references, normalizes newlines, and drops or replaces NUL.
+/// Decodes HTML source text: expands character references, normalizes newlines, and drops or replaces NUL.
 struct TextDecoder {
+  /// Whether character references are expanded, and by the rules of which context.
   enum References { case none, inText, inAttribute }
+  /// Whether a NUL byte is dropped or replaced with U+FFFD.
   enum Null { case dropped, replaced }
 
   let references: References
@@ -47,7 +49,8 @@ struct TextDecoder {
       return end
     }
     if let (end, utf8) = NamedReferences.match(source, at: start) {
-      // In `href="?a=1&copy=2"`, `&copy` is a query parameter.
+      // In an attribute, a name without a semicolon is not expanded if `=` or an alphanumeric character follows it.
+      // That keeps `&copy` in `href="?a=1&copy=2"` a query parameter.
       let continues = source.has("=", at: end) || (end < source.count && source[end].isAlphanumeric)
       if references == .inText || source.has(";", at: end - 1) || !continues {
         output += utf8
@@ -58,6 +61,8 @@ struct TextDecoder {
     return start
   }
 
+  /// Parses the number at `start`, just after `&#`. Returns nil if there is no digit. Zero, a surrogate or a value
+  /// above U+10FFFF yields U+FFFD.
   private static func numericReference(_ source: Bytes, at start: Int) -> (end: Int, scalar: Unicode.Scalar)? {
     let (radix, first): (UInt32, Int) = source.has(word: "x", at: start) ? (16, start + 1) : (10, start)
     var value = UInt32(0)
@@ -75,8 +80,10 @@ struct TextDecoder {
   }
 }
 
+/// Decodes HTML character references in text that does not go through the tokenizer.
 package enum CharacterReferences {
-  /// Decodes each reference once, as in an attribute value, and changes nothing else.
+  /// Expands the references by the rules for attribute values, in one pass, so `&amp;lt;` becomes `&lt;`. Newlines and
+  /// NUL are left unchanged.
   package static func decoded(_ text: [UInt8]) -> [UInt8] {
     text.withUnsafeBufferPointer { source in
       var output = [UInt8]()

@@ -1,5 +1,5 @@
-/// The tokenizer of the HTML Standard, without parse errors. Tokens are ranges of the source, which `TextDecoder`
-/// decodes on demand.
+/// The tokenizer of the HTML Standard. It does not report parse errors. Tokens are ranges of the source, which
+/// `TextDecoder` decodes on demand.
 struct Tokenizer {
   enum Token {
     case text(Range<Int>)
@@ -14,6 +14,9 @@ struct Tokenizer {
     case end
   }
 
+  /// The standard's states for reading an element's content: ordinary markup (`data`), text with character references
+  /// as in `title` (`rcdata`), text without them as in `style` (`rawText`), a script, or all remaining input
+  /// (`plainText`).
   enum State { case data, rcdata, rawText, script, plainText }
 
   struct Attribute {
@@ -21,7 +24,7 @@ struct Tokenizer {
     let value: Range<Int>
   }
 
-  /// The caller owns the memory, and keeps it valid for as long as it uses the tokenizer.
+  /// The input. The caller owns the memory, and keeps it valid for as long as it uses the tokenizer.
   let source: Bytes
   /// The tokenizer state. The caller sets it after a start tag, to select how that element's content is read.
   var state = State.data
@@ -30,6 +33,7 @@ struct Tokenizer {
   /// The attributes of the last tag, in source order and including duplicates.
   private(set) var attributes: [Attribute] = []
   private(set) var position: Int
+  /// The range of the last start tag's name. Only an end tag with this name ends raw text.
   private var lastStartTag = 0..<0
 
   init(_ source: Bytes) {
@@ -48,9 +52,10 @@ struct Tokenizer {
     return .end
   }
 
-  /// Skips text and unwanted tags without creating tokens or attributes for them.
+  /// Skips text and unwanted tags without creating tokens or attributes for them. It also stops at any `<` that does
+  /// not begin a tag, such as that of a comment, and leaves it to `next`.
   ///
-  /// - Parameter isWanted: called with the name of each start tag. Skipping stops when it returns true.
+  /// - Parameter isWanted: Called with the name of each start tag. If it returns true, skipping stops before that tag.
   @inline(__always)
   mutating func skipTags(unless isWanted: (Bytes) -> Bool) {
     guard state == .data else { return }
@@ -73,14 +78,15 @@ struct Tokenizer {
     }
   }
 
-  /// Returns the index of the `>` that ends a tag. Only a quoted attribute value can contain another `>`, so the search
-  /// also stops at each `=`.
+  /// Returns the index of the `>` that ends a tag. A `>` inside a quoted attribute value does not end the tag, so the
+  /// search stops at each `=` to skip the value that follows.
   @inline(__always)
   private static func endOfAttributes(from start: Int, in source: Bytes) -> Int {
     var index = start
     while index < source.count, !(">" ~= source[index]) {
       let stop = source.find(">", "=", "=", from: index)
       guard source.has("=", at: stop) else { return stop }
+      // The common form `name="value"` is skipped directly. Any other form is parsed in full by the loop below.
       if stop > index, !source[stop &- 1].endsTagName, source.has("\"", at: stop &+ 1) {
         index = source.find("\"", from: stop &+ 2) &+ 1
         continue
@@ -99,6 +105,7 @@ struct Tokenizer {
     return nil
   }
 
+  /// Returns the index of the next `<` that begins a tag, comment or declaration, or `source.count` if there is none.
   private func markupStart(from start: Int) -> Int {
     var index = source.has("<", at: start) ? start : source.find("<", from: start)
     while index + 1 < source.count {
@@ -112,6 +119,7 @@ struct Tokenizer {
     return source.count
   }
 
+  /// Reads the markup at `position`. Returns nil for `</>` and for an unterminated tag, which produce no token.
   private mutating func markup() -> Token? {
     let start = position
     switch source[start + 1] {
@@ -196,7 +204,7 @@ struct Tokenizer {
     var close = source.find(">", from: start)
     while close < source.count {
       position = close + 1
-      // The dashes of `<!--` count in `<!-->` and `<!--->`.
+      // `<!-->` and `<!--->` are complete, empty comments: the closing dashes may overlap the opening ones.
       if source.has(word: "--", at: close - 2) { return .comment(start..<max(start, close - 2)) }
       if close - 3 >= start, source.has(word: "--!", at: close - 3) { return .comment(start..<close - 3) }
       close = source.find(">", from: position)
@@ -206,6 +214,7 @@ struct Tokenizer {
     return .comment(start..<position - (unfinished?.utf8.count ?? 0))
   }
 
+  /// Reads up to the next `>` as a comment. The standard calls markup such as `<?xml ...>` a "bogus comment".
   private mutating func bogusComment(from start: Int) -> Token {
     let end = source.find(">", from: start)
     position = min(end + 1, source.count)
@@ -255,6 +264,7 @@ struct Tokenizer {
     return index
   }
 
+  /// Returns whether the `<` at `index` begins the end tag that matches `lastStartTag`.
   private func closesElement(at index: Int) -> Bool {
     guard source.has("/", at: index + 1), endsName(at: index + 2 + lastStartTag.count) else { return false }
     return zip(source[lastStartTag], source[(index + 2)...]).allSatisfy { $0.lowercased == $1.lowercased }

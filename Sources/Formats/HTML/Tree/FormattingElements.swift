@@ -1,4 +1,5 @@
-/// The HTML standard's list of active formatting elements, which are reopened after another element's end closes them.
+/// The HTML Standard's list of active formatting elements, such as `b` and `a`. If the end tag of an enclosing element
+/// closes one of them, the parser uses this list to reopen it, so `y` is also bold in `<p><b>x</p>y`.
 struct FormattingElements {
   struct Entry {
     var node: Node
@@ -8,9 +9,11 @@ struct FormattingElements {
   }
 
   private var entries: [Entry] = []
-  /// The length of `entries` at each marker. Only entries after the last marker are visible.
+  /// The length of `entries` at each marker. A marker is pushed on entering an element such as a table cell, so that
+  /// outer formatting does not leak into it: only the entries after the last marker are searched or reopened.
   private var markers: [Int] = []
 
+  /// The indices of the entries after the last marker.
   var indices: Range<Int> { (markers.last ?? 0)..<entries.count }
 
   subscript(index: Int) -> Entry { entries[index] }
@@ -19,7 +22,7 @@ struct FormattingElements {
   func index(of node: Node) -> Int? { indices.last { entries[$0].node == node } }
 
   mutating func push(_ entry: Entry) {
-    // The Noah's Ark clause allows at most three entries with the same tag and attributes.
+    // The standard's "Noah's Ark clause" allows at most three entries with the same tag and attributes.
     let alike = indices.filter { entries[$0].tag == entry.tag && entries[$0].signature == entry.signature }
     if alike.count >= 3 { remove(at: alike[0]) }
     if indices.count >= Limits.formattingElements { remove(at: indices.lowerBound) }

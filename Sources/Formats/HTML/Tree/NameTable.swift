@@ -52,10 +52,12 @@ extension NameID {
 struct NameTable: Sendable {
   private var names: [[UInt8]] = []
   private var ids: [[UInt8]: NameID] = [:]
-  /// A direct-mapped cache in front of `ids`. Its hash is cheap, and a collision costs only a dictionary lookup.
+  /// A direct-mapped cache of name indices in front of `ids`. Its hash is cheap, and a collision costs only a
+  /// dictionary lookup.
   private var cache = [Int32](repeating: 0, count: 1024)
 
-  /// The standard names in addition to those of `Tag`. A page with any other name triggers a copy of the table.
+  /// The names that `standard` contains in addition to those of `Tag`. Documents share that table's storage until they
+  /// intern a name that it lacks, which copies it.
   private static let commonNames = """
     alt alttext annotation aria-controls aria-expanded aria-haspopup aria-hidden aria-label aria-labelledby aria-live
     aria-modal aria-selected charset checked class colspan content data-lang data-language data-lazy-src data-original
@@ -68,7 +70,7 @@ struct NameTable: Sendable {
     var table = NameTable()
     for name in "\(Tag.names) \(commonNames)".utf8.split(whereSeparator: { $0 <= 0x20 }) {
       _ = table.intern(Array(name))
-      // Fills the cache.
+      // Interning the name again through this overload also puts it in `cache`.
       _ = Array(name).withUnsafeBufferPointer { table.intern(source: $0) }
     }
     return table
@@ -80,10 +82,11 @@ struct NameTable: Sendable {
 
   func id(of name: [UInt8]) -> NameID? { ids[name] }
 
-  /// Interns a name as it is spelled in the source, in any case. The name must not be empty.
+  /// Interns a name from the source text, ignoring ASCII case. The name must not be empty.
   mutating func intern(source name: UnsafeBufferPointer<UInt8>) -> NameID {
     var hash: UInt32 = 0
     for byte in name { hash = hash &* 31 &+ UInt32(byte | 0x20) }
+    // Fibonacci hashing: the top 10 bits of the product select one of the 1,024 cache slots.
     let slot = Int((hash &* 0x9E37_79B1) >> 22)
     let isCached = names[Int(cache[slot])].withUnsafeBufferPointer { cached in
       guard cached.count == name.count else { return false }

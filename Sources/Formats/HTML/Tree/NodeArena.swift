@@ -1,3 +1,4 @@
+/// A node ID, which is the node's index in its `NodeArena`. Node 0 is the document.
 typealias Node = HTMLDocument.Node
 
 /// The array-backed storage of a tree, with the mutations that tree construction needs. A node ID of -1 means no node.
@@ -15,6 +16,7 @@ struct NodeArena: Sendable {
     var range: Range<Int> { Int(start)..<Int(end) }
   }
 
+  /// The stored fields of one node.
   struct Record {
     var parent: Node = -1
     var firstChild: Node = -1
@@ -38,6 +40,7 @@ struct NodeArena: Sendable {
   /// Where a node is inserted.
   struct Position {
     let parent: Node
+    /// The sibling to insert before, or -1 to append to `parent`.
     var before: Node = -1
   }
 
@@ -119,7 +122,8 @@ struct NodeArena: Sendable {
     records[Int(node)].content = Extent(start..<attributes.count)
   }
 
-  /// Merges adjacent text nodes whose bytes are not contiguous. Doing so on each insertion would take quadratic time.
+  /// Merges adjacent text nodes. `insertText` merges text only if its bytes are contiguous, because copying the earlier
+  /// text on each insertion would take quadratic time.
   mutating func mergeText() {
     func isText(_ node: Node) -> Bool { node >= 0 && self[node].kind == .text }
     for node in 0..<Node(count) where isText(node) && isText(self[node].next) && !isText(self[node].previous) {
@@ -142,6 +146,7 @@ struct NodeArena: Sendable {
     position.before < 0 ? self[position.parent].lastChild : self[position.before].previous
   }
 
+  /// Makes `left` and `right` adjacent siblings. Passing -1 for one makes the other the first or last child.
   private mutating func link(_ left: Node, _ right: Node, in parent: Node) {
     if left < 0 { records[Int(parent)].firstChild = right } else { records[Int(left)].next = right }
     if right < 0 { records[Int(parent)].lastChild = left } else { records[Int(right)].previous = left }

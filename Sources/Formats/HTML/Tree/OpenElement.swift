@@ -1,20 +1,27 @@
-/// An entry of the stack of open elements.
+/// An entry of the HTML parser's stack of open elements.
 struct OpenElement {
   enum Namespace { case html, svg, mathML }
 
+  /// The categories of the HTML Standard's parsing section that an element belongs to.
   struct Traits: OptionSet {
     let rawValue: UInt8
 
+    /// The standard's "special" category: elements with parsing rules of their own, such as `div` and `table`.
     static let special = Traits(rawValue: 1)
+    /// The element is closed by the standard's "generate implied end tags" step.
     static let hasImpliedEnd = Traits(rawValue: 2)
+    /// An SVG or MathML element whose content is parsed as HTML.
     static let htmlIntegrationPoint = Traits(rawValue: 4)
+    /// A MathML text element, whose text and most start tags are parsed as HTML.
     static let textIntegrationPoint = Traits(rawValue: 8)
-    // Each of these marks an element that ends the search for an element in that kind of scope.
+    // The standard's four kinds of scope. A search of the stack for an element "in button scope", for example, stops at
+    // the first element that has the `buttonScope` trait.
     static let scope = Traits(rawValue: 16)
     static let listItemScope = Traits(rawValue: 32)
     static let buttonScope = Traits(rawValue: 64)
     static let tableScope = Traits(rawValue: 128)
 
+    /// The traits of a special element that bounds every kind of scope except table scope.
     static let boundary: Traits = [.special, .scope, .listItemScope, .buttonScope]
   }
 

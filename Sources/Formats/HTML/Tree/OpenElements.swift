@@ -1,7 +1,7 @@
-/// The stack of open elements. The root, at index 0, is never popped.
+/// The HTML Standard's stack of open elements. The root, at index 0, is never popped.
 struct OpenElements {
   private var elements: [OpenElement] = []
-  /// The number of open elements with each name, so that looking for an element that is not open needs no search.
+  /// The number of open elements with each name, indexed by `NameID`. A zero avoids searching the stack for that name.
   private var counts = [Int32](repeating: 0, count: Int(Tag.other.rawValue))
   /// Whether each node is on the stack, indexed by node ID.
   private var isOpen: [Bool] = []
@@ -54,7 +54,8 @@ struct OpenElements {
     while elements.count > max(index, 1) { pop() }
   }
 
-  /// Pops through `tag` if it is in scope.
+  /// Pops the innermost `tag` element and the elements inside it. Returns false, and pops nothing, if no such element
+  /// is in `scope`.
   @discardableResult
   mutating func close(_ tag: Tag, in scope: OpenElement.Traits = .scope) -> Bool {
     guard let index = index(of: tag, in: scope) else { return false }
@@ -88,7 +89,7 @@ struct OpenElements {
     if let index = index(of: .template) { elements[index].templateMode = mode }
   }
 
-  /// The standard's "reset the insertion mode appropriately".
+  /// The insertion mode that the open elements imply (the standard's "reset the insertion mode appropriately").
   var insertionMode: InsertionMode {
     for element in elements.reversed() {
       switch element.tag {

@@ -1,4 +1,5 @@
-/// The element and attribute names that tree construction has rules for. A raw value is also the name's `NameID`.
+/// The element and attribute names that HTML tree construction has rules for. Each raw value is also the index of the
+/// name's `NameID`. `other` stands for every other name.
 enum Tag: UInt8 {
   case a, address, annotationXML, applet, area, article, aside, b, base, basefont, bgsound, big, blockquote, body
   case br, button, caption, center, code, col, colgroup, color, dd, desc, details, dialog, dir, div, dl, dt, em
@@ -21,6 +22,7 @@ enum Tag: UInt8 {
     tfoot th thead title tr track tt type u ul var wbr xmp
     """
 
+  /// Returns the tag for `name`, or `other`. The comparison is unsigned, so an index of -1 (no name) is also `other`.
   init(_ name: NameID) {
     self = UInt32(bitPattern: name.index) < Tag.other.rawValue ? Tag(rawValue: UInt8(name.index))! : .other
   }

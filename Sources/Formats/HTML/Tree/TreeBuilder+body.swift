@@ -1,5 +1,6 @@
-/// The insertion mode "in body".
+/// The HTML Standard's rules for the "in body" insertion mode.
 extension TreeBuilder {
+  /// Processes a token. Always returns nil, because this mode never leaves a token to be reprocessed in another mode.
   mutating func inBody(_ token: TreeToken) -> TreeToken? {
     switch token {
     case .text(let text):
@@ -68,6 +69,7 @@ extension TreeBuilder {
     return true
   }
 
+  /// Closes the open `li` before a new `li`, or the open `dd` or `dt` before a new `dd` or `dt`.
   private mutating func closeListItem(before kind: Tag) {
     allowsFrameset = false
     let index = editor.open.index(in: []) {
@@ -79,6 +81,7 @@ extension TreeBuilder {
 
   private var isInSelect: Bool { editor.open.index(of: .select, in: .scope) != nil }
 
+  /// Handles a start tag that neither `startStructure` nor `startBlock` handled. Most of these are phrasing content.
   private mutating func startPhrasing(_ kind: Tag, _ tag: StartTag) {
     switch kind {
     case .param, .source, .track: editor.insertEmpty(tag)
@@ -102,7 +105,8 @@ extension TreeBuilder {
     }
   }
 
-  /// Closes the element that cannot contain `kind`.
+  /// Closes the open element, if any, that a start tag of type `kind` implicitly ends. For example, an `a` ends the
+  /// previous `a`, and an `input` ends a `select`.
   private mutating func closeConflicting(with kind: Tag) {
     switch kind {
     case .a:

@@ -1,4 +1,7 @@
-/// The insertion modes before and after the body, and those for templates and framesets.
+/// The HTML Standard's insertion modes before and after the body, and those for templates and framesets.
+///
+/// A method that is named after a mode processes one token. It returns nil if it consumed the token, or else the token
+/// to reprocess in the new `mode`.
 extension TreeBuilder {
   mutating func initial(_ token: TreeToken) -> TreeToken? {
     guard let token = consumeSpaces(of: token, inserting: false) else { return nil }
@@ -132,6 +135,7 @@ extension TreeBuilder {
     }
   }
 
+  /// Inserts an element that follows the "in head" rules wherever it appears, such as `meta`, `title` or `script`.
   mutating func insertMetadata(_ kind: Tag, _ tag: StartTag) {
     switch kind {
     case .title: insert(tag, content: .rcdata)

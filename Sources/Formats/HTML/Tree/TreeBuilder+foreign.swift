@@ -1,4 +1,5 @@
-/// The rules for parsing tokens in foreign content (SVG and MathML). Names stay lowercase, like all other names.
+/// The HTML Standard's rules for parsing tokens in foreign content (SVG and MathML). Unlike the standard, this parser
+/// does not restore the case of names such as `foreignObject`: all names stay lowercase.
 extension TreeBuilder {
   /// Returns whether the rules for foreign content apply to the token. Called only while the current node is foreign.
   func followsForeignRules(_ token: TreeToken) -> Bool {
@@ -40,6 +41,8 @@ extension TreeBuilder {
     if tag.isSelfClosing { editor.insertEmpty(tag) } else { editor.insert(tag, namespace: namespace) }
   }
 
+  /// Returns whether the tag is a `font` with a `color`, `face` or `size` attribute. Such a tag is HTML's `font` rather
+  /// than SVG's, so it ends foreign content.
   private func isHTMLFont(_ kind: Tag, _ tag: StartTag) -> Bool {
     kind == .font && [Tag.color, .face, .size].contains { editor.tree.attribute($0.name, in: tag.attributes) != nil }
   }

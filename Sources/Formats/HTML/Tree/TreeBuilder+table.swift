@@ -1,4 +1,7 @@
-/// The insertion modes of tables.
+/// The HTML Standard's insertion modes for tables.
+///
+/// A method that is named after a mode processes one token. It returns nil if it consumed the token, or else the token
+/// to reprocess in the new `mode`.
 extension TreeBuilder {
   mutating func inTable(_ token: TreeToken) -> TreeToken? {
     let current = editor.open.current.tag
@@ -7,6 +10,8 @@ extension TreeBuilder {
       editor.insertText(text)
     case .start(let kind, let tag) where kind.isTablePart:
       editor.open.clear { $0 == .table }
+      // A `col` implies a `colgroup`, and a row or cell implies a `tbody`. The token is then reprocessed inside the
+      // implied element.
       let child: Tag = kind == .col ? .colgroup : kind == .tr || kind.isCell ? .tbody : kind
       editor.insert(child == kind ? tag : StartTag(name: child.name))
       if child == .caption { editor.formatting.pushMarker() }
@@ -105,6 +110,9 @@ extension TreeBuilder {
   private mutating func closeCell() -> Bool { close(\.isCell, hasMarker: true, then: .inRow) }
 
   /// Closes the innermost matching element and switches to the mode `next`. Returns false if none is in table scope.
+  ///
+  /// - Parameter hasMarker: Whether opening the element added a marker to the list of active formatting elements. If
+  ///   so, the list is cleared up to that marker.
   private mutating func close(_ matches: (Tag) -> Bool, hasMarker: Bool, then next: InsertionMode) -> Bool {
     guard let index = editor.open.index(in: .tableScope, where: { matches($0.tag) }) else { return false }
     editor.open.pop(through: index)

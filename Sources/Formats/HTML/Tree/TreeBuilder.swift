@@ -1,5 +1,5 @@
-/// The HTML standard's insertion modes. "In table text" is not needed, because a text token is a whole run of
-/// characters.
+/// The HTML Standard's insertion modes. Its "in table text" mode, which collects consecutive characters, is not needed,
+/// because a text token here is already a whole run of characters.
 enum InsertionMode {
   case initial, beforeHTML, beforeHead, inHead, inHeadNoscript, afterHead, inBody, text
   case inTable, inCaption, inColumnGroup, inTableBody, inRow, inCell, inTemplate
@@ -13,16 +13,27 @@ struct TreeBuilder {
   var editor: TreeEditor
   var mode = InsertionMode.initial
   var isQuirks = true
+  /// The standard's "frameset-ok" flag: whether a `frameset` start tag may still replace the body.
   var allowsFrameset = true
+  /// Whether to drop a newline at the start of the next token, as after `<pre>`, `<listing>` and `<textarea>`.
   var skipsNewline = false
+  /// The standard's "head element pointer", or -1 until the `head` element exists.
   var head: Node = -1
+  /// The standard's "form element pointer". While it is set, `form` start tags outside templates are ignored.
   var form: Node?
   private var reader: TokenReader
+  /// Whether the input is XHTML, in which CDATA sections are recognized and `<script/>` is an empty element.
   private var isXML = false
   private var modeAfterText = InsertionMode.inBody
-  /// The attributes of repeated `html` and `body` tags, merged at the end because each merge copies them all.
+  /// The attributes of repeated `html` and `body` tags, by the element that receives them. They are merged once, at the
+  /// end of the input, because every merge copies all of the element's attributes.
   private var lateAttributes: [Node: [Range<Int>]] = [:]
 
+  /// Parses `source` into a document.
+  ///
+  /// - Parameter shouldStop: Called with the partial tree at checkpoints, whose input offsets at least double each
+  ///   time, provided that the remaining input can only append to that tree. If it returns true, the partial tree is
+  ///   returned, unless a later `html` or `body` tag might still add attributes to it.
   static func build(_ source: Bytes, isXML: Bool, collectsLinks: Bool, until shouldStop: ((HTMLDocument) -> Bool)?)
     -> HTMLDocument
   {
@@ -45,8 +56,9 @@ struct TreeBuilder {
     return HTMLDocument(builder.editor.tree, links: builder.reader.links?.result)
   }
 
-  /// Whether the rest of the page can only append to the tree. Otherwise, later markup could insert nodes before an
-  /// open table, move them out of an open formatting element, or replace the body with a frameset.
+  /// Whether the remaining input can only append to the tree. If this is false, later markup could insert nodes before
+  /// an open table, move them out of an open formatting element, or replace the body with a frameset, or there are
+  /// `lateAttributes` left to merge.
   private var isAppendOnly: Bool {
     let unsettled = editor.open.index(in: []) {
       $0.tag == .table || $0.tag.isTablePart || $0.tag == .template || $0.tag.isFormatting
@@ -72,6 +84,7 @@ struct TreeBuilder {
       if text.isEmpty { return true }
       token = .text(text)
     case .start where editor.open.count >= Limits.openElements:
+      // The stack of open elements is full, so entries in its middle are dropped. Those elements stay in the tree.
       editor.open.remove(Limits.droppedElements)
       mode = editor.open.insertionMode
     case .endOfFile:
@@ -85,6 +98,8 @@ struct TreeBuilder {
     return true
   }
 
+  /// Closes an XHTML element that was written as `<name/>`, by processing an end tag for it. Does nothing if the start
+  /// tag did not leave the element open, as with `br`.
   private mutating func endEmpty(_ tag: Tag, _ name: NameID) {
     guard editor.tree[editor.open.current.node].name == name else { return }
     reader.readContent(as: .data)
@@ -92,7 +107,7 @@ struct TreeBuilder {
     while let token = pending { pending = process(token) }
   }
 
-  /// Handles the end of the input, which matters only for the `html`, `head` and `body` elements that it implies.
+  /// Handles the end of the input: creates the `html`, `head` and `body` elements if the page has not yet done so.
   private mutating func finish() {
     if mode == .text { _ = inText(.endOfFile) }
     while editor.open.contains(name: Tag.template.name), closeTemplate() {}
@@ -157,6 +172,7 @@ struct TreeBuilder {
     }
   }
 
+  /// Records the tag's attributes, which are added to `node` at the end of the input.
   mutating func mergeAttributes(of tag: StartTag, into node: Node) {
     if !tag.attributes.isEmpty { lateAttributes[node, default: []].append(tag.attributes) }
   }
@@ -172,8 +188,10 @@ struct TreeBuilder {
 
   func isBlank(_ text: Range<Int>) -> Bool { leadingSpaces(of: text) == text }
 
-  /// Many modes have one rule for whitespace and another for the rest of a text. Returns the token without its leading
-  /// whitespace, or nil if nothing is left.
+  /// Returns the token without its leading whitespace, or nil if nothing is left. Many insertion modes treat that
+  /// whitespace differently from the text after it.
+  ///
+  /// - Parameter inserting: Whether the whitespace is inserted into the tree rather than discarded.
   mutating func consumeSpaces(of token: TreeToken, inserting: Bool) -> TreeToken? {
     guard case .text(let text) = token else { return token }
     let spaces = leadingSpaces(of: text)

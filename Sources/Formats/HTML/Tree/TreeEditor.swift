@@ -6,6 +6,8 @@ struct TreeEditor {
   var formatting = FormattingElements()
   /// Whether foster parenting is enabled: content that a table cannot hold is inserted before the table.
   var fosterParents = false
+  /// The number of formatting elements that may still be cloned. The limit keeps misnested tags from producing a tree
+  /// that is far larger than the input.
   private var clonesLeft: Int
 
   init(inputBytes: Int) {
@@ -13,6 +15,7 @@ struct TreeEditor {
     tree.bytes.reserveCapacity(inputBytes)
   }
 
+  /// Inserts an element and pushes it onto the stack of open elements.
   @discardableResult
   mutating func insert(_ tag: StartTag, namespace: OpenElement.Namespace = .html) -> Node {
     var element = OpenElement(insertEmpty(tag), name: tag.name, namespace: namespace)
@@ -35,9 +38,12 @@ struct TreeEditor {
 
   mutating func insertText(_ text: Range<Int>) { tree.insertText(text, at: position(in: open.current)) }
 
+  /// Inserts and opens a formatting element, such as `b`, and adds it to the list of active formatting elements.
   mutating func insertFormatting(_ tag: StartTag) {
     var signature: UInt64 = 0
-    // An `a` start tag closes the previous `a`, so links need no signature.
+    // The signature lets the list detect repeated elements with equal attributes. It is the sum of an FNV-style hash of
+    // each attribute, so their order does not matter. An `a` needs none: its start tag closes the previous `a`, so it
+    // never repeats in the list.
     for index in tag.attributes where Tag(tag.name) != .a {
       let attribute = tree.attributes[index]
       let seed = UInt64(attribute.name.index + 1) &* 0x9E37_79B9_7F4A_7C15
@@ -46,7 +52,7 @@ struct TreeEditor {
     formatting.push(.init(node: insert(tag), tag: Tag(tag.name), signature: signature))
   }
 
-  /// Whether the tag has an attribute of this value, ignoring ASCII case.
+  /// Returns whether `tag` has `attribute` with the lowercase `value`, ignoring ASCII case.
   func has(_ attribute: Tag, _ value: StaticString, _ tag: StartTag) -> Bool {
     tree.attribute(attribute.name, in: tag.attributes)?.withUnsafeBufferPointer { $0.equals(value) } ?? false
   }
@@ -64,7 +70,7 @@ struct TreeEditor {
     }
   }
 
-  /// The standard's "any other end tag".
+  /// Handles an end tag that has no rule of its own (the standard's "any other end tag").
   mutating func closeOrdinary(_ name: NameID) {
     guard open.contains(name: name) else { return }
     if let index = open.index(in: .special, where: { $0.name == name && $0.namespace == .html }) {
@@ -72,7 +78,8 @@ struct TreeEditor {
     }
   }
 
-  /// The adoption agency algorithm.
+  /// Handles the end tag of a formatting element with the standard's "adoption agency algorithm", which repairs
+  /// misnested markup such as `<b><p></b></p>`. The limits of 8 outer and 3 inner iterations are the standard's.
   mutating func closeFormatting(_ tag: Tag) {
     if open.current.tag == tag, formatting.index(of: open.current.node) == nil { return open.pop() }
     for _ in 0..<8 {
@@ -89,7 +96,14 @@ struct TreeEditor {
     }
   }
 
-  /// Moves the furthest block out of the formatting element, and wraps its children in a clone of that element.
+  /// Moves the "furthest block" out of the formatting element, and wraps the block's children in a clone of that
+  /// element. The furthest block is the standard's term for the outermost open special element inside the formatting
+  /// element.
+  ///
+  /// - Parameters:
+  ///   - blockIndex: The index of the furthest block in `open`.
+  ///   - index: The index of the formatting element in `open`.
+  ///   - entry: The index of the formatting element in `formatting`.
   private mutating func adopt(block blockIndex: Int, from index: Int, entry: Int) {
     let element = open[index]
     let block = open[blockIndex].node

@@ -1,4 +1,5 @@
-/// A token for tree construction: its text is decoded, its names are interned, and its ranges refer to a `NodeArena`.
+/// A token for HTML tree construction. Its names are interned, and its text is decoded and given as a range of
+/// `NodeArena.bytes`.
 enum TreeToken {
   case text(Range<Int>)
   case start(Tag, StartTag)
@@ -10,6 +11,7 @@ enum TreeToken {
 
 struct StartTag {
   let name: NameID
+  /// The range of the tag's attributes in `NodeArena.attributes`.
   var attributes = 0..<0
   var isSelfClosing = false
 }
@@ -17,7 +19,8 @@ struct StartTag {
 /// Converts the tokenizer's tokens to `TreeToken`s.
 struct TokenReader {
   private var tokenizer: Tokenizer
-  /// The index of the latest attribute with each name, which detects a duplicate attribute without a search.
+  /// For each name ID, the index in `NodeArena.attributes` of the latest attribute with that name, or -1. An index
+  /// within the current tag reveals a duplicate attribute without a search.
   private var lastAttribute: [Int32] = []
   private(set) var links: LinkCollector?
 

@@ -1,10 +1,13 @@
-/// Finds the `xml:base` attributes that apply to an XML element, even in a tree that the HTML parser built from the
-/// XML.
+/// Finds the `xml:base` attributes that apply to an element of an XML document, or of a fragment of that document that
+/// was parsed again with the HTML parser.
+///
+/// The methods subtract their cost from `work`, the remaining budget of steps that limits the caller's CPU time.
 struct XMLBases: Sendable {
   private static let attribute = "xml:base"
 
-  /// The `xml:base` values of the non-empty XML elements. The HTML parser leaves `<summary/>` open, so in its tree an
-  /// empty element appears to enclose its siblings.
+  /// The `xml:base` values of the XML elements that have children. An ancestor's value applies only if it is in this
+  /// set: the HTML parser leaves an empty element such as `<summary/>` open, so its later siblings wrongly appear to be
+  /// its descendants.
   private let enclosing: Set<ArraySlice<UInt8>>
   /// The values inherited from outside the tree, if it was built from a fragment of the XML.
   private var outer: [String] = []
@@ -33,7 +36,8 @@ struct XMLBases: Sendable {
         if let base, node == element || enclosing.contains(base) { bases.append(String(decoding: base, as: UTF8.self)) }
       }
     }
-    // The cost is quadratic, because the resolver parses each base together with all the previous ones.
+    // Charge for the caller's resolution of these URLs too. That cost is quadratic, because each base is parsed
+    // together with all the previous ones.
     work -= bases.count * bases.reduce(SelectorOutput.urlSteps) { $0 + $1.utf8.count }
     return bases
   }

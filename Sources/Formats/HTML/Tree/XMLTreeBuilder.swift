@@ -30,6 +30,7 @@ struct XMLTreeBuilder {
       case .start(let tag): try builder.open(tag, at: token.lowerBound)
       case .end: builder.close(at: token.upperBound)
       case .text(let text):
+        // The only text token that starts with `<` is a CDATA section.
         if "<" ~= source[token.lowerBound] { builder.lastCDATAOffset = token.lowerBound }
         builder.append(text)
       }
