@@ -22,6 +22,7 @@ enum ASCII {
     byte <= 0x20 && (byte == 0x20 || byte == 0x0a || byte == 0x0d || byte == 0x09)
   }
 
+  /// Returns the value of a hexadecimal digit (`0`-`9`, `A`-`F` or `a`-`f`), or nil for any other byte.
   @inline(__always) static func hexValue(_ byte: UInt8) -> UInt32? {
     switch byte {
     case 0x30...0x39: UInt32(byte &- 0x30)

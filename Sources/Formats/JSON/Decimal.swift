@@ -12,6 +12,7 @@ struct Decimal: Equatable {
     negative = span[0] == ASCII.minus
     var seenDot = false
     var offset = negative ? 1 : 0
+    // Setting bit 0x20 lowercases a letter, so this stops at either `e` or `E`.
     while offset < span.count, span[offset] | 0x20 != UInt8(ascii: "e") {
       if span[offset] == ASCII.dot {
         seenDot = true
@@ -34,8 +35,8 @@ struct Decimal: Equatable {
     }
   }
 
-  /// Parses the exponent that begins at `start`. Its magnitude saturates at about 2 * 10^17, which no mantissa has
-  /// enough digits to offset.
+  /// Parses the exponent that begins at `start`. Its magnitude is clamped to about 2 * 10^17 to avoid overflow. No
+  /// input has enough digits to bring a number with such an exponent back into the range of an integer type.
   private static func exponent(_ span: Span<UInt8>, from start: Int) -> Int {
     var value = 0
     for offset in start..<span.count where ASCII.isDigit(span[offset]) {

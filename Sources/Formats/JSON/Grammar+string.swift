@@ -1,3 +1,4 @@
+/// The validation of JSON strings (RFC 8259, section 7).
 extension Grammar {
   /// Validates the string whose opening quote is at `start`, including its escapes, surrogate pairs and UTF-8. Returns
   /// the offset after the closing quote.
@@ -7,6 +8,7 @@ extension Grammar {
     return stop < bytes.count && bytes[stop] == ASCII.quote ? stop &+ 1 : try restOfString(bytes, from: stop)
   }
 
+  /// The slow path of `string`, which continues from the first byte that is not plain ASCII text.
   @inline(never)
   private static func restOfString(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
     var offset = start
@@ -19,6 +21,7 @@ extension Grammar {
       case 0..<0x20: throw JSONError(.controlCharacter, at: offset)
       default: offset = try multibyte(bytes, from: offset)
       }
+      // Validate as much as possible with SIMD. This loop handles whatever that stops at.
       offset = StringScan.validate(bytes, from: offset)
     }
   }
@@ -32,6 +35,8 @@ extension Grammar {
       return start + 2
     case UInt8(ascii: "u"):
       let unit = try codeUnit(bytes, from: start)
+      // A code unit outside D800-DFFF is a whole character. Otherwise it must be a high surrogate (D800-DBFF), followed
+      // by a second six-byte escape with a low surrogate (DC00-DFFF).
       if unit & 0xf800 != 0xd800 { return start + 6 }
       guard unit < 0xdc00 else { throw JSONError(.loneSurrogate, at: start) }
       guard start + 6 < bytes.count else { throw JSONError(.unexpectedEnd, at: start + 6) }

@@ -5,6 +5,7 @@ enum Grammar {
   /// Validates a complete JSON text and returns the range of its value, without the surrounding whitespace.
   static func document(_ bytes: Span<UInt8>, depthLimit: Int) throws(JSONError) -> Range<Int> {
     let start = valueStart(bytes)
+    // Detect a UTF-16 byte order mark: FE FF or FF FE.
     if bytes.count > 1, bytes[0] ^ bytes[1] == 1, bytes[0] >= 0xfe { throw JSONError(.utf16, at: 0) }
     let end = try value(bytes, from: start, depth: depthLimit)
     let rest = skipWhitespace(bytes, from: end)
@@ -114,6 +115,7 @@ enum Grammar {
     offset = try digits(bytes, from: offset)
     guard offset == first + 1 || bytes[first] != ASCII.zero else { throw JSONError(.leadingZero, at: first) }
     if offset < bytes.count, bytes[offset] == ASCII.dot { offset = try digits(bytes, from: offset + 1) }
+    // Setting bit 0x20 lowercases a letter, so this matches both `e` and `E`.
     if offset < bytes.count, bytes[offset] | 0x20 == UInt8(ascii: "e") {
       offset += 1
       if offset < bytes.count, bytes[offset] == ASCII.plus || bytes[offset] == ASCII.minus { offset += 1 }

@@ -41,6 +41,7 @@ package struct JSONElements: Sendable {
     return JSONValue(trusted: bytes[bytes.startIndex + start..<bytes.startIndex + offset])
   }
 
+  /// Consumes the closing bracket and checks that only whitespace follows. Always returns nil, for `next` to return.
   private mutating func end() throws(JSONError) -> JSONValue? {
     state = .end
     offset = Grammar.skipWhitespace(bytes.span, from: offset + 1)

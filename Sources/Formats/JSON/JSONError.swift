@@ -54,8 +54,8 @@ package struct JSONPosition: Equatable, Sendable, CustomStringConvertible {
 
   /// Computes the position of the byte at `offset`.
   ///
-  /// The parameter is an array because a generic collection would be about 100 times slower when called from another
-  /// module, and a document can be as large as 64 MiB.
+  /// `bytes` is an array rather than a generic collection, because the unspecialized generic code that another module
+  /// would call is about 100 times slower, and a document can be as large as 64 MiB.
   package init(offset: Int, in bytes: [UInt8]) {
     var line = 1
     var start = 0

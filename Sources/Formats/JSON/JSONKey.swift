@@ -10,8 +10,8 @@
 @usableFromInline package struct JSONKey: Sendable {
   /// The bytes between the quotes, with escape sequences not yet decoded.
   package let raw: ArraySlice<UInt8>
-  /// The length of the unescaped name in UTF-8 bytes. Comparing it first rules out most cases of a `switch` without a
-  /// function call.
+  /// The length of the unescaped name in UTF-8 bytes. `==` compares lengths first, inline, so a `switch` over a key
+  /// rejects most of its cases without a function call.
   @usableFromInline package let count: Int
 
   @inline(__always)
@@ -35,6 +35,7 @@
   package var truncated: String {
     guard raw.count > Self.maxDisplayBytes else { return string }
     var end = raw.startIndex + Self.maxDisplayBytes
+    // Back up over UTF-8 continuation bytes, so that no character is split.
     while raw[end] & 0xc0 == 0x80 { end -= 1 }
     return String(decoding: raw[..<end], as: UTF8.self) + "…"
   }
@@ -101,6 +102,8 @@
     }
   }
 
+  /// Decodes the escape sequence at `start`, combining a surrogate pair into one code point. Also returns the offset
+  /// after it.
   private static func unescape(_ span: Span<UInt8>, at start: Int) -> (scalar: UInt32, next: Int) {
     switch span[start + 1] {
     case UInt8(ascii: "b"): return (0x08, start + 2)

@@ -32,7 +32,8 @@ package struct JSONLayout {
     return JSONValue(trusted: bytes[offsets: exchange(&offset, with: end + 1)..<end + 1])
   }
 
-  /// Reads a non-negative integer of up to 18 digits. Returns nil if there is no digit or there is a leading zero.
+  /// Reads a non-negative integer of up to 18 digits, which always fits in an `Int`. Returns nil if there is no digit
+  /// or there is a leading zero.
   package mutating func count() -> Int? {
     let bytes = bytes
     let span = bytes.span

@@ -60,8 +60,8 @@ private struct ComparedText {
     return ends
   }
 
-  /// Compares the value at `start` with the value at `otherStart` in `other`. Returns the positions after both if they
-  /// are equal, or nil if they are not.
+  /// Compares the value at `start` with the value at `otherStart` in `other`. Returns nil if they differ. Otherwise,
+  /// returns the position after the value in this text (`here`) and in `other` (`there`).
   func isEqual(
     at start: Cursor, to other: ComparedText, at otherStart: Cursor
   ) -> (here: Cursor, there: Cursor)? {
@@ -96,6 +96,7 @@ private struct ComparedText {
       opened: cursor.opened)
   }
 
+  /// Returns the position of the first token inside the array or object at `cursor`.
   private func inside(_ cursor: Cursor) -> Cursor {
     Cursor(offset: Grammar.skipWhitespace(bytes.span, from: cursor.offset + 1), opened: cursor.opened + 1)
   }

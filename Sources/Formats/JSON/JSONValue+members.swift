@@ -22,5 +22,6 @@ extension JSONValue {
     }
   }
 
+  /// Whether this is a non-empty object. Between tokens, only whitespace bytes are 0x20 or lower.
   private var hasMembers: Bool { kind == .object && bytes.dropFirst().first { $0 > 0x20 } != UInt8(ascii: "}") }
 }

@@ -8,7 +8,8 @@
 ///
 /// The writer emits no line breaks within a value, so a value followed by `endLine()` is one line of NDJSON.
 package struct JSONWriter: Sendable {
-  /// A member name that needs no escaping.
+  /// The bytes of a member name that needs no escaping. A method with a `named:` parameter writes that name, unless it
+  /// is nil, before the value.
   typealias Name = UnsafeBufferPointer<UInt8>
 
   package var bytes: [UInt8] = []
@@ -44,8 +45,8 @@ package struct JSONWriter: Sendable {
 
   /// Writes a member name. Exactly one value must follow.
   ///
-  /// This overload is disfavored, like the others that take the name as a `String`, so that a literal selects the
-  /// `StaticString` overload, which skips the scan for characters to escape.
+  /// This overload is disfavored so that a string literal selects the `StaticString` overload, which skips the scan for
+  /// characters to escape.
   @_disfavoredOverload
   package mutating func key(_ name: String) {
     string(name)
@@ -122,6 +123,8 @@ package struct JSONWriter: Sendable {
   package mutating func double(_ value: Double) { double(value, named: nil) }
 
   mutating func double(_ value: Double, named name: Name?) {
+    // A value that `millionths(of:)` accepts is formatted with integer arithmetic, which is faster. For any other
+    // value, `write` emits only the comma and name, and `floating` appends the number.
     let millionths = TokenBuffer.millionths(of: value)
     write(named: name, capacity: TokenBuffer.numberBytes) { if let millionths { $0.append(millionths: millionths) } }
     if millionths == nil { floating(value) }
@@ -171,6 +174,7 @@ package struct JSONWriter: Sendable {
     if isCommaPending { bytes.append(ASCII.comma) }
   }
 
+  /// Appends the shortest round-trip form of `value` without a trailing `.0`, or `null` if it is not finite.
   private mutating func floating(_ value: some BinaryFloatingPoint & LosslessStringConvertible) {
     bytes.append(contentsOf: value.isFinite ? value.description.utf8 : "null".utf8)
     if bytes.suffix(2).elementsEqual([ASCII.dot, ASCII.zero]) { bytes.removeLast(2) }
@@ -181,6 +185,7 @@ package struct JSONWriter: Sendable {
   @inline(__always)
   private mutating func write(named name: Name?, capacity: Int, _ value: (inout TokenBuffer) -> Void) {
     let needsComma = exchange(&isCommaPending, with: true)
+    // A name needs three extra bytes for its quotes and colon, and the comma needs one.
     bytes.append(addingCapacity: (name.map { $0.count + 3 } ?? 0) + capacity + 1) { output in
       output.withUnsafeMutableBufferPointer { space, count in
         var buffer = TokenBuffer(UnsafeMutableBufferPointer(rebasing: space[count...]))

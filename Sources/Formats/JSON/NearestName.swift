@@ -13,6 +13,7 @@ package enum NearestName {
   /// Returns the edit distance (optimal string alignment): each substitution, insertion, deletion or transposition of
   /// adjacent bytes counts as one.
   private static func distance(_ left: [UInt8], _ right: [UInt8]) -> Int {
+    // Only the last two rows of the distance matrix are kept.
     var before: [Int] = []
     var last = Array(0...right.count)
     for (row, byte) in left.enumerated() {

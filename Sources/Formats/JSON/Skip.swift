@@ -32,6 +32,7 @@ enum Skip {
     return bytes[offset] == ASCII.comma ? Grammar.skipWhitespace(bytes, from: offset + 1) : offset
   }
 
+  /// Skips the remainder of a string from the escape sequence at `start`, including the closing quote.
   @inline(never)
   private static func escapes(_ bytes: Span<UInt8>, from start: Int) -> Int {
     var offset = start

@@ -4,6 +4,7 @@ import JSONScan
 enum StringScan {
   /// The minimum number of remaining bytes for `validate` and `skip` to use SIMD. Shorter input is left to scalar code.
   private static let block = 64
+  /// The size of the stack buffer that `escape` uses for short text.
   private static let stackBytes = 1_024
 
   /// Returns the offset of the first quote, backslash, control character or non-ASCII byte at or after `start`, or
@@ -15,6 +16,7 @@ enum StringScan {
     bytes.withUnsafeBufferPointer { jsonscan_plain_run($0.baseAddress, $0.count, start, !isUTF8) }
   }
 
+  /// Returns whether `text` occurs in `bytes` at `offset`.
   @inline(__always)
   static func has(_ text: UnsafeBufferPointer<UInt8>, at offset: Int, in bytes: Span<UInt8>) -> Bool {
     guard text.count <= bytes.count - offset else { return false }
@@ -27,12 +29,16 @@ enum StringScan {
     bytes.withUnsafeBufferPointer { jsonscan_has_line_break($0.baseAddress, $0.count) }
   }
 
+  /// Validates the contents of a string from `start`, and returns the offset up to which they are valid. It stops no
+  /// later than at the closing quote, a surrogate escape or an error, and may make no progress at all. The caller's
+  /// scalar code continues from there.
   @inline(__always)
   static func validate(_ bytes: Span<UInt8>, from start: Int) -> Int {
     guard bytes.count - start >= block else { return start }
     return bytes.withUnsafeBufferPointer { jsonscan_validate($0.baseAddress, $0.count, start) }
   }
 
+  /// Like `validate`, but only skips, for a string that is already known to be valid.
   @inline(__always)
   static func skip(_ bytes: Span<UInt8>, from start: Int) -> Int {
     guard bytes.count - start >= block else { return start }
@@ -51,7 +57,8 @@ enum StringScan {
       // One eighth of extra capacity covers the escapes of most web pages.
       let capacity = left + left / 8 + Int(jsonscan_escape_capacity)
       if capacity <= stackBytes {
-        // Short values are retained by the million, so a stack buffer keeps them from carrying spare capacity.
+        // Reserving the estimate in `bytes` would leave unused capacity there, which adds up when millions of short
+        // values stay in memory. So short text is escaped on the stack, and only the result is appended.
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: stackBytes) { buffer in
           bytes += buffer[..<jsonscan_escape(text.baseAddress, text.count, buffer.baseAddress, buffer.count, &state)]
         }

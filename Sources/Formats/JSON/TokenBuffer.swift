@@ -6,7 +6,7 @@ struct TokenBuffer {
   /// The capacity in bytes that is enough for any number written to this buffer.
   static var numberBytes: Int { 20 }
 
-  /// The writer owns the memory, and keeps it valid for as long as this value is used.
+  /// The reserved capacity. The writer owns the memory, and keeps it valid for as long as this value is used.
   private let space: UnsafeMutableBufferPointer<UInt8>
   private(set) var count = 0
 
@@ -43,6 +43,7 @@ struct TokenBuffer {
     return Double(scaled) / 1e6 == value ? scaled : nil
   }
 
+  /// Appends `millionths` divided by 1,000,000 as a decimal number, without trailing zeros in its fraction.
   mutating func append(millionths: Int) {
     if millionths < 0 { append(ASCII.minus) }
     append(digitsOf: millionths.magnitude / 1_000_000)
@@ -72,6 +73,7 @@ struct TokenBuffer {
     }
   }
 
+  /// Advances the cursor by `length` bytes and returns a pointer to them, for the caller to fill.
   @inline(__always)
   private mutating func claim(_ length: Int) -> UnsafeMutablePointer<UInt8> {
     precondition(length <= space.count &- count, "the writer has reserved too little")

@@ -38,6 +38,7 @@ final class EncodedNode {
   enum Content {
     /// Nothing was encoded. This is written as `{}`, because an empty `encode(to:)` means a value without members.
     case nothing
+    /// JSON that is already serialized.
     case value(JSONValue)
     case string(String)
     case bool(Bool)
@@ -119,6 +120,7 @@ extension ValueEncoder: SingleValueEncodingContainer {
   func encode(_ value: Float) throws { node.content = try Self.content(value, codingPath) }
   func encode<Value: Encodable>(_ value: Value) throws { try value.encode(to: self) }
 
+  /// Returns the node content for `value`. Throws an error with the coding path `path` if it is infinite or NaN.
   static func content(_ value: Double, _ path: @autoclosure () -> [any CodingKey]) throws -> EncodedNode.Content {
     guard value.isFinite else { throw unwritable(value, path()) }
     return .double(value)
