@@ -29,6 +29,8 @@ package struct SitemapScanner: Sendable {
         guard location?.count ?? 0 <= XMLScanner.tokenBytes else {
           throw XMLError(message: "a <loc> exceeds the limit of \(XMLScanner.tokenBytes >> 20) MiB")
         }
+      // `depth` no longer counts the element that ended, so it is 2 after a `<loc>` and 1 after a `<url>` or
+      // `<sitemap>`.
       case .end where scanner.depth == 2 && location != nil:
         entryHasLocation = true
         return location.take()

@@ -18,6 +18,7 @@ package struct XMLScanner: Sendable {
   private var buffer: [UInt8] = []
   private var offset = 0
   private var open: [XMLTag] = []
+  /// Whether the last event was the `start` of an empty-element tag such as `<a/>`, so its `end` comes next.
   private var closesEmptyElement = false
   private var hasRoot = false
   private let skipsDoctype: Bool
@@ -142,6 +143,8 @@ package struct XMLScanner: Sendable {
     }
   }
 
+  /// Returns the event for a complete token. Returns nil for a comment, processing instruction or DTD, and for text
+  /// outside the root element.
   private mutating func event(_ token: ArraySlice<UInt8>) throws(XMLError) -> Event? {
     guard token.first == UInt8(ascii: "<") else {
       guard !open.isEmpty else { return nil }

@@ -12,6 +12,7 @@ package struct XMLTag: Equatable, Sendable {
     attributes = inside[name.endIndex...]
   }
 
+  /// The namespace prefix including its colon, or empty if there is none.
   var prefix: ArraySlice<UInt8> { name[..<localName.startIndex] }
 
   /// Returns whether the local name is `local`. The namespace prefix is ignored, because each producer chooses its own.
@@ -69,7 +70,7 @@ enum XMLText {
 
   /// Resolves predefined entities and character references, and normalizes line breaks (XML 1.0, section 2.11).
   ///
-  /// Any other `&` is kept as it is: many sitemaps do not escape the ones in their URLs.
+  /// Any other `&` is kept as it is, because many sitemaps do not escape the ampersands in their URLs.
   static func decoded(_ text: ArraySlice<UInt8>) throws(XMLError) -> [UInt8] {
     var result: [UInt8] = []
     var rest = text
@@ -88,6 +89,7 @@ enum XMLText {
     return result + rest
   }
 
+  /// Returns the character for `reference`, the text between `&` and `;`, or nil for an unknown entity.
   private static func scalar(_ reference: ArraySlice<UInt8>) throws(XMLError) -> Unicode.Scalar? {
     let name = String(decoding: reference, as: UTF8.self)
     guard name.hasPrefix("#") else { return entities[name] }
