@@ -3,11 +3,13 @@ struct ASCIISet: Sendable {
   /// The bits for code points 0 to 63 (`low`) and 64 to 127 (`high`).
   private(set) var words: (low: UInt64, high: UInt64) = (0, 0)
 
+  /// Creates the set of the ASCII characters that belong to any of `classes`, which are Perl classes such as `\d`.
   init(_ classes: ClassBits) {
     guard !classes.isEmpty else { return }
     for scalar: UInt32 in 0..<0x80 where !classes.isDisjoint(with: ClassBits(of: scalar)) { insert(scalar...scalar) }
   }
 
+  /// Adds the code points in `range`. Those above 127 are ignored.
   mutating func insert(_ range: ClosedRange<UInt32>) {
     words.low |= Self.bits(from: Int(range.lowerBound), through: Int(range.upperBound))
     words.high |= Self.bits(from: Int(range.lowerBound) - 64, through: Int(range.upperBound) - 64)
@@ -15,6 +17,7 @@ struct ASCIISet: Sendable {
 
   /// Adds the opposite case of every letter in the set.
   mutating func insertOtherCases() {
+    // `A` to `Z` (65 to 90) are bits 1 to 26 of the high word. Each lowercase letter is 32 bits above its capital.
     let capitals = Self.bits(from: 1, through: 26)
     words.high |= (words.high & capitals) << 32 | (words.high & capitals << 32) >> 32
   }

@@ -1,20 +1,28 @@
 /// A regular expression compiled to a program for the Pike VM in `PikeVM`.
 struct CompiledPattern: Sendable {
+  /// An instruction of the VM. A "thread" is one path of execution through the program, not an operating system thread.
+  ///
+  /// The instructions that match a Unicode scalar consume it and continue at the next instruction, or kill the thread
+  /// on a mismatch.
   enum Instruction: Sendable {
-    /// Matches the given scalar. This and the next four instructions consume one scalar and continue at the next
-    /// instruction, or kill the thread on a mismatch.
+    /// Matches the given scalar.
     case scalar(UInt32)
     /// Matches a scalar case-insensitively. The operand is lowercase.
     case folded(UInt32)
+    /// Matches any scalar except a line feed.
     case notLineFeed
+    /// Matches any scalar.
     case everything
+    /// Matches a scalar of the character class at this index in `sets`.
     case set(Int32)
     /// Forks the thread to continue at both targets. The first has the higher priority.
     case split(Int32, Int32)
     case jump(Int32)
     /// Saves the input offset in a capture slot. Slot 2n is the start of group n, and slot 2n + 1 is its end.
     case save(Int32)
+    /// Kills the thread unless the assertion holds at the current input offset.
     case assert(PatternNode.Assertion)
+    /// Reports that the whole pattern has matched.
     case match
 
     /// Returns this instruction relocated by `shift`, with its jump targets adjusted.
@@ -28,15 +36,17 @@ struct CompiledPattern: Sendable {
   }
 
   let instructions: [Instruction]
+  /// The character classes of the pattern.
   let sets: [ScalarSet]
   /// The ASCII bitmap of each entry in `sets`. These decide almost every lookup, and are much cheaper to access than
   /// the full sets.
   let asciiSets: [ASCIISet]
   /// The number of instructions plus the number of ranges in all character classes, as a measure of memory use.
   let size: Int
-  /// Whether matching needs the case mappings (`foldsCase`) and the Perl classes (`needsClasses`) of each input
-  /// character.
+  /// Whether any part of the pattern is case-insensitive, so that matching needs the lowercase and uppercase forms of
+  /// each input character.
   let foldsCase: Bool
+  /// Whether matching needs to know which Perl classes (`\d`, `\w`, `\s`) each input character belongs to.
   let needsClasses: Bool
   /// The number of instructions at which a thread can wait for input, which is also the maximum number of threads.
   let consumerCount: Int

@@ -4,6 +4,7 @@
 struct Compiler {
   let sizeLimit: Int
   private(set) var instructions: [CompiledPattern.Instruction] = []
+  /// The character classes, which `set` instructions refer to by index.
   private(set) var sets: [ScalarSet] = []
   /// The program size so far: the number of instructions plus the number of character class ranges.
   private(set) var size = 0
@@ -41,6 +42,8 @@ struct Compiler {
     }
   }
 
+  /// Emits `a|b|c`. Each branch but the last is preceded by a split that leads to the next branch, and followed by a
+  /// jump past the last one.
   private mutating func alternation(_ branches: [PatternNode]) throws(PatternError) {
     var ends: [Int] = []
     for branch in branches.dropLast() {
@@ -53,6 +56,7 @@ struct Compiler {
     for end in ends { instructions[end] = .jump(nextPC) }
   }
 
+  /// Emits `x{minimum,maximum}`, where `x` is `content`. A nil `maximum` means no upper bound.
   private mutating func repetition(
     _ content: PatternNode, minimum: Int, maximum: Int?, isGreedy: Bool
   ) throws(PatternError) {
@@ -87,8 +91,10 @@ struct Compiler {
     for at in block { try emit(instructions[at].relocated(by: shift)) }
   }
 
-  /// Emits `x+`, or `x*` as `(?:x+)?` if `isOptional` is true. If `x` can match the empty string, a loop that starts
-  /// with its split would prioritize the alternatives of `x` differently from Perl.
+  /// Emits `x+`, where `x` is `content`, or `x*` if `isOptional` is true.
+  ///
+  /// `x*` is compiled as `(?:x+)?`, not as the textbook loop that jumps back to a split before `x`. If `x` can match
+  /// the empty string, the textbook loop would prefer a different match than Perl does.
   private mutating func loop(
     _ content: PatternNode, _ block: inout Range<Int>?, isOptional: Bool, isGreedy: Bool
   ) throws(PatternError) {
@@ -100,11 +106,11 @@ struct Compiler {
     if let split { instructions[split] = fork(split, isGreedy: isGreedy) }
   }
 
-  /// The index of the next instruction to be emitted.
+  /// The program counter (index) of the next instruction to be emitted.
   private var nextPC: Int32 { Int32(instructions.count) }
 
-  /// Returns the instruction for the reserved index `split`, which either enters the code that follows it or skips
-  /// everything emitted since. A greedy split prefers to enter.
+  /// Returns the split instruction to store at the reserved index `split`. One branch enters the code right after that
+  /// index, and the other skips everything emitted since. A greedy split prefers to enter.
   private func fork(_ split: Int, isGreedy: Bool) -> CompiledPattern.Instruction {
     isGreedy ? .split(Int32(split + 1), nextPC) : .split(nextPC, Int32(split + 1))
   }

@@ -3,6 +3,7 @@
 /// Each byte that is not part of a well-formed sequence (table 3-7 of the Unicode Standard) decodes to one U+FFFD, so
 /// any input can be searched.
 struct DecodedScalar {
+  /// U+FFFD, the replacement character.
   static let replacement: UInt32 = 0xfffd
 
   let scalar: UInt32
@@ -18,6 +19,7 @@ struct DecodedScalar {
   /// Returns the scalar that ends at the offset `offset`, or nil at the start of the text.
   static func before(_ offset: Int, in bytes: Span<UInt8>) -> UInt32? {
     guard offset > 0 else { return nil }
+    // Search backward for the first byte of the sequence, skipping continuation bytes (`10xxxxxx`).
     for start in stride(from: offset - 1, through: max(0, offset - 4), by: -1) where bytes[start] & 0xc0 != 0x80 {
       let decoded = after(start, in: bytes)
       return start + decoded.length == offset ? decoded.scalar : replacement
@@ -27,6 +29,7 @@ struct DecodedScalar {
 
   private static func multibyte(_ offset: Int, _ bytes: Span<UInt8>) -> DecodedScalar {
     let first = UInt32(bytes[offset])
+    // The lead byte gives the length. A value below `minimum` would fit in fewer bytes and is an overlong encoding.
     let (length, minimum): (Int, UInt32) =
       switch first {
       case 0xc2...0xdf: (2, 0x80)
@@ -35,6 +38,7 @@ struct DecodedScalar {
       default: (1, 0)
       }
     guard length > 1, offset + length <= bytes.count else { return DecodedScalar(scalar: replacement, length: 1) }
+    // The lead byte holds the top `7 - length` bits, and each continuation byte (`10xxxxxx`) holds six more.
     var scalar = first & (0xff >> UInt32(length + 1))
     for step in 1..<length {
       let byte = bytes[offset + step]

@@ -1,4 +1,4 @@
-/// A set of byte values.
+/// A set of byte values, stored as a 256-bit bitmap.
 struct ByteSet: Sendable {
   private var words: [4 of UInt64] = [0, 0, 0, 0]
 
@@ -18,8 +18,8 @@ struct ByteSet: Sendable {
   func contains(_ byte: UInt8) -> Bool { words[Int(byte >> 6)] >> UInt64(byte & 63) & 1 == 1 }
 }
 
-/// An analysis of the bytes that a match can begin with. When no thread is alive, the VM skips ahead to the next such
-/// byte.
+/// An analysis of the bytes that a match of a regular expression can begin with. When no partial match is in progress,
+/// `PikeVM` skips ahead to the next such byte.
 enum FirstBytes {
   /// Follows all paths from the start of `program` that consume no input.
   ///
@@ -28,6 +28,8 @@ enum FirstBytes {
   static func of(_ program: CompiledPattern) -> (bytes: ByteSet?, isAnchored: Bool) {
     var bytes: ByteSet? = ByteSet()
     var isAnchored = true
+    // This is a depth-first search. A state is an instruction index (`pc`) and whether the path to it has passed a
+    // start-of-text anchor, so `seen` has two entries per instruction.
     var seen = [Bool](repeating: false, count: 2 * program.instructions.count)
     var stack = [(place: 0, isBehindStart: false)]
     while let (pc, isAfterStartAnchor) = stack.popLast() {
@@ -52,9 +54,11 @@ enum FirstBytes {
     return (bytes, isAnchored)
   }
 
+  /// Adds to `bytes` the first UTF-8 byte of each character that `instruction` can match.
   private static func add(
     _ instruction: CompiledPattern.Instruction, of program: CompiledPattern, to bytes: inout ByteSet?
   ) {
+    // A literal has exactly one first byte. U+FFFD is the exception, because it also matches any invalid byte.
     if case .scalar(let scalar) = instruction, scalar != DecodedScalar.replacement {
       if let first = Unicode.Scalar(scalar).flatMap({ UTF8.encode($0) })?.first { bytes?.insert(first) }
       return

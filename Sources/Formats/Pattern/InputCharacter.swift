@@ -1,27 +1,30 @@
-/// An input character with the Unicode properties that the program's instructions test.
+/// A character of the searched text, with the Unicode properties that a compiled regular expression (the program)
+/// tests.
 ///
-/// The properties are looked up once per character and shared by all threads, because a Unicode table lookup takes much
-/// longer than one VM step.
+/// The properties are looked up once per character and shared by all threads of `PikeVM`, because a Unicode table
+/// lookup takes much longer than one step (the execution of one VM instruction).
 struct InputCharacter {
-  /// The steps charged for looking up the case mappings of a non-ASCII character.
+  /// The number of steps charged to the search's budget for looking up the case mappings of a non-ASCII character.
   static let caseSteps = 16
-  /// The steps charged for looking up the classes of one non-ASCII scalar.
+  /// The number of steps charged to the search's budget for looking up the Perl classes of one non-ASCII scalar.
   static let classSteps = 4
 
   let scalar: UInt32
-  /// The lowercase and uppercase mappings. Both equal `scalar` if the program does not fold case.
+  /// The lowercase mapping, or `scalar` if the program is case-sensitive.
   let lower: UInt32
+  /// The uppercase mapping, or `scalar` if the program is case-sensitive.
   let upper: UInt32
-  /// The Perl classes of the scalar (`classes`) and of all its case variants (`foldedClasses`). Both are empty if they
-  /// were not looked up.
+  /// The Perl classes (`\d`, `\w`, `\s` and their negations) of `scalar`. Empty if they were not looked up.
   let classes: ClassBits
+  /// The union of the Perl classes of `scalar`, `lower` and `upper`. Empty if they were not looked up.
   let foldedClasses: ClassBits
 
   /// Looks up the properties of `scalar` that the program needs.
   ///
   /// - Parameters:
   ///   - foldsCase: Whether to look up the case mappings.
-  ///   - needsClasses: Whether to look up the Perl classes. This is skipped for ASCII, which sets test with a bitmap.
+  ///   - needsClasses: Whether to look up the Perl classes. The lookup is always skipped for an ASCII character,
+  ///     because `ScalarSet` tests those against a precomputed bitmap.
   @inline(__always)
   init(_ scalar: UInt32, foldsCase: Bool, needsClasses: Bool) {
     self.scalar = scalar
@@ -42,11 +45,13 @@ struct InputCharacter {
 /// One-to-one Unicode case mapping. A scalar that would map to several, such as `ß` in uppercase, maps to itself.
 enum CaseMapping {
   static func lower(_ scalar: UInt32) -> UInt32 {
+    // The ASCII capitals are the 26 codes from 0x41. Setting bit 0x20 makes them lowercase.
     if scalar < 128 { return scalar &- 0x41 < 26 ? scalar | 0x20 : scalar }
     return single(Unicode.Scalar(scalar)?.properties.lowercaseMapping) ?? scalar
   }
 
   static func upper(_ scalar: UInt32) -> UInt32 {
+    // The ASCII lowercase letters are the 26 codes from 0x61. Clearing bit 0x20 makes them uppercase.
     if scalar < 128 { return scalar &- 0x61 < 26 ? scalar & ~0x20 : scalar }
     return single(Unicode.Scalar(scalar)?.properties.uppercaseMapping) ?? scalar
   }

@@ -5,9 +5,11 @@
 /// `|`, `* + ? {m,n}` and their non-greedy forms, `(?i)`, `(?m)`, `(?s)` and `\n \t \r \f \v \xhh \uhhhh \u{…}`.
 ///
 /// Matching operates on Unicode scalars and has Perl's leftmost-first semantics, with two differences:
-/// - An iteration that matches the empty string does not end a loop whose body has other alternatives.
-/// - `$` and `\Z` behave as in Python.
+/// - Perl leaves a loop as soon as an iteration matches the empty string. This engine stays in the loop if the body has
+///   other alternatives to try.
+/// - As in Python, `\Z` matches only at the very end of the text, while `$` also matches before a final line feed.
 package struct Pattern: Sendable {
+  /// The source text of the pattern.
   package let text: String
   /// The names of the capturing groups by group number, with nil for an unnamed group. Group 0 is the whole match.
   package let groupNames: [String?]
@@ -37,7 +39,8 @@ package struct Pattern: Sendable {
   ///   - bytes: The UTF-8 text, shorter than 2 GiB. Each invalid byte is matched as U+FFFD.
   ///   - start: The earliest offset at which a match may begin. `^` and `\b` still see the text before it.
   ///   - groups: The number of groups to capture, or nil for all. Capturing fewer is faster.
-  ///   - stepsLeft: The step budget, of which each scalar uses a few steps. On return, it holds the remainder.
+  ///   - stepsLeft: The work budget, in steps (VM instructions executed). Each scalar of the text typically uses a few
+  ///     steps. On return, it holds the unused budget.
   /// - Throws: `tooManySteps` if the budget is exhausted.
   package func firstMatch(
     in bytes: Span<UInt8>, from start: Int = 0, groups: Int? = nil, stepsLeft: inout Int
@@ -69,6 +72,7 @@ package struct PatternMatch: Sendable, Equatable {
   /// the whole match.
   package let groups: [Range<Int>?]
 
+  /// Creates a match from the VM's capture slots: the start and end offset of each group in turn, or -1 if unset.
   init(slots: [Int32]) {
     groups = stride(from: 0, to: slots.count, by: 2).map { slot in
       let start = Int(slots[slot])
@@ -77,5 +81,6 @@ package struct PatternMatch: Sendable, Equatable {
     }
   }
 
+  /// The range of the whole match.
   package var range: Range<Int> { groups[0] ?? 0..<0 }
 }

@@ -12,8 +12,8 @@ package enum PatternLimits {
   package static let nesting = 64
   /// The maximum number of capturing groups.
   package static let groups = 64
-  /// The default step budget of one search. A step is one instruction; initializing memory, copying captures and
-  /// Unicode table lookups are charged as an equivalent number of steps. The worst known pattern takes 25 ns per step,
-  /// so the budget amounts to 0.25 s of CPU time.
+  /// The default work budget of one search, in steps. A step is the execution of one instruction of the compiled
+  /// pattern; initializing memory, copying captures and Unicode table lookups are charged as an equivalent number of
+  /// steps. The worst known pattern takes 25 ns per step, so the budget amounts to 0.25 s of CPU time.
   package static let steps = 10_000_000
 }

@@ -1,8 +1,11 @@
 /// A node in the syntax tree of a regular expression.
 indirect enum PatternNode: Sendable {
   case empty
+  /// A literal character. If `foldsCase` is true, it matches case-insensitively and is stored in lowercase.
   case scalar(UInt32, foldsCase: Bool)
+  /// A character class, such as `[a-z]` or `\d`.
   case set(ScalarSet)
+  /// The `.` wildcard.
   case any(includingLineFeed: Bool)
   case assertion(Assertion)
   /// A capturing group with its number. A non-capturing group has no node and is represented by its content.

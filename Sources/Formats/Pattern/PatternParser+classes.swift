@@ -1,9 +1,12 @@
 extension PatternParser {
   /// Parses a character class, from after its opening bracket through its closing bracket.
+  ///
+  /// - Parameter start: The position of the opening bracket, where an unclosed class is reported.
   mutating func set(from start: Int) throws(PatternError) -> PatternNode {
     let isNegated = consume("^")
     var members = ScalarSet.Members()
     var isFirst = true
+    // A `]` that comes first in the class is a literal, not the closing bracket.
     while isFirst || !consume("]") {
       guard next != nil else { throw error(.unclosedClass, at: start) }
       try member(into: &members, from: start)

@@ -16,6 +16,7 @@ extension PatternParser {
     return literal(try escapedScalar(from: start))
   }
 
+  /// Returns the Perl class that `character` denotes after a backslash, as in `\d`, or nil if it denotes none.
   static func namedClass(_ character: Unicode.Scalar) -> (ScalarClass, isNegated: Bool)? {
     switch character {
     case "d": (.digit, false)
@@ -28,6 +29,7 @@ extension PatternParser {
     }
   }
 
+  /// Returns the assertion that `character` denotes after a backslash, as in `\b`, or nil if it denotes none.
   private static func assertion(_ character: Unicode.Scalar) -> PatternNode.Assertion? {
     switch character {
     case "b": .wordBoundary

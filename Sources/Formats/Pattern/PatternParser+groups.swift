@@ -1,6 +1,8 @@
 extension PatternParser {
   /// Parses a group, from after its opening parenthesis through its closing parenthesis. A bare flag group such as
   /// `(?i)` yields an empty node and sets the flags for the rest of the enclosing group.
+  ///
+  /// - Parameter start: The position of the opening parenthesis, where errors are reported.
   mutating func group(from start: Int, depth: Int) throws(PatternError) -> PatternNode {
     let outer = flags
     guard consume("?") else {
@@ -19,6 +21,7 @@ extension PatternParser {
     return try content(from: start, depth: depth, restoring: outer)
   }
 
+  /// Parses the body of a group and its closing parenthesis, then restores the flags of the enclosing group.
   private mutating func content(
     from start: Int, depth: Int, restoring outer: Flags
   ) throws(PatternError) -> PatternNode {
@@ -28,6 +31,7 @@ extension PatternParser {
     return content
   }
 
+  /// Throws if the text after `(?` starts a lookaround, an atomic group or a named backreference.
   private func rejectUnsupported(from start: Int) throws(PatternError) {
     if isNext("=") || isNext("!") || isNext("<=") || isNext("<!") { throw error(.lookAround, at: start) }
     if isNext(">") { throw error(.atomicGroup, at: start) }

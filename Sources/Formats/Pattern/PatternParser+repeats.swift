@@ -1,7 +1,10 @@
 extension PatternParser {
+  /// A repetition operator such as `*` or `{2,5}`.
   struct Quantifier {
     let minimum: Int
+    /// The maximum number of repetitions, or nil if there is no upper bound.
     let maximum: Int?
+    /// The position of the quantifier in the pattern, where errors are reported.
     let start: Int
   }
 

@@ -11,6 +11,7 @@ struct PatternParser {
   }
 
   private let scalars: [Unicode.Scalar]
+  /// The index in `scalars` of the next scalar to parse.
   private(set) var position = 0
   var flags = Flags()
   /// The names of the capturing groups by group number. Group 0 is the whole match and has no name.
@@ -61,6 +62,7 @@ struct PatternParser {
     }
   }
 
+  /// Returns the node for a literal character. Under `(?i)`, a character with case variants is stored in lowercase.
   func literal(_ scalar: UInt32) -> PatternNode {
     let hasCase = flags.foldsCase && (CaseMapping.lower(scalar) != scalar || CaseMapping.upper(scalar) != scalar)
     return .scalar(hasCase ? CaseMapping.lower(scalar) : scalar, foldsCase: hasCase)
@@ -88,6 +90,7 @@ struct PatternParser {
 
   mutating func rewind(to position: Int) { self.position = position }
 
+  /// Registers a capturing group whose opening parenthesis is at `start`, and returns its group number.
   mutating func openGroup(name: String?, from start: Int) throws(PatternError) -> Int {
     guard groupNames.count <= PatternLimits.groups else { throw error(.tooManyGroups, at: start) }
     if let name, groupNames.contains(name) { throw error(.duplicateName, at: start) }

@@ -1,14 +1,18 @@
-/// A Pike VM, which runs all threads of a regular expression program in lockstep, one input scalar at a time. See Russ
-/// Cox, "Regular Expression Matching: the Virtual Machine Approach" (2009).
+/// A Pike VM, which runs all threads of a regular expression program in lockstep, one input scalar at a time. A thread
+/// is one path of execution through the program, not an operating system thread. See Russ Cox, "Regular Expression
+/// Matching: the Virtual Machine Approach" (2009).
 ///
-/// At most one thread exists per instruction, so a scalar costs at most as many steps as the program has instructions,
-/// whatever the pattern. Threads are kept in priority order, and each carries its own capture slots. A step takes a few
+/// A search has a work budget that is counted in steps. A step is the execution of one instruction and takes a few
 /// nanoseconds. Slower work, such as a Unicode table lookup, is done once per scalar and charged to the budget as an
 /// equivalent number of steps.
+///
+/// At most one thread exists per instruction, so a scalar costs at most as many steps as the program has instructions,
+/// whatever the pattern. Threads are kept in priority order, and each carries its own capture slots (the start and end
+/// offsets of the capturing groups).
 struct PikeVM {
   /// The number of bytes that `skip` scans in about the time of one step.
   private static let skippedBytesPerStep = 16
-  /// The number of words that can be initialized, or copied for a thread, in about the time of one step.
+  /// The number of 32-bit words that can be initialized, or copied for a thread, in about the time of one step.
   private static let wordsPerStep = 8
   /// The fixed setup cost of a search, in steps, which covers about six allocations.
   private static let setupSteps = 32
@@ -19,8 +23,9 @@ struct PikeVM {
   private let slotCopySteps: Int
   /// The remaining step budget of the search.
   private(set) var stepsLeft: Int
-  /// The thread lists for the current input position and for the next one (`clist` and `nlist` in Cox's article).
+  /// The threads at the current input position (`clist` in Cox's article).
   private var current: ThreadList
+  /// The threads at the next input position (`nlist` in Cox's article).
   private var next: ThreadList
   /// For each instruction, the last generation in which a thread reached it. The generation increases with each input
   /// position.
@@ -30,9 +35,10 @@ struct PikeVM {
   /// The cached result of the last lookup in each character class: the generation shifted left by one, with the low bit
   /// set if the character matched.
   private var setResults: [UInt64]
-  /// The offset and result of the last word boundary test, cached for other threads at the same offset.
+  /// The offset of the last word boundary test and whether a boundary is there, cached for other threads at the same
+  /// offset.
   private var boundary = (place: -1, isThere: false)
-  /// The capture slots of the thread being followed, with -1 for an unset slot.
+  /// The capture slots of the thread that `follow` is advancing, with -1 for an unset slot.
   private var captured: [Int32]
   /// The capture slots of the best match so far.
   private var match: [Int32]
@@ -66,6 +72,7 @@ struct PikeVM {
         if hasMatched || (program.isAnchored && offset > 0) { return hasMatched ? match : nil }
         offset = skip(bytes, from: offset)
       }
+      // Until a match is found, start a new thread at each offset, with a lower priority than all earlier threads.
       if !hasMatched {
         for slot in 0..<slotCount { captured[slot] = -1 }
         follow(0, at: offset, in: bytes, code)
@@ -91,6 +98,8 @@ struct PikeVM {
     return offset
   }
 
+  /// Looks up the Unicode properties of `scalar` and charges the lookups to the budget. A case-insensitive program
+  /// needs the Perl classes of up to three scalars: this one and its lowercase and uppercase forms.
   @inline(__always)
   private mutating func inputCharacter(_ scalar: UInt32) -> InputCharacter {
     if scalar >= 0x80 {
@@ -101,7 +110,7 @@ struct PikeVM {
   }
 
   /// Advances each thread in `current` over `character`, which is nil at the end of the text. A thread that does not
-  /// match the character dies. A thread that has reached `match` cuts off all lower-priority threads.
+  /// match the character dies. A thread that has reached the `.match` instruction cuts off all lower-priority threads.
   private mutating func step(
     over character: InputCharacter?, nextOffset offset: Int, in bytes: Span<UInt8>,
     _ code: Span<CompiledPattern.Instruction>
@@ -144,6 +153,8 @@ struct PikeVM {
     return isMember
   }
 
+  /// Returns whether `assertion` holds at `offset`. A word boundary test classifies the scalars on both sides, so it is
+  /// charged to the budget and cached.
   private mutating func holds(_ assertion: PatternNode.Assertion, at offset: Int, in bytes: Span<UInt8>) -> Bool {
     guard assertion == .wordBoundary || assertion == .noWordBoundary else {
       return assertion.holds(at: offset, in: bytes)
@@ -171,6 +182,8 @@ struct PikeVM {
     }
   }
 
+  /// Follows the highest-priority path from `start` until it waits for input or dies. The other branch of each split,
+  /// and the old value of each capture slot that the path overwrites, are pushed onto `stack`.
   private mutating func follow(
     chain start: Int, at offset: Int, in bytes: Span<UInt8>, _ code: Span<CompiledPattern.Instruction>
   ) {

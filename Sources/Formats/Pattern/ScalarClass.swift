@@ -3,6 +3,8 @@
 enum ScalarClass: UInt8, Sendable {
   case word, digit, space
 
+  /// Returns the bit for this class or its negation. Bits 0 to 2 are `\w`, `\d` and `\s`; bits 3 to 5 are `\W`, `\D`
+  /// and `\S`.
   func bit(isNegated: Bool) -> ClassBits { ClassBits(rawValue: 1 << (rawValue + (isNegated ? 3 : 0))) }
 
   func contains(_ scalar: UInt32) -> Bool { ClassBits(of: scalar).contains(bit(isNegated: false)) }
@@ -10,8 +12,9 @@ enum ScalarClass: UInt8, Sendable {
 
 /// A bit set over the three Perl classes and their negations.
 ///
-/// For a scalar, exactly three bits are set: for each class, either its own bit or that of its negation. For a
-/// `ScalarSet`, the bits are the classes that it includes, so a scalar matches if the two values intersect.
+/// The value for a scalar has exactly three bits set: one of `\w` and `\W`, one of `\d` and `\D`, and one of `\s` and
+/// `\S`. The value for a character class such as `[\d\s]` has a bit for each Perl class that it lists. The scalar
+/// therefore matches if the two values intersect.
 struct ClassBits: OptionSet, Sendable {
   let rawValue: UInt8
 
@@ -27,6 +30,7 @@ struct ClassBits: OptionSet, Sendable {
   }
 
   private static func ascii(_ byte: UInt8) -> (isWord: Bool, isDigit: Bool, isSpace: Bool) {
+    // The wrapping subtraction makes each range check a single comparison, and `| 0x20` lowercases a letter.
     let isDigit = byte &- UInt8(ascii: "0") < 10
     let isWord = isDigit || (byte | 0x20) &- UInt8(ascii: "a") < 26 || byte == UInt8(ascii: "_")
     return (isWord, isDigit, byte == 0x20 || (0x09...0x0d).contains(byte))

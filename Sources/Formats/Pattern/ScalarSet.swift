@@ -9,6 +9,7 @@ struct ScalarSet: Sendable {
     var classes: ClassBits = []
   }
 
+  /// The ASCII characters that the set matches, with case folding and negation already applied.
   let ascii: ASCIISet
   /// The ranges in ascending order. No two overlap or are adjacent.
   private let ranges: [ClosedRange<UInt32>]
@@ -29,6 +30,7 @@ struct ScalarSet: Sendable {
     self.ascii = ascii
   }
 
+  /// Returns the set for a Perl class such as `\d` or, if `isNegated` is true, for its negation, such as `\D`.
   static func named(_ kind: ScalarClass, isNegated: Bool) -> ScalarSet {
     ScalarSet(Members(classes: kind.bit(isNegated: isNegated)), isNegated: false, foldsCase: false)
   }
@@ -36,16 +38,18 @@ struct ScalarSet: Sendable {
   /// The number of ranges after merging, as a measure of the set's memory use.
   var rangeCount: Int { ranges.count }
 
-  /// Whether testing a non-ASCII character requires its Perl classes.
+  /// Whether the set includes a Perl class, so that testing a non-ASCII character requires `InputCharacter.classes`.
   var needsClasses: Bool { !classes.isEmpty }
 
-  /// The cost, in VM steps, of testing a non-ASCII character: the comparisons of its binary searches.
+  /// The cost of testing a non-ASCII character, which is charged to the search's work budget: one step per comparison
+  /// of the binary search. Case folding takes up to three searches (the character, its lowercase and its uppercase).
   var steps: Int { (1 + (Int.bitWidth - ranges.count.leadingZeroBitCount)) * (foldsCase ? 3 : 1) }
 
   func contains(_ character: InputCharacter) -> Bool {
     character.scalar < 0x80 ? ascii.contains(character.scalar) : isMember(character) != isNegated
   }
 
+  /// Returns whether a non-ASCII character is in the ranges or Perl classes, ignoring `isNegated`.
   private func isMember(_ character: InputCharacter) -> Bool {
     if !classes.isDisjoint(with: foldsCase ? character.foldedClasses : character.classes) { return true }
     if inRanges(character.scalar) { return true }
