@@ -1,7 +1,7 @@
 internal import JSON
 
-/// A parser for numbers as web pages display them, with an optional currency: `$19.99`, `1,234.50`, `1 234,50 €`, `CHF
-/// 1’234.–`, `-5`.
+/// A parser for numbers as web pages display them, with an optional currency. Examples are `$19.99`, `1,234.50`,
+/// `1 234,50 €`, `CHF 1’234.–` and `-5`.
 ///
 /// The thousands separator and the decimal separator are inferred from the text:
 /// - Spaces and apostrophes are thousands separators.
@@ -18,8 +18,9 @@ struct LocalizedNumber {
 
   private static let maxBytes = 100
 
-  /// The digit groups. `separators` holds the separator between each two consecutive groups.
+  /// The runs of digits between separators. `1,234.50` has the groups `1`, `234` and `50`.
   private var groups = [""]
+  /// The separator between each two consecutive groups.
   private var separators: [Separator] = []
 
   /// Parses `text` and returns it as a JSON number, with all significant digits and no redundant zeros.
@@ -59,6 +60,7 @@ struct LocalizedNumber {
     return "\(groups[0])\(groups[1]) or \(groups[0]).\(groups[1])"
   }
 
+  /// The number without its sign, in JSON notation, or nil if its separators are inconsistent or misplaced.
   private var value: String? {
     let last = separators.last
     let hasDecimals = (last == .point || last == .comma) && !separators.dropLast().contains { $0 == last }
@@ -73,6 +75,7 @@ struct LocalizedNumber {
     return (digits.isEmpty ? "0" : String(digits)) + (decimals.isEmpty ? "" : ".\(decimals)")
   }
 
+  /// Returns whether `groups` form an integer with valid thousands separators, in Western or Indian grouping.
   private static func areThousands(_ groups: ArraySlice<String>) -> Bool {
     let sizes = groups.map(\.utf8.count)
     let inner = sizes.dropFirst().dropLast()
@@ -100,6 +103,7 @@ struct LocalizedNumber {
   /// Parses the text before the first digit. Returns the sign (`-` or empty), or nil if the text is not a valid prefix
   /// of a number.
   private mutating func read(before scalars: ArraySlice<Unicode.Scalar>) -> String? {
+    // U+2212 is the typographic minus sign.
     let signs = scalars.filter { "+-\u{2212}".unicodeScalars.contains($0) }
     let others = scalars.filter { !signs.contains($0) }
     guard signs.count <= 1 else { return nil }

@@ -12,13 +12,15 @@ package enum PercentCode {
     }
   }
 
-  /// Encodes a cell of input data as a query value, so that the server reads it literally, including any `+`. Only text
-  /// that is fully percent-encoded, such as `caf%C3%A9+au+lait`, is assumed to be encoded already and left unchanged.
+  /// Encodes a cell of an input table, such as a CSV file, as the value of a query parameter. `+` is encoded too, so
+  /// that the server does not read it as a space. Only text that contains a percent-escape and needs no further
+  /// encoding, such as `caf%C3%A9+au+lait`, is assumed to be encoded already and left unchanged.
   package static func queryValue(cell text: [UInt8]) -> [UInt8] {
     if text.contains(UInt8(ascii: "%")), queryValue(text) == text { return text }
     return encoded(text) { !"+=".utf8.contains(text[$0]) && allowedInQuery.contains(text[$0]) }
   }
 
+  /// Decodes all percent-escapes. `+` and a `%` that starts no escape are left unchanged.
   static func decoded(_ text: [UInt8]) -> [UInt8] {
     var result = [UInt8]()
     var index = 0
@@ -35,6 +37,8 @@ package enum PercentCode {
   static func hasAccidentalEscape(_ text: [UInt8]) -> Bool {
     let escaped = text.indices.compactMap { escapedByte(text, at: $0) }
     guard !escaped.isEmpty else { return false }
+    // Each of these is a sign that no encoder produced the text: an escaped letter or digit, a `%` that starts no
+    // escape, an unescaped space, control character or non-ASCII byte, or escapes that decode to invalid UTF-8.
     return escaped.contains(where: \.isAlphanumeric) || escaped.count < text.count { $0 == UInt8(ascii: "%") }
       || text.contains { $0 <= 0x20 || $0 >= 0x7f } || String(validating: decoded(text), as: UTF8.self) == nil
   }
@@ -48,6 +52,7 @@ package enum PercentCode {
   /// like `&`.
   private static let allowedInQuery = Set("+!$'()*,:@/?=".utf8)
 
+  /// Percent-encodes every byte except the unreserved characters and the bytes for whose index `isAllowed` is true.
   @inline(__always)
   private static func encoded(_ text: [UInt8], _ isAllowed: (Int) -> Bool) -> [UInt8] {
     let digits = Array("0123456789ABCDEF".utf8)
@@ -66,10 +71,12 @@ package enum PercentCode {
     return result
   }
 
+  /// Returns whether two hexadecimal digits follow the `%` at `index`.
   private static func isEscape(_ text: [UInt8], at index: Int) -> Bool {
     index + 2 < text.count && isHexDigit(text[index + 1]) && isHexDigit(text[index + 2])
   }
 
+  /// Returns whether `byte` is one of the 10 digits from 0x30 or, lowercased with `| 0x20`, the 6 letters from 0x61.
   private static func isHexDigit(_ byte: UInt8) -> Bool { byte &- 0x30 < 10 || (byte | 0x20) &- 0x61 < 6 }
 
   private static func isUnreserved(_ byte: UInt8) -> Bool {

@@ -5,6 +5,7 @@ package import JSON
 /// The forms are `name`, `name.member`, `name/json/pointer` and `name.member/json/pointer`. Functions to apply to the
 /// value may follow, as in `name|trim|url`.
 package struct Reference: Sendable {
+  /// The name of the variable.
   package let name: String
   /// The path inside the variable, as JSON Pointer reference tokens.
   package var tokens: [String]
@@ -16,6 +17,7 @@ package struct Reference: Sendable {
   /// The source text of the reference with its functions, for error messages.
   package var text: String { path + functions.map { "|\($0.rawValue)" }.joined() }
 
+  /// A syntax error in a placeholder.
   package enum Problem: Error {
     case badName, badMember
     case badPointer(JSONError)
@@ -46,6 +48,7 @@ package struct Reference: Sendable {
     do throws(JSONError) { tokens += try JSONPointer(text[path.endIndex...]).tokens } catch { throw .badPointer(error) }
   }
 
+  /// Returns a reference to the value at `pointer` inside the value that this reference refers to.
   package func appending(_ pointer: JSONPointer) -> Reference {
     var reference = self
     reference.tokens += pointer.tokens
@@ -54,8 +57,9 @@ package struct Reference: Sendable {
     return reference
   }
 
-  /// The reference reparsed with its functions as part of the last member name, because a column can be named
-  /// `image|url`. Nil if it has no functions or no member name.
+  /// The alternative reading of this reference, in which `|` is part of the last member name and starts no function.
+  /// For example, `row.image|url` can refer to a table column named `image|url`. Nil if the reference has no functions
+  /// or no member name.
   package var asMemberName: Reference? { functions.isEmpty || tokens.isEmpty ? nil : try? Reference(text) }
 
   /// Returns whether `text` is a valid variable name: an ASCII letter or `_`, followed by ASCII letters, digits, `_`
@@ -65,14 +69,16 @@ package struct Reference: Sendable {
     return text.allSatisfy { isLetter($0) || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "-") }
   }
 
+  /// Returns whether `byte` is an ASCII letter or `_`. `| 0x20` lowercases a letter, and 0x61 is `a`.
   private static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- 0x61 < 26 || byte == UInt8(ascii: "_") }
 }
 
 extension Reference {
   /// Splits the text of a placeholder into its path and its functions.
   ///
-  /// A variable name cannot contain `|`, but a member name can: `row.min|max` refers to a column. After a member name,
-  /// therefore, only a known function name counts as a function, and an obvious misspelling of one is an error.
+  /// A variable name cannot contain `|`, but a member name can: `row.min|max` refers to the table column `min|max`.
+  /// After a member name, therefore, the word after a `|` counts as a function only if it is a known function name. An
+  /// obvious misspelling of a function name is an error, and any other word is part of the member name.
   private static func splitFunctions(_ text: String) throws(Problem) -> (path: String, [TextFunction]) {
     var parts = text.split(separator: "|", omittingEmptySubsequences: false)
     guard parts.count > 1 else { return (text, []) }

@@ -1,5 +1,5 @@
 extension Template {
-  /// Returns whether the placeholder `pieces[place]` is the entire value of a query parameter, as in `?q={{q}}&page=2`.
+  /// Returns whether the placeholder `pieces[index]` is the entire value of a query parameter, as in `?q={{q}}&page=2`.
   /// If so, delimiters in its value must be encoded so that they do not end the parameter.
   ///
   /// - Parameter written: The part of the URL that has been rendered so far.
@@ -12,6 +12,7 @@ extension Template {
     guard let mark = written.firstIndex(of: UInt8(ascii: "?")), !written.contains(UInt8(ascii: "#")) else {
       return false
     }
+    // The `=` before the placeholder must be the parameter's first one, unlike in `?filter=name={{name}}`.
     let start = max(mark, written.lastIndex(of: UInt8(ascii: "&")) ?? 0) + 1
     return written[start...].firstIndex(of: UInt8(ascii: "=")) == written.count - 1
   }

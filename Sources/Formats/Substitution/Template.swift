@@ -2,10 +2,12 @@ package import JSON
 
 /// A JSON value with `{{…}}` placeholders that are substituted when it is rendered.
 package indirect enum Template: Sendable {
+  /// A value that contains no placeholders.
   case constant(JSONValue)
   /// A string that consists of a single placeholder. It renders as the referenced value and keeps that value's JSON
   /// type.
   case whole(Reference)
+  /// A string that is rendered by concatenating literal text and the values of placeholders.
   case text([Piece])
   case array([Template])
   case object([(name: String, value: Template)])
@@ -29,7 +31,8 @@ package indirect enum Template: Sendable {
 
   /// Splits `text` into literals and placeholders. `\{{` is the escape for a literal `{{`.
   ///
-  /// - Parameter extended: Whether to accept functions and `$` names, as in `Reference`.
+  /// - Parameter extended: Whether to accept functions, as in `{{name|trim}}`, and generated values such as
+  ///   `{{$uuid}}`.
   /// - Throws: The error that `makeError` creates from a description of the syntax error. The description is a sentence
   ///   without its subject, such as "has a {{ that is never closed".
   package static func pieces<Failure: Error>(
@@ -45,8 +48,8 @@ package indirect enum Template: Sendable {
         rest = rest[(opening + 2)...]
         continue
       }
-      // In a run of braces, the innermost two open the placeholder: `{"a":{{{name}}}}` is an object around a
-      // placeholder.
+      // If more than two opening braces are adjacent, the last two open the placeholder and the others are literal
+      // text. `{{{name}}}` is thus `{`, the placeholder `{{name}}`, and `}`.
       var start = opening + 2
       while start < rest.endIndex, rest[start] == openBrace { start += 1 }
       literal += rest[..<(start - 2)]
@@ -77,6 +80,7 @@ package indirect enum Template: Sendable {
     return (bytes.startIndex..<bytes.endIndex - 1).first { bytes[$0] == byte && bytes[$0 + 1] == byte }
   }
 
+  /// Describes a syntax error in the placeholder `text`, as a sentence without its subject, which the caller prepends.
   package static func errorMessage(_ problem: Reference.Problem, about text: String) -> String {
     switch problem {
     case .badName: "has '\(text)', which is not a valid variable name: a letter or _, then letters, digits, _ and -"

@@ -14,7 +14,7 @@ package enum TextFunction: String, CaseIterable, Sendable {
   case trim
   /// Parses a number as a web page displays it. See `LocalizedNumber`.
   case number
-  /// Inserts the text into a URL without encoding or validation. See `URLSlot`.
+  /// Leaves the text unchanged. In a URL, it also turns off the automatic encoding and validation of `URLSlot`.
   case raw
 
   /// The maximum number of functions in one placeholder. Each can lengthen the text, so an unbounded chain could grow
@@ -55,8 +55,8 @@ extension TextFunction {
     return allCases.min { relativeDistance($0) < relativeDistance($1) } ?? .url
   }
 
-  /// Returns whether `name` is evidently meant to be a function: a misspelling, or a name that other tools use, such as
-  /// `urlencode`.
+  /// Returns whether `name` is evidently meant to be a function: either a misspelled function name, or a longer name
+  /// that starts with one, such as the `urlencode` of other tools.
   static func isNearMiss(by name: String) -> Bool {
     // `raw` is excluded because too many words, such as `row`, are one edit away from it.
     let function = nearest(to: name)
@@ -67,6 +67,7 @@ extension TextFunction {
   /// longer name that starts with this function's name has distance 1.
   private func distance(to name: String) -> Int {
     let own = Array(rawValue.utf8)
+    // `| 0x20` lowercases ASCII letters, so the comparison is case-insensitive.
     let other = name.utf8.prefix(32).map { $0 | 0x20 }
     if other.count > own.count, other.starts(with: own) { return 1 }
     var rows = [Array(0...other.count)]

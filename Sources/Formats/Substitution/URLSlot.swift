@@ -1,13 +1,18 @@
 /// The position of a placeholder in a URL template, which determines how its value is encoded and validated.
 ///
-/// A delimiter that can only be data is percent-encoded. A value that could be either data or URL syntax is rejected if
-/// the request has side effects. Every other value is inserted unchanged, because a job's identity depends on those
-/// bytes.
+/// - If a URL delimiter in the value can only be meant as data, such as `&` in `?q={{q}}`, the value is
+///   percent-encoded.
+/// - If it could be either data or URL syntax, such as `/` in `/users/{{id}}`, and the request has side effects (its
+///   HTTP method is not safe), the value is rejected.
+/// - Every other value is inserted unchanged. A job that is run again recognizes its requests by their exact bytes, so
+///   encoding more than necessary would make them look like different requests.
 package struct URLSlot {
   /// An error for a value that could change which resource the URL refers to. Its message never quotes the value, which
   /// may be a password.
   package struct Ambiguity: Error {
+    /// The problem with the value, as a sentence without its subject, such as "is empty".
     fileprivate let cause: String
+    /// The template function to suggest, or nil if the user must correct the value itself.
     fileprivate var fix: TextFunction? = .url
 
     /// Returns the error message with a suggested fix.
@@ -21,6 +26,7 @@ package struct URLSlot {
     }
   }
 
+  /// A component of a URL. `start` is any position before `://`, where the placeholder supplies the base URL.
   private enum Part { case start, authority, path, query, fragment }
 
   /// The maximum number of following template pieces to examine, which bounds the work for a URL with many
@@ -30,14 +36,18 @@ package struct URLSlot {
   private let part: Part
   /// The text of the URL component `part` that precedes the placeholder.
   private let before: ArraySlice<UInt8>
-  /// The template text after the placeholder, up to the fragment, with each later placeholder replaced by `x`.
+  /// The template text after the placeholder, up to the fragment. Each later placeholder is replaced by the letter `x`,
+  /// so that it counts as ordinary text.
   private let after: ArraySlice<UInt8>
 
   /// Returns the text to insert for the placeholder `pieces[index]`.
   ///
   /// - Parameters:
   ///   - written: The part of the URL that has been rendered so far.
-  ///   - name: The name of the column or variable. If it ends in `path`, slashes in the value are path separators.
+  ///   - isNull: Whether `value` is the text of a JSON null.
+  ///   - name: The name of the table column or variable that the placeholder refers to. If it ends in `path`, slashes
+  ///     in the value are path separators.
+  ///   - hasSideEffects: Whether the request's HTTP method is not safe, such as POST or DELETE.
   ///   - isFromServer: Whether the value came from the server that receives the request. If so, slashes in the value
   ///     are also path separators.
   package static func fill(
@@ -54,6 +64,7 @@ package struct URLSlot {
       return encoded
     }
     guard hasSideEffects || value.contains(where: \.endsPath) else { return value }
+    // Fast path: an alphanumeric value after a slash needs neither encoding nor validation.
     if written.last == .slash, !isNull, !value.isEmpty, value.allSatisfy(\.isAlphanumeric) { return value }
     let slot = URLSlot(written: written, following: pieces[(index + 1)...].prefix(lookahead))
     let isPath = slot.isPathValue(value, name: name())
@@ -65,7 +76,9 @@ package struct URLSlot {
     case .authority, .path:
       if isNull { throw Ambiguity(cause: "is null", fix: nil) }
       try slot.check(path: value, isWhole: isPath, allowsSlashes: value.contains { $0 != .slash } && isFromServer())
-      // Servlet containers split a segment at `;`, which starts its matrix parameters.
+      // Java servlet containers treat a `;` in a path segment as the start of matrix parameters (`;name=value`). A
+      // value with an `=` may be meant that way, so it is ambiguous. In any other value, the `;` is data and is
+      // encoded.
       guard !isPath, value.contains(.semicolon) else { break }
       if value.contains(.equals) { try slot.reject(";", in: value) }
       return value.flatMap { $0 == .semicolon ? Array("%3B".utf8) : [$0] }
@@ -81,7 +94,8 @@ package struct URLSlot {
     }
     after = Self.masked(rest).prefix { $0 != .hash }
     let url = Self.masked(written)
-    // A leading placeholder is a base URL that the node substitutes later. It may include a path and a query.
+    // The rendered text can still contain placeholders, which the node that sends the request substitutes later. One at
+    // the very start is a base URL that may include a path and a query, so a later `&` is already in the query.
     let hasUnknownBase = written.starts(with: "{{".utf8)
     if url.contains(.hash) {
       part = .fragment
@@ -99,8 +113,8 @@ package struct URLSlot {
     }
   }
 
-  /// Replaces each placeholder that is left for the node to substitute with `x`, because its name may contain URL
-  /// delimiters.
+  /// Replaces each `{{…}}` that remains in `text` with the letter `x`, so that a `/` or `?` in the placeholder's name
+  /// is not mistaken for URL syntax. The node that sends the request substitutes these placeholders later.
   private static func masked(_ text: [UInt8]) -> [UInt8] {
     guard text.contains(UInt8(ascii: "{")) else { return text }
     var masked = [UInt8]()
@@ -114,11 +128,17 @@ package struct URLSlot {
 
   // MARK: Classifying the value
 
+  /// Whether the placeholder directly follows a letter or digit.
   private var followsWord: Bool { before.last?.isAlphanumeric == true }
+  /// Whether the template has another path segment after the placeholder.
   private var pathContinues: Bool { after.prefix { $0 != .question }.contains(.slash) }
+  /// Whether the placeholder is in the `user:password@` part, given that it is in the authority.
   private var isInUserInfo: Bool { after.prefix { $0 != .slash && $0 != .question }.contains(.at) }
 
-  /// Returns whether the value is a path rather than a single path segment.
+  /// Returns whether the value is a path rather than a single path segment. That is the case if:
+  /// - it starts with `/` or `?` and directly follows a letter, a digit or the `]` of an IPv6 address,
+  /// - the placeholder starts the path and no other segment follows, as in `https://example.com/{{page}}`, or
+  /// - the placeholder is in the path and its name ends in `path`.
   private func isPathValue(_ value: [UInt8], name: String) -> Bool {
     guard part == .path || part == .authority && !isInUserInfo else { return false }
     if followsWord || before.last == UInt8(ascii: "]"), value.first == .slash || value.first == .question {
@@ -128,8 +148,8 @@ package struct URLSlot {
     return before == [.slash] && !pathContinues || name.prefix { $0 != "|" }.lowercased().hasSuffix("path")
   }
 
-  /// Returns whether a `#` or `?` in the value must be data. As URL syntax, it would start an empty fragment or query,
-  /// or cut off the rest of the template's path.
+  /// Returns whether a `#` or `?` in the value must be data, as in `C#`. That is assumed if, as URL syntax, it would
+  /// start an empty fragment or query, or cut off the rest of the template's path.
   private func hasLiteralDelimiter(_ value: [UInt8]) -> Bool {
     guard part == .path, let mark = value.firstIndex(where: \.endsPath), mark > 0, value.first(of: "/\\=%") == nil
     else { return false }
@@ -138,6 +158,7 @@ package struct URLSlot {
 
   // MARK: Validation for requests with side effects
 
+  /// Throws if `value` contains any of the characters in `delimiters`.
   private func reject(_ delimiters: String, in value: [UInt8], fix: TextFunction? = .url) throws(Ambiguity) {
     if let byte = value.first(of: delimiters) { throw Ambiguity(cause: "contains '\(Unicode.Scalar(byte))'", fix: fix) }
   }
@@ -148,6 +169,8 @@ package struct URLSlot {
     try reject("/?.".utf8.contains(next) ? "#?" : "#", in: value, fix: nil)
   }
 
+  /// Validates a value in the authority (user information, host and port), rejecting one that could change the host in
+  /// an unintended way.
   private func check(authority value: [UInt8]) throws(Ambiguity) {
     if isInUserInfo { return try reject("/\\?#", in: value) }
     let beginsHost = before.isEmpty || before.last == .at
@@ -157,10 +180,16 @@ package struct URLSlot {
       throw Ambiguity(cause: "is empty", fix: nil)
     }
     if isForPath, value.first != .colon { throw Ambiguity(cause: "follows the host without a '/'", fix: nil) }
+    // In `https://{{site}}/items`, the value supplies the whole host and may continue with a path.
     let isBase = beginsHost && after.first.map { $0 == .slash || $0 == .question || $0 == .placeholderMask } ?? true
     if isBase { try check(base: value) } else { try reject("/\\?#@", in: value, fix: nil) }
   }
 
+  /// Validates a value in the path.
+  ///
+  /// - Parameters:
+  ///   - isWhole: Whether the value is a path, which may have a query, rather than a single segment.
+  ///   - allowsSlashes: Whether to accept `/` even if the value is a single segment.
   private func check(path value: [UInt8], isWhole: Bool, allowsSlashes: Bool) throws(Ambiguity) {
     // After a letter or digit, the placeholder is an optional suffix and may be empty.
     if value.isEmpty, !followsWord { throw Ambiguity(cause: "is empty", fix: nil) }
@@ -212,12 +241,15 @@ extension UInt8 {
   fileprivate static let at = UInt8(ascii: "@")
   fileprivate static let dot = UInt8(ascii: ".")
   fileprivate static let colon = UInt8(ascii: ":")
+  /// The ordinary letter that stands for a placeholder whose value is not known yet.
   fileprivate static let placeholderMask = UInt8(ascii: "x")
   fileprivate static let plus = UInt8(ascii: "+")
   fileprivate static let percent = UInt8(ascii: "%")
   fileprivate static let semicolon = UInt8(ascii: ";")
 
   fileprivate var endsPath: Bool { self == .question || self == .hash }
+  /// Whether the byte is one of the 26 ASCII letters from 0x61, once lowercased with `| 0x20`, or the 10 digits from
+  /// 0x30.
   var isAlphanumeric: Bool { (self | 0x20) &- 0x61 < 26 || self &- 0x30 < 10 }
 }
 
