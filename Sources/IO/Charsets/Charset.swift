@@ -3,7 +3,8 @@
 package enum Charset: Sendable, Equatable {
   case utf8
   case utf16(isBigEndian: Bool)
-  /// UTF-32, which is supported only for JSON.
+  /// UTF-32, which the Encoding Standard omits. It has no label here and is only detected from the first bytes of a
+  /// JSON body.
   case utf32(isBigEndian: Bool)
   /// A single-byte encoding, with the code points of the bytes 0x80 to 0xFF.
   case singleByte([UInt16])
@@ -43,6 +44,7 @@ package enum Charset: Sendable, Equatable {
     }
   }
 
+  /// The encodings by label. Labels are in lowercase and reduced to letters and digits.
   private static let named: [String: Charset] = {
     var named: [String: Charset] = [:]
     let others: [(labels: String, charset: Charset)] = [

@@ -1,5 +1,10 @@
 /// Decoders for the legacy multi-byte Chinese, Japanese and Korean encodings.
 extension CharsetReader {
+  /// Decodes the characters that start before `end`, in any multi-byte encoding except ISO-2022-JP.
+  ///
+  /// Each lead and trail byte pair is looked up in `table`, where the code point 0 means unmapped. An unmapped pair,
+  /// and every pair in EUC-JP, goes to a function for the specific encoding, which sets `character` and its `length` in
+  /// bytes if it recognizes the sequence. A `character` that is still 0 is written as U+FFFD.
   mutating func readMultiByte(
     to end: Int, _ charset: MultiByteCharset, _ table: DoubleByteTable, into output: inout UTF8Output
   ) {
@@ -17,7 +22,8 @@ extension CharsetReader {
       var character = charset == .eucJP ? 0 : table.character(lead, trail)
       var length = 2
       if character == 0 {
-        // If an invalid pair has an ASCII trail byte, that byte is not consumed: it may be the quote that ends a value.
+        // If an invalid pair has an ASCII trail byte, only the lead byte is consumed. Otherwise a stray lead byte could
+        // swallow a delimiter, such as the closing quote of an HTML attribute or a JSON string.
         length = trail < 0x80 ? 1 : 2
         switch charset {
         case .gb18030: readGB18030Remainder(lead, trail, &character, &length)
@@ -31,6 +37,7 @@ extension CharsetReader {
     }
   }
 
+  /// Returns the half-width katakana (U+FF61 to U+FF9F) for a byte from 0xA1 to 0xDF.
   private static func halfwidth(_ byte: UInt8) -> UInt32 { 0xff61 + UInt32(byte - 0xa1) }
 
   /// Decodes the non-ASCII single-byte characters of Shift_JIS: 0x80 and half-width katakana.
@@ -46,6 +53,8 @@ extension CharsetReader {
     }
   }
 
+  /// Decodes an EUC-JP sequence. The lead byte 0x8E introduces a half-width katakana, 0x8F a three-byte JIS X 0212
+  /// character, and 0xA1 to 0xFE a JIS X 0208 character.
   private func readEUC(
     _ lead: UInt8, _ trail: UInt8, _ table: DoubleByteTable, _ character: inout UInt32, _ length: inout Int
   ) {
@@ -79,6 +88,8 @@ extension CharsetReader {
     let third = bytes[offset + 2]
     let fourth = bytes[offset + 3]
     guard (0x81...0xfe).contains(third), (0x30...0x39).contains(fourth) else { return }
+    // The four bytes are the digits of an index (the Encoding Standard's "pointer") with the radixes 126, 10, 126 and
+    // 10. Low indexes are looked up in a table, and those from 189,000 map linearly to U+10000 through U+10FFFF.
     let pair = (Int(first) - 0x81) * 10 + Int(second) - 0x30
     let number = (pair * 126 + Int(third) - 0x81) * 10 + Int(fourth) - 0x30
     if number < DoubleByteTable.gb18030FourByte.count {
@@ -102,10 +113,12 @@ extension CharsetReader {
         offset += 3
         continue
       }
+      // Non-ASCII bytes, a stray ESC (0x1B), shift out (0x0E) and shift in (0x0F) are invalid. 0 is written as U+FFFD.
       var character: UInt32 = byte < 0x80 && byte != 0x1b && byte != 0x0e && byte != 0x0f ? UInt32(byte) : 0
       var length = 1
       switch iso2022JPState {
       case .ascii: break
+      // JIS X 0201 Roman is ASCII with a yen sign in place of the backslash and an overline in place of the tilde.
       case .roman: character = byte == 0x5c ? 0xa5 : byte == 0x7e ? 0x203e : character
       case .katakana where byte > 0x20: character = byte < 0x60 ? Self.halfwidth(byte + 0x80) : 0
       case .doubleByte where byte > 0x20 && byte < 0x7f:
@@ -119,6 +132,7 @@ extension CharsetReader {
     }
   }
 
+  /// Returns the state that the three-byte escape sequence at `offset` selects, or nil if it is unknown or truncated.
   private func escape() -> ISO2022JPState? {
     guard offset + 2 < bytes.count else { return nil }
     return switch (bytes[offset + 1], bytes[offset + 2]) {

@@ -3,10 +3,13 @@ internal import Glibc
 /// A decoder that converts a buffer in a known encoding to UTF-8, one chunk at a time, following the WHATWG Encoding
 /// Standard. Invalid and unmapped sequences become U+FFFD.
 package struct CharsetReader {
+  /// The input.
   package let bytes: [UInt8]
   private let charset: Charset
   private let doubleByteTable: DoubleByteTable?
+  /// The offset in `bytes` of the next byte to decode.
   var offset: Int
+  /// The UTF-8 output so far.
   package private(set) var text: [UInt8] = []
   /// The number of replacement characters (U+FFFD) written so far.
   package private(set) var replacementCount = 0
@@ -15,7 +18,8 @@ package struct CharsetReader {
   /// The ISO-2022-JP decoder state, which applies until the next escape sequence.
   var iso2022JPState = ISO2022JPState.ascii
 
-  /// Creates a decoder that starts at the offset `start`. Returns nil if the C library has no table for the encoding.
+  /// Creates a decoder that starts at the offset `start`. Returns nil for a multi-byte encoding that the C library's
+  /// `iconv` does not support, because `DoubleByteTable` is built from `iconv`.
   package init?(_ bytes: [UInt8], from start: Int, in charset: Charset) {
     self.bytes = bytes
     offset = start
@@ -84,6 +88,7 @@ package struct CharsetReader {
     var next = text.count
     text += chunk.utf8
     offset = end
+    // Count the replacement characters in the new output. U+FFFD is EF BF BD in UTF-8.
     while next + 2 < text.count {
       if text[next] == 0xef, text[next + 1] == 0xbf, text[next + 2] == 0xbd { replacementCount += 1 }
       next += 1
@@ -105,11 +110,13 @@ package struct CharsetReader {
       let first = unit(offset)
       offset += 2
       if first == 0 { hasNull = true }
+      // A code unit outside 0xD800 to 0xDFFF is not a surrogate and is a character by itself.
       guard first & 0xf800 == 0xd800 else {
         output.append(first)
         continue
       }
       let second = offset + 1 < bytes.count ? unit(offset) : 0
+      // A high surrogate (below 0xDC00) and a low surrogate each supply 10 bits. An unpaired surrogate is invalid.
       if first < 0xdc00, second & 0xfc00 == 0xdc00 {
         output.append(0x1_0000 + (first & 0x3ff) << 10 + second & 0x3ff)
         offset += 2

@@ -1,18 +1,19 @@
 /// A streaming decoder that converts chunks of text in a legacy encoding to UTF-8.
 package struct CharsetStream {
-  /// The maximum number of bytes held back while waiting for a line feed. No row of an input file is expected to be
-  /// longer; in a longer line, a character may be split between chunks.
+  /// The maximum number of bytes held back in `pending` while waiting for a line feed. Lines of the input files (CSV
+  /// and the like) are expected to be shorter. A longer line is decoded without waiting, so a character that spans two
+  /// of its chunks is decoded incorrectly.
   private static let maxLineBytes = 1 << 20
 
   private let charset: Charset
-  /// The bytes after the last line feed, held back in a multi-byte encoding because their last character may be
-  /// incomplete.
+  /// The bytes after the last line feed. In a multi-byte encoding, a chunk may end in the middle of a character, so
+  /// only complete lines are decoded and the remainder waits here for the next chunk.
   private var pending: [UInt8] = []
   /// The number of invalid or unmapped sequences that were replaced with U+FFFD.
   package private(set) var replacementCount = 0
 
-  /// Creates a decoder. Returns nil if the C library has no table for the encoding, and for the Unicode encodings,
-  /// which callers detect from the data.
+  /// Creates a decoder. Returns nil if the C library's `iconv` does not support the encoding. Also returns nil for
+  /// UTF-8, UTF-16 and UTF-32, which callers detect from the data and handle without this type.
   package init?(_ charset: Charset) {
     switch charset {
     case .utf8, .utf16, .utf32: return nil

@@ -1,11 +1,12 @@
 internal import Glibc
 
-/// An encoder from text to a legacy (non-Unicode) encoding. As browsers do for a URL's query, it replaces characters
-/// that the encoding cannot represent.
+/// An encoder from text to a legacy (non-Unicode) encoding. It replaces characters that the encoding cannot represent,
+/// as browsers do when they encode a URL's query.
 ///
-/// Guarded by: confinement to the thread that creates it, which may block on disk I/O while the C library loads a
-/// table.
+/// Guarded by: confinement to the thread that creates it. That thread must be allowed to block, because `iconv_open`
+/// may load a conversion table from disk.
 package final class CharsetWriter {
+  /// The code points of the bytes 0x80 to 0xFF in a single-byte encoding. Empty for a multi-byte encoding.
   private let codePoints: [UInt16]
   /// The `iconv` descriptor for a multi-byte encoding. This object owns it and closes it in `deinit`.
   private let descriptor: iconv_t?
@@ -35,6 +36,7 @@ package final class CharsetWriter {
     guard let descriptor else {
       return text.unicodeScalars.flatMap { scalar -> [UInt8] in
         if scalar.isASCII { return [UInt8(scalar.value)] }
+        // In `codePoints`, U+FFFD marks an unmapped byte, so it must not be looked up.
         let index = scalar == "\u{fffd}" ? nil : codePoints.firstIndex { $0 == scalar.value }
         return index.map { [UInt8(0x80 + $0)] } ?? Array(replacement(scalar).utf8)
       }

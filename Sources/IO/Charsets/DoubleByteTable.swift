@@ -9,10 +9,11 @@ internal import Loop
 package struct DoubleByteTable: Sendable {
   private static let trails = 0x40...0xfe
   private static let leads = 0x81...0xfe
-  /// The code point for each byte pair, or 0 if it is unmapped. If a pair maps to two code points, the second is stored
-  /// from bit 21 upward.
+  /// The code point for each byte pair, or 0 if it is unmapped. A code point takes 21 bits. If a pair maps to two code
+  /// points (a letter and a combining mark), the second is stored in the remaining high bits.
   private let characters: [UInt32]
 
+  /// Returns the entry of `characters` for a byte pair, or 0 if either byte is out of range.
   func character(_ lead: UInt8, _ trail: UInt8) -> UInt32 {
     let index = (Int(lead) - Self.leads.lowerBound) * Self.trails.count + Int(trail) - Self.trails.lowerBound
     return lead < 0x81 || lead == 0xff || trail < 0x40 || trail == 0xff ? 0 : characters[index]
@@ -23,7 +24,8 @@ package struct DoubleByteTable: Sendable {
   ///
   /// - Parameters:
   ///   - prefix: A byte that precedes each pair.
-  ///   - symbols: An encoding whose mappings, where it has them, take precedence for the lead bytes 0xA1 to 0xA3.
+  ///   - symbols: The name of a second `iconv` encoding that is tried first for the lead bytes 0xA1 to 0xA3, which hold
+  ///     Big5's punctuation and symbols.
   private init?(_ charset: String, prefix: UInt8? = nil, symbols: String? = nil) {
     guard let decoder = IconvDecoder(charset) else { return nil }
     let symbolDecoder = symbols.flatMap { IconvDecoder($0) }
@@ -54,6 +56,8 @@ package struct DoubleByteTable: Sendable {
   /// The table for JIS X 0212, which EUC-JP encodes as three bytes with the prefix 0x8F.
   static let jis0212 = DoubleByteTable("EUC-JP", prefix: 0x8f)
 
+  /// Returns the table for `charset`, building it on first use, or nil if the C library lacks the encoding. The
+  /// Japanese encodings share the Shift_JIS table; `CharsetReader` converts their byte pairs to those of Shift_JIS.
   static func of(_ charset: MultiByteCharset) -> DoubleByteTable? {
     switch charset {
     case .gb18030: gb18030
@@ -83,6 +87,8 @@ package struct DoubleByteTable: Sendable {
   /// Multilingual Plane that has no shorter sequence.
   static let gb18030FourByte: [UInt16] = {
     guard let decoder = IconvDecoder("GB18030") else { return [] }
+    // There are 39,420 such sequences. Their bytes are the digits of the index with the radixes 126, 10, 126 and 10,
+    // counted from 0x81, 0x30, 0x81 and 0x30.
     return (0..<39_420).map { (number: UInt32) in
       let leads = 0x81 + number / 12_600 | (0x30 + number / 1_260 % 10) << 8
       let trails = 0x81 + number / 10 % 126 | (0x30 + number % 10) << 8

@@ -4,11 +4,12 @@
 /// and for windows-1255 and windows-1258, `iconv` composes combining marks into different characters than browsers
 /// produce.
 enum SingleByteTable {
-  /// Each encoding's labels, reduced to letters and digits, and its characters for the bytes from 0x80, or from 0xA0 if
-  /// the bytes before that are the C1 controls.
+  /// The labels and characters of each encoding. The labels are separated by spaces and reduced to letters and digits.
+  /// The characters are those of the bytes 0x80 to 0xFF, in order. If an encoding maps 0x80 to 0x9F to the C1 control
+  /// characters, those are omitted and its string starts at 0xA0.
   ///
-  /// `а‥я` is an inclusive range, `_` is the no-break space and `-` is the soft hyphen. `�` marks an unmapped byte or,
-  /// below 0xA0, the control character with the same value.
+  /// In the characters, `‥` joins the two ends of an inclusive range, `_` is the no-break space and `-` is the soft
+  /// hyphen. `�` marks an unmapped byte or, below 0xA0, the control character with the same value as the byte.
   static let all: [(labels: String, letters: String)] = [
     (
       "ibm866 866 cp866 csibm866",
@@ -163,6 +164,7 @@ enum SingleByteTable {
         codePoints.append(UInt16(scalar.value))
       }
     }
+    // A string of 96 characters starts at 0xA0, so prepend the 32 C1 control characters.
     if codePoints.count == 96 { codePoints = (0x80...0x9f) + codePoints }
     for index in 0..<32 where codePoints[index] == 0xfffd { codePoints[index] = 0x80 + UInt16(index) }
     precondition(codePoints.count == 128, "a table of letters has \(codePoints.count)")

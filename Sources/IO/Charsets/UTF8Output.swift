@@ -1,7 +1,8 @@
-/// A UTF-8 writer over preallocated memory. It does not check bounds, so the caller must reserve three bytes for each
-/// input byte.
+/// A writer of UTF-8 into preallocated memory, which receives the output of `CharsetReader`. It does not check bounds,
+/// so the caller must reserve three bytes of output for each byte that it decodes.
 struct UTF8Output {
-  /// The storage of the array being initialized. The array owns it, and it is valid until the initializer returns.
+  /// The storage of the array that the caller is filling in `Array(unsafeUninitializedCapacity:initializingWith:)`. The
+  /// array owns it, and it is valid until that call returns.
   private let memory: UnsafeMutablePointer<UInt8>
   private(set) var count = 0
   /// The number of replacement characters (U+FFFD) written so far.
@@ -21,8 +22,9 @@ struct UTF8Output {
     write(0xfffd)
   }
 
-  /// Appends the code point in the low 21 bits of `character`, followed by a second one if the higher bits are not
-  /// zero. The value 0 means unmapped and is written as U+FFFD.
+  /// Appends the code point in the low 21 bits of `character`. Higher bits that are not zero hold a second code point,
+  /// because `DoubleByteTable` maps a few byte pairs to two. The value 0 means that the input has no mapping, and is
+  /// written as U+FFFD.
   @inline(__always)
   mutating func append(_ character: UInt32) {
     if character == 0 || character == 0xfffd { return appendReplacement() }
