@@ -1,5 +1,6 @@
 /// The declaration of a command-line flag: its name, the kind of value it takes, and its help text.
 package struct Flag: Sendable {
+  /// The kind of value that a flag takes. The associated string is the value's name in help text, such as `NAME`.
   package enum Form: Sendable, Equatable {
     /// A boolean flag such as `--json`, which is true when present.
     case toggle
@@ -15,16 +16,17 @@ package struct Flag: Sendable {
   /// The long name without the leading dashes, such as `drain-timeout`.
   package let name: String
   package let form: Form
+  /// The description in help text.
   package let summary: String
-  /// Whether the flag can also be set by its environment variable. False if a variable that is meant for another
-  /// command's flag of the same name must not affect it.
+  /// Whether the flag can also be set by its environment variable. All commands share the variables, so set this to
+  /// false if a variable that was exported for another command's flag of the same name must not affect this command.
   package let readsEnvironment: Bool
 
   /// The short option, such as `o` for `-o`. Only flags that take a value may have one.
   package let short: Character?
 
-  /// The name of a `K=V` flag that also receives this flag's value: `--url V` then adds `--arg url=V` at the same
-  /// position.
+  /// The name of a `KEY=VALUE` flag for which this flag is a shorthand. If `--url` has the `pairFlag` `arg`, then
+  /// `--url V` also acts like `--arg url=V` at the same position on the command line.
   let pairFlag: String?
 
   package init(

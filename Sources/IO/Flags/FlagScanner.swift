@@ -99,6 +99,7 @@ package struct FlagScanner {
     }
   }
 
+  /// Returns the error for an unknown flag, with a suggestion if a declared flag has a similar name.
   package func unknownFlagError(_ argument: String) -> UsageError {
     let name = String(argument.drop { $0 == "-" })
     let nearest = flags.keys

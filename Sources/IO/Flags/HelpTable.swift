@@ -5,6 +5,7 @@ package struct HelpTable {
   /// The width to which help text is wrapped when the output is a pipe or a wider terminal.
   package static let helpColumns = 100
 
+  /// The number of spaces between the two columns.
   private static let gap = 2
   /// The minimum width of the description column. Narrower text is harder to read than lines that the terminal wraps.
   private static let minDescriptionWidth = 30
@@ -40,7 +41,10 @@ package struct HelpTable {
   }
 
   /// Wraps the long lines of preformatted text at word boundaries, with a hanging indent. Continuation lines align with
-  /// the line's indentation or, in an indented two-column row, with the start of the description.
+  /// the line's indentation. If the line is an indented table row (a name, at least two spaces and a description), they
+  /// align with the description instead.
+  ///
+  /// - Parameter width: the available width in terminal columns; `.max` selects `helpColumns`.
   package static func folded(_ text: String, to width: Int) -> String {
     let width = width == .max ? helpColumns : width
     return text.split(separator: "\n", omittingEmptySubsequences: false).flatMap { line -> [String] in

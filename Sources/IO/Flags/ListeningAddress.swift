@@ -4,13 +4,15 @@ package import Loop
 
 /// Resolves and binds the listen address that a flag gives as `HOST:PORT`.
 package enum ListeningAddress {
-  /// Returns the host's first address. If the member is secured and the host is this machine's own name but resolves to
-  /// loopback, returns the wildcard address instead.
+  /// Returns the address to bind, which is normally the first address that the host resolves to.
+  ///
+  /// On some systems, /etc/hosts maps the machine's own host name to loopback, where other hosts could not connect. In
+  /// that case, this returns the wildcard address if `isSecured` is true, and only logs a warning otherwise.
   ///
   /// - Parameters:
   ///   - flag: the flag that gave the address, such as `--http`, for error messages and logs.
-  ///   - isSecured: whether the member requires authentication. If not, it never listens on more than the flag
-  ///     specified.
+  ///   - isSecured: whether this cluster member requires TLS and credentials. An unauthenticated member is never
+  ///     exposed on more interfaces than the flag specified.
   package static func resolve(
     _ authority: Authority, flag: String, isSecured: Bool, on loop: EventLoop, log: Log
   ) async throws(StartError) -> SocketAddress {
@@ -43,9 +45,9 @@ package enum ListeningAddress {
   private static let bindTimeout = Duration.seconds(300)
   private static let retryInterval = Duration.milliseconds(200)
 
-  /// Calls `bind`, and retries while an outgoing connection occupies the port, which can happen if the port is in
-  /// Linux's ephemeral port range. Fails immediately if another socket is listening on the port, since waiting would
-  /// not help.
+  /// Calls the `bind` closure, and retries while an outgoing connection uses the port as its source port, which can
+  /// happen if the port is in Linux's ephemeral port range. Fails immediately if another socket is listening on the
+  /// port, since waiting would not help.
   ///
   /// - Parameter datagrams: whether the port is also needed for UDP.
   package static func bind<Bound>(
@@ -78,6 +80,7 @@ package enum ListeningAddress {
     }
   }
 
+  /// Returns whether no socket listens on a port that is in use, which means that an outgoing connection occupies it.
   private static func isHeldByOutgoingConnection(_ port: UInt16, _ datagrams: Bool, on loop: EventLoop) async -> Bool {
     let hasListener = try? await BlockingCall.run("port-use", on: loop) {
       PortUsage.hasListener(port, datagrams: datagrams)

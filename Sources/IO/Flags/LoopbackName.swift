@@ -12,7 +12,8 @@ package enum LoopbackName {
   }
 
   /// Returns whether `host` unexpectedly resolved to loopback and is this machine's own host name, rather than an alias
-  /// defined for local use.
+  /// defined for local use. It counts as the machine's name if it resolves to 127.0.1.1 or if its first DNS label
+  /// equals that of the system's host name.
   ///
   /// - Parameter addresses: the addresses of `host`, in the resolver's order.
   package static func isOwnHostName(_ host: String, _ addresses: [SocketAddress]) -> Bool {

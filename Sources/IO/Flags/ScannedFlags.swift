@@ -40,14 +40,16 @@ package struct ScannedFlags {
 
   package func isOnCommandLine(_ name: String) -> Bool { has(name) && entries[name]?.origin == .commandLine }
 
+  /// Returns all values of the flag, in order.
   package func values(_ name: String) -> [String] {
     precondition(declared[name] != nil, "the flag --\(name) is read but not declared")
     return entries[name]?.values ?? []
   }
 
+  /// Returns the flag's last value, or nil if the flag is not set.
   package func text(_ name: String) -> String? { values(name).last }
 
-  /// Returns an error of the form `flag --x: why`, or `IGNAREO_X: why` if the value came from the environment.
+  /// Returns an error of the form `flag --x: REASON`, or `IGNAREO_X: REASON` if the value came from the environment.
   package func error(_ name: String, _ reason: String) -> UsageError {
     let isFromEnvironment = entries[name]?.origin == .environment
     let origin = isFromEnvironment ? declared[name]?.variable : nil

@@ -7,7 +7,10 @@ package struct UsageError: Error, Equatable, CustomStringConvertible {
 
   package init(_ text: String) { self.text = text }
 
-  /// Creates a message such as `flag --join: why`, or `IGNAREO_JOIN: why` for a value from the environment.
+  /// Creates an error with the message `ORIGIN: REASON`.
+  ///
+  /// - Parameter origin: the source of the invalid value: a flag, as in `flag --join`, or an environment variable, as
+  ///   in `IGNAREO_JOIN`.
   package init(origin: String, reason: String) { text = "\(origin): \(reason)" }
 
   package var description: String { text }
