@@ -2,24 +2,28 @@
 package enum DNSLimits {
   /// The maximum number of callers waiting for a lookup.
   package static let waiters = 200_000
-  /// The maximum number of host names with queries in flight. Multiplied by two address families and `idsPerQuery`, it
-  /// still leaves most 16-bit query IDs unused.
+  /// The maximum number of host names with queries in flight. Each name uses at most `idsPerQuery` query IDs for each
+  /// of two address families, so most 16-bit IDs stay free and a random unused one is quick to find.
   static let activeLookups = 4096
   /// The maximum number of transmissions of one query, each with its own ID, for which a response is still accepted.
   static let idsPerQuery = 3
   /// The maximum number of concurrent `getaddrinfo` calls.
   package static let systemLookups = 32
+  /// The maximum number of concurrent queries over TCP, each on its own connection.
   package static let tcpConnections = 2
   /// The maximum number of name servers, the same as glibc's `MAXNS`.
   package static let nameServers = 3
+  /// The maximum number of search domains read from resolv.conf.
   static let searchDomains = 32
+  /// The maximum number of addresses kept from one response, or for one name in /etc/hosts.
   static let addressesPerFamily = 64
+  /// The maximum number of records parsed from each section of a response.
   static let recordsPerResponse = 256
   /// The maximum length of a CNAME chain.
   static let cnameChainLength = 16
 
   static let cacheEntries = 16_384
-  /// The range that the TTL of a cached result is clamped to.
+  /// The shortest and the longest time that a result is cached, whatever its TTL.
   static let ttl: ClosedRange<Duration> = .seconds(1)...(.seconds(3600))
   /// The maximum TTL of a negative response. It is short because users often create the missing record and retry.
   static let maxNegativeTTL: Duration = .seconds(30)
@@ -42,12 +46,14 @@ package enum DNSLimits {
   /// The timeout for the other address family's query once one family has returned addresses. It allows one
   /// retransmission.
   static let secondFamilyTimeout: Duration = .milliseconds(1500)
-  /// The time after which a search that has had a timeout tries no further candidate names.
+  /// The time limit for trying a host name with one search domain after another. Once it has passed and one of the
+  /// queries has timed out, the remaining names are skipped.
   static let searchTimeout: Duration = .seconds(10)
   /// The backoff after all servers have rejected a query. It starts at the lower bound and doubles each round.
   static let backoff: ClosedRange<Duration> = .milliseconds(50)...(.seconds(1))
-  /// The maximum number of rounds through all servers for a query that gets REFUSED. Under load, a refusal probably
-  /// means that the server is overloaded; otherwise it is the server's policy.
+  /// The maximum number of rounds through all servers for a query that gets REFUSED. While this resolver is loaded (see
+  /// `load`), a refusal probably means that the server is overloaded, so more retries are worthwhile. While it is idle,
+  /// a refusal probably reflects the server's policy.
   static let refusalRounds = (idle: 3, loaded: 12)
   /// The resolver counts as loaded for `time` after it last had at least `queries` concurrent queries.
   static let load = (queries: 8, time: Duration.seconds(5))

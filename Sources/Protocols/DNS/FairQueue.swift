@@ -1,6 +1,8 @@
 import Clockwork
 
-/// A queue of waiters that is round-robin between groups and FIFO within each group. All operations take constant time.
+/// A queue of callers that wait for a DNS lookup to start. Each caller belongs to a group. The queue is round-robin
+/// between groups, so that one group cannot starve the others, and FIFO within a group. All operations take constant
+/// time.
 struct FairQueue {
   private struct Entry {
     let group: UInt64
@@ -13,6 +15,7 @@ struct FairQueue {
   /// The head and tail of each group's list. The keys are exactly the groups in `turns`. An empty group is removed when
   /// its turn comes.
   private var ends: [UInt64: (first: WaiterID?, last: WaiterID?)] = [:]
+  /// The groups, in the order in which they are served next.
   private var turns = FIFO<UInt64>()
 
   mutating func append(_ waiter: WaiterID, group: UInt64) {

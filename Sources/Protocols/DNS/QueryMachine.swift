@@ -8,7 +8,9 @@ struct QueryID: Hashable {
 /// The state machine for individual DNS queries. It handles pacing, retransmission, failover between name servers, and
 /// the fallback to TCP after a truncated response.
 ///
-/// Only time spent waiting for a server counts toward a query's timeout. Time spent in the local queue does not.
+/// A query needs a slot to be sent: either one in the congestion window for UDP (`QueryWindow`), or one of a few TCP
+/// connections. Only time spent waiting for a server counts toward a query's timeout. Time spent queued for a slot does
+/// not.
 struct QueryMachine {
   struct Completion {
     let query: QueryID
@@ -20,7 +22,9 @@ struct QueryMachine {
     case queued
     /// The query is waiting for a response. The value is the timeout of its latest transmission.
     case sent(Duration)
+    /// Every server has rejected the query, which is retried after a delay.
     case backingOff
+    /// The query was canceled, and is kept only until its UDP slot expires.
     case abandoned
   }
 
@@ -32,18 +36,24 @@ struct QueryMachine {
     let question: Question
     /// The index of the current name server in the configured list.
     var server: Int
+    /// The limit on `waited`.
     var timeout: Duration
     var phase = Phase.queued
     var phaseEnd = Instant.distantFuture
     var slot: Slot?
+    /// The time at which a UDP slot is released even if no response has arrived.
     var slotEnd = Instant.distantFuture
     var usesTCP = false
-    /// The outstanding transmissions, oldest first. Each has its own ID, which distinguishes a lost query from a slow
-    /// response.
+    /// The outstanding transmissions, oldest first. Each has its own ID in the DNS header, so a response shows whether
+    /// an earlier transmission was lost or only slow.
     var transmissions: [(id: UInt16, server: Int, mark: QueryWindow.Mark?)] = []
+    /// The total time spent waiting for responses, from all servers.
     var waited = Duration.zero
+    /// The time spent waiting for a response from the current server.
     var waitedForServer = Duration.zero
+    /// The number of transmissions that got an error response or could not be delivered.
     var rejections = 0
+    /// Whether any server has responded with REFUSED.
     var wasRefused = false
     var hasShrunkWindow = false
   }
@@ -54,13 +64,17 @@ struct QueryMachine {
   private var window = QueryWindow()
   private var timers = QueryTimers()
   private var queries: [QueryID: Query] = [:]
+  /// The query that each outstanding 16-bit DNS header ID belongs to.
   private var byWireID: [UInt16: QueryID] = [:]
   private var udpQueue = FIFO<QueryID>()
   private var tcpQueue = FIFO<QueryID>()
   private var tcpConnections = 0
   private var completions: [Completion] = []
+  /// The time until which the resolver counts as loaded, and therefore retries a refused query more often.
   private var loadedUntil = Instant.zero
+  /// The time until which the servers are assumed to be dropping queries.
   private var lossyUntil = Instant.zero
+  /// The number of the most recent `QueryID`.
   private var lastNumber = 0
 
   init(_ settings: ResolvConf, random: any RandomNumberGenerator) {
@@ -112,8 +126,9 @@ struct QueryMachine {
     forgetTransmissions(of: &query, into: &effects)
   }
 
-  /// Cancels a query that the server may still be working on. Its window slot stays occupied until the slot expires.
-  /// Otherwise, canceling a batch one lookup at a time would send all of its queued queries at once.
+  /// Cancels a query that the server may still be working on, but keeps its window slot occupied until the slot
+  /// expires. If the slot were freed at once, a caller that cancels many lookups one by one would cause each of its
+  /// queued queries to be sent just before it is canceled, in one burst.
   mutating func abandon(_ id: QueryID, into effects: inout [ResolverEffect]) {
     guard var query = queries[id], query.slot == .udp else { return cancel(id, into: &effects) }
     forgetTransmissions(of: &query, into: &effects)
@@ -130,6 +145,8 @@ struct QueryMachine {
     order.recordResponse(server, at: now)
     switch response {
     case .final(let resolution):
+      // Two events indicate congestion: a server responds to a retransmission but not to the transmission before it, or
+      // a query succeeds after a whole round of rejections.
       let wasDropped = index > 0 && query.transmissions[index - 1].server == server
       let wasRejected = query.rejections >= settings.servers.count && !query.hasShrunkWindow
       if wasDropped { lossyUntil = now + DNSLimits.load.time }
@@ -215,8 +232,9 @@ struct QueryMachine {
     byWireID[id] = query.id
     query.transmissions.append((id, query.server, query.usesTCP ? nil : window.acquire(at: now)))
     var wait = query.usesTCP ? settings.timeout : query.waitedForServer + DNSLimits.retransmissionTimeout
-    // While the server is dropping queries, the four attempts that exponential backoff allows would make valid names
-    // fail. Retransmit at a fixed interval instead; the window paces the extra attempts.
+    // Exponential backoff fits only four transmissions into the default timeout. While the server is dropping queries,
+    // all four may be lost, and the lookup of a valid name would fail. So retransmit at a fixed interval instead; the
+    // congestion window paces the extra transmissions.
     if now < lossyUntil, !query.usesTCP {
       wait = DNSLimits.retransmissionTimeout + random.jitter(upTo: DNSLimits.slotTimeout)
     }
@@ -242,8 +260,8 @@ struct QueryMachine {
     guard case .sent(let wait) = query.phase else { return enqueue(query) }
     query.waited += wait
     query.waitedForServer += wait
-    // Fail over only after the full timeout: a secondary server is often a public one that cannot resolve internal
-    // names.
+    // Fail over only after this server has had the full resolv.conf timeout. A secondary server is often a public one
+    // that cannot resolve internal names, so an early failover could produce a wrong NXDOMAIN.
     if query.waitedForServer >= settings.timeout {
       order.recordTimeout(query.server, after: settings.timeout, at: now)
       moveToNextServer(&query)
@@ -269,8 +287,8 @@ struct QueryMachine {
     let pause = min(DNSLimits.backoff.lowerBound * (1 << (rounds - 1)), DNSLimits.backoff.upperBound)
     query.phase = .backingOff
     query.phaseEnd = now + pause + random.jitter(upTo: pause / 2)
-    // Refusals arrive immediately. Freeing their slots right away would flood the overloaded server with the whole
-    // queue.
+    // Keep the slot for a moment after a first round of refusals. Refusals arrive immediately, so if each one freed its
+    // slot at once, the whole queue would be sent to the overloaded server in a burst.
     if query.wasRefused, rounds == 1 {
       query.slotEnd = now + DNSLimits.backoff.lowerBound
     } else {
@@ -284,6 +302,7 @@ struct QueryMachine {
     completions.append(Completion(query: query.id, host: query.host, resolution: resolution))
   }
 
+  /// Saves the modified query and schedules a timer for its next deadline.
   private mutating func store(_ query: Query) {
     timers.insert(query.id, at: min(query.slotEnd, query.phaseEnd))
     queries[query.id] = query

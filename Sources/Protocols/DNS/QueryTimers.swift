@@ -3,6 +3,7 @@ import Clockwork
 /// The deadlines of DNS queries, rounded up to 25 ms ticks so that many queries share one wakeup. Entries are never
 /// canceled; `QueryMachine` ignores stale ones.
 struct QueryTimers {
+  /// The length of a tick, in nanoseconds.
   private static let tick: Int64 = 25_000_000
 
   /// One bucket per tick, sorted by time.

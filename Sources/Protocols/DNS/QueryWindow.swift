@@ -1,10 +1,13 @@
 import Clockwork
 
-/// A congestion window that limits how many recently sent DNS queries may be awaiting a response.
+/// A congestion window that limits how many recently sent DNS queries may be awaiting a response. Each such query holds
+/// one slot.
 ///
-/// Each refused or lost query shrinks the window by one slot, and responses grow it again. Halving it, as TCP does,
-/// would let a few broken names in a list slow down all the others. A loss is detected only after a second, so the
-/// window also stays close to the concurrency that the servers have been observed to handle.
+/// Each refused or lost query shrinks the window by one slot, and responses grow it again. The window is not halved, as
+/// in TCP, because a few names that always fail would then slow down all other lookups.
+///
+/// A loss is detected only after a second, which is too late to stop a window that has grown too large. So the window
+/// also stops growing at about twice the concurrency that the servers have been observed to handle.
 struct QueryWindow {
   /// The time and the response count at the moment a query acquired its slot.
   struct Mark {
@@ -12,8 +15,9 @@ struct QueryWindow {
     fileprivate let responses: Int
   }
 
-  /// The number of responses that grow the window by one slot once it has been shrunk. The window therefore settles
-  /// where about one query in this many is refused or lost.
+  /// The number of responses needed to grow the window by one slot while `penalties` is not 0. The window therefore
+  /// settles where about one query in this many is refused or lost. The number also sets the smoothing of the moving
+  /// average `served`.
   private static let responsesPerSlot = 32.0
   /// The window does not shrink below `share` of the peak concurrency that the servers handled. A peak is remembered
   /// for `time`.
@@ -21,12 +25,13 @@ struct QueryWindow {
 
   private var size = DNSLimits.initialWindow
   private var used = 0
-  /// The number of refusals and losses that are not known to be specific to the queried name. While it is 0, each
-  /// response adds a whole slot.
+  /// The number of times that the window was shrunk, minus those undone by `restore`. While it is 0, each response adds
+  /// a whole slot, as in TCP slow start.
   private var penalties = 0
   private var responses = 0
   /// A moving average of the concurrency that the servers handle: the number of slots whose queries get a response.
   private var served = 0.0
+  /// The highest recent value of `served`, and the time at which that record expires.
   private var peak = (served: 0.0, until: Instant.zero)
 
   var hasSlot: Bool { used < Int(size) }
@@ -41,7 +46,8 @@ struct QueryWindow {
   /// Records a response to the query that acquired its slot at `mark`, and may grow the window.
   mutating func recordResponse(to mark: Mark, at now: Instant) {
     responses += 1
-    // By Little's law, the concurrency equals the number of responses that arrive while one query holds its slot.
+    // By Little's law, the concurrency equals the number of responses that arrive while one query holds its slot. A
+    // slow query loses its slot after `DNSLimits.slotTimeout`, so only that fraction of the responses counts.
     let shareInSlot = DNSLimits.slotTimeout.inSeconds / max(now - mark.time, DNSLimits.slotTimeout).inSeconds
     served += (Double(responses - mark.responses) * shareInSlot - served) / Self.responsesPerSlot
     if served >= peak.served || now >= peak.until { peak = (served, now + Self.floor.time) }
@@ -59,7 +65,8 @@ struct QueryWindow {
     return true
   }
 
-  /// Undoes `shrink` when it turns out that the server refuses the name regardless of load.
+  /// Undoes one `shrink`. It is called when the refused query fails all of its retries too, which shows that the server
+  /// refuses that name as a policy and is not overloaded.
   mutating func restore() {
     penalties -= 1
     resize(by: 1)

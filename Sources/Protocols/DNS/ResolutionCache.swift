@@ -8,6 +8,7 @@ struct ResolutionCache {
     let expiry: Instant
   }
 
+  /// The current generation of entries. When it reaches half the cache's capacity, it replaces `older`.
   private var recent: [String: Entry] = [:]
   private var older: [String: Entry] = [:]
 

@@ -7,16 +7,18 @@ package struct WaiterID: Hashable, Sendable {
 
 /// An event that the I/O layer passes to `ResolverMachine`.
 package enum ResolverInput: Sendable {
-  /// Requests a lookup. Queued lookups start in round-robin order by `group`.
+  /// Requests a lookup. `group` is a fairness key chosen by the caller: queued lookups start in round-robin order
+  /// across groups.
   case lookUp(WaiterID, host: String, group: UInt64)
   case cancel(WaiterID)
   /// A message with this query ID arrived on the socket that the query was sent from.
   case received([UInt8], id: UInt16)
+  /// The query with this ID could not be sent, or its socket reported an error.
   case undeliverable(id: UInt16, LookupFailure)
   /// `getaddrinfo` returned. This input follows each `resolveWithSystem` effect exactly once.
   case systemResponded(host: String, Resolution)
   case configure(ResolverConfiguration)
-  /// `nextDeadline` has been reached.
+  /// `ResolverMachine.nextDeadline` has been reached.
   case tick
 }
 
@@ -27,5 +29,6 @@ package enum ResolverEffect: Equatable, Sendable {
   case forget(id: UInt16)
   /// Call `getaddrinfo`.
   case resolveWithSystem(host: String)
+  /// Deliver the result to this caller.
   case finish(WaiterID, Resolution)
 }

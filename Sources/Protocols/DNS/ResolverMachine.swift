@@ -1,13 +1,18 @@
 package import Clockwork
 
-/// The state machine of a caching stub resolver. Concurrent requests for the same host share one lookup, and queued
-/// lookups start in round-robin order by group. Depending on the configuration, a lookup uses /etc/hosts, the name
-/// servers or `getaddrinfo`.
+/// The state machine of a caching stub resolver. Depending on the configuration, a lookup uses /etc/hosts, the name
+/// servers, or the system resolver (`getaddrinfo`).
+///
+/// Concurrent callers ("waiters") that request the same host share one lookup. Each waiter has a group, a fairness key
+/// of its choice, and queued lookups start in round-robin order across groups.
 package struct ResolverMachine {
   private enum Stage {
+    /// The lookup waits for capacity to query DNS for these candidate names.
     case queuedForDNS([DomainName])
+    /// The candidate names are being tried, and these queries are in flight.
     case searching(Search, [QueryID])
     case queuedForSystem
+    /// `getaddrinfo` is running.
     case inSystem
   }
 
@@ -22,11 +27,14 @@ package struct ResolverMachine {
   private var cache = ResolutionCache()
   private var lookups: [String: Lookup] = [:]
   private var waiters: [WaiterID: (host: String, group: UInt64)] = [:]
-  /// The two queues hold every waiter of a queued lookup, so the lookup starts as soon as any of its waiters' groups
-  /// has a turn.
+  /// The waiters whose lookups are queued for DNS. Every waiter of a lookup is queued, not just the first, so the
+  /// lookup starts as soon as any of their groups has a turn.
   private var dnsQueue = FairQueue()
+  /// The waiters whose lookups are queued for `getaddrinfo`.
   private var systemQueue = FairQueue()
+  /// The number of lookups in the `searching` stage.
   private var searches = 0
+  /// The number of `getaddrinfo` calls in progress.
   private var systemLookups = 0
 
   /// - Parameter random: the source of query IDs, which must be unpredictable outside tests.
@@ -131,6 +139,7 @@ package struct ResolverMachine {
     }
   }
 
+  /// Carries out the next `step` of the DNS search for `host`: starts more queries, keeps waiting, or ends the search.
   private mutating func advance(
     _ host: String, _ search: Search, _ inFlight: [QueryID], by step: Search.Step, at now: Instant,
     into effects: inout [ResolverEffect]
@@ -142,7 +151,8 @@ package struct ResolverMachine {
     case .done(let resolution):
       searches -= 1
       for query in pendingQueries { queries.cancel(query, into: &effects) }
-      // After a timeout, `getaddrinfo` would block a thread on the same unresponsive server and time out too.
+      // Do not fall back to `getaddrinfo` after a timeout: it would block a thread on the same unresponsive server and
+      // time out too.
       guard case .failure(let failure) = resolution.result, failure != .timeout, let lookup = lookups[host],
         lookup.fallsBackToSystem
       else {
@@ -169,5 +179,6 @@ package struct ResolverMachine {
     }
   }
 
+  /// Sorts the waiters, so that the order of effects is deterministic.
   private static func inOrder(_ waiters: Set<WaiterID>) -> [WaiterID] { waiters.sorted { $0.number < $1.number } }
 }

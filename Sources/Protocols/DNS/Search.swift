@@ -1,7 +1,8 @@
 import Clockwork
 
-/// The state of one host's DNS search, which queries each candidate name from the search list for A and AAAA records,
-/// in the same order as glibc's `res_search`.
+/// The state of one host's DNS search. The candidate names are the host name as given and the host name with each
+/// search domain of resolv.conf appended. They are queried for A and AAAA records one after another, in the same order
+/// as in glibc's `res_search`, until one has an address.
 struct Search {
   enum Step {
     case query([Question])
@@ -13,15 +14,18 @@ struct Search {
   private let host: String
   private let preference: AddressPreference
   private let skipsIPv6: Bool
+  /// Whether the A and AAAA queries for a name are sent together.
   private let queriesInParallel: Bool
   private let deadline: Instant
   /// The remaining candidate names. The first is the one being queried.
   private var candidates: ArraySlice<DomainName>
+  /// The number of queries in flight for the current candidate.
   private var pending = 0
   private var hasQueriedIPv6 = false
   private var addresses: [IPBytes] = []
   private var ttl = DNSLimits.ttl.upperBound
-  /// The most informative failure so far.
+  /// The failure to report if no candidate has an address. A timeout takes precedence over other errors, which take
+  /// precedence over NODATA and then NXDOMAIN.
   private var failure = LookupFailure.noSuchName
   private var negativeTTL = DNSLimits.maxNegativeTTL
 
@@ -37,6 +41,7 @@ struct Search {
 
   var hasAddresses: Bool { !addresses.isEmpty }
 
+  /// Returns the queries for the current candidate, or the failure if no candidates remain.
   mutating func start() -> Step {
     guard let name = candidates.first else { return .done(Resolution(.failure(failure), ttl: negativeTTL)) }
     pending = queriesInParallel ? 2 : 1
@@ -69,7 +74,8 @@ struct Search {
     }
     guard addresses.isEmpty else { return .done(Resolution(.success(preference.sorted(addresses)), ttl: ttl)) }
     candidates.removeFirst()
-    // Each remaining search domain could cost another timeout, so try only the name as given.
+    // After a timeout, each remaining search domain could cost another one. So keep only the host name as given,
+    // without a search domain, and drop that too if the deadline has passed.
     if failure == .timeout { candidates = now < deadline ? candidates.filter { $0 == DomainName(host) }[...] : [] }
     return start()
   }

@@ -1,11 +1,14 @@
 import Clockwork
 
-/// Chooses the name server that a query is sent to first: the first one that is not down or, with `options rotate`,
-/// each one in turn.
+/// Chooses the name server that a query is sent to first. That is normally the first one in resolv.conf or, with
+/// `options rotate`, each one in turn. A server that has stopped responding is demoted: it is avoided for a while.
 struct ServerOrder {
+  /// The time of each server's latest response, by server index.
   private var lastResponse: [Instant]
+  /// The time at which each server's demotion ends, by server index.
   private var demotedUntil: [Instant]
   private let rotates: Bool
+  /// The index of the server to use unless it is demoted. It is always 0 without `options rotate`.
   private var turn = 0
 
   init(_ settings: ResolvConf) {
@@ -14,11 +17,12 @@ struct ServerOrder {
     rotates = settings.rotates
   }
 
+  /// Returns the index of the server that a new query starts with.
   mutating func first(at now: Instant) -> Int {
     let count = demotedUntil.count
     if rotates { turn = (turn + 1) % count }
-    // Switch only to a server that has responded more recently than the demoted one. If none has, the timeout may have
-    // been caused by the name rather than the server.
+    // Replace a demoted server only with one that has responded more recently. If there is none, the timeout that led
+    // to the demotion may have been caused by the queried name rather than by the server.
     guard now < demotedUntil[turn] else { return turn }
     return (0..<count).first { demotedUntil[$0] <= now && lastResponse[$0] > lastResponse[turn] } ?? turn
   }

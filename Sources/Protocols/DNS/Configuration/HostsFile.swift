@@ -4,7 +4,9 @@ package struct HostsFile: Equatable, Sendable {
 
   package init() {}
 
-  /// - Parameter address: parses a numeric address.
+  /// Parses the contents of a hosts file.
+  ///
+  /// - Parameter address: parses an IP address literal, or returns nil if it is invalid.
   package init(_ text: String, address: (String) -> IPBytes?) {
     for words in ConfigurationLines.words(in: text) {
       guard let address = address(words[0]) else { continue }
@@ -15,6 +17,6 @@ package struct HostsFile: Equatable, Sendable {
     }
   }
 
-  /// - Parameter host: a lowercase host name.
+  /// The addresses listed for `host`, which must be lowercase, or nil if there are none.
   subscript(host: String) -> [IPBytes]? { table[host] }
 }

@@ -10,7 +10,8 @@ package struct NameSources: Equatable, Sendable {
     case myHostname
     /// Modules for container, virtual machine and NetBIOS names, which rarely contain a dot.
     case neighbors
-    /// Any other module, or a known one with unusual actions.
+    /// Any other module, or a known one followed by unusual `[STATUS=action]` items. Only the C library can evaluate
+    /// it.
     case other
   }
 
@@ -19,7 +20,10 @@ package struct NameSources: Equatable, Sendable {
   /// A source list that delegates every lookup to the C library.
   package static let system = NameSources("hosts: other")
 
-  /// - Parameter resolvedIsRunning: whether systemd-resolved is running. If it is not, the C library skips its module.
+  /// Parses the contents of nsswitch.conf.
+  ///
+  /// - Parameter resolvedIsRunning: whether systemd-resolved is running. If it is not, the C library skips the
+  ///   `resolve` module, so that module is omitted here too.
   package init(_ text: String, resolvedIsRunning: Bool = false) {
     let lines = ConfigurationLines.words(in: text).map { $0.joined(separator: " ") }
     let line = lines.last { $0.hasPrefix("hosts:") || $0.hasPrefix("hosts :") } ?? "hosts: files dns"
@@ -37,6 +41,7 @@ package struct NameSources: Equatable, Sendable {
     }
   }
 
+  /// Splits the line into module names, each with the text of the `[STATUS=action]` items that follow it.
   private static func modules(in line: Substring) -> [(name: String, actions: String)] {
     var modules: [(name: String, actions: String)] = []
     var isInActions = false

@@ -15,30 +15,36 @@ package struct ResolvConf: Equatable, Sendable {
   private(set) var servers = [NameServer(address: [127, 0, 0, 1])]
   private(set) var timeout = Duration.seconds(5)
   private(set) var attempts = 2
+  /// Whether queries are spread over the servers in round-robin order (`options rotate`).
   private(set) var rotates = false
   /// Whether the AAAA query is sent only after the A query has completed (`options single-request`).
   private(set) var isSequential = false
+  /// Whether AAAA queries are disabled (`options no-aaaa`).
   private(set) var skipsIPv6 = false
   /// Whether the file uses a feature that only the C library supports, such as `options use-vc`.
   private(set) var needsSystemResolver = false
+  /// The search domains.
   private var search: [String] = []
   private var ndots = 1
+  /// Whether a name without a dot is tried only with the search domains appended (`options no-tld-query`).
   private var skipsSingleLabels = false
 
   package init(servers: [NameServer]) {
     if !servers.isEmpty { self.servers = Array(servers.prefix(DNSLimits.nameServers)) }
   }
 
+  /// Parses the contents of resolv.conf.
+  ///
   /// - Parameters:
   ///   - hostName: this machine's host name. Its domain is the default search list.
-  ///   - address: parses a numeric address.
+  ///   - address: parses an IP address literal, or returns nil if it is invalid.
   package init(_ text: String, hostName: String, address: (String) -> IPBytes?) {
     search = hostName.split(separator: ".", maxSplits: 1).dropFirst().map(String.init)
     var listed: [NameServer] = []
     for words in ConfigurationLines.words(in: text) where words.count > 1 {
       switch words[0] {
       case "nameserver" where listed.count < DNSLimits.nameServers:
-        // An address with a zone, such as fe80::1%eth0, does not parse.
+        // An address with a zone, such as fe80::1%eth0, does not parse, so only the C library can use that server.
         if let address = address(words[1]) {
           listed.append(NameServer(address: address))
         } else {

@@ -1,21 +1,25 @@
-/// This machine's name resolution configuration. It determines which names can be resolved without `getaddrinfo` and
-/// still get the same result.
+/// This machine's name resolution configuration. It determines which names the built-in resolver can look up itself, in
+/// /etc/hosts or DNS, with the same result that `getaddrinfo` would give. All other names go to `getaddrinfo`.
 package struct ResolverConfiguration: Equatable, Sendable {
+  /// The way in which one host name is resolved.
   enum Route: Equatable {
     case hostsFile([IPBytes])
-    /// Query DNS for these names. If `fallsBackToSystem` is set, another NSS module may resolve the name when DNS does
-    /// not.
+    /// Query DNS for these names. If `fallsBackToSystem` is set and DNS fails, call `getaddrinfo`, because another NSS
+    /// module may know the name.
     case dns([DomainName], fallsBackToSystem: Bool)
+    /// Call `getaddrinfo`.
     case system
   }
 
   package var resolvConf = ResolvConf(servers: [])
   package var hosts = HostsFile()
+  /// The NSS modules that nsswitch.conf lists for host names.
   package var sources = NameSources.system
   package var preference = AddressPreference.ipv4Only
   /// This machine's host name, in lowercase.
   package var hostName = ""
 
+  /// The server list of a resolv.conf that points only to systemd-resolved's stub listener.
   private static let resolvedStub = [NameServer(address: [127, 0, 0, 53])]
 
   /// Creates a configuration that delegates every lookup to the C library.
@@ -33,7 +37,8 @@ package struct ResolverConfiguration: Equatable, Sendable {
         if source == .resolved, mayResolve(source, name) { return .system }
         let fallsBackToSystem =
           sources.sources.contains(.neighbors) || sources.sources[(index + 1)...].contains { mayResolve($0, name) }
-        // systemd-resolved applies search domains only to single-label names.
+        // systemd-resolved applies search domains only to single-label names, which were delegated to the C library
+        // above. For the other names, a trailing dot turns off the search list.
         return .dns(
           resolvConf.candidates(for: source == .dns ? host : name + "."), fallsBackToSystem: fallsBackToSystem)
       default: if mayResolve(source, name) { return .system }

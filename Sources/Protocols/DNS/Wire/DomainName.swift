@@ -10,6 +10,7 @@ struct DomainName: Hashable, Sendable {
   /// too long.
   init?(_ text: String) {
     var bytes = [UInt8]()
+    // The offset of the current label's length byte. A final length of 0 terminates the name.
     var lengthOffset = 0
     bytes.reserveCapacity(text.utf8.count + 2)
     bytes.append(0)

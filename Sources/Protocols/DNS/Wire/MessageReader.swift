@@ -1,8 +1,10 @@
 /// Reads the fields of a DNS message in order. Each method returns nil if its field is malformed or truncated.
 struct MessageReader {
+  /// A resource record (RFC 1035, section 4.1.3).
   struct Record {
     let owner: DomainName
     let type: Int
+    /// Whether the record's class is IN.
     let isInternet: Bool
     let ttl: Int
     /// The byte range of RDATA in the message.
@@ -26,16 +28,19 @@ struct MessageReader {
     return value
   }
 
+  /// Reads a domain name, following compression pointers (RFC 1035, section 4.1.4).
   mutating func name() -> DomainName? {
     var name = [UInt8]()
     var position = offset
     name.reserveCapacity(64)
+    // The offset after the first compression pointer, where the next field begins.
     var end: Int?
     // The iteration limit stops compression pointer loops. It still allows the maximum number of labels, each preceded
     // by a pointer.
     for _ in 0...DomainName.maxLength {
       guard position < bytes.count else { return nil }
       let length = Int(bytes[position])
+      // If the top two bits are set, the other 14 bits of this byte and the next are a pointer to the rest of the name.
       if length >= 0xc0, position + 1 < bytes.count {
         end = end ?? position + 2
         position = (length & 0x3f) << 8 | Int(bytes[position + 1])

@@ -17,12 +17,15 @@ struct Question: Equatable, Sendable {
   /// Encodes a standard query with recursion desired (RFC 1035, section 4.1). It has no EDNS record, because some home
   /// routers reject one and an address response rarely needs more than 512 bytes.
   func query(id: UInt16) -> [UInt8] {
+    // The message is a 12-byte header, the name, and two bytes each for QTYPE and QCLASS.
     var bytes = [UInt8](repeating: 0, count: 12 + name.bytes.count + 4)
     bytes[0] = UInt8(id >> 8)
     bytes[1] = UInt8(id & 255)
+    // Set the RD (recursion desired) flag and a QDCOUNT of 1.
     bytes[2] = 1
     bytes[5] = 1
     bytes.replaceSubrange(12..<12 + name.bytes.count, with: name.bytes)
+    // Set the low bytes of QTYPE and of QCLASS, in which 1 means IN.
     bytes[bytes.count - 3] = UInt8(family.rawValue)
     bytes[bytes.count - 1] = 1
     return bytes

@@ -14,11 +14,14 @@ enum Response: Equatable {
     static let recursionAvailable = 0x0080
   }
 
+  /// The RCODE values.
   private static let codes = (noError: 0, noSuchName: 3, refused: 5)
+  /// The record TYPE values.
   private static let types = (cname: 5, soa: 6)
 
   /// Returns nil if `bytes` is not a response to `question`. The caller checks the ID and the source address.
   init?(_ bytes: [UInt8], to question: Question) {
+    // Skip the ID, then read the flags and the four section counts.
     var reader = MessageReader(bytes, at: 2)
     guard let flags = reader.integer(2), flags & (Flag.response | Flag.opcode) == Flag.response,
       let questions = reader.integer(2), let answers = reader.integer(2), let authorities = reader.integer(2),
@@ -88,6 +91,7 @@ enum Response: Equatable {
   /// Returns the TTL of a negative response: the lesser of the SOA record's TTL and its MINIMUM field (RFC 2308,
   /// section 5).
   private static func negativeTTL(in records: [MessageReader.Record], of bytes: [UInt8]) -> Duration {
+    // The data of an SOA record has at least 22 bytes: two names and five 32-bit fields, of which MINIMUM is the last.
     guard let soa = records.first(where: { $0.type == types.soa && $0.data.count >= 22 }) else {
       return DNSLimits.defaultNegativeTTL
     }
