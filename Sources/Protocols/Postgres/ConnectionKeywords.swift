@@ -29,6 +29,7 @@ struct ConnectionKeywords {
     "tcp_user_timeout": nil, "fallback_application_name": nil, "replication": nil,
   ]
 
+  /// The environment variables that libpq reads but this client does not.
   static let ignoredVariables = (unsupported.values.compactMap(\.self) + ["PGTARGETSESSIONATTRS"]).sorted()
 
   private var values: [String: [UInt8]] = [:]
@@ -54,8 +55,8 @@ struct ConnectionKeywords {
     }
     let (location, query) = Self.cut(rest, at: "?")
     let (authority, database) = Self.cut(location, at: "/")
-    // Without this check, parts of a password with unescaped characters would be parsed as the host and database, which
-    // are logged.
+    // An unescaped `/` or `@` in the password leaves an `@` in this part of the URL. Reject it, because otherwise parts
+    // of the password would be parsed as the host and database, which are logged.
     guard !location.contains(UInt8(ascii: "@")) else {
       throw PostgresURL.Invalid(text: "the URL has a stray @; \(Self.encodingAdvice)")
     }
@@ -66,7 +67,8 @@ struct ConnectionKeywords {
       let keyword = String(decoding: name, as: UTF8.self)
       guard Self.variables.keys.contains(keyword), name.count < pair.count else {
         let supported = Self.variables.keys.sorted().joined(separator: ", ")
-        // Quote only known keywords, because an unknown name may be part of the password.
+        // Name the parameter in the error only if it is a libpq keyword, because other text may be part of the
+        // password.
         let named = Self.unsupported.keys.contains(keyword) ? ", \(keyword)" : ""
         throw PostgresURL.Invalid(
           text: "the URL has an unsupported parameter\(named); use NAME=VALUE with any of \(supported)")

@@ -5,8 +5,9 @@ package enum PostgresLimits {
   static let messageBytes = 1 << 20
   /// The maximum total size of the rows of one result, and of the statements and parameters of one request.
   static let payloadBytes = 256 << 20
-  /// The overhead counted against `payloadBytes` for each row and each column, so that empty ones are limited too.
+  /// The overhead counted against `payloadBytes` for each row, so that the number of empty rows is limited too.
   static let rowOverheadBytes = 96
+  /// The overhead counted against `payloadBytes` for each column of each row.
   static let columnOverheadBytes = 24
   /// The maximum number of parameters per statement. The protocol encodes the count in 16 bits.
   static let parameters = 65_535
@@ -16,6 +17,7 @@ package enum PostgresLimits {
   static let noticeCharacters = 1000
   /// The maximum SCRAM iteration count. PostgreSQL's default is 4,096; a million take about a third of a second.
   static let scramIterations = 1_000_000
+  /// The maximum number of hosts in a connection URL.
   static let hosts = 16
   /// The maximum number of requests queued for one connection.
   package static let queuedRequests = 4096

@@ -19,6 +19,7 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
 
   package var description: String { message }
 
+  /// The SQLSTATE `read_only_sql_transaction`.
   static let readOnlyState = "25006"
   /// Whether the host is a replica or has `default_transaction_read_only` on.
   package var isReadOnly: Bool { sqlState == Self.readOnlyState }
@@ -28,8 +29,9 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
     PostgresError(sqlState: sqlState, message: "PostgreSQL at \(host): \(message)", isAuthentication: isAuthentication)
   }
 
-  /// Combines the errors from all hosts into one, with the SQLSTATE of the error that the operator should look at
-  /// first. The result is a read-only error only if every host is read-only.
+  /// Combines the errors from all hosts into one. Its SQLSTATE comes from the most relevant error: an authentication
+  /// failure if there is one, or else another server error. The result is a read-only error only if every host is
+  /// read-only.
   package init(combining errors: [PostgresError]) {
     let others = errors.filter { !$0.isReadOnly }
     let main = others.first(where: \.isAuthentication) ?? others.first { $0.sqlState != nil } ?? others.first
@@ -47,7 +49,7 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
   }
 
   init(_ notice: ServerNotice) {
-    // pgbouncer reports a wrong password as a protocol violation.
+    // pgbouncer reports a wrong password as a protocol violation (08P01), not as `invalid_password` (28P01).
     let isPoolerRefusal = notice.code == "08P01" && notice.message.hasSuffix("authentication failed")
     let refusesOptions = notice.message.hasPrefix("unsupported startup parameter")
     let fix =
@@ -67,6 +69,7 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
 
   package static let poolerAdvice = "behind a connection pooler, replace PGOPTIONS and ?options= with ALTER ROLE … SET"
   private static let promotionAdvice = "no host is writable: add the primary to the URL, or promote a replica"
+  /// The advice that is appended to a server's error message, by SQLSTATE.
   private static let fixes = [
     "28P01": "check the user name, and the password in the URL, PGPASSWORD or the password file",
     "28000": "check the user name, sslmode and the server's pg_hba.conf",

@@ -14,7 +14,9 @@ package struct PostgresResult: Sendable, Equatable {
 /// A result row in binary format. The caller must know each column's type. Accessors return nil for NULL and for a
 /// missing column.
 package struct PostgresRow: Sendable, Equatable {
+  /// The body of the DataRow message.
   private let body: [UInt8]
+  /// The byte range of each column's value in `body`, or nil for NULL.
   private let columns: [Range<Int>?]
 
   init(body: [UInt8], columns: [Range<Int>?]) {
@@ -22,9 +24,11 @@ package struct PostgresRow: Sendable, Equatable {
     self.columns = columns
   }
 
-  /// Returns the value of an `int2`, `int4` or `int8` column. SQL's `sum` can return `numeric`, which needs a cast.
+  /// Returns the value of an `int2`, `int4` or `int8` column. SQL's `sum` can return `numeric`, which this method
+  /// cannot decode, so the query must cast such a value to an integer type.
   package func integer(_ column: Int) -> Int? {
     guard let bytes = bytes(column), [2, 4, 8].contains(bytes.count) else { return nil }
+    // The value is big-endian. Starting from -1 sign-extends a negative one.
     return bytes.reduce(bytes[bytes.startIndex] < 0x80 ? 0 : -1) { $0 << 8 | Int($1) }
   }
 
@@ -41,6 +45,7 @@ package struct PostgresRow: Sendable, Equatable {
     return bytes.first != 0
   }
 
+  /// The estimated memory usage of the row, which counts against the size limit of a result.
   var memoryBytes: Int {
     body.count + PostgresLimits.rowOverheadBytes + columns.count * PostgresLimits.columnOverheadBytes
   }

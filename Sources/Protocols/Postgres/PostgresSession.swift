@@ -6,7 +6,9 @@ package struct PostgresSession {
   package enum Input {
     case connected
     case received([UInt8])
+    /// The TLS handshake has completed. The hash of the server's certificate is used for SCRAM channel binding.
     case tlsEstablished(certificateHash: [UInt8]?)
+    /// The SCRAM key that a `deriveKey` effect requested is ready.
     case keyDerived([UInt8])
     /// Runs the statements as one transaction. This input is valid only after a `ready` or `completed` effect.
     case execute([PostgresStatement])
@@ -15,6 +17,7 @@ package struct PostgresSession {
   package enum Effect: Equatable {
     case send([UInt8])
     case startTLS
+    /// Run SCRAM's slow key derivation, and pass the result back as `keyDerived`.
     case deriveKey(KeyDerivation)
     /// The server is a writable primary and awaits the first transaction.
     case ready
@@ -30,6 +33,7 @@ package struct PostgresSession {
     case awaitingTLSReply
     case handshaking
     case authenticating(Authenticator)
+    /// Authentication has succeeded, and the server's first ReadyForQuery is pending.
     case awaitingReady
     case checkingWritable
     case idle
@@ -43,8 +47,8 @@ package struct PostgresSession {
   private let nonce: [UInt8]
   private var state = State.connecting
   private var decoder = BackendDecoder()
-  /// The results of the current transaction. They are stored outside `state`, where appending a row would copy all
-  /// previous rows.
+  /// The results of the current transaction. They are not an associated value of `state`, because copy-on-write would
+  /// then copy all previous rows whenever a row is appended.
   private var transaction = TransactionOutcome(statements: 0)
 
   /// - Parameter nonce: random bytes for SCRAM, new for each connection.
@@ -92,8 +96,9 @@ package struct PostgresSession {
   // MARK: Startup
 
   private mutating func receiveTLSReply(_ bytes: [UInt8], into effects: inout [Effect]) throws(PostgresError) {
-    // Accept only a single `S` or `N`. A man in the middle could have injected extra bytes (CVE-2021-23222) or an error
-    // message (CVE-2024-10977).
+    // The server responds to SSLRequest with a single byte: `S` to start TLS, or `N` to decline. Accept nothing else,
+    // because a man in the middle could have injected extra bytes (CVE-2021-23222) or an error message
+    // (CVE-2024-10977).
     switch bytes {
     case []: break
     case [UInt8(ascii: "S")]:
@@ -106,6 +111,9 @@ package struct PostgresSession {
     }
   }
 
+  /// Sends the StartupMessage and begins authentication.
+  ///
+  /// - Parameter isVerified: whether the server's TLS certificate was verified.
   private mutating func startUp(
     isVerified: Bool = false, certificateHash: [UInt8]? = nil, into effects: inout [Effect]
   ) {
@@ -138,12 +146,15 @@ package struct PostgresSession {
     case (.authenticating(var authenticator), .authentication(let request)):
       advance(try authenticator.respond(to: request), of: authenticator, into: &effects)
     case (.awaitingReady, .readyForQuery):
-      // This needs a query, because PostgreSQL 13 and connection poolers do not report the setting at startup.
+      // Check whether the server is writable. That needs a query, because PostgreSQL 13 and connection poolers do not
+      // report it at startup.
       execute([PostgresStatement("SHOW transaction_read_only")], as: .checkingWritable, into: &effects)
     default: throw .protocolViolation("a message is out of order")
     }
   }
 
+  /// Adds a hint to an `invalid_password` error (28P01) if the password is not ASCII. This client implements only part
+  /// of Unicode normalization, so a correct but unnormalized password can be rejected.
   private func addingNormalizationHint(_ error: PostgresError) -> PostgresError {
     guard error.sqlState == "28P01", url.password.contains(where: { $0 >= 0x80 }) else { return error }
     var error = error
@@ -161,6 +172,9 @@ package struct PostgresSession {
     } catch { effects.append(.completed(.failure(error))) }
   }
 
+  /// Handles the ReadyForQuery that ends a transaction.
+  ///
+  /// - Parameter isLeftOpen: whether the server is still in a transaction block, as after a BEGIN without a COMMIT.
   private mutating func finish(isLeftOpen: Bool, into effects: inout [Effect]) throws(PostgresError) {
     let result = try transaction.result()
     transaction = TransactionOutcome(statements: 0)

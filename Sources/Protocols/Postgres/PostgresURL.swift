@@ -2,6 +2,7 @@ import HTTP
 
 /// A PostgreSQL connection URL in libpq's format: `postgres://user:password@host:port,host:port/database?name=value`.
 package struct PostgresURL: Sendable, CustomStringConvertible {
+  /// The error for an invalid connection URL.
   package struct Invalid: Error, Sendable, Equatable {
     /// The error message. It never quotes the URL, because any part of a malformed URL may be the password.
     package let text: String
@@ -60,6 +61,8 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     ConnectionKeywords.variables.values.compactMap(\.self) + ConnectionKeywords.ignoredVariables + ["USER", "HOME"]
   }
 
+  /// Parses a connection URL.
+  ///
   /// - Parameter environment: the environment variables. libpq's variables, such as `PGPASSWORD`, supply defaults for
   ///   parameters that the URL omits.
   package init(_ text: String, environment: [String: String]) throws(Invalid) {
@@ -89,6 +92,7 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     }
   }
 
+  /// Returns a copy that lists only `host`.
   package func restricted(to host: Host) -> PostgresURL {
     var url = self
     url.hosts = [host]
@@ -126,6 +130,7 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     }
   }
 
+  /// Parses the parameter `name` as one of the cases of an enum. Returns nil if the parameter is not set.
   private static func choice<Choice: RawRepresentable<String> & CaseIterable>(
     _ name: String, in keywords: ConnectionKeywords
   ) throws(Invalid) -> Choice? {

@@ -9,6 +9,7 @@ struct TransactionOutcome {
 
   mutating func receive(_ message: BackendMessage) throws(PostgresError) {
     switch message {
+    // Only the rows of the last statement are kept.
     case .row(let row) where remainingStatements == 1:
       rowBytes += row.memoryBytes
       guard rowBytes <= PostgresLimits.payloadBytes else {
@@ -17,7 +18,7 @@ struct TransactionOutcome {
       collected.rows.append(row)
     case .row where remainingStatements > 1, .ignored: break
     case .statementComplete where remainingStatements > 0: remainingStatements -= 1
-    // The commit can fail after the last statement has completed.
+    // An error is accepted even after the last statement has completed, because the commit can still fail.
     case .error(let notice): error = error ?? PostgresError(notice)
     case .notice(let notice):
       guard notice.severity == "WARNING", collected.warnings.count < PostgresLimits.warnings else { return }

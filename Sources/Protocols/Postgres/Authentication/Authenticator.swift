@@ -4,8 +4,10 @@ import HTTP
 /// The client side of PostgreSQL authentication: SCRAM, MD5 and cleartext password. It rejects server requests that
 /// would expose the password or skip a verification step.
 struct Authenticator {
+  /// The action that the caller must take next.
   enum Step: Equatable {
     case send([UInt8])
+    /// Run SCRAM's slow key derivation, and pass the result to `keyDerived`.
     case derive(KeyDerivation)
     case wait
     case authenticated
@@ -15,6 +17,7 @@ struct Authenticator {
     case start
     case awaitingChallenge(SCRAMExchange)
     case deriving(SCRAMExchange, SCRAMExchange.Challenge)
+    /// The client has sent its proof. The value is the signature that the server must respond with.
     case awaitingSignature([UInt8])
     case awaitingOK
   }
@@ -24,10 +27,10 @@ struct Authenticator {
 
   private let url: PostgresURL
   private let nonce: String
-  /// Whether the server is on loopback or its certificate was verified.
+  /// Whether the server is on loopback or its certificate was verified. Only then is a cleartext password sent.
   private let isPeerTrusted: Bool
-  /// The hash of the server's certificate, for channel binding. It is nil without TLS, if channel binding is disabled,
-  /// or if it is undefined for the certificate's signature algorithm.
+  /// The hash of the server's certificate, for channel binding. It is nil if TLS is not in use, if channel binding is
+  /// disabled, or if RFC 5929 defines no hash function for the certificate's signature algorithm.
   private let certificateHash: [UInt8]?
   private var state = State.start
 
@@ -72,6 +75,7 @@ struct Authenticator {
     }
   }
 
+  /// Continues SCRAM with the result of a `derive` step. An empty key means that the derivation failed.
   mutating func keyDerived(_ key: [UInt8]) throws(PostgresError) -> Step {
     guard case .deriving(let exchange, let challenge) = state else { return .wait }
     guard !key.isEmpty else { throw .authentication("OpenSSL refuses the server's SCRAM salt or iteration count") }
@@ -81,6 +85,7 @@ struct Authenticator {
   }
 
   private mutating func beginSCRAM(_ mechanisms: [String]) throws(PostgresError) -> Step {
+    // Fail before the exchange begins if there is no password.
     _ = try password()
     let mechanism: String
     let binding: SCRAMExchange.Binding

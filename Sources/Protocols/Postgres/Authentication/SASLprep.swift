@@ -1,8 +1,9 @@
 /// SASLprep (RFC 4013), which normalizes a password for SCRAM. Like libpq and the server, it keeps the raw bytes of a
 /// password that is not UTF-8 or has prohibited characters.
 ///
-/// The Swift standard library has no NFKC, so only the NFKC mappings for spaces and fullwidth ASCII forms are applied.
-/// That covers text typed on a keyboard, and any other password works if it is given in normalized form.
+/// The Swift standard library has no NFKC normalization, so only the NFKC mappings for spaces and fullwidth ASCII forms
+/// are applied. That covers text typed on a keyboard. Any other password works if the user supplies it already
+/// normalized to NFKC.
 enum SASLprep {
   static func prepare(_ password: [UInt8]) -> [UInt8] {
     guard password.contains(where: { $0 >= 0x80 }), let text = String(validating: password, as: UTF8.self) else {
@@ -19,6 +20,7 @@ enum SASLprep {
     case 0xa0, 0x1680, 0x2000...0x200b, 0x202f, 0x205f, 0x3000: " "
     // These characters map to nothing (table B.1).
     case 0xad, 0x34f, 0x1806, 0x180b...0x180d, 0x200c, 0x200d, 0x2060, 0xfe00...0xfe0f, 0xfeff: nil
+    // Fullwidth forms map to their ASCII equivalents.
     case 0xff01...0xff5e: Unicode.Scalar(scalar.value - 0xfee0)
     default: scalar
     }

@@ -4,6 +4,7 @@ import HTTP
 
 /// Builds and validates the messages of one SCRAM-SHA-256 exchange, on the client side (RFC 5802, RFC 7677).
 struct SCRAMExchange {
+  /// The use of channel binding, which ties the authentication to the TLS connection.
   enum Binding {
     case unused
     /// The client supports channel binding, but the server did not offer it. Reporting this lets the server detect a
@@ -13,6 +14,7 @@ struct SCRAMExchange {
     case certificate([UInt8])
   }
 
+  /// The server-first-message, parsed and validated.
   struct Challenge {
     let derivation: KeyDerivation
     fileprivate let message: String
@@ -20,8 +22,10 @@ struct SCRAMExchange {
   }
 
   private let nonce: String
+  /// The GS2 header, which tells the server whether channel binding is used.
   private let header: String
   private let bindingData: [UInt8]
+  /// RFC 5802's client-first-message-bare: the first message without `header`.
   private let firstMessageBare: String
 
   /// - Parameter user: the SCRAM user name. PostgreSQL ignores it and uses the one in the startup message.
@@ -43,6 +47,7 @@ struct SCRAMExchange {
 
   var firstMessage: String { header + firstMessageBare }
 
+  /// Parses and validates the server-first-message.
   func challenge(_ message: String, password: [UInt8]) throws(PostgresError) -> Challenge {
     let fields = message.split(separator: ",", maxSplits: 3, omittingEmptySubsequences: false)
     guard fields.count >= 3, zip(fields, ["r=", "s=", "i="]).allSatisfy({ $0.hasPrefix($1) }),
@@ -73,6 +78,7 @@ struct SCRAMExchange {
     return ("\(messageWithoutProof),p=\(Base64.encode(proof))", Digest.hmac(transcript, key: serverKey))
   }
 
+  /// Checks that the server-final-message carries the expected signature.
   static func verify(_ message: String, serverSignature expected: [UInt8]) throws(PostgresError) {
     guard message.hasPrefix("v="), let signature = Base64.decode(message.dropFirst(2).prefix { $0 != "," }),
       signature.count == expected.count, CRYPTO_memcmp(signature, expected, expected.count) == 0

@@ -6,6 +6,7 @@ struct BackendDecoder {
 
   private var header: [UInt8] = []
   private var body: [UInt8] = []
+  /// The body size that the current message's header announces.
   private var bodyBytes = 0
 
   /// Consumes `input` up to the end of the next message and returns the message. Returns nil if all input was consumed
@@ -30,6 +31,7 @@ struct BackendDecoder {
     return try BackendMessage(type: header[0], body: body)
   }
 
+  /// Moves bytes from `input` to `buffer` until `buffer` has `count` bytes, and returns whether it has that many.
   private static func fill(_ buffer: inout [UInt8], to count: Int, from input: inout ArraySlice<UInt8>) -> Bool {
     let piece = input.prefix(count - buffer.count)
     buffer += piece

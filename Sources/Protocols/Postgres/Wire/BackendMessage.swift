@@ -14,6 +14,7 @@ enum BackendMessage: Equatable {
 
   /// Returns the maximum body size for a message type, or nil for a type that this client never expects.
   static func maximumSize(ofType type: UInt8) -> Int? {
+    // `D` is DataRow. The other type bytes are those of the remaining cases of this enum, including `ignored`.
     if type == UInt8(ascii: "D") { return PostgresLimits.payloadBytes }
     return "RCIENZ12SKA".utf8.contains(type) ? PostgresLimits.messageBytes : nil
   }
@@ -35,6 +36,7 @@ enum BackendMessage: Equatable {
     var columns: [Range<Int>?] = []
     for _ in 0..<(try reader.unsigned(bytes: 2)) {
       let length = try reader.unsigned(bytes: 4)
+      // A length of -1 means NULL.
       columns.append(length == 0xffff_ffff ? nil : try reader.bytes(length).indices)
     }
     guard reader.rest.isEmpty else { throw .protocolViolation("a row is longer than its columns") }
@@ -42,6 +44,7 @@ enum BackendMessage: Equatable {
   }
 }
 
+/// The content of an Authentication message: the server's request for credentials, or its confirmation of success.
 enum AuthenticationRequest: Equatable {
   case ok
   case cleartextPassword
@@ -98,6 +101,7 @@ struct ServerNotice: Equatable {
   }
 }
 
+/// Reads the big-endian integers and NUL-terminated strings of a message body in order.
 private struct FieldReader {
   private(set) var rest: ArraySlice<UInt8>
 

@@ -1,10 +1,12 @@
 /// Encodes messages from the client to the server, in protocol version 3.0 (PostgreSQL manual, "Message Formats").
 enum FrontendMessage {
+  /// The SSLRequest message, which the protocol identifies by a fixed code instead of a type byte.
   static let sslRequest = message(nil) { $0.appendInteger(80_877_103, bytes: 4) }
 
   /// Encodes the StartupMessage. Apart from the URL's `options`, it contains only parameters that pgbouncer accepts.
   static func startup(_ url: PostgresURL) -> [UInt8] {
     message(nil) { bytes in
+      // The protocol version is 3.0, with the major version in the high 16 bits.
       bytes.appendInteger(3 << 16, bytes: 4)
       let parameters = [
         "user", url.user, "database", url.database, "application_name", url.applicationName, "client_encoding", "UTF8",
@@ -29,6 +31,8 @@ enum FrontendMessage {
   /// Statements and portals are unnamed, because a connection pooler may use a different server connection for each
   /// transaction.
   static func transaction(_ statements: [PostgresStatement]) throws(PostgresError) -> [UInt8] {
+    // This is an upper bound on the encoded size: 5 bytes for Sync, and an overhead of at most 40 bytes per statement
+    // and 6 per parameter.
     let size = statements.reduce(5) { $1.parameters.reduce($0 + $1.sql.utf8.count + 40) { $0 + 6 + maximumSize($1) } }
     guard size <= PostgresLimits.payloadBytes,
       statements.allSatisfy({ $0.parameters.count <= PostgresLimits.parameters })
@@ -41,6 +45,7 @@ enum FrontendMessage {
     bytes.reserveCapacity(size)
     for statement in statements {
       bytes.appendMessage("P") { bytes in
+        // The statement is unnamed.
         bytes.appendString("")
         bytes.appendString(statement.sql)
         bytes.appendInteger(0, bytes: 2)  // No parameter types.
@@ -55,6 +60,7 @@ enum FrontendMessage {
     return bytes
   }
 
+  /// Appends the body of a Bind message for the unnamed portal and the unnamed statement.
   private static func bind(_ parameters: [PostgresValue], into bytes: inout [UInt8]) {
     let textFormat = 0
     let binaryFormat = 1
@@ -74,7 +80,7 @@ enum FrontendMessage {
       case .bytes(let slices): bytes.appendLengthPrefixed { for slice in slices { $0 += slice } }
       }
     }
-    // A single format code applies to all result columns.
+    // Request all result columns in binary format. A single format code applies to every column.
     bytes.appendInteger(1, bytes: 2)
     bytes.appendInteger(binaryFormat, bytes: 2)
   }
@@ -102,6 +108,7 @@ extension [UInt8] {
     appendLengthPrefixed(plus: 4, body)
   }
 
+  /// Appends a 4-byte length and then the bytes that `body` writes. The length is their count plus `extra`.
   fileprivate mutating func appendLengthPrefixed(plus extra: Int = 0, _ body: (inout [UInt8]) -> Void) {
     appendInteger(0, bytes: 4)
     let start = count
