@@ -24,12 +24,15 @@ enum CookieDate {
     }
   }
 
+  /// The date fields found so far.
   private struct Parts {
+    /// The time of day, in seconds since midnight.
     var time: Int64?
     var day: Int64?
     var month: Int64?
     var year: Int64?
 
+    /// Assigns the token to the first missing field whose format it matches.
     mutating func consume(_ bytes: Span<UInt8>, _ token: Range<Int>) {
       if time == nil, let time = Self.time(bytes, token) {
         self.time = time

@@ -4,6 +4,7 @@ import Clockwork
 ///
 /// The bytes of all cookies share one array, so building a request's header needs no reference counting per cookie.
 struct CookieDomain: Sendable {
+  /// One cookie's attributes, and the location of its bytes in `text`.
   struct Entry {
     /// The offset in the domain's `text` of the cookie's `name=value` pair, which is followed by its path.
     fileprivate(set) var start: Int
@@ -15,8 +16,9 @@ struct CookieDomain: Sendable {
     fileprivate let isHTTPOnly: Bool
     /// The expiry time, or `endOfTime` for a session cookie.
     let expiresAt: Timestamp
-    /// The creation time and the last-access time (last set or sent), on the store's logical clock.
+    /// The creation time, on the logical clock of `CookieStore`, which is a counter.
     let created: UInt64
+    /// The logical time at which the cookie was last set or selected for a request.
     fileprivate(set) var lastAccessed: UInt64
 
     var name: Range<Int> { start..<start + Int(nameLength) }
@@ -27,6 +29,7 @@ struct CookieDomain: Sendable {
   /// The cookies selected for one request.
   struct Selection {
     struct Cookie {
+      /// The index of the cookie's domain in `CookieStore.domains`.
       let domain: Int
       let pair: Range<Int>
       let pathLength: UInt16
@@ -34,7 +37,8 @@ struct CookieDomain: Sendable {
     }
 
     fileprivate(set) var cookies: [Cookie] = []
-    /// The earliest expiry among the selected cookies and those excluded only by their path.
+    /// The time until which this selection can be cached: the earliest expiry among the selected cookies and those
+    /// excluded only by their path.
     fileprivate(set) var expiresAt = Timestamp.endOfTime
     /// Whether a different request path could select different cookies.
     fileprivate(set) var dependsOnPath = false
@@ -47,7 +51,8 @@ struct CookieDomain: Sendable {
 
   let name: [UInt8]
   private(set) var entries: [Entry] = []
-  /// The pairs and paths of all cookies. The bytes of removed cookies remain until they make up most of the buffer.
+  /// The `name=value` pairs and the paths of all cookies. The bytes of removed cookies remain until they make up most
+  /// of the buffer.
   private var text: [UInt8] = []
 
   init(_ name: [UInt8]) { self.name = name }
@@ -74,7 +79,7 @@ struct CookieDomain: Sendable {
   // MARK: Storing cookies
 
   /// Stores a cookie. It replaces one with the same name and path, and inherits that cookie's position and creation
-  /// time. A host-only cookie and a domain cookie are distinct, as in browsers and libcurl.
+  /// time. A host-only cookie and one that includes subdomains never replace each other, as in browsers and libcurl.
   mutating func set(_ cookie: StoredCookie, at now: Timestamp, _ logicalTime: UInt64) {
     entries.removeAll { $0.expiresAt <= now }
     let existing = index(of: cookie)
@@ -118,6 +123,7 @@ struct CookieDomain: Sendable {
     return nil
   }
 
+  /// Drops the bytes of removed cookies from `text`, once they exceed the bytes in use by more than 1 KiB.
   private mutating func compactText() {
     guard text.count > 1024 + 2 * entries.reduce(0, { $0 + $1.pair.count + $1.path.count }) else { return }
     let old = text
@@ -133,7 +139,10 @@ struct CookieDomain: Sendable {
 
   /// Adds the cookies that match a request to `selection`, and updates their last-access time.
   ///
-  /// - Parameter index: this domain's index in the store.
+  /// - Parameters:
+  ///   - isHost: whether this domain is the request's host itself, rather than a parent domain of it.
+  ///   - isSecure: whether Secure cookies may be sent.
+  ///   - index: this domain's index in `CookieStore.domains`.
   mutating func select(
     for origin: CookieOrigin, isHost: Bool, isSecure: Bool, at now: Timestamp, _ logicalTime: UInt64, _ index: Int,
     into selection: inout Selection

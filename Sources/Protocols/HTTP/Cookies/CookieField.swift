@@ -1,12 +1,14 @@
-/// Merges a request's own cookies with those from a cookie jar into one `Cookie` header, because servers read only one.
+/// Merges the cookies that a caller set explicitly on a request (its "own" cookies) with those from a cookie jar. The
+/// result is a single `Cookie` header, because servers read only one.
 package enum CookieField {
   /// Returns the value of the `Cookie` header, or nil if there are no cookies.
   ///
-  /// The jar's cookies come first, in their usual order. If the request and the jar have a cookie with the same name,
+  /// The jar's cookies come first, in the jar's order. If the request and the jar have a cookie with the same name,
   /// only the request's is sent.
   ///
-  /// - Parameter headers: the request's headers. The result replaces their `Cookie` fields, which must not also be
-  ///   sent.
+  /// - Parameters:
+  ///   - headers: the request's headers. The result replaces their `Cookie` fields, which must not also be sent.
+  ///   - jar: the `Cookie` header value that the jar built for this request, if any.
   package static func value(_ headers: HTTPHeaders, jar: [UInt8]?) -> [UInt8]? { value(pairs(in: headers), jar: jar) }
 
   /// Merges two `Cookie` header values. A cookie in `own` overrides one with the same name in `jar`.
@@ -41,9 +43,9 @@ package enum CookieField {
     return field
   }
 
-  /// Removes from a redirected request those of its own cookies that the redirect response sets, so that the jar's
-  /// values are sent from then on. Otherwise, a page that redirects until its cookie changes would cause a redirect
-  /// loop.
+  /// Prepares a request for following a redirect: removes each of its own cookies for which the redirect response sets
+  /// a new value, so that the jar's value is sent from then on. Otherwise the old value would keep overriding the
+  /// jar's, and a page that redirects until its cookie changes would cause a redirect loop.
   package static func removeOverriddenCookies(_ request: inout HTTPHeaders, setBy response: HTTPHeaders) {
     let bytes = response.bytes.span
     var names: Set<ArraySlice<UInt8>> = []

@@ -21,6 +21,7 @@ package struct CookieOrigin: Sendable {
     let url = url.utf8.span
     var start = 0
     while start < url.count, url[start] != Octet.colon { start += 1 }
+    // Skip `://`.
     start = min(start + 3, url.count)
     while start < url.count, url[start] != Octet.slash, !Self.endsPath(url[start]) { start += 1 }
     var end = start
@@ -48,8 +49,8 @@ package struct CookieOrigin: Sendable {
     return !last.isEmpty && last.allSatisfy(Octet.isDigit)
   }
 
-  /// Whether Secure cookies may be set and sent. Loopback hosts count as secure without TLS, as in browsers and
-  /// libcurl, and developers rely on that.
+  /// Whether Secure cookies may be set and sent. As in browsers and libcurl, loopback hosts count as secure without
+  /// TLS, which developers rely on to test locally.
   var isSecure: Bool {
     isTLS || host == "localhost" || host == "::1" || host.hasSuffix(".localhost")
       || host.hasPrefix("127.") && hostIsIPAddress

@@ -12,8 +12,9 @@ extension CookieStore {
     static let total = Limit(maximum: 3300, afterEviction: 3000)
   }
 
-  /// The maximum size of a `Cookie` header. Servers typically accept 8 to 16 KiB; one that sets more cookies expects
-  /// more back, but not this much. Cookies that do not fit are omitted, those with the shortest paths first.
+  /// The maximum size of a `Cookie` header. Servers typically accept only 8 to 16 KiB. The limit is well above that,
+  /// because a server that sets more cookies also expects to get them back. Cookies that do not fit are omitted, those
+  /// with the shortest paths first.
   static let maxFieldBytes = 64 * 1024
 
   /// Enforces the limits after a cookie was added to the domain at index `index`.
@@ -27,6 +28,7 @@ extension CookieStore {
 
   /// A cookie's position in the eviction order. The least recently used cookie ranks lowest and is evicted first.
   private struct EvictionRank: Comparable {
+    /// Whether the cookie is evicted only after all cookies without this flag.
     let isSpared: Bool
     let lastAccessed: UInt64
     let created: UInt64

@@ -7,14 +7,15 @@ package import Clockwork
 package struct CookieStore: Sendable {
   /// The domains that have cookies, sorted by name length and then bytewise.
   var domains: [CookieDomain] = []
+  /// The number of cookies in all domains.
   var count = 0
   /// A logical clock that advances whenever a cookie is set or cookies are selected for a request.
   private var logicalTime: UInt64 = 0
   /// Whether a Secure cookie has ever been stored.
   private var hasSecureCookies = false
 
-  /// The `Cookie` header of the previous request, cached if it did not depend on the path. Most requests go to the same
-  /// host as the previous one.
+  /// The `Cookie` header of the previous request, cached if it did not depend on the path. The cache is effective
+  /// because most requests go to the same host as the previous one.
   private struct CachedField {
     let host: String
     let isSecure: Bool
@@ -86,7 +87,8 @@ package struct CookieStore: Sendable {
     let domain = domain.map(Octet.lowercased)
     guard host.span.domainMatches(domain.span) else { return nil }
     let start = host.count - domain.count
-    // An IP address has no parent domain to share cookies with.
+    // A cookie is shared with subdomains unless the host is an IP address or the domain is a public suffix. In those
+    // two cases, it is accepted only if the domain is the host itself, and becomes a host-only cookie.
     let isShared = !origin.hostIsIPAddress && suffixes().allow(domainFrom: start, of: host.span)
     return isShared || start == 0 ? (domain, isShared) : nil
   }
@@ -116,6 +118,7 @@ package struct CookieStore: Sendable {
     var matchedDomains = 0
     let host = origin.host.utf8.span
     var start = 0
+    // Look up the host and then each of its parent domains.
     while start < host.count {
       let (domain, found) = search(host.extracting(start..<host.count))
       if found {

@@ -36,20 +36,23 @@ package struct PublicSuffixes: Sendable {
     if rules.isEmpty { return nil }
   }
 
-  /// Returns whether `host` may set cookies for itself or a parent domain, which requires that domain to be longer than
-  /// the host's public suffix.
+  /// Returns whether `host` may set cookies for a domain, which is either `host` itself or a parent domain of it. The
+  /// domain must be longer than the host's public suffix.
   ///
   /// - Parameter start: the offset in `host` at which the domain begins.
   func allow(domainFrom start: Int, of host: Span<UInt8>) -> Bool {
-    // The rules do not cover names with a trailing dot.
+    // The rules do not cover names with a trailing dot, so deny those.
     guard host.count > 0, host[host.count - 1] != Octet.dot else { return false }
     return start < suffixStart(of: host)
   }
 
+  /// Returns the offset in `host` at which its public suffix begins. It examines ever longer domains, starting with the
+  /// top-level domain.
   private func suffixStart(of host: Span<UInt8>) -> Int {
     var hash = NameHash()
-    // These are the offsets of the longest public suffix so far and of the domain examined last.
+    // The offset of the longest public suffix found so far.
     var suffixStart = host.count
+    // The offset of the domain being examined.
     var start = host.count
     var parentRule = Rule.childrenAreSuffixes  // The default rule: an unlisted TLD is a public suffix.
     var end = host.count
@@ -70,6 +73,8 @@ package struct PublicSuffixes: Sendable {
     return suffixStart
   }
 
+  /// Returns the rule for the domain at offset `start` when no list is loaded. The domain is a public suffix if it is
+  /// one of `registryNames` followed by a two-letter top-level domain.
   private static func fallbackRule(_ host: Span<UInt8>, _ start: Int) -> Rule {
     let dot = host.count - 3
     guard dot > start, host[dot] == Octet.dot else { return [] }
@@ -77,6 +82,7 @@ package struct PublicSuffixes: Sendable {
     return []
   }
 
+  /// The second-level labels that country-code registries commonly use, such as the `co` of `co.uk`.
   private static let registryNames: [StaticString] = [
     "ac", "co", "com", "edu", "go", "gob", "gouv", "gov", "govt", "gv", "ltd", "mil", "ne", "net", "nom", "or", "org",
     "plc", "sch",

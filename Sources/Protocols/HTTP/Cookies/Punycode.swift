@@ -1,5 +1,8 @@
 /// A Punycode encoder (RFC 3492) for internationalized domain labels: `bücher` becomes `bcher-kva`, which is written
 /// `xn--bcher-kva` in a host name.
+///
+/// The numbers in this file derive from the parameters in section 5 of the RFC: base 36, tmin 1, tmax 26, skew 38, damp
+/// 700, initial bias 72 and initial n 128.
 enum Punycode {
   /// Encodes one lowercase UTF-8 label, without the `xn--` prefix.
   static func encode(_ label: ArraySlice<UInt8>) -> [UInt8] {
@@ -30,7 +33,8 @@ enum Punycode {
     return output
   }
 
-  /// Appends a generalized variable-length integer, whose last digit is the first one below its threshold.
+  /// Appends `number` as a generalized variable-length integer (RFC 3492, section 3.3). Each digit position has a
+  /// threshold, and a digit below its threshold ends the number.
   private static func append(_ number: UInt32, _ bias: UInt32, to output: inout [UInt8]) {
     var rest: UInt32 = number
     var position: UInt32 = 36
@@ -43,6 +47,7 @@ enum Punycode {
     }
   }
 
+  /// Returns the new bias after encoding `delta` (RFC 3492, section 6.1).
   private static func adapted(_ delta: UInt32, count: UInt32, isFirst: Bool) -> UInt32 {
     var delta = isFirst ? delta / 700 : delta / 2
     delta += delta / count

@@ -19,6 +19,7 @@ struct SetCookieField {
     let pair = Self.nextPair(bytes, &offset, field.upperBound)
     name = pair.name
     value = pair.value ?? 0..<0
+    // As in browsers, a cookie without an equals sign has a value but no name.
     if pair.value == nil {
       name = 0..<0
       value = pair.name
@@ -45,7 +46,7 @@ struct SetCookieField {
     case 6 where bytes.equals("secure", in: name): isSecure = true
     case 6 where bytes.equals("domain", in: name):
       domain = value.dropFirst(!value.isEmpty && bytes[value.lowerBound] == Octet.dot ? 1 : 0)
-      // An IPv6 address has brackets in a URL, but not in the host that the domain is compared with.
+      // Strip the brackets of an IPv6 address, because the request host that the domain is compared with has none.
       if value.count > 2, bytes[value.lowerBound] == UInt8(ascii: "[") { domain = value.dropFirst().dropLast() }
     case 7 where bytes.equals("max-age", in: name): if let age = Self.seconds(bytes, value) { maxAge = age }
     case 7 where bytes.equals("expires", in: name): if let date = CookieDate.parse(bytes, value) { expires = date }

@@ -24,7 +24,9 @@ package struct StoredCookie: Sendable, Equatable {
     if name.contains(Octet.tab) { return "its name contains a tab" }
     if pair.count > Self.maxPairBytes { return "its name and value are longer than 4,096 bytes together" }
     if path.count > Self.maxPathBytes { return "its path is longer than 8,192 bytes" }
-    // The prefixes are matched against the whole pair, so that a nameless cookie cannot impersonate a prefixed one.
+    // The name prefixes `__Secure-` and `__Host-` assure a server that the cookie was set securely (RFC 6265bis). They
+    // are matched against the whole pair, because a nameless cookie with the value `__Host-a=b` would look like a
+    // prefixed cookie to the server.
     let secure = begins(with: "__secure-")
     let host = begins(with: "__host-")
     guard secure || host else { return nil }
@@ -43,8 +45,8 @@ package struct StoredCookie: Sendable, Equatable {
   /// The maximum path length. Servers do not accept longer URLs.
   private static let maxPathBytes = 8192
 
-  /// Returns whether the pair starts with `prefix`. The comparison is case-insensitive, because servers may ignore
-  /// case.
+  /// Returns whether the pair starts with `prefix`. The comparison is case-insensitive, because a server may ignore the
+  /// case of cookie names.
   private func begins(with prefix: StaticString) -> Bool {
     pair.count >= prefix.utf8CodeUnitCount && pair.span.equals(prefix, in: 0..<prefix.utf8CodeUnitCount)
   }

@@ -2,8 +2,8 @@
 package struct BaseURL: Sendable {
   private let url: ParsedURL?
 
-  /// Creates the base URL of `page`. The page's credentials are removed; otherwise every resolved link would expose
-  /// them.
+  /// Creates the base URL for the page at the URL `page`. Any user name and password in that URL are removed; otherwise
+  /// every resolved link would expose them.
   ///
   /// - Parameter declared: the page's `<base href>`.
   package init(page: String, declared: String?) {

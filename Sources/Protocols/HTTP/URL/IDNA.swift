@@ -1,9 +1,10 @@
 /// Converts internationalized domain names to ASCII (UTS 46, nontransitional), to the extent that the Swift standard
 /// library's Unicode properties allow.
 ///
-/// Case, fullwidth forms and invisible characters are mapped. The standard library has no normalization, so a name with
-/// a compatibility character (`ﬁ`, `①`) or a combining accent is rejected, because guessing could produce a different
-/// host. The bidi rule is not checked.
+/// Uppercase and fullwidth characters are mapped to their lowercase and ASCII forms, and invisible characters are
+/// removed. The standard library has no normalization, so a name with a compatibility character (`ﬁ`, `①`) or a
+/// combining accent is rejected, because guessing its normalized form could produce a different host. The bidi rule for
+/// right-to-left labels (RFC 5893) is not checked.
 enum IDNA {
   /// The maximum input length in bytes. It is far above the DNS limit of 253 characters, and bounds Punycode's
   /// quadratic running time.
@@ -30,16 +31,18 @@ enum IDNA {
     for scalar in name.unicodeScalars {
       switch scalar.value {
       case 0..<0x80: result.append(Unicode.Scalar(Octet.lowercased(UInt8(scalar.value))))
+      // Fullwidth forms map to their ASCII equivalents, and ideographic full stops map to a dot.
       case 0xff01...0xff5e: result.append(Unicode.Scalar(Octet.lowercased(UInt8(scalar.value - 0xfee0))))
       case 0x3002, 0xff61: result.append(".")
-      // Both joiners are valid after a virama, and the non-joiner is also valid in Arabic script (RFC 5892, appendix
-      // A).
+      // The zero-width non-joiner (U+200C) and joiner (U+200D) are valid only after a virama, the vowel-suppressing
+      // mark of Indic scripts. The non-joiner is also valid in Arabic script (RFC 5892, appendix A).
       case 0x200c, 0x200d:
         guard let previous = result.last else { return nil }
         let isArabic = scalar.value == 0x200c && (0x620...0x6ff).contains(previous.value)
         guard isArabic || previous.properties.canonicalCombiningClass == .virama else { return nil }
         result.append(scalar)
-      // Reject accents, Hangul jamo and kana voicing marks, which normalization composes with the preceding character.
+      // Reject combining accents, Hangul jamo and kana voicing marks. Normalization would compose them with the
+      // preceding character, and it is not available here.
       case 0x300...0x34e, 0x653...0x655, 0x1161...0x11c2, 0x3099, 0x309a: return nil
       default:
         if isIgnored(scalar) { continue }
@@ -51,6 +54,7 @@ enum IDNA {
     return String(result)
   }
 
+  /// Returns whether the character is invisible and is removed from a name.
   private static func isIgnored(_ scalar: Unicode.Scalar) -> Bool {
     let properties = scalar.properties
     let isTag = (0xe0000...0xe007f).contains(scalar.value)

@@ -46,6 +46,7 @@ enum IPAddressText {
     }
   }
 
+  /// Parses one dot-separated number of an IPv4 address. The prefix `0x` means hexadecimal, and a leading zero octal.
   private static func part(_ text: ArraySlice<UInt8>) -> UInt32? {
     if hasHexPrefix(text) { return text.count == 2 ? 0 : number(text.dropFirst(2), radix: 16) }
     return number(text, radix: text.first == Octet.zero ? 8 : 10)
@@ -63,6 +64,7 @@ enum IPAddressText {
 
   /// Parses an IPv6 address, without brackets or a zone, into its eight 16-bit groups.
   static func parseIPv6(_ text: ArraySlice<UInt8>) -> [UInt16]? {
+    // The longest valid form, six groups followed by an IPv4 address, has 45 characters.
     guard text.count <= 45 else { return nil }
     guard let gap = text.indices.dropLast().first(where: { text[$0] == Octet.colon && text[$0 + 1] == Octet.colon })
     else { return groups(text, endsAddress: true).flatMap { $0.count == 8 ? $0 : nil } }
@@ -84,6 +86,9 @@ enum IPAddressText {
     bytes += joined(groups[gap.upperBound...]).utf8
   }
 
+  /// Parses the colon-separated groups on one side of `::`, or those of a whole address that has no `::`.
+  ///
+  /// - Parameter endsAddress: whether `text` is the end of the address.
   private static func groups(_ text: ArraySlice<UInt8>, endsAddress: Bool) -> [UInt16]? {
     if text.isEmpty { return [] }
     var groups: [UInt16] = []

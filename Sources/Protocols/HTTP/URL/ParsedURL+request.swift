@@ -1,9 +1,10 @@
-/// Parsing of request URLs, using `URLDialect.request`. Input that a browser would silently repair, but that is
-/// probably a mistake, throws an error that suggests the fix.
+/// Parsing of the URLs that the HTTP client requests, using `URLDialect.request`. Some input that a browser would
+/// silently repair is probably a mistake, and throws an error that suggests the fix.
 extension ParsedURL {
   /// Parses an absolute URL supplied by a user.
   ///
-  /// `␣HTTP:\\Shop.example\a b/../ü?q=ö "x"␣` becomes `http://shop.example/%C3%BC?q=%C3%B6%20%22x%22`.
+  /// For example, `␣HTTP:\\Shop.example\a b/../ü?q=ö "x"␣`, in which `␣` is a space, becomes
+  /// `http://shop.example/%C3%BC?q=%C3%B6%20%22x%22`.
   ///
   /// - Parameter schemes: the allowed schemes. The first two must be `http` and `https`.
   package init(request input: [UInt8], schemes: [String] = ["http", "https"]) throws(URLParseError) {
@@ -17,8 +18,8 @@ extension ParsedURL {
   }
 
   /// Resolves a redirect's `Location` against this URL (RFC 9110, section 10.2.2). The result inherits the fragment if
-  /// `location` has none, and never inherits the credentials. The server's path and query bytes are not transcoded,
-  /// whatever their charset.
+  /// `location` has none, and never inherits the credentials. Non-ASCII bytes in the path and query are percent-encoded
+  /// as they are, without conversion to UTF-8.
   package func resolvingRedirect(_ location: some Sequence<UInt8>) throws(URLParseError) -> ParsedURL {
     var text = Array(try Self.trimmed(location.filter { !URLParser.isTabOrNewline($0) }))
     if !text.contains(Octet.hash) { text += bytes[layout.queryEnd...] }

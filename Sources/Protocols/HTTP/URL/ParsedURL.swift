@@ -30,6 +30,7 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
   /// Whether the scheme is `http` or `https`.
   package var isHTTP: Bool { layout.scheme == .http || layout.scheme == .https }
 
+  /// Whether the URL has a user name or password, which lie between the three bytes of `://` and the host.
   package var hasCredentials: Bool { layout.hostStart > layout.schemeEnd + 3 }
 
   /// The percent-encoded `user` or `user:password`, or nil if the URL has no credentials.
@@ -55,7 +56,8 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
     return string(0..<(layout.schemeEnd + 3)) + string(layout.hostStart..<layout.pathStart)
   }
 
-  /// The percent-encoded path. It begins with a slash if `isHTTP` is true, unless `URLDialect.request` left it empty.
+  /// The percent-encoded path. In an HTTP URL it begins with a slash, except that a URL parsed with
+  /// `URLDialect.request` keeps an empty path, as in `http://host`.
   package var path: String { string(layout.pathStart..<layout.pathEnd) }
   package var pathBytes: ArraySlice<UInt8> { bytes[layout.pathStart..<layout.pathEnd] }
 

@@ -1,6 +1,6 @@
 /// Fast paths for "plain" URLs, which are already normalized, as most are: `https://shop.example/a`, `page.html#top`,
-/// `../a?b=c`. Each fast path is a single scan and returns nil if the input needs the full parser. Both `URLDialect`s
-/// give the same result for plain URLs.
+/// `../a?b=c`. Each fast path is a single scan and returns nil if the input needs the full parser, `URLParser`. The
+/// fast paths serve both links and request URLs, because the rules for the two (`URLDialect`) agree on plain URLs.
 package enum PlainURL {
   /// The bytes that `scan` must inspect: delimiters, and bytes that may need encoding or normalization.
   private static let specialBytes = URLByteSet.path.adding(":\\'/")
@@ -19,9 +19,11 @@ package enum PlainURL {
     return layout.port != nil ? written : written + (layout.scheme == .https ? ":443" : ":80")
   }
 
-  /// Returns whether a URL is plain, given that it is known to be plain up to the path's first slash at offset `start`.
+  /// Returns whether a URL is plain, checking only from offset `start`, which must be the path's first slash. The
+  /// caller must already know that the part before it is plain.
   package static func isPlain(_ url: Span<UInt8>, fromPath start: Int) -> Bool { scan(url, from: start) != nil }
 
+  /// Returns the component offsets of a plain, absolute `http` or `https` URL, or nil for any other input.
   private static func layout(of text: Span<UInt8>) -> URLLayout? {
     var layout = URLLayout()
     guard text.count > 8, text[0] == UInt8(ascii: "h"), text[1] == UInt8(ascii: "t"), text[2] == UInt8(ascii: "t"),
@@ -49,6 +51,7 @@ package enum PlainURL {
   /// Returns the offset at which the host ends, which is always before the end of the URL. Returns nil unless the host
   /// is a lowercase name whose last label begins with a letter, or a canonical IPv4 address.
   private static func hostEnd(in url: Span<UInt8>, from start: Int) -> Int? {
+    // The offset at which the current label begins.
     var label = start
     for end in start..<url.count {
       switch url[end] {
@@ -71,7 +74,8 @@ package enum PlainURL {
     return true
   }
 
-  /// Parses a decimal number of up to five digits without a leading zero. Returns nil if the URL ends with the number.
+  /// Parses a decimal number of up to five digits without a leading zero. Returns nil if nothing follows the number,
+  /// because a plain URL always continues with a path.
   private static func decimal(in url: Span<UInt8>, from start: Int) -> (value: Int, end: Int)? {
     var value = 0
     var end = start
@@ -82,6 +86,7 @@ package enum PlainURL {
     return end > start && end < url.count && (end == start + 1 || url[start] != Octet.zero) ? (value, end) : nil
   }
 
+  /// Resolves a plain relative link against an HTTP base URL by appending it to a prefix of the base.
   static func resolve(_ link: ArraySlice<UInt8>, base: ParsedURL) -> ParsedURL? {
     guard base.isHTTP, base.layout.pathEnd > base.layout.pathStart, !link.isEmpty else { return nil }
     let text = link.span
@@ -133,6 +138,7 @@ package enum PlainURL {
     for index in start..<link.count where specialBytes.contains(link[index]) {
       switch link[index] {
       case Octet.slash: if mayBeDotSegment(at: index + 1) { return nil }
+      // In a link that is scanned from its first byte, a colon may end a scheme.
       case Octet.colon: if start == 0 { return nil }
       case Octet.question: pathEnd = min(pathEnd, index)
       case Octet.hash:

@@ -1,6 +1,6 @@
 /// The authority of a URL, split into userinfo, host and port without normalization.
 ///
-/// Splitting never fails, so it also finds the host of a URL that is invalid or still has placeholders.
+/// Splitting never fails, so it also finds the host of a URL that is invalid or contains template placeholders.
 package struct URLAuthority {
   /// The bytes before the last `@`, or nil if there is no `@`.
   package let userInfo: ArraySlice<UInt8>?
@@ -9,7 +9,11 @@ package struct URLAuthority {
   /// The bytes after the host. In a valid URL they are empty or `:port`.
   private let afterHost: ArraySlice<UInt8>
 
-  /// - Parameter text: the part of a URL after its `//`.
+  /// Splits the authority at the start of `text`.
+  ///
+  /// - Parameters:
+  ///   - text: the part of a URL after its `//`.
+  ///   - endsAtBackslash: whether a backslash ends the authority like a slash, as it does in `http` URLs.
   package init(_ text: ArraySlice<UInt8>, endsAtBackslash: Bool = true) {
     let bytes = text.span
     var hostStart = 0

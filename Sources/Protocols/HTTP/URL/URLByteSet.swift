@@ -1,16 +1,19 @@
 /// A set of bytes, such as a percent-encode set of the WHATWG URL Standard (section 1.3). It always contains the
 /// control characters and all non-ASCII bytes.
 struct URLByteSet {
+  /// The bytes 0 to 31, and DEL (127).
   static let controls = URLByteSet(low: 0xffff_ffff, high: 1 << 63)
   static let fragment = controls.adding(" \"<>`")
   static let query = controls.adding(" \"#<>")
+  /// The query set for the standard's special schemes, such as `http`.
   static let specialQuery = query.adding("'")
   static let path = query.adding("?^`{}")
   static let userInfo = path.adding("/:;=@[\\]|")
   static let forbiddenInDomain = controls.adding(" #%/:<>?@[\\]^|")
 
-  /// A bitmap of the ASCII bytes: `low` covers 0 to 63, and `high` covers 64 to 127.
+  /// A bitmap of the ASCII bytes 0 to 63.
   private let low: UInt64
+  /// A bitmap of the ASCII bytes 64 to 127.
   private let high: UInt64
 
   func adding(_ members: String) -> URLByteSet {

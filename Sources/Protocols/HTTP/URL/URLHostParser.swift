@@ -2,7 +2,11 @@
 enum URLHostParser {
   /// Parses `host` and appends its serialization to `bytes`.
   ///
-  /// - Parameter host: the host as written. If it begins with `[`, it must end with `]`.
+  /// - Parameters:
+  ///   - host: the host as written. If it begins with `[`, it must end with `]`.
+  ///   - isSpecial: whether the URL is parsed like one with a special scheme, the standard's term for `http`, `ws` and
+  ///     a few others. The host of any other URL is not normalized.
+  ///   - dialect: `.standard` for the WHATWG rules, or `.request` for the more lenient rules of the HTTP client.
   static func append(
     _ host: ArraySlice<UInt8>, to bytes: inout [UInt8], isSpecial: Bool, dialect: URLDialect
   ) throws(URLParseError) {

@@ -1,6 +1,7 @@
-/// An error from parsing a URL. Its text is written to follow `"…" is not a valid URL: `, and quotes nothing that may
-/// be secret.
+/// An error from parsing a URL.
 package struct URLParseError: Error, Equatable, Sendable {
+  /// The reason, such as "it has no host". Callers append it to `"…" is not a valid URL: `. It quotes no part of the
+  /// URL that may be secret.
   package let text: String
   /// Whether the URL is well-formed except for the characters of its host.
   package private(set) var isInvalidHost = false

@@ -1,6 +1,10 @@
 /// The basic URL parser of the WHATWG URL Standard (section 4.4). It processes whole components instead of single code
 /// points, and serializes the URL while parsing it.
+///
+/// In the methods below, the parameter `text` is the whole input, and `head` is the part of it after the scheme and
+/// before the query or fragment.
 struct URLParser {
+  /// The serialized URL so far.
   private var bytes: [UInt8] = []
   private var layout = URLLayout()
   private let dialect: URLDialect
@@ -33,6 +37,8 @@ struct URLParser {
     byte == Octet.tab || byte == Octet.lineFeed || byte == Octet.carriageReturn
   }
 
+  /// Whether the rules for the standard's special schemes, such as `http`, apply: the URL must have a host, and a
+  /// backslash counts as a slash.
   private var isSpecial: Bool { layout.scheme != .other || dialect == .request }
 
   private func isSlash(_ byte: UInt8) -> Bool { byte == Octet.slash || byte == Octet.backslash && isSpecial }
@@ -48,7 +54,8 @@ struct URLParser {
       appendScheme(head[..<colon])
       head = head[(colon + 1)...]
     }
-    // `http:page` is relative to an `http` base.
+    // A reference is relative if it has no scheme, or the same special scheme as the base: `http:page` is relative to
+    // an `http` base.
     if let base, colon == nil || layout.scheme != .other && layout.scheme == base.layout.scheme {
       guard !Self.hasOpaquePath(base) || text.first == Octet.hash else {
         throw URLParseError(text: "its base has no path")
@@ -72,7 +79,7 @@ struct URLParser {
     bytes.append(Octet.colon)
   }
 
-  /// - Parameter text: the whole input, of which `head` is a slice.
+  /// Appends the authority, if any, and the path of an absolute URL.
   private mutating func appendAfterScheme(_ head: ArraySlice<UInt8>, in text: ArraySlice<UInt8>) throws(URLParseError) {
     if isSpecial || beginsWithAuthority(head) { return try appendAuthorityAndPath(head, in: text) }
     layout.hostStart = bytes.count
@@ -80,10 +87,12 @@ struct URLParser {
     layout.pathStart = bytes.count
     if head.first == Octet.slash { return appendSegments(head.dropFirst()) }
     URLByteSet.controls.encode(head, to: &bytes)
-    // Encode a trailing space, which would otherwise be stripped once the query or fragment is removed.
+    // This is an opaque path, as in `mailto:`. Encode a space at its end; otherwise, removing the query or fragment
+    // would leave the space at the end of the URL, where parsing it again would strip it.
     if bytes.last == Octet.space { PercentEncoding.append(bytes.removeLast(), to: &bytes) }
   }
 
+  /// Replaces the output with the scheme, authority and path that result from resolving `head` against `base`.
   private mutating func resolve(
     _ head: ArraySlice<UInt8>, against base: ParsedURL, in text: ArraySlice<UInt8>
   ) throws(URLParseError) {
@@ -93,7 +102,7 @@ struct URLParser {
       bytes += base.bytes[...layout.schemeEnd]
       return try appendAuthorityAndPath(head, in: text)
     }
-    // Omit the `/.` that `endPath` may have inserted into the base.
+    // A base without an authority may have `/.` before its path (see `endPath`). Omit it from the copy.
     if !layout.hasAuthority { layout.pathStart = layout.hostEnd }
     bytes += base.bytes[..<layout.pathStart]
     let path = base.pathBytes
