@@ -1,9 +1,12 @@
 package import XML
 
-/// A parsed HTML document: the DOM tree that a browser with scripting disabled would build. Any input parses.
+/// A parsed document tree. For HTML, it is the DOM tree that a browser with scripting disabled would build, and any
+/// input parses. XML documents, such as feeds, are represented by this type too.
 ///
 /// The nodes are stored in an arena: node 0 is the document, and IDs are not in document order. The depth of the tree
 /// is bounded only by the length of the input. There is no doctype node, and a `template` has its contents as children.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 package struct HTMLDocument: Sendable {
   package typealias Node = Int32
 
@@ -16,7 +19,7 @@ package struct HTMLDocument: Sendable {
   let openElement: Node?
   /// Whether the XML parser built this document.
   private var isXML = false
-  /// See `XMLTreeBuilder.rangesWithCDATA`.
+  /// The byte range in the XML source of each element that contains a CDATA section at any depth.
   private(set) var rangesWithCDATA: [Node: Range<Int>] = [:]
   /// The document's `xml:base` attributes. Nil in an HTML page, where `xml:base` has no meaning.
   private var xmlBases: XMLBases?
@@ -24,8 +27,8 @@ package struct HTMLDocument: Sendable {
   /// Parses a page with the HTML parser.
   ///
   /// - Parameters:
-  ///   - isXML: true for XHTML, where `<script/>` is an empty element. By HTML's rules, it would hide the rest of the
-  ///     page.
+  ///   - isXML: true for XHTML. The HTML parser then honors self-closing tags and CDATA sections. Otherwise `<script/>`
+  ///     would stay open and swallow the rest of the page.
   ///   - shouldStop: called at a few checkpoints with the partial tree, to which the rest of the page could only
   ///     append. If it returns true, parsing stops and the partial tree becomes the document.
   package init(
@@ -45,7 +48,8 @@ package struct HTMLDocument: Sendable {
     xmlBases = XMLBases(of: self)
   }
 
-  /// Parses HTML that is embedded in `node` of an XML document. It inherits the `xml:base` attributes of that node.
+  /// Parses HTML that is embedded in `node` of an XML document. The result inherits the `xml:base` values that apply to
+  /// that node.
   init(_ utf8: [UInt8], isXML: Bool = false, inside node: Node, of xml: HTMLDocument, work: inout Int) {
     self.init(utf8, isXML: isXML)
     xmlBases = xml.xmlBases?.inside(node, of: xml, work: &work)
@@ -112,7 +116,8 @@ package struct HTMLDocument: Sendable {
   /// Returns the `xml:base` values that apply to an element's URLs, outermost first.
   func bases(of element: Node, work: inout Int) -> [String] { xmlBases?.values(element, in: self, work: &work) ?? [] }
 
-  /// Parses the text of a feed element as HTML. Returns nil if the element does not contain embedded HTML.
+  /// Parses the text of a feed element as HTML. Returns nil if the text has neither tags nor character references, if
+  /// the element is a code element, or if `work` is exhausted.
   func embeddedHTML(in element: Node, work: inout Int) -> HTMLDocument? {
     guard isXML, let text = firstChild(of: element), text == lastChild(of: element),
       ![.code, .preformatted].contains(ElementRole(of: element, in: self))

@@ -19,6 +19,7 @@ package struct PageLinks: Sendable {
   package let base: String?
   /// The links in source order, including duplicates.
   package var links: [Link]
+  /// Whether the page has a `script` element.
   package let hasScript: Bool
   /// Whether the page has `<meta name=robots>` with `nofollow` or `none`.
   package let isNofollow: Bool

@@ -3,7 +3,8 @@
 /// URLs inside a `template` are skipped, because they often contain placeholders.
 package struct PageReferences: Sendable {
   package var links: PageLinks
-  /// The URLs of images, scripts, style sheets, media and other `link` elements, in the form of `Link.href`.
+  /// The URLs of images, scripts, style sheets, media and other `link` elements. They are unresolved, with character
+  /// references decoded and surrounding whitespace removed.
   package var assets: [String]
   /// Each `id`, and the `name` of each `a`, with character references decoded.
   package let ids: [String]
@@ -21,11 +22,12 @@ extension PageReferences {
 }
 
 private struct ReferenceCollector: TagCollector {
-  /// Link types whose URL names a host, a POST endpoint or a vocabulary, none of which has to respond to GET.
+  /// The `rel` values of `link` elements that are not assets. Their URL names a host, a POST endpoint or a vocabulary,
+  /// none of which has to respond to GET.
   private static let skippedRelations: [StaticString] = [
     "preconnect", "dns-prefetch", "pingback", "webmention", "hub", "edituri", "profile",
   ]
-  /// Link types that `LinkCollector` already collects as links.
+  /// The `rel` values of `link` elements that `LinkCollector` already collects as links.
   private static let followedRelations: [StaticString] = ["next", "prev"]
 
   private var links = LinkCollector()
@@ -50,6 +52,7 @@ private struct ReferenceCollector: TagCollector {
     links.startTag(name, tokenizer)
     addAssets(of: name, tokenizer)
     if name.equals("meta"), tokenizer.hasToken("refresh", in: "http-equiv") {
+      // A value without letters is only a delay, so the page reloads itself instead of redirecting.
       isForwarding = isForwarding || tokenizer.attribute("content")?.contains(where: \.isLetter) == true
     }
   }
@@ -84,8 +87,8 @@ private struct ReferenceCollector: TagCollector {
     return has("stylesheet") || !skippedRelations.contains(where: has) && !followedRelations.contains(where: has)
   }
 
-  /// Adds an asset unless its URL is only a fragment: scripts often insert the sprite that `<use href="#icon">` refers
-  /// to.
+  /// Adds an asset, unless its URL is only a fragment, as in `<use href="#icon">`. The target of such a fragment is
+  /// often an SVG sprite that a script inserts later, so it may be missing from the markup.
   private mutating func add(_ url: String?) {
     if let url, let first = url.utf8.first, first != UInt8(ascii: "#") { assets.append(url) }
   }

@@ -3,17 +3,20 @@
 /// This is a heuristic: such a page has little text, and either an empty mount point for the application or no usable
 /// content at all.
 package struct ScriptShell {
-  /// The maximum text (in bytes) and links of a shell: enough for a header and a footer around the application.
+  /// The maximum amount of text in a shell, in bytes: enough for a header and a footer around the application.
   private static let textLimit = 200
+  /// The maximum number of links in a shell.
   private static let linkLimit = 20
 
   private var tokenizer: Tokenizer
   /// The page's text so far, without whitespace.
   private var text: [UInt8] = []
   private var hasScript = false
+  /// Whether the page has an `img`, `video`, `audio` or `input` element, which is content even without text.
   private var hasMedia = false
   /// The number of open elements in the application's mount point, including the mount point itself; 0 outside it.
   private var mountDepth = 0
+  /// The length of `text` at the mount point's start tag.
   private var textBeforeMount = 0
   private var hasEmptyMount = false
 
@@ -70,6 +73,7 @@ package struct ScriptShell {
     id.equals("root") || id.equals("app") || id.equals("__next") || id.equals("__nuxt") || id.equals("___gatsby")
   }
 
+  /// Returns whether the text is empty or a short message that starts with "loading".
   private static func isPlaceholder(_ text: ArraySlice<UInt8>) -> Bool {
     text.isEmpty || text.count <= 24 && text.withUnsafeBufferPointer { $0.has(word: "loading", at: 0) }
   }

@@ -1,4 +1,5 @@
-/// A signal in an element's markup that the element is boilerplate rather than content. No rule is site-specific.
+/// A signal in an element's markup that the element is boilerplate (navigation, ads, dialogs and so on) rather than
+/// content. No rule is site-specific.
 enum Boilerplate: Hashable {
   /// The element's tag or ARIA role declares it to be boilerplate.
   case declared
@@ -15,8 +16,8 @@ enum Boilerplate: Hashable {
   /// The class or ID suggests a button, a byline or another small component.
   case widget
 
-  /// A word encoded with five bits per letter, so that a lookup needs no allocation. A longer word is identified by its
-  /// last twelve letters.
+  /// A word of a class, ID or role, encoded with five bits per letter so that a lookup needs no allocation. A word too
+  /// long for 64 bits is identified by its last twelve letters.
   typealias Word = UInt64
 
   private static let dialogs = words("dialog lightbox modal popup")
@@ -34,10 +35,10 @@ enum Boilerplate: Hashable {
     """)
   private static let roles = words(
     "alertdialog banner complementary contentinfo dialog listbox menu menubar navigation search toolbar tooltip")
-  /// Words for notes, which are content although manuals put them in `aside` or `footer`.
+  /// Words that mark footnotes and admonitions. These are content, although manuals put them in `aside` or `footer`.
   private static let notes = words(
     "admonition callout caution danger endnotes footnote footnotes note notes sidenote tip topic warning")
-  /// Words for collapsible panels, whose buttons are questions or captions and whose hidden parts are content.
+  /// Words that mark collapsible panels. Their buttons (questions or captions) and their hidden parts are content.
   private static let panels = words("accordion answer collapsible faq pane tabpanel")
   private static let names = regions.union(widgets)
 
@@ -47,7 +48,8 @@ enum Boilerplate: Hashable {
   /// it.
   var isSmall: Bool { self == .hidden || self == .widget || self == .control }
 
-  /// Returns whether the ID names the same region as the class. A class may be only for styling, but an ID is not.
+  /// Returns whether this is a `region` signal from the element's class, and the element's ID has the same word. A
+  /// class may be there only for styling, so a matching ID is stronger evidence.
   func isConfirmed(byIDOf element: Node, in document: HTMLDocument) -> Bool {
     guard case .region(let word) = self, document.attribute(.class, of: element) != nil,
       let id = document.attribute(.id, of: element)
@@ -55,6 +57,7 @@ enum Boilerplate: Hashable {
     return id.allSatisfy(\.isLetter) && Self.first(of: [word], in: id) != nil
   }
 
+  /// Classifies an element. Returns nil if nothing in its markup suggests boilerplate.
   init?(_ element: PageOutline.Element, parent: PageOutline.Element, in document: borrowing HTMLDocument) {
     let markup = Attributes(of: element.node, in: document)
     let name = markup.classes ?? (Self.isNamed(element, by: markup.id, in: document) ? markup.id : [])
@@ -89,8 +92,10 @@ enum Boilerplate: Hashable {
     }
   }
 
-  /// Returns whether `id` describes the element. A multi-word ID on an element that starts with a heading does not: it
-  /// is generated from the heading's text, which may be about cookies or dates.
+  /// Returns whether `id` may be used as evidence of what a `div` or a list is.
+  ///
+  /// A multi-word ID on an element that starts with a heading may not, because such IDs are generated from the
+  /// heading's text. For example, `cookie-objects` is a section about cookies and not a cookie banner.
   private static func isNamed(_ element: PageOutline.Element, by id: ArraySlice<UInt8>, in document: HTMLDocument)
     -> Bool
   {
@@ -99,13 +104,14 @@ enum Boilerplate: Hashable {
       || document.firstElement(in: element.node).map { Tag(document.name(of: $0)).isHeading } != true
   }
 
+  /// Returns whether the element's tag declares it to be boilerplate.
   private static func isDeclared(_ element: PageOutline.Element, parent: PageOutline.Element, in document: HTMLDocument)
     -> Bool
   {
     switch element.tag {
     case .nav, .dialog: true
     case .aside: element.stats.codeBlocks == 0
-    // A quotation's footer names its source.
+    // A `footer` in a block quote is content, because it names the source of the quotation.
     case .footer: parent.role != .quote
     case .a: element.stats.text <= 4 && isPermalink(element.node, in: document)
     default: false
@@ -131,6 +137,7 @@ enum Boilerplate: Hashable {
     Set(text.utf8.split(whereSeparator: \.isSpace).map { $0.reduce(0, appending) })
   }
 
+  /// Appends an ASCII letter to a word. The low five bits identify the letter regardless of its case.
   private static func appending(_ word: Word, _ letter: UInt8) -> Word { word &<< 5 | Word(letter & 0x1F) }
 
   /// Returns the first word of `name` that is in `words`. Splits `main-nav`, `main_nav` and `mainNav` alike, and skips

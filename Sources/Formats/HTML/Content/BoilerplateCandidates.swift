@@ -1,7 +1,8 @@
-/// The elements of a page's main landmark that look like boilerplate, and the rules for removing them.
+/// The suspects in a page's main landmark (its `main` element, or else the whole page), and the rules for removing
+/// them. A suspect is an element that has a `Boilerplate` signal.
 ///
-/// A signal is ignored on a page where it would remove much of the text: on a restaurant's site, the menu is the
-/// content.
+/// A signal is ignored on a page where it would remove much of the text. For example, on a restaurant's site the
+/// elements with the class `menu` are the content. "Prose" is text in blocks of at least a sentence or two.
 struct BoilerplateCandidates {
   /// The maximum fractions of the landmark's text that one signal may remove.
   private enum Threshold {
@@ -9,14 +10,15 @@ struct BoilerplateCandidates {
     static let widgets = 0.3
   }
 
-  /// The maximum amount of prose in a widget, in bytes. A signal may also always remove this much text that is not
-  /// prose.
+  /// A size in bytes with two uses. An element with more prose than this is not a small component such as a widget. And
+  /// this much text may be removed regardless of `Threshold`, if none of it is prose.
   private static let smallText = 300
 
   /// The boilerplate signal of each element, by outline index.
   private var signals: [Boilerplate?]
   /// The landmark's statistics before any suspect was removed.
   private let total: PageOutline.ContentStatistics
+  /// The signals that would remove too much of this page.
   private var ignored: Set<Boilerplate> = []
 
   init(_ signals: [Boilerplate?], in outline: PageOutline, root: Int) {
@@ -39,8 +41,12 @@ struct BoilerplateCandidates {
   /// Returns the outline indexes of the outermost suspects.
   func all(in outline: PageOutline, root: Int) -> [Int] { find(in: outline, root: root) { _ in false } }
 
-  /// Returns the outermost suspects, except those within the main text whose only signal is a class or an ID. Other
-  /// elements of the same class are kept with them, since the first date in a list of events precedes all of its text.
+  /// Returns the outline indexes of the outermost suspects that should stay removed, now that the main text has been
+  /// located.
+  ///
+  /// A suspect within the main text is kept if its class or ID is the only evidence. Other suspects with the same class
+  /// are then kept too. For example, in a list of events the first date precedes the main text, but it is content like
+  /// the other dates.
   func confirmed(in outline: PageOutline, root: Int, text: TextExtent) -> [Int] {
     var classes: Set<ArraySlice<UInt8>> = []
     func name(_ index: Int) -> ArraySlice<UInt8>? { outline.document.attribute(.class, of: outline[index].node) }
@@ -66,12 +72,13 @@ struct BoilerplateCandidates {
   private func isInteractive(_ index: Int, in outline: PageOutline) -> Bool {
     let element = outline[index]
     let own = outline[index].stats
-    // In a linked card, everything is the text of a link.
+    // Inside a link, such as a clickable card, all text is link text, so only the controls are evidence.
     guard !outline[element.parent].isInLink else { return own.isMostlyControls }
     guard own.text > 0 else { return own.pictures == 0 }
     return own.isMostlyLinksOrControls || element.hasTextField && own.prose <= Self.smallText
   }
 
+  /// Returns the outline indexes of the outermost removable suspects for which `isKept` returns false.
   private func find(in outline: PageOutline, root: Int, keeping isKept: (Int) -> Bool) -> [Int] {
     var found = [Int]()
     var tableEnd = 0
@@ -96,7 +103,8 @@ struct BoilerplateCandidates {
       !isTooMuchToRemove(own.plainText, prose: own.prose, fraction: Threshold.region)
     else { return false }
     if signal.isSmall, own.prose > Self.smallText { return false }
-    // A date or an author may be a table's data, or part of a sentence.
+    // A visible suspect in a data table or in a sentence is kept, because a date or an author's name is content there.
+    // Up to 3 bytes of surrounding text count as a separator rather than a sentence.
     let isInSentence = !element.role.isBlock && max(outline[element.parent].ownText, outline[element.block].ownText) > 3
     return signal == .hidden || !isInTable && !isInSentence
   }

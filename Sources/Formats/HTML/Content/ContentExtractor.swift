@@ -1,15 +1,21 @@
-/// Narrows a page to its main content: first by its landmarks and other semantic markup, then by heuristics.
+/// Narrows a page to its main content: first by its ARIA landmarks (such as `main` and `nav`) and other semantic
+/// markup, then by heuristics.
 ///
 /// Losing content is worse than keeping boilerplate. So a heuristic never removes code or the title, and a heuristic is
-/// disabled for a page if it would remove much of that page.
+/// disabled for a page if it would remove much of that page. "Prose" is text in blocks of at least a sentence or two.
 struct ContentExtractor {
-  /// Thresholds, as fractions of the text that remains when the rule is applied.
+  /// Thresholds, as fractions. Unless stated otherwise, they are fractions of the text that remains when the rule is
+  /// applied.
   private enum Threshold {
-    /// The minimum fraction in `main`. A smaller one is an application shell or was closed too early.
+    /// The minimum fraction that a `main` element must hold. One with less text is either filled by scripts or was
+    /// closed too early.
     static let main = 0.1
+    /// The minimum fraction that an article must hold to become the content's root.
     static let article = 0.5
-    /// The maximum fraction in an article's sibling paragraphs and articles, above which they count as content too.
+    /// The maximum fraction in the paragraphs and articles that are siblings of that article. Above it, they count as
+    /// content too, so the article does not become the root.
     static let peers = 0.25
+    /// The maximum fraction in all link blocks together. Above it, the links are the content and none is removed.
     static let linkBlocks = 0.2
     /// The fraction of a block's text that must be in links for it to count as a link block.
     static let linkDensity = 0.6
@@ -17,7 +23,7 @@ struct ContentExtractor {
     static let column = 0.9
   }
 
-  /// A key for grouping siblings. Siblings with the same tag and classes are parts of the same text.
+  /// A key for grouping siblings. Siblings with the same tag and classes are assumed to be sections of one text.
   private struct SiblingKey: Hashable {
     let parent: Int
     let tag: Tag
@@ -49,7 +55,8 @@ struct ContentExtractor {
       let element = outline[index]
       guard element.role != .preformatted, element.role != .code else { return false }
       signals[index] = Boilerplate(element, parent: outline[element.parent], in: document)
-      // An unclosed `nav` contains the rest of the page.
+      // An element that holds all of the text is kept. It is probably an unclosed `nav` that encloses the rest of the
+      // page.
       guard signals[index] == .declared, element.stats.plainText < total || total == 0 else { return true }
       declared.append(index)
       return false
@@ -87,8 +94,8 @@ struct ContentExtractor {
     return largest
   }
 
-  /// Returns the last `h1` before the main landmark if the page's `title` begins with its text. Otherwise such an `h1`
-  /// is often the site's name.
+  /// Returns the outline index of the last `h1` before the main landmark, but only if the page's `title` begins with
+  /// the text of that `h1`. An `h1` that fails this test is often the site's name.
   private func titleBeforeMain() -> Int? {
     guard let heading = (0..<root).last(where: { outline[$0].tag == .h1 && outline[$0].end <= root }),
       let title = (0..<Node(document.nodeCount)).first(where: { document.name(of: $0) == Tag.title.name })
@@ -132,7 +139,7 @@ struct ContentExtractor {
     guard stats.prose > Self.minColumnProse else { return }
     var parent = root
     var others = [Int]()
-    // Without an `h1`, any text before the prose may be its title.
+    // On a page without an `h1`, the text before the content column may be its title, so that text is kept.
     let hasTitle = title != nil || stats.titles > 0
     while outline[parent].ownText == 0, case let children = outline.children(of: parent),
       let column = children.first(where: { Double(outline[$0].stats.prose) >= Threshold.column * Double(stats.prose) }),
@@ -152,6 +159,7 @@ struct ContentExtractor {
     return element.tag == .h1 || element.isLayout && siblingKey(of: element) != siblingKey(of: column)
   }
 
+  /// Removes the blocks that consist mostly of links, such as unmarked navigation menus.
   private mutating func removeLinkBlocks() {
     var found: [Int] = []
     // A block of links is content if it is next to a paragraph, or is one of the text's sections, such as "See also".

@@ -1,13 +1,15 @@
 /// The parts of a page that change detection compares with an earlier version. Each is computed in linear time.
 extension HTMLDocument {
-  /// The visible text without the page's footers, where sites put the time of each response.
+  /// The visible text without the page's footers. Sites often put the rendering time there, which would make every
+  /// response look changed.
   ///
   /// A footer inside an `article` belongs to the article and may contain a price, so it is kept. Only its `time`
-  /// elements are omitted, because they often show a relative time.
+  /// elements are omitted, because they often show a relative time such as "2 hours ago".
   package var watchedText: [UInt8] {
     let time = nameID("time")
     var articles = 0
     var footers = 0
+    // The work budget is unlimited, because a single pass over the page takes linear time.
     var work = Int.max
     let text = ElementText(self).text(of: 0, work: &work) { node, visit in
       let change = visit == .start ? 1 : -1
@@ -36,8 +38,9 @@ extension HTMLDocument {
     return scripts
   }
 
-  /// The texts that identify the page: its `title`, its first `h1`, and the first `h1` inside `main`, since the page's
-  /// first `h1` may be the site's logo. None of them includes a sidebar.
+  /// The three texts that identify the page, each nil if its element is missing: the `title`, the first `h1`, and the
+  /// first `h1` inside `main`. The last is needed because the page's first `h1` may be the site's logo. Unlike the full
+  /// text, they normally stay the same when only a sidebar changes.
   package var headings: [[UInt8]?] {
     let main = first(.main, in: 0)
     return [first(.title, in: 0), first(.h1, in: 0), main.flatMap { first(.h1, in: $0) }].map { element in

@@ -1,6 +1,9 @@
 /// The main content of a page, without navigation and other boilerplate.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 package struct MainContent {
-  /// The amount of text, in bytes, that a result without a heading must exceed, unless the page has no other prose.
+  /// The amount of text, in bytes, that a doubtful result must exceed to be accepted. A result is doubtful if it has no
+  /// heading and leaves out some of the page's prose.
   private static let minText = 100
 
   private let document: HTMLDocument
@@ -8,8 +11,8 @@ package struct MainContent {
   /// Whether each node is omitted from the output, indexed by node ID.
   private var omitted: [Bool]?
 
-  /// Extracts the main content with heuristics, falling back to the landmarks alone and then to the whole page. Returns
-  /// nil if the `work` budget is exhausted.
+  /// Extracts the main content with heuristics. If that leaves too little text, it falls back to using only the ARIA
+  /// landmarks (such as `main` and `nav`), and then to the whole page. Returns nil if the `work` budget is exhausted.
   package init?(of source: HTMLDocument, work: inout Int) {
     Self.charge(for: source, work: &work)
     guard work >= 0 else { return nil }
@@ -45,9 +48,11 @@ package struct MainContent {
     return work >= 0 ? text : nil
   }
 
-  /// Charges the cost of extraction to `work`. Extraction reads each node and attribute a few times. That is linear in
-  /// the page size, except for the parser's clones of an unclosed formatting element, which each have all its
-  /// attributes.
+  /// Charges the cost of extraction to `work`.
+  ///
+  /// Extraction reads each node and attribute a few times, which is linear in the page size with one exception. The
+  /// parser clones an unclosed formatting element, such as `b`, into each later block, and every clone has all of its
+  /// attributes. So the attributes of formatting elements are charged separately.
   private static func charge(for document: HTMLDocument, work: inout Int) {
     work -= document.nodeCount
     for node in 0..<Node(document.nodeCount) where work >= 0 && Tag(document.name(of: node)).isFormatting {

@@ -10,7 +10,8 @@ struct PageOutline {
     /// The text outside links, in blocks that have at least `minProse` bytes of it (a sentence or two).
     var prose = 0
     var links = 0
-    /// The number of blocks with more than a separator between their links, as in a sentence or a signature.
+    /// The number of blocks that have links and more other text than separators would account for. Such a block is a
+    /// sentence or a function signature rather than a menu.
     var sentences = 0
     /// The number of code blocks and formulas.
     var codeBlocks = 0
@@ -22,11 +23,14 @@ struct PageOutline {
     /// The number of images outside links and controls.
     var pictures = 0
 
+    /// The amount of text outside links.
     var plainText: Int { text - linkText }
     var isMostlyControls: Bool { 2 * controlText > text }
     var isMostlyLinksOrControls: Bool { 2 * (linkText + controlText) > text }
 
     /// Returns whether the element contains code or the only `h1`, which no heuristic may remove.
+    ///
+    /// - Parameter total: the statistics of all the content, which includes this element.
     func isProtected(in total: Self) -> Bool { codeBlocks > 0 || titles > 0 && total.titles == 1 }
 
     fileprivate static func += (sum: inout Self, part: Self) {
@@ -61,17 +65,19 @@ struct PageOutline {
     /// Whether the element is a button or a label.
     var isControl = false
     var isDataTable = false
-    /// Whether the element contains an input for a message, an address or a password. A form that shows a price has
-    /// none.
+    /// Whether the element is or contains a field for free text, such as a message, an email address or a password.
+    /// This distinguishes a comment or login form, which is boilerplate, from a form that shows a price.
     var hasTextField = false
     var isRemoved = false
     /// The statistics as of the last call to `measure`.
     var stats = ContentStatistics()
-    /// The amount of text outside links and the number of links, excluding those in nested blocks.
+    /// The amount of text outside links, excluding the text of nested blocks.
     fileprivate(set) var inlineText = 0
+    /// The number of links, excluding those in nested blocks.
     fileprivate var inlineLinks = 0
   }
 
+  /// The minimum amount of text outside links, in bytes, for a block to count as prose.
   static let minProse = 80
 
   let document: HTMLDocument
@@ -138,7 +144,8 @@ struct PageOutline {
     if !indexes.isEmpty { measure(root) }
   }
 
-  /// Undoes `remove` inside `root`, and removes other elements instead.
+  /// Restores those elements of `restored` that are inside `root`, removes the elements of `indexes`, and recomputes
+  /// the statistics.
   mutating func remove(_ indexes: [Int], insteadOf restored: [Int], from root: Int) {
     let restored = restored.filter((root..<elements[root].end).contains)
     guard indexes != restored else { return }
@@ -152,6 +159,7 @@ struct PageOutline {
     return type.equals("text") || type.equals("email") || type.equals("password") || type.equals("search")
   }
 
+  /// Recomputes the statistics of `root` and its descendants, from the leaves up.
   private mutating func measure(_ root: Int) {
     let range = root..<elements[root].end
     for index in range {
@@ -199,8 +207,8 @@ extension PageOutline.Element {
 }
 
 extension ArraySlice<UInt8> {
-  /// The number of bytes that are not whitespace. The two bytes of U+00A0 are skipped wherever they occur, which still
-  /// leaves at least one byte of any other character.
+  /// The number of bytes that are not whitespace. 0xC2 and 0xA0, the UTF-8 bytes of the no-break space, are skipped
+  /// even as parts of other characters. Every other character still has at least one byte that is counted.
   fileprivate var visibleCount: Int {
     withUnsafeBufferPointer { $0.reduce(0) { $0 &+ ($1 > 0x20 && $1 != 0xC2 && $1 != 0xA0 ? 1 : 0) } }
   }

@@ -1,8 +1,9 @@
-/// Finds the text that a click reveals, and the labels that reveal it: accordions, tabs and `details`.
+/// Finds collapsible panels (accordions, tabs and `details`) and their labels, which a user clicks to reveal them.
 ///
-/// Their structure shows that they are content, although they are hidden, are buttons, or are named like a widget.
+/// Panels and labels look like boilerplate, because they are hidden, are buttons, or have the class of a widget. Their
+/// structure shows that they are content, so this type clears their `Boilerplate` signals.
 struct Panels {
-  /// The maximum size of a marker after a heading, such as a `+` or an arrow.
+  /// The maximum size, in bytes, of a text that is only an expansion marker after a heading, such as a `+` or an arrow.
   private static let markerBytes = 3
 
   private let outline: PageOutline
@@ -10,11 +11,11 @@ struct Panels {
   private var signals: [Boilerplate?]
   /// The elements that contain a panel or its label.
   private var wrappers: Set<Int> = []
-  /// The outline indexes of labels, keyed by the ID of the element they control. A "Show less" control that follows its
-  /// text is not a label.
+  /// The outline indexes of the labels seen so far, keyed by the ID in their `aria-controls`. A label must precede its
+  /// panel, so a "Show less" button after the text is never paired with it.
   private var labels: [ArraySlice<UInt8>: Int] = [:]
-  /// The end index of the latest label. Nested labels are ignored, so that clearing their descendants takes linear
-  /// time.
+  /// The outline index after the latest label's last descendant. Labels nested in that label are ignored, so that
+  /// clearing the signals of labels' descendants takes linear time.
   private var labelEnd = 0
   /// The latest heading, and the index at which its panel could begin. Nil once visible text has followed the heading.
   private var section: (heading: Int, start: Int)?
@@ -74,7 +75,8 @@ struct Panels {
       if element.ownText > Self.markerBytes { section = nil }
       return nil
     }
-    // A container such as `div` holds the whole panel, whereas a paragraph may be one of several.
+    // A container such as `div` holds the whole panel, so the section ends with it. A paragraph may be one of several,
+    // so the heading also applies to the next hidden block.
     section = element.role == .division ? nil : (heading, element.end)
     return outline[element.parent].ownText > Self.markerBytes || isStatus(element) ? nil : heading
   }
@@ -99,6 +101,7 @@ struct Panels {
     return (isReference || !own.isMostlyLinksOrControls) && !outline[index].hasTextField
   }
 
+  /// Clears the element's signal if it is `hidden`, `widget` or `control`, and the `widget` signals of its ancestors.
   private mutating func clear(_ index: Int) {
     if signals[index]?.isSmall == true { signals[index] = nil }
     var wrapper = outline[index].parent

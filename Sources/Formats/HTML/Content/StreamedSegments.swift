@@ -1,8 +1,10 @@
-/// Completes a page that React has streamed, as its inline scripts would.
+/// Completes a page from React's streaming server-side rendering, as its inline scripts would in a browser.
 ///
-/// For a part that is not ready, the server writes `<template id="B:0">`, a fallback such as "Loading…", and the
-/// comment `/$`. The part follows later in the same response, in a hidden element with the id `S:0`. A placeholder
-/// without a fallback has the id `P:0`.
+/// For a segment of the page that is not ready, the server writes a placeholder, `<template id="B:0">`, then a fallback
+/// such as "Loading…", and then the comment `/$`. The segment follows later in the same response, in a hidden element
+/// with the ID `S:0`. A placeholder without a fallback has the ID `P:0`.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 enum StreamedSegments {
   /// Returns the document with each segment moved to its placeholder. The result is incomplete if `work` becomes
   /// negative.
@@ -10,7 +12,7 @@ enum StreamedSegments {
     let pairs = pairs(in: document)
     guard !pairs.isEmpty else { return document }
     return document.edited { tree in
-      // A placeholder without a parent was part of a fallback.
+      // A placeholder without a parent was part of a fallback that has already been detached, so it is skipped.
       for (placeholder, segment) in pairs where work >= 0 && tree[placeholder].parent >= 0 {
         for node in fallback(after: placeholder, in: tree, work: &work) { tree.detach(node) }
         tree.detach(segment)
@@ -53,12 +55,13 @@ enum StreamedSegments {
     return placeholder[..<letter] + [UInt8(ascii: "S")] + placeholder[(letter + 1)...]
   }
 
+  /// Returns the index of the letter before the last colon, such as the `B` in `B:0`.
   private static func letterIndex(in id: ArraySlice<UInt8>) -> Int? {
     id.lastIndex(of: UInt8(ascii: ":")).flatMap { $0 > id.startIndex ? $0 - 1 : nil }
   }
 
-  /// Returns the siblings up to the comment that ends the Suspense boundary, or none if that comment is missing.
-  /// Boundaries may be nested.
+  /// Returns the nodes of a placeholder's fallback: its siblings up to the comment that ends the Suspense boundary, or
+  /// none if that comment is missing. Boundaries may be nested.
   private static func fallback(after placeholder: Node, in tree: NodeArena, work: inout Int) -> [Node] {
     guard let id = tree.attribute(.id, of: placeholder), let letter = letterIndex(in: id), "B" ~= id[letter] else {
       return []

@@ -1,6 +1,9 @@
-/// Moves the name of each tab into its panel, as a bold first paragraph.
+/// Moves the name of each tab of a tabbed interface into its panel, as a bold first paragraph.
 ///
-/// A page lists all names before the first panel. In that order, a reader could not tell which text belongs to which.
+/// A page lists all tab names before the first panel. In that order, a reader of the extracted text could not tell
+/// which panel belongs to which tab.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 struct TabNames {
   /// The maximum number of wrapper elements between a tab list and its panels.
   private static let maxWrappers = 2
@@ -8,11 +11,13 @@ struct TabNames {
   private let document: HTMLDocument
   /// The panel of each tab. A panel always follows its tab, so no move can make a node its own ancestor.
   private var panels: [Node: Node] = [:]
-  /// The tabs seen so far, keyed by their panel's ID and by their own ID.
+  /// The tabs seen so far, keyed by their panel's ID.
   private var tabsByPanelID: [ArraySlice<UInt8>: Node] = [:]
+  /// The tabs seen so far, keyed by their own ID.
   private var tabsByID: [ArraySlice<UInt8>: Node] = [:]
   /// The tabs of the latest `tablist`.
   private var listed: [Node] = []
+  /// The latest `tablist` element.
   private var list: Node?
 
   /// Returns the document with the tab names moved. A tab is moved only if its panel is below the same root. The result
@@ -28,7 +33,7 @@ struct TabNames {
     }
     guard !panels.isEmpty else { return document }
     return document.edited { tree in
-      // A script fills an empty panel when its tab is clicked.
+      // An empty panel has no text to label: a script fills it only when its tab is clicked.
       for (tab, panel) in panels where tree[panel].firstChild >= 0 {
         let paragraph = tree.makeElement(Tag.p.name, attributes: 0..<0)
         let name = tree.makeElement(Tag.strong.name, attributes: 0..<0)
@@ -49,7 +54,7 @@ struct TabNames {
     }
   }
 
-  /// - Returns: whether to visit the element's children.
+  /// Records the element if it is a tab, a tab list or a panel. Returns whether to visit its children.
   private mutating func start(_ element: Node, root: Node, work: inout Int) -> Bool {
     guard document.name(of: element) != .label else {
       pair(label: element, root: root, work: &work)
@@ -57,7 +62,7 @@ struct TabNames {
     }
     let role = document.attribute(.role, of: element)
     if role?.equals("tab") == true {
-      // If several tabs share a panel, it has the text of the selected one.
+      // If several tabs share one panel, the panel contains the text of the selected tab, so that tab takes precedence.
       if let id = document.attribute(.ariaControls, of: element),
         tabsByPanelID[id] == nil || document.has(.ariaSelected, "true", element)
       {

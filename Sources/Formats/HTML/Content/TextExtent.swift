@@ -3,9 +3,11 @@ struct TextExtent {
   /// The minimum size of a line of text, in bytes. A shorter block is more often a label than a statement.
   private static let minLineBytes = 20
 
-  /// The range from the first to the last block of prose.
+  /// The range from the first to the last block of prose, which is a code block or a block with at least a sentence or
+  /// two.
   private var prose: Range<Int>?
-  /// Like `prose`, but also covering shorter blocks, tables, and any heading after the first of them.
+  /// Like `prose`, but also covering data tables and shorter blocks of at least `minLineBytes`. A heading is covered
+  /// only if such a block precedes it.
   private var lines: Range<Int>?
   /// The range of all text. It is used only if `lines` is nil, as in a table of contents.
   private var words: Range<Int>?
@@ -26,8 +28,8 @@ struct TextExtent {
 
   /// Returns whether the element at `index` is within the main text.
   ///
-  /// - Parameter proseOnly: whether only prose counts, so that a closing line does not turn the comments before it into
-  ///   content.
+  /// - Parameter proseOnly: whether to use the range of the prose, if there is any. Otherwise a short line at the
+  ///   bottom of the page would extend the main text over the reader comments above that line.
   func surrounds(_ index: Int, proseOnly: Bool) -> Bool {
     ((proseOnly ? prose : nil) ?? lines ?? words)?.contains(index) ?? true
   }

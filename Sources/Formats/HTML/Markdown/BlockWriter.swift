@@ -1,5 +1,7 @@
 /// Writes Markdown blocks inside their container blocks (block quotes and list items). Empty containers are not
 /// written.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 struct BlockWriter {
   enum Container: Equatable {
     case quote
@@ -7,8 +9,10 @@ struct BlockWriter {
     case item(list: Node, number: Int?)
   }
 
+  /// The kind of a block. A `rule` is a thematic break (`---`).
   enum Kind { case paragraph, rule, other }
 
+  /// An open container.
   private struct Level {
     let container: Container
     /// The last character of a list item's marker. A different delimiter starts a new list.
@@ -18,8 +22,8 @@ struct BlockWriter {
     var hasBlankLine = false
   }
 
-  /// The maximum container depth, which bounds the indentation. Parsers drop deeper content: markdown-it does so after
-  /// 20 levels, and a list item takes two.
+  /// The maximum container depth, which bounds the indentation. Markdown parsers drop content that is nested too
+  /// deeply: markdown-it allows 20 levels and counts two for each list item.
   private static let depthLimit = 8
 
   private var output: [UInt8] = []
@@ -31,6 +35,7 @@ struct BlockWriter {
   /// The outermost container that has ended since the last block.
   private var ended: Level?
   private var lastKind: Kind?
+  /// The length of `output` before the last thematic break.
   private var endBeforeRule = 0
 
   /// The output, without its final line feed and without a trailing thematic break.
@@ -53,7 +58,8 @@ struct BlockWriter {
   }
 
   mutating func writeRule(work: inout Int) {
-    // After a bullet, the dashes would turn the whole line into a thematic break.
+    // A rule is skipped at the start of the output, after another rule, and as the first block of a container. After a
+    // bullet (`- ---`), its dashes would turn the whole line into a thematic break, and the item would be lost.
     guard started == levels.count, lastKind != nil, lastKind != .rule else { return }
     endBeforeRule = output.count
     write(Array("---".utf8), as: .rule, work: &work)

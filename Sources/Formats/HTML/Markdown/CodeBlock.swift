@@ -1,14 +1,19 @@
 /// A fenced code block: the text of a preformatted element and the language given to its syntax highlighter.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 package struct CodeBlock {
   private static let languagePrefixes = ["language-", "lang-", "highlight-source-", "highlight-"].map { Array($0.utf8) }
+  /// The values that highlighters use in place of a language when there is none.
   private static let unnamedLanguages = ["default", "none"].map { ArraySlice($0.utf8) }
+  /// The classes that highlighters give to the line number gutter.
   private static let gutters = ["gutter", "line-number", "lineno", "linenos", "linenumber", "ln", "lnt"].map {
     ArraySlice($0.utf8)
   }
-  /// The number of ancestors to search. Highlighters put the language on `pre`, on its `code`, or on one of two
-  /// wrappers.
+  /// The maximum number of ancestors to search. Highlighters put the language on `pre`, on its `code`, or on one of two
+  /// wrapper elements.
   private static let wrappers = 2
-  /// Many blocks can share a wrapper, so only the start of its attributes is read.
+  /// The maximum number of attributes, and of bytes per value, that are read from an element. Many code blocks can
+  /// share one wrapper, so reading all its attributes for each of them could take quadratic time.
   private static let attributeLimit = (count: 16, bytes: 200)
 
   /// The code, without leading and trailing blank lines.
@@ -28,7 +33,8 @@ package struct CodeBlock {
       if role == .lineBreak && visit == .start || role.isBlock && text.last ?? 0x0A != 0x0A { text.append(0x0A) }
       return role != .text
     }
-    // A carriage return would end the line without the prefix of its container.
+    // Carriage returns become spaces. A Markdown parser would start a new line at one, and that line would lack the
+    // prefix of the enclosing block quote or list item.
     for index in text.indices where text[index] == 0x0D { text[index] = 0x20 }
     let first = text.firstIndex { !$0.isSpace } ?? 0
     let last = text.lastIndex { !$0.isSpace }

@@ -1,13 +1,15 @@
-/// Chooses the delimiters for each span of an `InlineText`.
+/// Chooses the Markdown delimiters for each span of an `InlineText`. A span is a pair of marks: a start and an end.
 ///
 /// Whether `*`, `_` and `~` are delimiters or text depends on the adjacent characters (the flanking rules of
 /// CommonMark, section 6.2). They are used only where every version of those rules reads them as delimiters.
 struct Delimiters {
   enum Form {
+    /// The default delimiters, such as `*` for emphasis, `**` for strong emphasis and `~~` for strikethrough.
     case usual
-    /// Underscores for emphasis, whose asterisks would merge with those of strong emphasis. A `del` element for
-    /// strikethrough, which cannot be omitted because an old price would then look current.
+    /// `_` for emphasis, where its `*` would merge with the `**` of strong emphasis. `<del>` for strikethrough, where
+    /// `~~` would be read as text. Strikethrough is never omitted, because an old price would then look current.
     case alternative
+    /// No delimiters: the text is written without the style.
     case omitted
   }
 
@@ -40,7 +42,8 @@ struct Delimiters {
 
   /// Omits code span delimiters that would turn a paragraph into a link reference definition, as in ``[`a]: b`](url)``.
   private mutating func omitAmbiguousCode() {
-    // The cosmetic delimiters before the link may be omitted.
+    // A definition must start with `[`. Emphasis marks before the link are skipped, because their delimiters may be
+    // omitted.
     guard let link = line.marks.firstIndex(where: { !$0.style.isCosmetic }), line.marks[link].style.isLink,
       line.marks[link].offset == 0
     else { return }
@@ -53,8 +56,8 @@ struct Delimiters {
     }
   }
 
-  /// Returns whether another span ends where this one starts. Its closing delimiter may use the same character, and any
-  /// opening delimiters between the two may be omitted.
+  /// Returns whether another span ends at the offset of the start mark at `index`. The two delimiters could then merge
+  /// into one run, because they may use the same character and any opening delimiters between them may be omitted.
   private func followsEnd(_ index: Int) -> Bool {
     line.marks[..<index].reversed().lazy.prefix {
       $0.style.followsFlankingRules && $0.offset == line.marks[index].offset
@@ -64,7 +67,9 @@ struct Delimiters {
 
   /// Returns whether a parser would read the mark at `index` as a delimiter.
   ///
-  /// - Parameter allowsWord: whether the delimiter works inside a word, which an underscore does not.
+  /// - Parameters:
+  ///   - inward: the direction toward the span's content: 1 for a start mark, -1 for an end mark.
+  ///   - allowsWord: whether the delimiter works inside a word, which an underscore does not.
   private func isDelimiter(_ index: Int, inward: Int, _ allowsWord: Bool) -> Bool {
     let inner = neighbor(of: index, step: inward)
     let outer = neighbor(of: index, step: -inward)

@@ -1,10 +1,11 @@
-/// The role of a node in the structure of a text.
+/// The role of an HTML node in the structure of a text, such as paragraph, link or table cell. This is not the ARIA
+/// role.
 enum ElementRole: UInt8 {
   case text
   /// A node with no visible text.
   case hidden
   case inline, strong, emphasis, strikethrough, superscript, `subscript`, code, link, image, math, lineBreak
-  /// An inline element with its own box, which separates words.
+  /// An inline element with its own box, which separates words: a form control or a MathML token.
   case control
   /// A block with no semantics of its own, such as `div`.
   case division
@@ -44,5 +45,6 @@ enum ElementRole: UInt8 {
     }
   }
 
+  /// Whether the role is block-level. This relies on the order of the cases: `division` and all later ones are blocks.
   var isBlock: Bool { rawValue >= Self.division.rawValue }
 }

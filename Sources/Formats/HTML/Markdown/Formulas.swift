@@ -30,7 +30,7 @@ struct TeXScanner {
     while index < text.count {
       if !isEnvironment {
         if text.has("(" ~= opening ? ")" : "]", at: index + 1) { return index + 2 }
-        // A second `\(` takes the closing delimiter, so the first one is plain text, as in `C:\(x86)`.
+        // The closing `\)` would belong to this second `\(`, so the first `\(` is plain text, as in `C:\(x86)`.
         if "(" ~= opening, index > start, text.has("(", at: index + 1) { return nil }
       } else if text.has(word: "\\begin{", at: index) {
         depth += 1
@@ -44,9 +44,9 @@ struct TeXScanner {
     return nil
   }
 
-  /// Returns the end offset of `$…$` or `$$…$$`. Dollar signs also begin prices and variables, so a formula must
-  /// contain a character typical of TeX, have no whitespace just inside single signs, and not be followed by a word or
-  /// number.
+  /// Returns the end offset of `$…$` or `$$…$$`, or nil if none starts here. Dollar signs also begin prices and shell
+  /// variables, so a formula must contain a character typical of TeX and not be followed by a word or number. With
+  /// single dollar signs, it also must not start or end with whitespace.
   private func endOfDollars(from start: Int) -> Int? {
     let width = text.has("$", at: start + 1) ? 2 : 1
     let closing = text.find("$", from: start + width)
@@ -57,8 +57,8 @@ struct TeXScanner {
     return end < text.count && (text[end].isAlphanumeric || "_{(".utf8.contains(text[end])) ? nil : end
   }
 
-  /// Returns whether the text has a character typical of TeX. An asterisk at the end of a word marks a footnote
-  /// instead.
+  /// Returns whether the text has a character typical of TeX. An asterisk counts only before a letter or digit, because
+  /// one at the end of a word marks a footnote.
   private static func looksLikeTeX(_ formula: Bytes) -> Bool {
     formula.contains(where: "\\^_{".utf8.contains)
       || zip(formula, formula.dropFirst()).contains { "*" ~= $0 && $1.isAlphanumeric }
@@ -77,8 +77,10 @@ extension HTMLDocument {
       && has(.class, "mathjax_preview", node)
   }
 
-  /// Returns the TeX source of a `math` element or formula script. The text content of MathML would lose fractions and
-  /// exponents.
+  /// Returns the TeX source of a `math` element or formula script, or nil if it has none. The source is preferred to
+  /// the text content of MathML, which loses fractions and exponents.
+  ///
+  /// - Parameter work: the remaining work budget, from which the source's length is subtracted.
   func formulaSource(of math: Node, work: inout Int) -> ArraySlice<UInt8>? {
     let annotation = firstElement(in: math).flatMap { children(of: $0).first { name(of: $0) == .annotation } }
     let holder = isFormulaScript(math) ? math : annotation

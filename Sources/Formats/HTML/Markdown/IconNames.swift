@@ -1,10 +1,14 @@
 /// Produces text for a table cell that contains only icons. Otherwise a check mark would become an empty cell and read
 /// as "no".
 ///
-/// An icon without an accessible name is not interpreted. It is described by its class, and SVG drawings are numbered,
-/// so that a reader can still see which cells are alike.
+/// An icon's accessible name is used if it has one. Otherwise its meaning is not guessed: it is described by its class,
+/// and distinct SVG drawings are numbered, so that a reader can still see which cells are alike.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 struct IconNames {
+  /// The maximum number of bytes that are read from a `class` attribute.
   private static let classBytes = 60
+  /// The substrings of a class that suggest an icon.
   private static let hints = ["check", "cross", "fa-", "icon", "tick", "yes"]
 
   /// The number assigned to each SVG drawing, keyed by its markup.
@@ -24,6 +28,8 @@ struct IconNames {
     return text
   }
 
+  /// Returns the element's accessible name, a symbol for a checkbox, or the text of a glyph. Returns nil if it has
+  /// none.
   private static func name(of element: Node, in document: HTMLDocument, work: inout Int) -> [UInt8]? {
     for name in [NameID.ariaLabel, .alt, Tag.title.name] {
       if let value = document.attribute(name, of: element), !value.allSatisfy(\.isSpace) { return Array(value) }
@@ -32,7 +38,8 @@ struct IconNames {
     if tag == .input, document.has(Tag.type.name, "checkbox", element) {
       return Array((document.attribute(.checked, of: element) == nil ? "☐" : "☑").utf8)
     }
-    // A glyph, or the name of one in an icon font, is hidden from screen readers only.
+    // An element with `aria-hidden` and no child elements is still visible. Its text is a glyph, or the name of a glyph
+    // in an icon font.
     let isGlyph = document.has(.ariaHidden, "true", element) && document.firstElement(in: element) == nil
     let title = tag == .svg ? document.elements(in: element).first { document.name(of: $0) == Tag.title.name } : nil
     guard let source = title ?? (isGlyph ? element : nil) else { return nil }
@@ -45,7 +52,8 @@ struct IconNames {
     guard tag == .svg || (tag == .i || tag == .span) && document.firstChild(of: element) == nil else { return nil }
     let classes = Self.classes(of: element, in: document)
     guard tag == .svg else {
-      // An empty `span` may also be a placeholder for a script.
+      // An empty `span` may also be a placeholder that a script fills, so it needs further evidence to count as an
+      // icon.
       let isIcon =
         tag == .i || document.has(.ariaHidden, "true", element)
         || Self.hints.contains { classes.utf8.firstRange(of: $0.utf8) != nil }

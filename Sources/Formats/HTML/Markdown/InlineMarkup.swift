@@ -1,9 +1,12 @@
 /// Writes an `InlineText` as Markdown, escaping any text that a parser could read as markup.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 struct InlineMarkup {
   enum Context { case paragraph, heading, cell }
 
-  /// The maximum length of a character reference, and the maximum number of digits in an ordered list marker.
+  /// The maximum length of a character reference, such as `&amp;`, in bytes.
   private static let referenceBytes = 34
+  /// The maximum number of digits in an ordered list marker.
   private static let markerDigits = 9
 
   private let text: Bytes
@@ -44,6 +47,7 @@ struct InlineMarkup {
     case .subscript: output += (isStart ? "<sub>" : "</sub>").utf8
     case .image where isStart: output += "![".utf8
     case .link where isStart:
+      // An unescaped `!` before the link would turn it into an image.
       if output.last == UInt8(ascii: "!") { output.insert(UInt8(ascii: "\\"), at: output.count - 1) }
       output += "[".utf8
     case .link(var url), .image(var url):
@@ -103,7 +107,7 @@ struct InlineMarkup {
 
   /// Returns whether the character at `index` needs a backslash escape.
   ///
-  /// - Parameter range: the text between the nearest marks.
+  /// - Parameter range: the run of text around `index` in which no span starts or ends.
   private func isMarkup(at index: Int, in range: Range<Int>) -> Bool {
     let next = index + 1 < range.upperBound ? text[index + 1] : nil
     let isFirst = output.count == lineStart

@@ -19,10 +19,11 @@ struct InlineText {
     let offset: Int
     /// The index of the matching start mark; nil if this is a start mark.
     let start: Int?
-    /// Set on the start of a span that must not be written.
+    /// Whether the span's delimiters must not be written. It is set only on a start mark.
     var isSuppressed = false
   }
 
+  /// The whitespace between two pieces of content: none, a space or a hard line break.
   enum Gap: Comparable { case none, space, line }
 
   /// The unescaped text. A line feed is a hard line break.
@@ -32,7 +33,7 @@ struct InlineText {
   private(set) var gap = Gap.none
   /// The active styles, outermost first. Code is last, because it cannot contain markup.
   private var styles: [Style] = []
-  /// The start marks of the open spans.
+  /// The indexes in `marks` of the open spans' start marks, outermost first.
   private var open: [Int] = []
   /// How many of the open spans belong to elements that have not ended since the last content.
   private var continuingSpanCount = 0
@@ -45,7 +46,8 @@ struct InlineText {
     if styles.contains(where: { $0 == style || $0.isLink && style.isLink }) || isCode && style.isCosmetic {
       return false
     }
-    // Equal URLs share their storage from here on, so that comparing them for each text takes constant time.
+    // The style of an open span is reused if it is equal. The two link URLs then share their storage, so comparing them
+    // for each text node takes constant time.
     let style = open.lazy.map { [marks] in marks[$0].style }.first { $0 == style } ?? style
     styles.insert(style, at: styles.count - (isCode ? 1 : 0))
     return true
@@ -89,7 +91,8 @@ struct InlineText {
     marks.removeAll(keepingCapacity: true)
   }
 
-  /// Closes spans, writes the gap, and opens spans.
+  /// Prepares for content with the `wanted` styles: closes the spans that do not continue, writes the pending
+  /// whitespace, and opens the missing spans.
   private mutating func prepare(_ wanted: [Style]) {
     var kept = 0
     while kept < min(open.count, wanted.count), marks[open[kept]].style == wanted[kept] { kept += 1 }
@@ -106,10 +109,12 @@ struct InlineText {
     continuingSpanCount = open.count
   }
 
-  /// Extends the open code span instead of starting an adjacent one, because their backticks would merge if the
-  /// cosmetic delimiters between them were omitted. The span loses the cosmetic styles that do not cover all of it.
+  /// Extends the open code span instead of starting an adjacent one. If only emphasis delimiters separated two code
+  /// spans and those were omitted, the backticks of the two spans would merge. The extended span loses any emphasis
+  /// that does not cover all of it.
   ///
-  /// - Returns: false if other marks separate the spans.
+  /// - Returns: false if the span was not extended, because the new content is not code or differs in more than
+  ///   emphasis.
   private mutating func continueCode(_ wanted: [Style]) -> Bool {
     let current = open.map { marks[$0].style }
     guard wanted.last == .code, current.filter({ !$0.isCosmetic }) == wanted.filter({ !$0.isCosmetic }) else {

@@ -10,8 +10,10 @@ struct MarkdownWriter {
 
   private let document: HTMLDocument
   private let isOmitted: (Node) -> Bool
+  /// The remaining work budget, which bounds the CPU time per page. Each operation subtracts its cost from it.
   private var work: Int
   private var blocks = BlockWriter()
+  /// The inline content of the current paragraph, heading or cell.
   private var line = InlineText()
   /// The pending action of each open element.
   private var endings: [Ending] = []
@@ -23,10 +25,10 @@ struct MarkdownWriter {
   private var isInCell = false
   private var icons = IconNames()
 
-  /// Converts the subtrees at `roots` to Markdown. The result is incomplete if `work` becomes negative.
+  /// Converts the subtrees at `roots` to Markdown. The result is incomplete if the `work` budget becomes negative.
   ///
   /// - Parameter omitted: whether to omit each descendant of the roots, indexed by node ID. By default only `noscript`
-  ///   is omitted, as in `::text`.
+  ///   is omitted, as it is from the output of a `::text` selector.
   static func markdown(
     of roots: [Node], in document: HTMLDocument, work: inout Int, resolve: URLResolver,
     omitting omitted: [Bool]? = nil
@@ -45,13 +47,14 @@ struct MarkdownWriter {
     return writer.blocks.text
   }
 
-  /// - Returns: whether to visit the node's children and its end.
+  /// Handles the start of a node. Returns whether to visit the node's children and its end.
   private mutating func start(_ node: Node, isRoot: Bool, _ resolve: URLResolver) -> Bool {
     work -= 1 + document.data(of: node).count + document.attributes(of: node).count
     let role = ElementRole(of: node, in: document)
     guard isRoot || role != .hidden else { return false }
     guard isRoot || !isOmitted(node) else {
-      // The omitted node's neighbors must not run together or shift to another column.
+      // An omitted block leaves a space, so that the words around it do not run together. An omitted cell leaves an
+      // empty cell, so that later cells stay in their columns.
       if role.isBlock { line.separate(by: .space) }
       if role == .cell, !isInCell { addCell(node) }
       return false
@@ -241,8 +244,8 @@ struct MarkdownWriter {
     isInCell = false
   }
 
-  /// Ends a `div` or similar container. A heading continues across these, but ends at any other block, because its end
-  /// tag may be missing.
+  /// Ends the current block at the boundary of a `div` or similar container, unless a heading is open. A heading
+  /// continues across such containers, but any other block ends it, in case the heading's end tag is missing.
   private mutating func endDivision() { if headingLevel == nil { endBlock() } else { line.separate(by: .space) } }
 
   private mutating func endBlock() {

@@ -1,11 +1,12 @@
-/// Numbers the items of a list as a browser does.
+/// The state of an HTML list that is being converted to Markdown. It numbers the items as a browser does.
 struct OpenList {
-  /// A list marker has at most nine digits, and no sign.
+  /// The highest item number, since a Markdown list marker has at most nine digits. A marker has no sign either, so the
+  /// lowest is 0.
   private static let highestNumber = 999_999_999
 
   let element: Node
-  /// Whether an item is open. It stays open until the next one, because some pages put a nested list after its item
-  /// instead of inside it.
+  /// Whether an item is open. An item stays open until the next one starts, because some pages put a nested list after
+  /// the `li` that it belongs to instead of inside it.
   var hasOpenItem = false
   /// The next item's number; nil for bullets.
   private var number: Int?

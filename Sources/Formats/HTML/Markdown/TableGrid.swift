@@ -1,7 +1,8 @@
 /// Assigns each table cell to a column and writes a GitHub Flavored Markdown table. That syntax has no `colspan` or
 /// `rowspan`, so spanned slots stay empty.
 struct TableGrid {
-  /// Spans and padding end at this column, so that a short input cannot make a huge table.
+  /// The number of columns in which `colspan` and `rowspan` apply and short rows are padded with empty cells. The limit
+  /// keeps a short input from producing a huge table.
   private static let maxSpannedColumns = 64
 
   private var rows: [[(column: Int, markup: [UInt8])]] = []
@@ -31,10 +32,13 @@ struct TableGrid {
     column = 0
   }
 
+  /// Ends a row group (`thead`, `tbody` or `tfoot`), which also ends every `rowspan`.
   mutating func endSection() { for index in firstFreeRow.indices { firstFreeRow[index] = 0 } }
 
-  /// Returns the table as Markdown. The first row becomes the header, which the syntax requires. The result is
-  /// incomplete if `work` becomes negative.
+  /// Returns the table as Markdown. The first row becomes the header, because the syntax requires one.
+  ///
+  /// - Parameter work: the remaining work budget, from which the output's size is subtracted. The result is incomplete
+  ///   if it becomes negative.
   func markup(work: inout Int) -> [UInt8] {
     var output: [UInt8] = []
     for (index, row) in rows.enumerated() where output.count <= work {

@@ -43,8 +43,9 @@ enum TablePurpose {
       return true
     }
     let isDeclared = document.attribute(.role, of: table).map { $0.equals("presentation") || $0.equals("none") }
-    // In a table with code, a header cell alone in its row is the code's title, and the other column holds line
-    // numbers.
+    // A table with block content is a data table only if it has column headers. If it contains code, a header cell
+    // alone in its row does not count: highlighters use one for the code's title, above a column of line numbers and a
+    // column of code.
     let isLabelled = hasCode ? hasColumnHeader : hasHeader && columns > 1
     self = isDeclared == true || cells < 2 || hasBlocks && !isLabelled ? .layout : .data
   }

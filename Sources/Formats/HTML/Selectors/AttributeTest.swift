@@ -1,4 +1,7 @@
-/// The operator and value of an attribute selector. `#id` and `.class` are represented this way too.
+/// The operator and value of a CSS attribute selector, such as `[href^="/"]`. `#id` and `.class` are represented this
+/// way too.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 struct AttributeTest: Sendable {
   /// A matching operator. The raw value is the character before the `=`, or `=` itself for an exact match.
   enum Operator: Unicode.Scalar, Sendable {

@@ -1,8 +1,11 @@
 package import JSON
 
 /// Extracts JSON from an element's text, such as JSON-LD in a script.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 enum ElementJSON {
-  /// The maximum nesting depth, which leaves headroom for embedding the value in an item of a result.
+  /// The maximum nesting depth. It is below the general JSON limit, because the value is later nested in a result
+  /// document.
   private static let depthLimit = JSONLimits.depth - 16
 
   /// Returns the value at `pointer`, or nil if the text is not valid JSON or has no such value.
@@ -11,7 +14,8 @@ enum ElementJSON {
     var text: [UInt8] = []
     document.walk(element) { node, _ in
       work -= 1
-      // Templates write raw line breaks and tabs into strings, where JSON does not allow them, so they become spaces.
+      // Server-side templates often write raw line breaks and tabs into JSON strings, which is invalid, so those
+      // characters are replaced with spaces.
       if document.kind(of: node) == .text { text += document.data(of: node).lazy.map { $0.isSpace ? 0x20 : $0 } }
       return document.kind(of: node) == .element && work >= 0
     }
@@ -22,7 +26,8 @@ enum ElementJSON {
 }
 
 extension JSONPointer {
-  /// Parses a JSON pointer. As with `--rows`, `/` also selects the whole value.
+  /// Parses a JSON pointer. Unlike in RFC 6901, `/` selects the whole value, as the empty pointer does. The `--rows`
+  /// command-line option has the same rule.
   package init?(selecting text: String) {
     guard let pointer = try? JSONPointer(text == "/" ? "" : text) else { return nil }
     self = pointer

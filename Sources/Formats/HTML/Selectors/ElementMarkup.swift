@@ -1,10 +1,13 @@
 /// Serializes an element as HTML, including its own tags (HTML standard, section 13.3). Names are lowercase.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 struct ElementMarkup {
   private static let voidTags: Set<Tag> = [
     .area, .base, .basefont, .bgsound, .br, .col, .embed, .frame, .hr, .img, .input, .keygen, .link, .meta, .param,
     .source, .track, .wbr,
   ]
-  /// The elements whose text is written unescaped. `noscript` is not one of them, because scripting is disabled.
+  /// The elements whose text is written unescaped. `noscript` is not one of them, because pages are parsed with
+  /// scripting disabled.
   private static let rawTextTags: Set<Tag> = [.style, .script, .xmp, .iframe, .noembed, .noframes, .plaintext]
 
   private let document: HTMLDocument
@@ -23,12 +26,13 @@ struct ElementMarkup {
     return String(decoding: writer.markup, as: UTF8.self)
   }
 
+  /// Writes the markup for a node's start or end. Returns whether the node's children and end tag must follow.
   private mutating func write(_ node: HTMLDocument.Node, _ visit: HTMLDocument.Visit, work: inout Int) -> Bool {
     switch document.kind(of: node) {
     case .element where visit == .end: markup += "</\(document.text(of: document.name(of: node)))>".utf8
     case .element:
       writeStartTag(of: node)
-      // In XML, `link` may have text.
+      // A void element has no end tag, unless it has children, like `link` in an XML feed, or is inside SVG or MathML.
       return !Self.voidTags.contains(Tag(document.name(of: node))) || document.firstChild(of: node) != nil
         || isForeign(node, work: &work)
     case .text where isRawText(node, work: &work): markup += document.data(of: node)
@@ -56,7 +60,7 @@ struct ElementMarkup {
       case "<": markup += "&lt;".utf8
       case ">": markup += "&gt;".utf8
       case "\"" where isAttribute: markup += "&quot;".utf8
-      // This may be the second byte of U+00A0.
+      // The no-break space, U+00A0, is the bytes 0xC2 0xA0 in UTF-8. Its first byte has already been written.
       case "\u{a0}" where markup.last == 0xc2: markup.replaceSubrange((markup.count - 1)..., with: "&nbsp;".utf8)
       default: markup.append(byte)
       }
@@ -71,7 +75,7 @@ struct ElementMarkup {
   /// Returns whether the element is inside SVG or MathML, where the text of `style` is escaped and `link` has an end
   /// tag. The tree stores no namespaces, so this checks the ancestors.
   private func isForeign(_ element: HTMLDocument.Node, work: inout Int) -> Bool {
-    // Parsers treat these names alike in every namespace.
+    // These names are parsed as HTML void elements even inside SVG or MathML.
     guard ![.br, .embed, .hr, .img, .meta].contains(Tag(document.name(of: element))) else { return false }
     var next = document.parent(of: element)
     while let node = next, node != 0 {

@@ -1,12 +1,14 @@
-/// Extracts the visible text of an element and its descendants, on one line and without scripts.
+/// Extracts the visible text of an element and its descendants, without scripts. Whitespace is collapsed into one line,
+/// except as described in `Role`.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 struct ElementText {
   private enum Role {
     /// An element whose start and end separate words.
     case block
-    /// A block whose whitespace is preserved when it is the selected element.
+    /// A block whose whitespace is preserved if its own text is requested, rather than an ancestor's.
     case preformatted
-    /// An element that is excluded from its ancestors' text. Its whitespace is preserved when it is the selected
-    /// element.
+    /// An element that is excluded from its ancestors' text. If its own text is requested, the whitespace is preserved.
     case hidden
   }
 
@@ -33,7 +35,8 @@ struct ElementText {
   ///
   /// - Parameters:
   ///   - isOwn: whether to omit the text of child elements.
-  ///   - includes: a filter for the elements that are not hidden, with the same contract as the visitor of `walk`.
+  ///   - includes: called at the start and end of each descendant element that is not hidden. Returning false at the
+  ///     start skips that element's content and its end.
   func text(
     of element: HTMLDocument.Node, isOwn: Bool = false, work: inout Int,
     includes: (HTMLDocument.Node, HTMLDocument.Visit) -> Bool = { _, _ in true }

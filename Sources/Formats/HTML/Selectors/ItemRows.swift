@@ -1,7 +1,10 @@
-/// The values extracted from a page's items, with one row per item and one column per field.
+/// The values extracted from a page's items (repeated elements, such as products or feed entries), with one row per
+/// item and one column per field.
 ///
 /// If an XML item has no match for a field, its CDATA sections are searched as HTML. Each item is parsed separately,
 /// because a tag that one item leaves open would otherwise enclose the later items and capture their values.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 package struct ItemRows {
   package struct Field {
     let selector: ItemSelector
@@ -14,7 +17,9 @@ package struct ItemRows {
     }
   }
 
-  /// The element names that both feeds and HTML use. An icon's `title` in an item's text is not the item's title.
+  /// The element names that both feeds and HTML use. When an item is parsed as HTML, these names are erased from all
+  /// its descendants except its children. Otherwise a `title` field could match the `title` of an SVG icon in the
+  /// embedded HTML and return it as the title of the feed item.
   private static let sharedNames = ["link", "source", "summary", "title"]
   private static let cdataStart = Array("<![CDATA[".utf8)
   private static let cdataEnd = Array("]]>".utf8)
@@ -37,12 +42,12 @@ package struct ItemRows {
 
   package var count: Int { items.elements.count }
 
-  /// Makes a field search `others`, which are the same items in another tree.
+  /// Makes a field search `others`, which are the same items in the tree that the HTML parser built from the XML.
   mutating func search(field: Int, in others: PageItems) {
     columns[field] = (ItemSearch(fields[field].selector, in: others, limit: fields[field].limit), others.elements)
   }
 
-  /// Returns a field's values for one item. See `ItemSearch.values`.
+  /// Returns a field's values for one item in document order, or nil if the `work` budget is exhausted.
   package mutating func values(field: Int, row: Int, work: inout Int, resolve: URLResolver) -> [String]? {
     let item = columns[field].elements[row]
     let values = columns[field].search.values(of: item, work: &work, resolve: resolve)
@@ -69,6 +74,8 @@ package struct ItemRows {
   /// Parses one XML item as HTML. Returns nil if the HTML parser drops an element of that name, such as a stray `tr`.
   private func parse(_ markup: ArraySlice<UInt8>, of element: HTMLDocument.Node, work: inout Int) -> PageItems? {
     let xml = items.document
+    // This is the HTML parser in XHTML mode, so that an empty element such as `<author/>` does not enclose its
+    // siblings.
     let html = HTMLDocument(
       Self.removingCDATADelimiters(markup), isXML: true, inside: xml.parent(of: element) ?? 0, of: xml, work: &work)
     let name = html.nameID(xml.text(of: xml.name(of: element)))

@@ -28,8 +28,11 @@ package struct PageItems {
 
 /// Finds one field in each item of a page, in time linear in the page size.
 ///
-/// The search walks forward from the item, tracking the set of selector steps that may match next. The `~` combinator
-/// stops at the next item, because the siblings after that belong to it.
+/// A step is one compound selector of the field's selector, such as the `b` in `p > b`. The search walks forward from
+/// the item, tracking the bit set of steps that may match next. The `~` combinator stops at the next item, because the
+/// siblings after that belong to the next item.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 package struct ItemSearch {
   private typealias Node = HTMLDocument.Node
   private typealias Steps = ItemSelector.Steps
@@ -41,6 +44,7 @@ package struct ItemSearch {
     let below: Steps
     /// The steps that the element and its earlier siblings pass on to its next sibling.
     let after: Steps
+    /// The number of values that had been found before the element's descendants were searched.
     let valuesBefore: Int
   }
 
@@ -55,7 +59,8 @@ package struct ItemSearch {
   private let limit: Int
   private var matcher: SelectorMatcher
   private var frames: [Frame] = []
-  /// Results for nested items, cached by an outer item's search. Without them, unclosed items take quadratic time.
+  /// The first value, or nil, that an outer item's search found inside each nested item. Items without end tags are all
+  /// nested in each other, so searching them would take quadratic time without this cache.
   private var cachedResults: [InnerSearch: String?] = [:]
 
   /// Creates a search that yields at most `limit` values per item.
@@ -66,8 +71,7 @@ package struct ItemSearch {
     matcher = SelectorMatcher(selector.program, in: items.document, work: 0)
   }
 
-  /// Returns the field's values for `item` in document order. Charges its steps to the `work` budget, and returns nil
-  /// if that is exhausted.
+  /// Returns the field's values for `item` in document order, or nil if the `work` budget is exhausted.
   package mutating func values(
     of item: HTMLDocument.Node, work: inout Int, resolve: URLResolver = { reference, _ in reference }
   ) -> [String]? {
@@ -79,6 +83,7 @@ package struct ItemSearch {
   private mutating func values(of item: Node, from first: Steps, work: inout Int, _ resolve: URLResolver) -> [String]? {
     var values = [String]()
     var next = Node?.some(item)
+    // The steps that the earlier siblings pass on to the next node.
     var passed = first
     matcher.work = work
     while values.count < limit, matcher.work >= 0 {
@@ -97,6 +102,7 @@ package struct ItemSearch {
       let steps = passed | inherited
       let matched = matching(steps, at: node)
       if matched & selector.lastSteps != 0 { collect(matched, at: node, into: &values, resolve) }
+      // A selector's steps have consecutive bits, so shifting left gives the step after each one that matched.
       let enabled = (matched & ~selector.lastSteps) << 1
       let below = (steps | enabled) & selector.descendantSteps | enabled & selector.childSteps
       passed = (steps | enabled) & selector.laterSiblingSteps | enabled & selector.nextSiblingSteps
@@ -115,11 +121,13 @@ package struct ItemSearch {
     return matcher.work >= 0 ? values : nil
   }
 
+  /// Returns the subset of `steps` that match the element.
   private mutating func matching(_ steps: Steps, at element: Node) -> Steps {
     var left = steps
     var matched = Steps.zero
     while left != 0 {
       let step = left.trailingZeroBitCount
+      // This clears the lowest set bit.
       left &= left - 1
       if matcher.matches(selector.compounds[step], element) { matched |= 1 << step }
     }

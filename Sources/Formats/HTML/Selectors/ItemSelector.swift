@@ -1,8 +1,9 @@
-/// A selector list that is relative to an item, such as one product in a list.
+/// A list of CSS selectors that are relative to an item, which is one of a page's repeated elements, such as a product
+/// in a list.
 ///
 /// As in Scrapy, a selector starts matching at the item or at any of its descendants. It is anchored to the item itself
-/// if it starts with `:scope`, a combinator or a pseudo-element. Only an anchored selector can match outside the item;
-/// otherwise `div + div` would return the next item for an item that lacks the field.
+/// if it starts with `:scope`, a combinator or a pseudo-element. Only an anchored selector can match outside the item.
+/// Without that rule, `div + div` applied to a `div` item that has no such pair inside would return the next item.
 package struct ItemSelector: Sendable {
   /// A bit set of steps, where a step is one compound selector. The steps of one selector have consecutive bits.
   typealias Steps = UInt64
@@ -20,11 +21,14 @@ package struct ItemSelector: Sendable {
   let program: SelectorProgram
   /// The compound selector of each step.
   private(set) var compounds: [SelectorProgram.Compound] = []
+  /// The first step of each selector.
   private(set) var firstSteps: Steps = 0
-  /// The first steps to try if `firstSteps` yield no value for an item; see `Selector.fallback`.
+  /// The first steps to try if `firstSteps` yield no value for an item. They make `a ::attr(href)` match the `a`
+  /// itself, as in Scrapy; see `Selector.fallback`.
   private(set) var fallbackSteps: Steps = 0
   /// The steps of the selectors that are anchored to the item. Only these may continue at the item's siblings.
   private(set) var anchoredSteps: Steps = 0
+  /// The last step of each selector.
   private(set) var lastSteps: Steps = 0
   /// The steps, grouped by the axis that leads to them.
   private(set) var descendantSteps: Steps = 0
@@ -50,7 +54,7 @@ package struct ItemSelector: Sendable {
 
   package var hasURLs: Bool { outputs.contains(where: \.output.hasURLs) }
 
-  /// Whether the values are JSON text; see `Selector.yieldsJSON`.
+  /// Whether any selector has `::json()`. If so, every value is JSON text, including those of other pseudo-elements.
   package var yieldsJSON: Bool { outputs.contains(where: \.output.isJSON) }
 
   /// Adds the steps of `path` and returns the first one.

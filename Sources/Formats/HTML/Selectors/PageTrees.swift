@@ -2,8 +2,10 @@ import XML
 
 /// The parsed trees of a response body that selectors are matched against.
 ///
-/// An XML body has two. A selector that matches nothing in the XML parser's tree is tried in the HTML parser's tree,
-/// which has a `body` and the elements inside CDATA sections.
+/// An HTML body has one tree. An XML body has two: a selector that matches nothing in the XML parser's tree is tried in
+/// the HTML parser's tree, which also has a `body` element and the elements inside CDATA sections.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 package struct PageTrees {
   /// The number of leading bytes that are searched for a feed's root element.
   private static let prologBytes = 4 << 10
@@ -13,8 +15,8 @@ package struct PageTrees {
   private let source: [UInt8]?
   /// The HTML parser's tree of `source`, built on first use.
   private var html: HTMLDocument?
-  /// Whether a field matches only in the HTML parser's tree but cannot be used, because that tree has a different
-  /// number of items.
+  /// Whether some field was left empty although it matches in the HTML parser's tree. This happens if the two trees
+  /// have different numbers of items, so that the matches cannot be assigned to rows.
   package private(set) var hasLostField = false
 
   package init(html: HTMLDocument) {
@@ -43,7 +45,8 @@ package struct PageTrees {
     return root.name.equals("rss") || root.name.equals("feed") || root.name.equals("rdf:rdf")
   }
 
-  /// Returns whether the XML has text that the HTML parser would lose. That parser reads most other XML as intended.
+  /// Returns whether the XML has text that the HTML parser would lose, which is that of `link` elements and CDATA
+  /// sections. The HTML parser reads most other XML as intended.
   package static func needsXMLParser(_ source: [UInt8]) -> Bool {
     source.withUnsafeBufferPointer { $0.contains(word: "</link>") || $0.contains(word: "<![cdata[") }
   }
@@ -76,13 +79,14 @@ package struct PageTrees {
     return rows
   }
 
+  /// Returns the HTML parser's tree of the XML source, or nil if the body is not XML.
   private mutating func fallback(work: inout Int) -> HTMLDocument? {
     if html == nil, let source { html = HTMLDocument(source, inside: 0, of: primary, work: &work) }
     return html
   }
 
   /// Returns whether the field matches in any item. Also returns true if the `work` budget is exhausted, so that the
-  /// later search for the values reports it.
+  /// later search for the values runs and reports the exhaustion.
   private static func matches(_ field: ItemSelector, in items: PageItems, work: inout Int) -> Bool {
     var search = ItemSearch(field, in: items, limit: 1)
     let outputs = field.outputs.map(\.output)
@@ -91,8 +95,11 @@ package struct PageTrees {
 }
 
 extension [SelectorOutput] {
-  /// Returns whether `values` count as a match. Empty own text does not: the HTML parser makes the URL in a feed's
-  /// `link` the item's own text, whereas in the XML tree that text is empty.
+  /// Returns whether `values` count as a match.
+  ///
+  /// For `::own-text`, empty strings do not count, so that the HTML parser's tree is tried. HTML's `link` is a void
+  /// element, so in that tree the URL in a feed's `link` becomes the item's own text. In the XML tree, the item's own
+  /// text is empty.
   fileprivate func match(_ values: [String]) -> Bool {
     self == [.ownText] ? values.contains { !$0.isEmpty } : !values.isEmpty
   }

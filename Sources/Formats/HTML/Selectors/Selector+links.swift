@@ -2,7 +2,10 @@ extension Selector {
   private static let nofollow = AttributeTest(.word, Array("nofollow".utf8), ignoresCase: true)
 
   /// Returns the selected links in document order: the attribute named by `::attr()` or `::url()`, or else the `href`
-  /// of a matching element and the links inside it. Returns nil if the `work` budget is exhausted.
+  /// of a matching element and the links inside it.
+  ///
+  /// - Parameter work: the remaining work budget, from which the cost of matching is subtracted.
+  /// - Returns: nil if the budget is exhausted.
   package func links(in document: HTMLDocument, work: inout Int) -> [PageLinks.Link]? {
     let links = links(of: groups, in: document, work: &work)
     return links?.isEmpty == true && !fallback.isEmpty ? self.links(of: fallback, in: document, work: &work) : links

@@ -1,15 +1,20 @@
 /// A list of CSS selectors, each of which may end in a pseudo-element such as `::text` or `::attr(name)`.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 package struct Selector: Sendable {
   /// The selectors of the list that have the same output. An element that several of them match counts once.
   struct Group: Sendable {
     let output: SelectorOutput
+    /// The subject of each selector: its rightmost compound selector, which the selected element must match.
     var subjects: [SelectorProgram.Compound]
   }
 
   let program: SelectorProgram
   let groups: [Group]
-  /// The groups to try if `groups` yield no value. In Scrapy, `a ::attr(href)` includes the `a` itself. Here it does so
-  /// only if no descendant has a value, so that `div ::attr(id)` keeps its CSS meaning.
+  /// The groups to try if `groups` yield no value.
+  ///
+  /// In CSS, the space in `a ::attr(href)` selects only the descendants of `a`, but in Scrapy it selects the `a` too.
+  /// To support both, the descendants are tried first, and these groups select the `a` itself.
   let fallback: [Group]
 
   package init(_ text: String) throws(SelectorError) {
@@ -19,7 +24,8 @@ package struct Selector: Sendable {
   }
 
   /// Whether later markup can change earlier values. If false, the values found in a prefix of the page are also the
-  /// first values of the whole page. URLs count, because a late `<base>` changes the URLs before it.
+  /// first values of the whole page. It is true for any output with resolved URLs, because a late `<base>` changes the
+  /// URLs before it.
   package var looksAhead: Bool { program.looksAhead || hasURLs }
 
   package var hasURLs: Bool { groups.contains(where: \.output.hasURLs) }
@@ -84,11 +90,12 @@ package struct Selector: Sendable {
 }
 
 package struct SelectorError: Error, Equatable, Sendable {
-  /// The position, the problem and the fix.
+  /// The position in the selector, the problem, and how to fix it.
   package let message: String
 }
 
 extension HTMLDocument {
+  /// Returns whether the element is still open, because only a prefix of the page has been parsed.
   fileprivate func isOpen(_ element: Node, work: inout Int) -> Bool {
     var next = openElement
     while let node = next, node != element {

@@ -1,12 +1,14 @@
-/// Matches compound selectors against the elements of one document.
+/// Matches compound CSS selectors against the elements of one document.
 ///
-/// The result of each search along an axis is cached for the nodes that it visited, so matching all elements takes time
-/// linear in the document size per compound selector. Recursion depth depends on the selector, never on the document.
+/// A combinator requires a search along an axis, such as the ancestors or the earlier siblings. The result of each
+/// search is cached for the nodes that it visited, so matching all elements takes time linear in the document size per
+/// compound selector. Recursion depth depends on the selector, never on the document.
 struct SelectorMatcher {
   typealias Node = HTMLDocument.Node
   typealias Compound = SelectorProgram.Compound
 
-  /// The remaining work budget, in steps. Once it is negative, results are meaningless.
+  /// The remaining work budget, which bounds the CPU time per page. Each operation subtracts its cost from it. Once it
+  /// is negative, results are meaningless.
   var work: Int
   let document: HTMLDocument
   private let compounds: [[SelectorProgram.Condition]]
@@ -15,8 +17,8 @@ struct SelectorMatcher {
   /// The type selector of each compound, if any, which rejects most nodes cheaply.
   private let types: [NameID?]
   private let template: NameID?
-  /// The cached results of the one search that looks for each compound, indexed by compound and then by node ID.
-  /// Allocated on first use.
+  /// The cached search results, indexed by the compound that is searched for and then by node ID. Each compound is
+  /// searched for along only one axis, so the axis is not part of the key. Allocated on first use.
   private var searches: [[Bool?]]
   private var positions = SiblingPositions()
   /// The index for `:contains()`, built on first use.
@@ -32,11 +34,11 @@ struct SelectorMatcher {
     searches = Array(repeating: [], count: compounds.count)
   }
 
-  /// As in browsers, selectors do not see the contents of a `template`.
+  /// Returns the node's first child, or nil for a `template`: as in browsers, selectors do not see its contents.
   func firstChild(of node: Node) -> Node? { document.name(of: node) == template ? nil : document.firstChild(of: node) }
 
-  /// Looks up an attribute and charges the cost to `work`. Clones of a formatting element share its attributes, so the
-  /// page size does not bound these lookups.
+  /// Looks up an attribute and charges the cost to `work`. The parser may clone an unclosed formatting element, such as
+  /// `a`, many times with all its attributes, so the page size alone does not bound the cost of these lookups.
   mutating func attribute(_ name: Int, of element: Node) -> ArraySlice<UInt8>? {
     guard let name = names[name] else { return nil }
     work -= document.attributes(of: element).count / 4
@@ -158,7 +160,8 @@ struct SelectorMatcher {
     return true
   }
 
-  /// Charging for the cache makes `work` a bound on memory too.
+  /// Allocates the compound's cache if necessary, and returns false if `work` does not cover that. Charging for the
+  /// cache makes `work` a bound on memory too.
   private mutating func allocateCache(for compound: Compound) -> Bool {
     guard searches[compound].isEmpty else { return true }
     work -= document.nodeCount / 2

@@ -6,7 +6,7 @@ import JSON
 /// `bases` are the `xml:base` values that apply to the reference. Each is relative to the previous one.
 package typealias URLResolver = (_ reference: String, _ bases: [String]) -> String
 
-/// A selector's pseudo-element, which chooses the value of a matching element.
+/// A selector's pseudo-element, such as `::text` or `::attr(href)`, which chooses the value of a matching element.
 enum SelectorOutput: Equatable, Sendable {
   case text, ownText, html, markdown
   /// `name` is an index into `SelectorProgram.names`, here and in `url`.
@@ -14,7 +14,8 @@ enum SelectorOutput: Equatable, Sendable {
   case url(name: Int)
   case json(JSONPointer)
 
-  /// The extra steps charged to the work budget per URL, since parsing a URL costs more than copying it.
+  /// The extra cost per URL that is charged to the work budget (`SelectorMatcher.work`), since parsing a URL costs more
+  /// than copying it.
   static let urlSteps = 32
 
   var attribute: Int? {

@@ -11,6 +11,7 @@ struct SelectorParser {
 
   private(set) var program = SelectorProgram()
   private var scanner: SelectorScanner
+  /// The number of open parentheses.
   private var depth = 0
 
   init(_ text: String) { scanner = SelectorScanner(text) }
@@ -36,7 +37,7 @@ struct SelectorParser {
     return (groups, fallback)
   }
 
-  /// Parses a list of selectors that are relative to an item.
+  /// Parses a list of selectors that are relative to an item, such as one product in a list; see `ItemSelector`.
   mutating func paths() throws(SelectorError) -> [ItemSelector.Path] {
     var paths: [ItemSelector.Path] = []
     try forEachSelector { parser throws(SelectorError) in paths.append(try parser.path()) }
@@ -61,6 +62,7 @@ struct SelectorParser {
 
   private var isAtPseudoElement: Bool { scanner.next == ":" && scanner.peek(1) == ":" }
 
+  /// Parses the optional pseudo-element at the end of a selector. The default is `::text`.
   private mutating func output() throws(SelectorError) -> SelectorOutput {
     let start = scanner.offset
     guard scanner.skip(":"), scanner.skip(":") else { return .text }
@@ -98,8 +100,9 @@ struct SelectorParser {
 
   // MARK: Combinators
 
-  /// Parses a complex selector. If it ends in a descendant combinator and a pseudo-element, as in `a ::attr(href)`,
-  /// `beforeSpace` is the compound selector before that combinator.
+  /// Parses a complex selector and returns its subject, the rightmost compound selector. If it ends in a descendant
+  /// combinator and a pseudo-element, as in `a ::attr(href)`, `beforeSpace` is the compound selector before that
+  /// combinator.
   private mutating func complex() throws(SelectorError) -> (subject: Compound, beforeSpace: Compound?) {
     scanner.skipWhitespace()
     var subject = try add(compound())
@@ -148,6 +151,7 @@ struct SelectorParser {
     if scanner.skip("~") { return (.earlierSibling, .laterSibling) }
     guard hasWhitespace, scanner.next != nil, scanner.next != ",", scanner.next != ")" else { return nil }
     // Scrapy users write `p ::text` for all the text in a `p`. Here `p::text` means that, so the space is ignored.
+    // `::text` is the only pseudo-element that starts with "t".
     return isAtPseudoElement && scanner.peek(2) == "t" ? nil : (.ancestor, .descendant)
   }
 
@@ -331,7 +335,7 @@ struct SelectorParser {
     let outer = scanner
     defer { scanner = outer }
     scanner = SelectorScanner(definition)
-    // A definition is valid, but may exceed a limit.
+    // A definition has valid syntax, so parsing it can fail only by exceeding a limit.
     guard let subjects = try? list() else { throw outer.error("it has too many parts; simplify it", at: start) }
     return .any(subjects)
   }

@@ -1,9 +1,13 @@
-/// The compiled form of a selector list. A combinator is represented as one more condition of a compound selector: `a >
-/// b` is a `b` whose parent is an `a`, and `a:has(> b)` is an `a` with a child that is a `b`.
+/// The compiled form of a list of CSS selectors.
+///
+/// A combinator is represented as one more condition of a compound selector: `a > b` is a `b` whose parent is an `a`,
+/// and `a:has(> b)` is an `a` with a child that is a `b`.
 struct SelectorProgram: Sendable {
   /// A compound selector, as an index into `compounds`.
   typealias Compound = Int
 
+  /// A direction in the tree, relative to an element. `previousSibling` and `nextSibling` are the adjacent elements,
+  /// whereas `earlierSibling` and `laterSibling` are at any distance.
   enum Axis: Sendable {
     case parent, ancestor, previousSibling, earlierSibling
     case child, descendant, nextSibling, laterSibling
@@ -15,7 +19,7 @@ struct SelectorProgram: Sendable {
     case attribute(name: Int, AttributeTest?)
     case position(Position)
     case root, empty
-    /// A phrase whose whitespace is collapsed.
+    /// The phrase of `:contains()`, with its whitespace collapsed.
     case contains([UInt8])
     /// A test of the nearest `lang` attribute on the element or an ancestor. It is the only condition of its compound.
     case language(AttributeTest, name: Int)
@@ -54,6 +58,7 @@ struct SelectorProgram: Sendable {
     }
   }
 
+  /// Whether any selector uses `:contains()`.
   var readsText: Bool { compounds.joined().contains { if case .contains = $0 { true } else { false } } }
 
   mutating func add(_ conditions: [Condition]) -> Compound {
@@ -69,6 +74,7 @@ struct SelectorProgram: Sendable {
 }
 
 enum SelectorLimits {
+  /// The maximum length of a selector list.
   static let bytes = 4_096
   /// The maximum number of compound selectors, which bounds the matcher's recursion.
   static let compounds = 256

@@ -1,4 +1,4 @@
-/// Reads the tokens of a selector, as defined by CSS Syntax Level 3.
+/// Reads the tokens of a CSS selector, as defined by CSS Syntax Level 3.
 struct SelectorScanner {
   private let bytes: [UInt8]
   private(set) var offset = 0
@@ -137,6 +137,7 @@ struct SelectorScanner {
   }
 
   func error(_ problem: String, at start: Int? = nil) -> SelectorError {
+    // The position is in characters, so UTF-8 continuation bytes are not counted.
     let position = bytes[..<(start ?? offset)].count { $0 & 0xc0 != 0x80 } + 1
     return SelectorError(message: "at character \(position): \(problem)")
   }

@@ -1,5 +1,7 @@
-/// The newest syntax level that a selector uses. Cluster nodes that run an older version may not support it.
+/// The newest syntax level that a CSS selector uses, with the cases in order from oldest to newest. It determines which
+/// protocol version a cluster node needs in order to support the selector.
 package enum SelectorSyntax: Comparable {
+  /// None of the features of the later levels.
   case basic
   /// `:contains()`, `::own-text`, `::html` or `::url()`.
   case extended

@@ -4,7 +4,11 @@ struct SiblingPositions {
   /// use.
   private var tables: [[Int32]] = [[], [], [], []]
 
-  /// Returns the element's 1-based position, counted as `position` specifies.
+  /// Returns the element's 1-based position among its siblings.
+  ///
+  /// - Parameters:
+  ///   - position: specifies whether to count from the end, and whether to count only elements of the same type.
+  ///   - work: the remaining work budget, from which the cost of counting is subtracted.
   mutating func index(
     of element: HTMLDocument.Node, _ position: SelectorProgram.Position, in document: HTMLDocument, work: inout Int
   ) -> Int {

@@ -1,7 +1,10 @@
-/// An index that evaluates `:contains()` in time linear in the page size, however deeply its elements are nested.
+/// An index that evaluates the `:contains()` pseudo-class in time linear in the page size, however deeply the page's
+/// elements are nested.
 ///
 /// An element's text is a subrange of its parent's, unless the element is hidden, like a script. So the page's text is
 /// built once and searched once per phrase.
+///
+/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 struct TextIndex {
   /// The text of the page and then of each hidden element, as in `ElementText`, with all whitespace collapsed.
   private var text: [UInt8] = []
@@ -30,7 +33,7 @@ struct TextIndex {
         return true
       }
     }
-    // Charging for the size makes `work` a bound on memory too.
+    // Charging for the size of the index makes `work` a bound on memory too.
     work -= 4 * document.nodeCount + text.count / 2
   }
 
