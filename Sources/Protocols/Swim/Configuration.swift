@@ -35,7 +35,7 @@ extension Swim {
     /// The average interval between attempts to reconnect to a dead member. The attempts have no time limit, so that
     /// the two sides of a network partition merge again however long it lasted. The WAN preset keeps the LAN value,
     /// because recovery is just as urgent there.
-    package var redialInterval: Duration
+    package var reconnectInterval: Duration
 
     /// The maximum size of an outgoing datagram, including all overhead.
     package var packetBytes: Int
@@ -50,7 +50,7 @@ extension Swim {
       suspicionMultiplier: 4, suspicionMaxTimeoutMultiplier: 6, awarenessMaxMultiplier: 8,
       gossipInterval: .milliseconds(200), gossipNodes: 3, gossipToTheDeadTime: .seconds(30),
       pushPullInterval: .seconds(30),
-      streamTimeout: .seconds(10), deadNodeReclaimTime: .zero, redialInterval: .seconds(30), packetBytes: 1400,
+      streamTimeout: .seconds(10), deadNodeReclaimTime: .zero, reconnectInterval: .seconds(30), packetBytes: 1400,
       overheadBytes: 0)
 
     /// The preset for a wide-area network, which has longer round trips and more packet loss than a LAN.
@@ -78,7 +78,7 @@ extension Swim {
       configuration.gossipToTheDeadTime = .seconds(15)
       configuration.pushPullInterval = .seconds(15)
       configuration.streamTimeout = .seconds(1)
-      configuration.redialInterval = .seconds(10)
+      configuration.reconnectInterval = .seconds(10)
       return configuration
     }()
 
@@ -94,7 +94,7 @@ extension Swim {
     /// Whether the configuration is usable: intervals are at least 1 ms, counts and multipliers are in range, and a
     /// packet has 1024 bytes for messages, enough for an alive message with the longest name and metadata.
     package var isValid: Bool {
-      let intervals = [probeInterval, probeTimeout, gossipInterval, pushPullInterval, streamTimeout, redialInterval]
+      let intervals = [probeInterval, probeTimeout, gossipInterval, pushPullInterval, streamTimeout, reconnectInterval]
       return intervals.allSatisfy { $0 >= .milliseconds(1) } && payloadBytes >= 1024 && suspicionMultiplier > 0
         && suspicionMaxTimeoutMultiplier > 0 && retransmitMultiplier > 0 && awarenessMaxMultiplier > 0
         && gossipNodes > 0 && indirectChecks >= 0

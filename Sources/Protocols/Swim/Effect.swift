@@ -48,7 +48,7 @@ package enum MemberEvent: Sendable, Equatable {
   /// A member left gracefully.
   case left(Member)
   /// A dead or left member was dropped from the member list, because an hour has passed or because more than
-  /// `Limits.tombstones` such members had accumulated.
+  /// `Limits.maxTombstones` such members had accumulated.
   case reaped(Member)
   /// A process at `conflicting` uses the name of the member at `existing`, which may be the local member. Reported at
   /// most once a minute per name.

@@ -44,7 +44,7 @@ extension Swim {
     /// An outgoing stream failed to connect, broke, or carried an unexpected response. `reason` is human-readable, such
     /// as "connection refused".
     case exchangeFailed(OutgoingExchange, reason: String)
-    /// Sets the local member's application metadata, at most `Limits.metaBytes` bytes.
+    /// Sets the local member's application metadata, at most `Limits.maxMetaBytes` bytes.
     case setMeta([UInt8])
     /// Leaves the cluster gracefully. The `.left` effect follows after about a second, during which the shell must keep
     /// running the state machine.

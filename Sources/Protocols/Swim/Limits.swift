@@ -3,70 +3,70 @@ extension Swim {
   /// reason instead of being truncated.
   package enum Limits {
     /// The maximum length of a member's name. Longer names would take up too much of a packet.
-    package static let nameBytes = 255
+    package static let maxNameBytes = 255
     /// The maximum size of the local member's metadata. Other members' metadata is accepted if it fits in a packet.
-    package static let metaBytes = 512
+    package static let maxMetaBytes = 512
     /// The maximum number of members in the member table, excluding the local member.
-    package static let members = 100_000
+    package static let maxMembers = 100_000
     /// The maximum number of tombstones: records of dead or left members that were removed from the member table, kept
     /// to list those members and to reconnect to the dead ones. The oldest is evicted first.
-    package static let tombstones = 16_384
+    package static let maxTombstones = 16_384
     /// How long a dead or left member stays in the list that `Swim.members(at:)` returns.
     package static let tombstoneListingTime = Duration.seconds(3600)
     /// The maximum duration of a graceful leave, from `Input.leave` to `Effect.left`. Time during which the process was
     /// stalled does not count (see `StallClock`).
     package static let leaveTimeout = Duration.seconds(5)
     /// The maximum number of concurrent pings relayed for other members' indirect probes.
-    package static let relays = 1024
+    package static let maxRelays = 1024
     /// The lower limit on concurrent relayed pings that applies when the requester is not a known member.
-    package static let relaysForNonMembers = 256
+    package static let maxRelaysForNonMembers = 256
     /// The maximum number of seed addresses used from one `Input.join`. Further addresses are ignored.
-    package static let joinAddresses = 256
+    package static let maxJoinAddresses = 256
     /// The maximum number of incoming streams served concurrently, as in memberlist.
-    package static let incomingExchanges = 127
+    package static let maxIncomingExchanges = 127
     /// The maximum number of dead members that the local member tries to reconnect to per
-    /// `Configuration.redialInterval`.
-    package static let redialsPerInterval = 8
+    /// `Configuration.reconnectInterval`.
+    package static let maxReconnectsPerInterval = 8
     /// The maximum number of concurrent push/pulls that ask a suspect or dead member to refute (`Input.challenge`).
     /// They are limited because each response carries the whole member table.
-    package static let challengeExchanges = 32
+    package static let maxConcurrentChallenges = 32
     /// The minimum interval between two reports of the same problem.
     package static let reportInterval = Duration.seconds(60)
 
     /// The maximum number of messages in a compound message. memberlist 0.2.2 misparses one with 128 or more.
-    package static let compoundParts = 127
+    package static let maxCompoundParts = 127
     /// The maximum size of an incoming datagram.
-    package static let incomingPacketBytes = 65_535
+    package static let maxIncomingPacketBytes = 65_535
     /// The maximum total decompressed size of all compressed parts of one datagram. It matches what a datagram can
     /// carry uncompressed.
-    package static let decompressedPacketBytes = 1 << 16
-    /// The minimum number of bytes that each compressed part is charged against `decompressedPacketBytes`, because even
-    /// the smallest part allocates the decoder's tables.
+    package static let maxDecompressedPacketBytes = 1 << 16
+    /// The minimum number of bytes that each compressed part is charged against `maxDecompressedPacketBytes`, because
+    /// even the smallest part allocates the decoder's tables.
     package static let minDecompressedPartCost = 4096
     /// The maximum ratio of decompressed to compressed size, a defense against decompression bombs. Real member states
     /// compress about 10:1; much higher ratios come from repeated bytes meant to exhaust the receiver.
-    package static let decompressionRatio = 64
-    /// The decompressed size up to which `decompressionRatio` is not enforced.
+    package static let maxDecompressionRatio = 64
+    /// The decompressed size up to which `maxDecompressionRatio` is not enforced.
     package static let decompressionAllowance = 1 << 16
     /// The maximum nesting depth of compound and compressed messages.
-    package static let nestingDepth = 8
+    package static let maxNestingDepth = 8
     /// The maximum size of one encrypted stream message, which is memberlist's own limit.
-    package static let encryptedStreamBytes = 20 << 20
+    package static let maxEncryptedStreamBytes = 20 << 20
     /// The maximum size of one unencrypted stream message.
-    package static let streamBytes = 40 << 20
+    package static let maxStreamBytes = 40 << 20
     /// The maximum decompressed size of a stream message, enough for about 60,000 member states. Decompression runs in
     /// one step and blocks the event loop.
-    package static let decompressedStreamBytes = 8 << 20
+    package static let maxDecompressedStreamBytes = 8 << 20
     /// The maximum number of states in a push/pull: a full member table plus the sender.
-    package static let pushPullStates = members + 1
+    package static let maxPushPullStates = maxMembers + 1
     /// The maximum size of an application-defined payload on a stream: a user message, or a push/pull's user state.
-    package static let userBytes = 20 << 20
+    package static let maxUserBytes = 20 << 20
     /// The maximum number of fields in one message.
-    package static let fields = 64
+    package static let maxFields = 64
     /// The maximum number of msgpack values that the decoder skips in the unknown fields of one message or member
     /// state.
-    package static let skippedValues = 4096
+    package static let maxSkippedValues = 4096
     /// The maximum nesting depth of a skipped msgpack value.
-    package static let skippedNestingDepth = 32
+    package static let maxSkippedNestingDepth = 32
   }
 }

@@ -9,11 +9,11 @@ func fuzzSwimPackets(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let messages = contents.messages
   for message in messages.prefix(64) {
     let encoded = message.encoded
-    guard encoded.count <= Swim.Limits.incomingPacketBytes else { continue }
+    guard encoded.count <= Swim.Limits.maxIncomingPacketBytes else { continue }
     let again = Packet.decode(encoded)
     require(again.messages == [message] && again.errors.isEmpty, "\(message) reads otherwise once written: \(again)")
   }
-  if (1...Swim.Limits.compoundParts).contains(messages.count),
+  if (1...Swim.Limits.maxCompoundParts).contains(messages.count),
     messages.allSatisfy({ $0.encoded.count < 512 })
   {
     let again = Packet.decode(Packet.encode(messages))

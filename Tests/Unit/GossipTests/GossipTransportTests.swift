@@ -92,7 +92,7 @@ import Testing
     let member = try await Stranger.connect(to: address, sending: Array(message.prefix(8000)))
     try await holds(loop, transport, 8000)
     let crowd = try EventLoop.start(name: "strangers")
-    for _ in 0..<2 * Swim.Limits.incomingExchanges { _ = try await Stranger.connect(to: address, on: crowd) }
+    for _ in 0..<2 * Swim.Limits.maxIncomingExchanges { _ = try await Stranger.connect(to: address, on: crowd) }
     try await waits("places are short", loop) { transport.drops.counts["streams_full"] ?? 0 > 0 }
     await member.write(Array(message.dropFirst(8000)))
     await member.waitForEnd()

@@ -76,7 +76,8 @@ package struct DropCounter {
   /// Counts the invalid member records of one push/pull as a single drop.
   mutating func record(_ skipped: SkippedMembers, from source: SocketAddress, at now: Instant) {
     record(
-      skipped.first.code.label, from: source, "\(skipped.count) members of a push-pull skipped: \(skipped.first)",
+      skipped.firstError.code.label, from: source,
+      "\(skipped.count) members of a push-pull skipped: \(skipped.firstError)",
       remedy: Self.invalidMembersRemedy, at: now)
   }
 

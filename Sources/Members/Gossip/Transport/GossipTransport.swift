@@ -116,7 +116,7 @@ final class GossipTransport: @unchecked Sendable {
   private func accept(_ connection: TCPConnection) {
     // At the stream limit, evict an existing stream instead of rejecting the new one. The new stream may be a peer's
     // TCP fallback ping, its last attempt to reach this member before suspecting it.
-    if incoming.count >= Swim.Limits.incomingExchanges,
+    if incoming.count >= Swim.Limits.maxIncomingExchanges,
       let stalled = StreamEviction.victimForStreamLimit(among: incoming.values)
     {
       recordDrop("streams_full", from: stalled.connection.peer, "\(incoming.count) concurrent streams: one is closed")

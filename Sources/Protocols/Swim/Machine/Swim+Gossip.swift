@@ -8,7 +8,7 @@ extension Swim {
     guard !gossipIsScheduled, phase != .idle, phase != .left else { return }
     gossipIsScheduled = true
     // Wait briefly even if the last round was long ago, so that all broadcasts from one input go out together.
-    let due = max(lastGossip + configuration.gossipInterval, time + configuration.gossipInterval / 10)
+    let due = max(lastGossip + configuration.gossipInterval, stallClockTime + configuration.gossipInterval / 10)
     timers.schedule(.gossip, at: due)
   }
 
@@ -16,7 +16,7 @@ extension Swim {
   mutating func gossipTick() {
     gossipIsScheduled = false
     guard phase != .left, !broadcastQueue.isEmpty else { return }
-    lastGossip = time
+    lastGossip = stallClockTime
     let maxDeadTime = configuration.gossipToTheDeadTime
     let targets = table.randomMembers(configuration.gossipNodes, using: &generator) { [now] in
       switch $0.state {
@@ -47,11 +47,11 @@ extension Swim {
     let capacity = configuration.payloadBytes - Packet.compoundHeaderBytes
     guard broadcastQueue.byteCount > capacity else {
       let messages = broadcastQueue.dequeue(
-        capacity: capacity, maxMessages: Limits.compoundParts, transmitLimit: transmitLimit)
+        capacity: capacity, maxMessages: Limits.maxCompoundParts, transmitLimit: transmitLimit)
       return messages.isEmpty ? [] : [messages]
     }
     let broadcasts = broadcastQueue.dequeue(
-      capacity: 2 * capacity, maxMessages: Limits.compoundParts, transmitLimit: transmitLimit)
+      capacity: 2 * capacity, maxMessages: Limits.maxCompoundParts, transmitLimit: transmitLimit)
     guard !broadcasts.isEmpty,
       Packet.encode(broadcasts, within: configuration.payloadBytes).count > configuration.payloadBytes
     else { return broadcasts.isEmpty ? [] : [broadcasts] }
@@ -75,7 +75,7 @@ extension Swim {
     let messageBytes = message.encoded.count + Packet.partLengthBytes
     let capacity = configuration.payloadBytes - Packet.compoundHeaderBytes - messageBytes
     let broadcasts = broadcastQueue.dequeue(
-      capacity: capacity, maxMessages: Limits.compoundParts - 1, transmitLimit: transmitLimit)
+      capacity: capacity, maxMessages: Limits.maxCompoundParts - 1, transmitLimit: transmitLimit)
     emit(.send([message] + broadcasts, to: address))
   }
 

@@ -51,16 +51,16 @@ extension Swim {
   mutating func join(_ addresses: [Address]) {
     guard phase == .idle || phase == .running else { return ignore(.leaving) }
     var seeds: [Address] = []
-    for address in addresses.prefix(Limits.joinAddresses) where address != me.address && !seeds.contains(address) {
+    for address in addresses.prefix(Limits.maxJoinAddresses) where address != me.address && !seeds.contains(address) {
       seeds.append(address)
     }
-    let new = seeds.filter { !joinState.addresses.contains($0) }
+    let newSeeds = seeds.filter { !joinState.addresses.contains($0) }
     if seeds != joinState.addresses { joinState.localAliases = joinState.localAliases.filter { seeds.contains($0) } }
     joinState.addresses = seeds
     joinState.roundsWithPeers = 0
-    guard !new.isEmpty else { return ignore(.nothingToDo) }
+    guard !newSeeds.isEmpty else { return ignore(.nothingToDo) }
     guard phase == .running else { return }
-    for address in addressesWithoutLiveMember(new).prefix(Self.maxDialsPerRound) { dial(address) }
+    for address in addressesWithoutLiveMember(newSeeds).prefix(Self.maxDialsPerRound) { dial(address) }
     scheduleJoin()
   }
 
@@ -135,7 +135,9 @@ extension Swim {
       return ignore(.nothingToDo)
     }
     let wasAlone = joinState.roundsAlone > 0
-    guard merge(state, with: address) else { return joinFailed(address, "its protocol versions are incompatible") }
+    guard merge(state, peerAddress: address) else {
+      return joinFailed(address, "its protocol versions are incompatible")
+    }
     guard reachableCount > 0 else { return handleEmptyJoinResponse(address) }
     joinState.roundsAlone = 0
     joinState.emptyResponses = 0
@@ -198,18 +200,18 @@ extension Swim {
   /// The local member dials with a probability of (dead members / live peers), so that across the cluster each dead
   /// member is dialed about once per interval. A large cluster therefore does not flood a dead member, while a member
   /// that is alone dials in every interval. If the dead outnumber the live, each live member dials several.
-  mutating func redialTick() {
+  mutating func reconnectTick() {
     guard phase == .running else { return }
-    let interval = configuration.redialInterval
-    schedule(.redial, after: interval / 2 + generator.jitter(upTo: interval))
-    let dead = table.count(.dead) + tombstones.deadCount
-    guard dead > 0, Int.random(in: 0..<max(reachableCount, 1), using: &generator) < dead else { return }
+    let interval = configuration.reconnectInterval
+    schedule(.reconnect, after: interval / 2 + generator.jitter(upTo: interval))
+    let deadCount = table.count(.dead) + tombstones.deadCount
+    guard deadCount > 0, Int.random(in: 0..<max(reachableCount, 1), using: &generator) < deadCount else { return }
     var dialed: Set<Address> = []
-    for _ in 0..<min(max(dead / max(reachableCount, 1), 1), Limits.redialsPerInterval) {
+    for _ in 0..<min(max(deadCount / max(reachableCount, 1), 1), Limits.maxReconnectsPerInterval) {
       guard let member = randomDead(), addressesWithoutLiveMember([member.address]) == [member.address] else {
         continue
       }
-      if dialed.insert(member.address).inserted { redial(member.name, member.address, Self.maxFollowUps) }
+      if dialed.insert(member.address).inserted { reconnect(member.name, member.address, Self.maxFollowUps) }
     }
   }
 
@@ -236,22 +238,22 @@ extension Swim {
       address != me.address, joinState.lastRejoin.map({ now - $0 >= Self.followUpDelay }) ?? true
     else { return }
     joinState.lastRejoin = now
-    redial(source.name, address, 0)
+    reconnect(source.name, address, 0)
   }
 
-  private mutating func redial(_ name: String, _ address: Address, _ triesLeft: Int) {
-    openPushPull(.redial(name: name, address: address, triesLeft: triesLeft), to: address, isJoin: true)
+  private mutating func reconnect(_ name: String, _ address: Address, _ triesLeft: Int) {
+    openPushPull(.reconnect(name: name, address: address, triesLeft: triesLeft), to: address, isJoin: true)
   }
 
   /// Schedules a follow-up push/pull if a member responded to a reconnect but is still listed as dead. That member
   /// built its response before it learned that it was declared dead, so its refutation comes with the next response.
-  mutating func handleRedialResponse(_ name: String, _ address: Address, _ triesLeft: Int) {
+  mutating func handleReconnectResponse(_ name: String, _ address: Address, _ triesLeft: Int) {
     guard triesLeft > 0, let index = table.index(of: name), table[index].member.state == .dead else { return }
-    schedule(.retryRedial(name: name, address: address, triesLeft: triesLeft - 1), after: Self.followUpDelay)
+    schedule(.retryReconnect(name: name, address: address, triesLeft: triesLeft - 1), after: Self.followUpDelay)
   }
 
-  mutating func retryRedial(_ name: String, _ address: Address, _ triesLeft: Int) {
+  mutating func retryReconnect(_ name: String, _ address: Address, _ triesLeft: Int) {
     guard phase == .running, let index = table.index(of: name), table[index].member.state == .dead else { return }
-    redial(name, address, triesLeft)
+    reconnect(name, address, triesLeft)
   }
 }

@@ -22,7 +22,7 @@ extension Swim {
     case .idle: return finishLeaving()
     case .running: break
     }
-    phase = .leaving(time)
+    phase = .leaving(stallClockTime)
     me.state = .left
     me.since = now
     finishProbe(healthDelta: 0)
@@ -43,7 +43,7 @@ extension Swim {
   mutating func leaveTick() {
     guard case .leaving(let since) = phase else { return }
     let isSending = broadcastQueue.contains(me.name) || !exchanges.isEmpty
-    guard isSending, reachableCount > 0, time - since < Limits.leaveTimeout else { return finishLeaving() }
+    guard isSending, reachableCount > 0, stallClockTime - since < Limits.leaveTimeout else { return finishLeaving() }
     schedule(.leave, after: Self.leavePollInterval)
   }
 
@@ -59,7 +59,7 @@ extension Swim {
       Self.maxNotifiedOverStreams, using: &generator,
       where: { unreachableByDatagram.contains($0.name) && ($0.state == .alive || $0.state == .suspect) })
     {
-      openPushPull(.exchange, to: member.address, isJoin: false)
+      openPushPull(.stateSync, to: member.address, isJoin: false)
     }
   }
 

@@ -5,9 +5,9 @@ struct RelayedPing: Sendable {
   /// The address of the member that requested the indirect probe.
   let requester: Swim.Address
   /// The requester's name, if its request included one.
-  let name: String?
+  let requesterName: String?
   /// The sequence number of the request, which the forwarded ack or the nack must carry.
-  let sequence: UInt32
+  let requestSequence: UInt32
   let wantsNack: Bool
   var isNackSent = false
 }
@@ -21,7 +21,7 @@ extension Swim {
     if let deadMessage = deadNotice(ping.source) {
       emit(.send([ack, deadMessage], to: ping.source?.address ?? source))
     } else {
-      sendPiggybackingIfMember(ack, to: ping.source?.address ?? source, of: ping.source?.name)
+      sendPiggybackingIfMember(ack, to: ping.source?.address ?? source, named: ping.source?.name)
     }
     rejoinIfAlone(at: ping.source)
   }
@@ -49,7 +49,7 @@ extension Swim {
   /// Every transmission counts toward a broadcast's retransmit limit, so a non-member that pings continuously could use
   /// up the broadcasts before any member received them. Piggybacking would also allow an amplification attack, in which
   /// a small ping with a spoofed source address causes a full packet to be sent to the victim.
-  private mutating func sendPiggybackingIfMember(_ message: Message, to address: Address, of name: String?) {
+  private mutating func sendPiggybackingIfMember(_ message: Message, to address: Address, named name: String?) {
     guard let name, isMember(name, at: address) else { return emit(.send([message], to: address)) }
     send(message, to: address)
   }
@@ -71,23 +71,25 @@ extension Swim {
     let requester = request.source?.address ?? source
     let isFromMember = request.source.map { isMember($0.name, at: requester) } ?? false
     // Non-members have a lower limit, so that they cannot use up the relay capacity that members need.
-    guard relays.count < (isFromMember ? Limits.relays : Limits.relaysForNonMembers) else {
+    guard relays.count < (isFromMember ? Limits.maxRelays : Limits.maxRelaysForNonMembers) else {
       return ignore(.tooManyRelays)
     }
     let sequence = nextSequence()
     relays[sequence] = RelayedPing(
-      requester: requester, name: request.source?.name, sequence: request.sequence, wantsNack: request.wantsNack)
+      requester: requester, requesterName: request.source?.name, requestSequence: request.sequence,
+      wantsNack: request.wantsNack)
     let target = withDefaultPort(request.target)
     sendPiggybackingIfMember(
-      .ping(Ping(sequence: sequence, node: request.node, source: localSource)), to: target, of: request.node)
-    schedule(.relay(sequence), after: request.wantsNack ? nackDelay : configuration.probeTimeout)
+      .ping(Ping(sequence: sequence, node: request.node, source: localSource)), to: target, named: request.node)
+    schedule(.relayTimeout(sequence), after: request.wantsNack ? nackDelay : configuration.probeTimeout)
   }
 
   /// Forwards the ack of a relayed ping to the requester, without its payload. Called for every ack that does not match
   /// the local probe.
   mutating func forwardAck(_ ack: Ack) {
     guard let relay = relays.removeValue(forKey: ack.sequence) else { return ignore(.unknownSequence) }
-    sendPiggybackingIfMember(.ack(Ack(sequence: relay.sequence)), to: relay.requester, of: relay.name)
+    sendPiggybackingIfMember(
+      .ack(Ack(sequence: relay.requestSequence)), to: relay.requester, named: relay.requesterName)
   }
 
   /// Handles the timer of a relayed ping: sends a nack if one was requested and not yet sent, and otherwise stops
@@ -104,8 +106,9 @@ extension Swim {
       return
     }
     relays[sequence]!.isNackSent = true
-    sendPiggybackingIfMember(.nack(Nack(sequence: relay.sequence)), to: relay.requester, of: relay.name)
-    schedule(.relay(sequence), after: configuration.probeTimeout - nackDelay)
+    sendPiggybackingIfMember(
+      .nack(Nack(sequence: relay.requestSequence)), to: relay.requester, named: relay.requesterName)
+    schedule(.relayTimeout(sequence), after: configuration.probeTimeout - nackDelay)
   }
 
   private var nackDelay: Duration { configuration.probeTimeout * 4 / 5 }

@@ -72,7 +72,7 @@ extension Swim {
     }
     var stream = Probe.StreamPing.none
     if target.versions.supportsStreamPings {
-      let exchange = nextExchange(.streamPing(sequence))
+      let exchange = registerExchange(.streamPing(sequence))
       stream = .open(exchange)
       let ping = Ping(sequence: sequence, node: target.name, source: localSource)
       emit(.openStreamPing(exchange, to: target.address, ping))

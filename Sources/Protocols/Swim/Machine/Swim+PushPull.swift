@@ -6,12 +6,12 @@ enum ExchangePurpose: Sendable, Equatable {
   /// The TCP fallback ping of the probe with this sequence number.
   case streamPing(UInt32)
   /// An ordinary push/pull, such as the periodic one, whose response is merged without further action.
-  case exchange
+  case stateSync
   /// A push/pull that joins the cluster through this seed address.
   case join(Swim.Address)
   /// A push/pull that reconnects to a member that is dead or unknown in the local view. It is repeated up to
   /// `triesLeft` times while the member responds but is still listed as dead.
-  case redial(name: String, address: Swim.Address, triesLeft: Int)
+  case reconnect(name: String, address: Swim.Address, triesLeft: Int)
   /// A push/pull that asks a suspect or dead member to refute. `isRepeat` is true for the second of two attempts.
   case challenge(name: String, isRepeat: Bool)
 }
@@ -29,7 +29,7 @@ extension Swim {
     guard phase == .running else { return }
     schedule(.pushPull, after: pushPullInterval)
     guard let member = table.randomMembers(1, using: &generator, where: { $0.state == .alive }).first else { return }
-    openPushPull(.exchange, to: member.address, isJoin: false)
+    openPushPull(.stateSync, to: member.address, isJoin: false)
   }
 
   mutating func openPushPull(_ purpose: ExchangePurpose, to address: Address, isJoin: Bool) {
@@ -40,21 +40,21 @@ extension Swim {
   /// the target's states, because with the whole table each challenge would cost as much as a join.
   mutating func openChallenge(to member: Member, isRepeat: Bool) {
     let challenged = exchanges.values.compactMap { if case .challenge(let name, _) = $0 { name } else { nil } }
-    guard challenged.count < Limits.challengeExchanges, !challenged.contains(member.name) else { return }
+    guard challenged.count < Limits.maxConcurrentChallenges, !challenged.contains(member.name) else { return }
     let state = PushPull(isJoin: false, states: [PushPull.State(me), PushPull.State(member)])
     open(.challenge(name: member.name, isRepeat: isRepeat), to: member.address, sending: state)
   }
 
   private mutating func open(_ purpose: ExchangePurpose, to address: Address, sending state: PushPull) {
-    let exchange = nextExchange(purpose)
-    schedule(.exchange(exchange), after: configuration.streamTimeout)
+    let exchange = registerExchange(purpose)
+    schedule(.exchangeTimeout(exchange), after: configuration.streamTimeout)
     emit(.openPushPull(exchange, to: address, state))
   }
 
   /// Registers a pending exchange and returns its new ID.
-  mutating func nextExchange(_ purpose: ExchangePurpose) -> OutgoingExchange {
-    lastExchange += 1
-    let exchange = OutgoingExchange(number: lastExchange)
+  mutating func registerExchange(_ purpose: ExchangePurpose) -> OutgoingExchange {
+    lastExchangeNumber += 1
+    let exchange = OutgoingExchange(number: lastExchangeNumber)
     exchanges[exchange] = purpose
     return exchange
   }
@@ -67,7 +67,7 @@ extension Swim {
   /// Handles a push/pull that a peer started. Responds before merging, so that the peer's own state is not echoed back.
   mutating func pushPullReceived(_ state: PushPull, _ exchange: IncomingExchange) {
     emit(.reply(exchange, .pushPull(localState(isJoin: false))))
-    _ = merge(state, with: nil)
+    _ = merge(state, peerAddress: nil)
   }
 
   /// Handles the response to a push/pull that the local member started.
@@ -75,10 +75,10 @@ extension Swim {
     guard let purpose = exchanges.removeValue(forKey: exchange) else { return ignore(.unknownExchange) }
     switch purpose {
     case .streamPing: ignore(.nothingToDo)
-    case .exchange: _ = merge(state, with: nil)
+    case .stateSync: _ = merge(state, peerAddress: nil)
     case .join(let address): handleJoinResponse(address, state)
-    case .redial(let name, let address, let triesLeft):
-      if merge(state, with: address) { handleRedialResponse(name, address, triesLeft) }
+    case .reconnect(let name, let address, let triesLeft):
+      if merge(state, peerAddress: address) { handleReconnectResponse(name, address, triesLeft) }
     case .challenge(let name, let isRepeat): handleChallengeResponse(name, state, isRepeat: isRepeat)
     }
   }
@@ -93,7 +93,7 @@ extension Swim {
   /// challenge each of them in turn.
   private mutating func handleChallengeResponse(_ name: String, _ state: PushPull, isRepeat: Bool) {
     let targetState = PushPull(isJoin: false, states: state.states.filter { $0.name == name })
-    guard merge(targetState, with: nil), !isRepeat, let member = suspectOrDeadMember(name) else { return }
+    guard merge(targetState, peerAddress: nil), !isRepeat, let member = suspectOrDeadMember(name) else { return }
     openChallenge(to: member, isRepeat: true)
   }
 
@@ -101,7 +101,7 @@ extension Swim {
     switch exchanges.removeValue(forKey: exchange) {
     case nil: ignore(.unknownExchange)
     case .join(let address): joinFailed(address, reason)
-    case .streamPing, .exchange, .redial, .challenge: ignore(.nothingToDo)
+    case .streamPing, .stateSync, .reconnect, .challenge: ignore(.nothingToDo)
     }
   }
 
@@ -115,7 +115,7 @@ extension Swim {
   /// member has left.
   ///
   /// - Parameter address: the peer's address, used only to report a version mismatch; nil to report it without one.
-  mutating func merge(_ remote: PushPull, with address: Address?) -> Bool {
+  mutating func merge(_ remote: PushPull, peerAddress address: Address?) -> Bool {
     guard phase != .left else {
       ignore(.leaving)
       return false

@@ -85,12 +85,12 @@ extension Swim {
       let member = table.randomMembers(1, using: &generator, where: { $0.state == .alive || $0.state == .suspect })
         .first
     else { return }
-    openPushPull(.exchange, to: member.address, isJoin: false)
+    openPushPull(.stateSync, to: member.address, isJoin: false)
   }
 
   /// Updates the local member's metadata and, if the protocol is running, broadcasts it with a new incarnation.
   mutating func setMeta(_ meta: [UInt8]) {
-    guard meta.count <= Limits.metaBytes else { return ignore(.tooLarge) }
+    guard meta.count <= Limits.maxMetaBytes else { return ignore(.tooLarge) }
     guard meta != me.meta else { return ignore(.alreadyKnown) }
     switch phase {
     case .idle: me.meta = meta

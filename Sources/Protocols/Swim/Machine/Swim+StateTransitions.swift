@@ -21,7 +21,7 @@ extension Swim {
   /// stale.
   private mutating func addMember(_ message: Alive) {
     guard message.incarnation > 0 else { return ignore(.oldIncarnation) }
-    guard table.count < Limits.members else { return ignore(.tableFull) }
+    guard table.count < Limits.maxMembers else { return ignore(.tableFull) }
     guard fitsInPacket(.alive(message)) else { return ignore(.tooLarge) }
     _ = tombstones.remove(message.node)
     let member = Member(
@@ -48,11 +48,11 @@ extension Swim {
     table[index].member.meta = message.meta
     if let versions = message.versions { table[index].member.versions = versions }
     if previous.state != .alive { table.setState(.alive, at: index, since: now) }
-    emitEvents(of: table[index].member, was: previous)
+    emitEvents(of: table[index].member, changedFrom: previous)
   }
 
   /// Emits the events for a member that an alive message changed from `previous` to `member`.
-  private mutating func emitEvents(of member: Member, was previous: Member) {
+  private mutating func emitEvents(of member: Member, changedFrom previous: Member) {
     switch previous.state {
     case .dead, .left: emit(.event(.joined(member)))
     case .suspect: emit(.event(.refuted(member)))
@@ -65,12 +65,12 @@ extension Swim {
     }
   }
 
-  /// Returns whether a process at another address may take the name of the member `known`. It may if that member has
+  /// Returns whether a process at another address may take the name of the member `existing`. It may if that member has
   /// left, or has been dead for longer than a nonzero `deadNodeReclaimTime`.
-  private func canReclaimName(_ known: Member) -> Bool {
-    switch known.state {
+  private func canReclaimName(_ existing: Member) -> Bool {
+    switch existing.state {
     case .left: true
-    case .dead: configuration.deadNodeReclaimTime > .zero && now - known.since > configuration.deadNodeReclaimTime
+    case .dead: configuration.deadNodeReclaimTime > .zero && now - existing.since > configuration.deadNodeReclaimTime
     case .alive, .suspect: false
     }
   }
@@ -95,7 +95,8 @@ extension Swim {
     broadcast(.suspect(message), about: message.node)
     lastSuspicionID += 1
     let suspicion = Suspicion(
-      id: lastSuspicionID, accuser: message.from, at: time, clusterSize: clusterSize, configuration: configuration)
+      id: lastSuspicionID, accuser: message.from, at: stallClockTime, clusterSize: clusterSize,
+      configuration: configuration)
     table[index].suspicion = suspicion
     table[index].member.incarnation = message.incarnation
     table[index].member.suspectedBy = suspicion.accusers
@@ -115,7 +116,7 @@ extension Swim {
   /// Declares a suspect dead when its suspicion timeout expires. Ignores the timer of an earlier suspicion.
   mutating func suspicionTimerFired(_ name: String, _ suspicionID: UInt64) {
     guard let index = table.index(of: name), let suspicion = table[index].suspicion, suspicion.id == suspicionID,
-      suspicion.deadline <= time
+      suspicion.deadline <= stallClockTime
     else { return }
     apply(dead: Accusation(incarnation: table[index].member.incarnation, node: name, from: me.name))
   }
@@ -125,9 +126,9 @@ extension Swim {
     guard Self.isValidName(message.node), Self.isValidName(message.from) else { return ignore(.unusableName) }
     if message.node == me.name { return apply(localDead: message, from: source) }
     guard let index = table.index(of: message.node) else { return ignore(.unknownMember) }
-    let known = table[index].member
-    guard message.incarnation >= known.incarnation else { return ignore(.oldIncarnation) }
-    guard known.state == .alive || known.state == .suspect else { return ignore(.alreadyKnown) }
+    let existing = table[index].member
+    guard message.incarnation >= existing.incarnation else { return ignore(.oldIncarnation) }
+    guard existing.state == .alive || existing.state == .suspect else { return ignore(.alreadyKnown) }
     broadcast(.dead(message), about: message.node)
     let isLeave = message.from == message.node
     table[index].suspicion = nil
@@ -138,7 +139,7 @@ extension Swim {
     if reachableCount == 0 { startJoining() }
   }
 
-  static func isValidName(_ name: String) -> Bool { 1...Limits.nameBytes ~= name.utf8.count }
+  static func isValidName(_ name: String) -> Bool { 1...Limits.maxNameBytes ~= name.utf8.count }
 }
 
 extension Versions {

@@ -18,7 +18,7 @@ package import Clockwork
 ///   after `.cancel`. The state machine enforces the timeouts of these streams.
 /// - An incoming stream carries one request. The shell assigns it an `IncomingExchange` and reports `pushPullReceived`
 ///   or `streamPingReceived`. The effects of that call contain exactly one `.reply` or `.close` for it. The shell
-///   enforces the timeouts of incoming streams and limits their number (`Limits.incomingExchanges`).
+///   enforces the timeouts of incoming streams and limits their number (`Limits.maxIncomingExchanges`).
 /// - After `.leave`, the shell keeps running until `.left`. Even after that, the state machine responds to pings and
 ///   incoming streams.
 /// - Nothing is dropped silently: an input or message that has no effect produces `.ignored(reason)`.
@@ -60,7 +60,7 @@ package struct Swim: Sendable {
   var lastSuspicionID: UInt64 = 0
   /// The pending requests on TCP streams that the local member opened, each with the reason for it.
   var exchanges: [OutgoingExchange: ExchangePurpose] = [:]
-  var lastExchange: UInt64 = 0
+  var lastExchangeNumber: UInt64 = 0
   var joinState = JoinState()
   var gossipIsScheduled = false
   var lastGossip = Instant.zero
@@ -77,23 +77,24 @@ package struct Swim: Sendable {
   /// The time of the current input on the shell's clock.
   var now = Instant.zero
   /// The time of the current input on the `StallClock`, which excludes stalls. Timers use this time.
-  var time: Instant { clock.time }
+  var stallClockTime: Instant { clock.time }
   /// The caller's effects array, swapped in for the duration of `handle`.
   private var effects: [Effect] = []
   /// The deadline that the shell's timer is set to, or nil if that timer is not running.
-  private var lastWake: Instant?
+  private var scheduledWake: Instant?
 
   /// Creates an idle state machine, which the `.start` input starts.
   ///
   /// - Parameters:
-  ///   - name: the local member's name, unique in the cluster, 1 to `Limits.nameBytes` bytes.
+  ///   - name: the local member's name, unique in the cluster, 1 to `Limits.maxNameBytes` bytes.
   ///   - address: the address advertised to other members.
-  ///   - meta: the application metadata, at most `Limits.metaBytes` bytes.
+  ///   - meta: the application metadata, at most `Limits.maxMetaBytes` bytes.
   ///   - seed: the seed of the random number generator, which is the only source of randomness.
   package init(name: String, address: Address, meta: [UInt8] = [], configuration: Configuration, seed: UInt64) {
-    precondition(1...Limits.nameBytes ~= name.utf8.count, "a member's name has 1 to 255 bytes, not \(name.utf8.count)")
+    precondition(
+      1...Limits.maxNameBytes ~= name.utf8.count, "a member's name has 1 to 255 bytes, not \(name.utf8.count)")
     precondition(configuration.isValid, "an interval is zero, or a packet cannot hold a member: \(configuration)")
-    precondition(meta.count <= Limits.metaBytes, "a member's meta has at most 512 bytes, not \(meta.count)")
+    precondition(meta.count <= Limits.maxMetaBytes, "a member's meta has at most 512 bytes, not \(meta.count)")
     self.configuration = configuration
     me = Member(name: name, address: address, meta: meta, incarnation: 1, state: .alive, since: .zero)
     let lifeguard = configuration.lifeguard
@@ -111,10 +112,10 @@ package struct Swim: Sendable {
     swap(&effects, &self.effects)
     defer { swap(&effects, &self.effects) }
     self.now = now
-    if clock.advance(to: now, nextTimer: timers.next) { recordLag() }
-    if case .wake = input { lastWake = nil }
+    if clock.advance(to: now, nextTimer: timers.nextDeadline) { recordLag() }
+    if case .wake = input { scheduledWake = nil }
     dispatch(input)
-    while let timer = timers.pop(until: time) { fire(timer) }
+    while let timer = timers.pop(until: stallClockTime) { fire(timer) }
     if timers.needsCompaction { dropStaleTimers() }
     updateWakeTimer()
   }
@@ -122,12 +123,12 @@ package struct Swim: Sendable {
   mutating func emit(_ effect: Effect) { effects.append(effect) }
   mutating func ignore(_ reason: IgnoreReason) { effects.append(.ignored(reason)) }
 
-  mutating func schedule(_ timer: Timer, after delay: Duration) { timers.schedule(timer, at: time + delay) }
+  mutating func schedule(_ timer: Timer, after delay: Duration) { timers.schedule(timer, at: stallClockTime + delay) }
 
   /// Emits `.wake(at:)` if the earliest deadline differs from the one that the shell's timer is set to.
   private mutating func updateWakeTimer() {
-    guard let next = timers.next.map({ clock.shellTime(of: $0) }), next != lastWake else { return }
-    lastWake = next
+    guard let next = timers.nextDeadline.map({ clock.shellTime(of: $0) }), next != scheduledWake else { return }
+    scheduledWake = next
     emit(.wake(at: next))
   }
 }
@@ -150,7 +151,7 @@ extension Swim {
     case (.datagram(let messages, let source), _):
       for message in messages { receive(message, from: source) }
     case (.datagramSendFailed(let address), _): datagramSendFailed(to: address)
-    case (.pushPullWith(let address), .running): openPushPull(.exchange, to: address, isJoin: false)
+    case (.pushPullWith(let address), .running): openPushPull(.stateSync, to: address, isJoin: false)
     case (.challenge(let name, let overStream), .running): challenge(name, overStream: overStream)
     case (.pushPullWith, _), (.challenge, _): ignore(.leaving)
     case (.pushPullReceived(let state, let exchange), _): pushPullReceived(state, exchange)
@@ -181,14 +182,14 @@ extension Swim {
     case .probe: probeTick()
     case .probeTimeout(let sequence): probeIndirectly(sequence)
     case .probeDeadline(let sequence): probeDeadlineReached(sequence)
-    case .relay(let sequence): relayTimerFired(sequence)
+    case .relayTimeout(let sequence): relayTimerFired(sequence)
     case .gossip: gossipTick()
     case .pushPull: pushPullTick()
-    case .exchange(let exchange): exchangeTimedOut(exchange)
-    case .suspicion(let name, let number): suspicionTimerFired(name, number)
+    case .exchangeTimeout(let exchange): exchangeTimedOut(exchange)
+    case .suspicion(let name, let suspicionID): suspicionTimerFired(name, suspicionID)
     case .join(let generation): joinTick(generation)
-    case .redial: redialTick()
-    case .retryRedial(let name, let address, let tries): retryRedial(name, address, tries)
+    case .reconnect: reconnectTick()
+    case .retryReconnect(let name, let address, let triesLeft): retryReconnect(name, address, triesLeft)
     case .reportJoinFailure(let series): joinFailureReportTick(series)
     case .reclaimName: reclaimName()
     case .leave: leaveTick()
@@ -203,7 +204,7 @@ extension Swim {
     me.since = now
     schedule(.probe, after: generator.jitter(upTo: configuration.probeInterval))
     schedule(.pushPull, after: generator.jitter(upTo: pushPullInterval))
-    schedule(.redial, after: generator.jitter(upTo: configuration.redialInterval))
+    schedule(.reconnect, after: generator.jitter(upTo: configuration.reconnectInterval))
     schedule(.housekeeping, after: Limits.reportInterval)
     broadcast(.alive(localAliveMessage), about: me.name)
     startJoining()
@@ -237,11 +238,12 @@ extension Swim {
   private func isPending(_ timer: Timer) -> Bool {
     switch timer {
     case .probeTimeout(let sequence), .probeDeadline(let sequence): probe?.sequence == sequence
-    case .relay(let sequence): relays[sequence] != nil
-    case .exchange(let exchange): exchanges[exchange] != nil
-    case .suspicion(let name, let number): table.index(of: name).flatMap { table[$0].suspicion?.id } == number
+    case .relayTimeout(let sequence): relays[sequence] != nil
+    case .exchangeTimeout(let exchange): exchanges[exchange] != nil
+    case .suspicion(let name, let suspicionID): table.index(of: name).flatMap { table[$0].suspicion?.id } == suspicionID
     case .join(let generation): generation == joinState.generation
-    case .probe, .gossip, .pushPull, .redial, .retryRedial, .reportJoinFailure, .reclaimName, .leave, .housekeeping:
+    case .probe, .gossip, .pushPull, .reconnect, .retryReconnect, .reportJoinFailure, .reclaimName, .leave,
+      .housekeeping:
       true
     }
   }

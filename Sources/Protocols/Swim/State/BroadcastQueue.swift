@@ -56,22 +56,22 @@ struct BroadcastQueue: Sendable {
   ///   - maxMessages: the maximum number of messages to return.
   ///   - transmitLimit: the total number of times that each message is sent.
   mutating func dequeue(capacity: Int, maxMessages: Int, transmitLimit: Int) -> [Message] {
-    var taken: [(number: UInt64, item: Item)] = []
+    var selected: [(number: UInt64, item: Item)] = []
     var capacity = capacity
     for tier in tiers.indices {
       var bucket = 0
-      while bucket < tiers[tier].count, taken.count < maxMessages {
+      while bucket < tiers[tier].count, selected.count < maxMessages {
         let size = tiers[tier][bucket].byteCount + Packet.partLengthBytes
-        while size <= capacity, taken.count < maxMessages, let id = tiers[tier][bucket].ids.popLast() {
-          taken.append((id, items[id]!))
+        while size <= capacity, selected.count < maxMessages, let id = tiers[tier][bucket].ids.popLast() {
+          selected.append((id, items[id]!))
           capacity -= size
         }
         bucket += 1
       }
       tiers[tier].removeAll { $0.ids.isEmpty }
     }
-    for (id, item) in taken { recordTransmit(id, item, transmitLimit: transmitLimit) }
-    return taken.map(\.item.message)
+    for (id, item) in selected { recordTransmit(id, item, transmitLimit: transmitLimit) }
+    return selected.map(\.item.message)
   }
 
   private mutating func recordTransmit(_ id: UInt64, _ item: Item, transmitLimit: Int) {

@@ -3,13 +3,13 @@
 enum Logarithm {
   /// Returns ceil(log10(`number`)). `number` must be at least 1.
   static func ceilLog10(_ number: Int) -> Int {
-    var digits = 0
+    var exponent = 0
     var power = 1
     while power < number {
       power *= 10
-      digits += 1
+      exponent += 1
     }
-    return digits
+    return exponent
   }
 
   /// Returns ceil(log2(`number`)). `number` must be at least 1.

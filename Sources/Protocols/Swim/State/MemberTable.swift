@@ -55,11 +55,11 @@ struct MemberTable: Sendable {
   /// The index in `entries` of the next member to probe.
   private var probeIndex = 0
   /// The number of members in each state, indexed by the raw value of `MemberState`.
-  private var counts = [0, 0, 0, 0]
+  private var countsByState = [0, 0, 0, 0]
 
   var count: Int { entries.count }
 
-  func count(_ state: MemberState) -> Int { counts[Int(state.rawValue)] }
+  func count(_ state: MemberState) -> Int { countsByState[Int(state.rawValue)] }
 
   func index(of name: String) -> Int? { indexByName[name] }
 
@@ -71,8 +71,8 @@ struct MemberTable: Sendable {
   }
 
   mutating func setState(_ state: MemberState, at index: Int, since now: Instant) {
-    counts[Int(entries[index].member.state.rawValue)] -= 1
-    counts[Int(state.rawValue)] += 1
+    countsByState[Int(entries[index].member.state.rawValue)] -= 1
+    countsByState[Int(state.rawValue)] += 1
     entries[index].member.state = state
     entries[index].member.since = now
   }
@@ -85,7 +85,7 @@ struct MemberTable: Sendable {
     entries.swapAt(index, entries.count - 1)
     indexByName[entries[entries.count - 1].member.name] = entries.count - 1
     indexByName[member.name] = index
-    counts[Int(member.state.rawValue)] += 1
+    countsByState[Int(member.state.rawValue)] += 1
     return index
   }
 
@@ -116,7 +116,7 @@ struct MemberTable: Sendable {
     probeIndex = 0
     entries.removeAll { entry in
       guard isExpired(entry.member) else { return false }
-      counts[Int(entry.member.state.rawValue)] -= 1
+      countsByState[Int(entry.member.state.rawValue)] -= 1
       indexByName[entry.member.name] = nil
       onRemove(entry.member)
       return true

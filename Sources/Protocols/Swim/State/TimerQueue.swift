@@ -10,21 +10,21 @@ enum Timer: Sendable, Equatable {
   /// Ends the probe with this sequence number.
   case probeDeadline(UInt32)
   /// Times out the ping with this sequence number, which was sent on behalf of another member's indirect probe.
-  case relay(UInt32)
+  case relayTimeout(UInt32)
   /// Runs the next gossip round.
   case gossip
   /// Starts the next periodic push/pull.
   case pushPull
   /// Times out a push/pull that the local member started.
-  case exchange(Swim.OutgoingExchange)
+  case exchangeTimeout(Swim.OutgoingExchange)
   /// Declares the named suspect dead, if the suspicion with this ID still stands.
   case suspicion(name: String, id: UInt64)
   /// Runs the next round of join attempts, unless a timer with a later `generation` has replaced this one.
   case join(generation: UInt64)
   /// Starts the next periodic attempt to reconnect to dead members.
-  case redial
+  case reconnect
   /// Reconnects again to a member that responded but is still listed as dead.
-  case retryRedial(name: String, address: Swim.Address, triesLeft: Int)
+  case retryReconnect(name: String, address: Swim.Address, triesLeft: Int)
   /// Repeats the `MemberEvent.joinFailing` event, if the run of failures numbered `series` has not ended.
   case reportJoinFailure(series: UInt64)
   /// Tries again to take back the local member's name, which peers list at its address from before a restart.
@@ -52,7 +52,7 @@ struct TimerQueue: Sendable {
   private var compactionThreshold = minCompactionThreshold
 
   var count: Int { heap.count }
-  var next: Instant? { heap.first?.deadline }
+  var nextDeadline: Instant? { heap.first?.deadline }
 
   mutating func schedule(_ timer: Timer, at deadline: Instant) {
     lastSequence += 1

@@ -37,7 +37,7 @@ struct Tombstones: Sendable {
   mutating func insert(_ member: Member) -> Member? {
     _ = remove(member.name)
     var evicted: Member?
-    if entries.count >= Swim.Limits.tombstones, let index = popOldest() {
+    if entries.count >= Swim.Limits.maxTombstones, let index = popOldest() {
       if entries[index].isListed { evicted = entries[index].member }
       remove(at: index)
     }

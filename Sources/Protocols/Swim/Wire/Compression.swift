@@ -10,7 +10,7 @@ package enum Compression {
   static func encode(_ message: [UInt8]) -> [UInt8] {
     var writer = MessagePackWriter()
     writer.bytes.append(MessageType.compress.rawValue)
-    writer.map(2)
+    writer.mapHeader(2)
     writer.key("Algo")
     writer.unsigned(0)
     writer.key("Buf")

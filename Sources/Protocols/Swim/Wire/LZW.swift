@@ -56,11 +56,11 @@ enum LZW {
     private(set) var width = 9
     /// The code that the next `append` defines. It starts one below the first free code, 258, because the first
     /// `append` after a reset has no previous code to extend and defines nothing.
-    private var next = 257
+    private var nextCode = 257
     /// One past the highest code that is defined.
-    private var defined = 258
+    private var definedEnd = 258
     /// The code that was decoded last; nil after a reset and while the dictionary is full.
-    private var previous: Int?
+    private var previousCode: Int?
     private var prefixes = [UInt16](repeating: 0, count: tableSize)
     private var suffixes = [UInt8](repeating: 0, count: tableSize)
     private var lengths = [Int](repeating: 1, count: tableSize)
@@ -69,30 +69,30 @@ enum LZW {
 
     mutating func reset() {
       width = 9
-      next = 257
-      defined = 258
-      previous = nil
+      nextCode = 257
+      definedEnd = 258
+      previousCode = nil
     }
 
     /// Appends the bytes of `code` to `output` and extends the dictionary. Returns false if the code is invalid.
     mutating func append(_ code: Int, to output: inout [UInt8]) -> Bool {
-      if code < 256 || code < defined {
-        if let previous { define(previous, last: firstByte(of: code)) }
-      } else if code == next, let previous {
+      if code < 256 || code < definedEnd {
+        if let previousCode { define(previousCode, last: firstByte(of: code)) }
+      } else if code == nextCode, let previousCode {
         // The encoder used the entry that is only now being defined. Its bytes are those of the previous code followed
         // by their own first byte.
-        define(previous, last: firstByte(of: previous))
+        define(previousCode, last: firstByte(of: previousCode))
       } else {
         return false
       }
       write(code, to: &output)
-      previous = code
-      next += 1
-      if next == 1 << width {
+      previousCode = code
+      nextCode += 1
+      if nextCode == 1 << width {
         if width == 12 {
           // The dictionary is full, so no entries are added until the next clear code.
-          previous = nil
-          next -= 1
+          previousCode = nil
+          nextCode -= 1
         } else {
           width += 1
         }
@@ -101,10 +101,10 @@ enum LZW {
     }
 
     private mutating func define(_ prefix: Int, last: UInt8) {
-      prefixes[next] = UInt16(prefix)
-      suffixes[next] = last
-      lengths[next] = lengths[prefix] + 1
-      defined = next + 1
+      prefixes[nextCode] = UInt16(prefix)
+      suffixes[nextCode] = last
+      lengths[nextCode] = lengths[prefix] + 1
+      definedEnd = nextCode + 1
     }
 
     private func firstByte(of code: Int) -> UInt8 {

@@ -34,7 +34,7 @@ extension MessagePackReader {
       default: source.name = try reader.text()
       }
     }
-    ping.source = source.source
+    ping.source = source.pingSource
     return ping
   }
 
@@ -61,7 +61,7 @@ extension MessagePackReader {
     }
     guard let address = Swim.Address(ipBytes: target, port: targetPort) else { throw WireError(.badLength, at: start) }
     return IndirectPing(
-      sequence: sequence, target: address, node: node, wantsNack: wantsNack, source: source.source)
+      sequence: sequence, target: address, node: node, wantsNack: wantsNack, source: source.pingSource)
   }
 
   mutating func ack() throws(WireError) -> Ack {
@@ -162,7 +162,7 @@ extension MessagePackReader {
     }
     // Algorithm 0 is LZW, the only one that memberlist defines.
     guard algorithm == 0 else { throw WireError(.unknownCompression, at: start) }
-    let ratioLimit = max(Swim.Limits.decompressionAllowance, Swim.Limits.decompressionRatio * compressed.count)
+    let ratioLimit = max(Swim.Limits.decompressionAllowance, Swim.Limits.maxDecompressionRatio * compressed.count)
     let decompressed = try LZW.decompress(compressed, limit: min(limit, ratioLimit))
     guard !decompressed.isEmpty else { throw WireError(.emptyExpansion, at: start) }
     return decompressed
@@ -175,7 +175,7 @@ private struct SourceFields {
   var port: UInt16 = 0
   var name = ""
 
-  var source: PingSource? {
+  var pingSource: PingSource? {
     let address = port == 0 ? nil : Swim.Address(ipBytes: ip, port: port)
     return address == nil && name.isEmpty ? nil : PingSource(name: name, address: address)
   }

@@ -14,7 +14,7 @@ extension Message {
       ack.write(to: &writer)
     case .nack(let nack):
       writer.bytes.append(MessageType.nack.rawValue)
-      writer.map(1)
+      writer.mapHeader(1)
       writer.key("SeqNo")
       writer.unsigned(UInt64(nack.sequence))
     case .suspect(let accusation):
@@ -35,7 +35,7 @@ extension Message {
 
 extension Ping {
   func write(to writer: inout MessagePackWriter) {
-    writer.map(2 + PingSource.fieldCount(source))
+    writer.mapHeader(2 + PingSource.fieldCount(source))
     writer.key("Node")
     writer.raw(node.utf8)
     writer.key("SeqNo")
@@ -46,7 +46,7 @@ extension Ping {
 
 extension IndirectPing {
   fileprivate func write(to writer: inout MessagePackWriter) {
-    writer.map(5 + PingSource.fieldCount(source))
+    writer.mapHeader(5 + PingSource.fieldCount(source))
     writer.key("Nack")
     writer.bool(wantsNack)
     writer.key("Node")
@@ -87,7 +87,7 @@ extension PingSource {
 
 extension Ack {
   func write(to writer: inout MessagePackWriter) {
-    writer.map(2)
+    writer.mapHeader(2)
     writer.key("Payload")
     if let payload { writer.raw(payload) } else { writer.null() }
     writer.key("SeqNo")
@@ -97,7 +97,7 @@ extension Ack {
 
 extension Accusation {
   fileprivate func write(to writer: inout MessagePackWriter) {
-    writer.map(3)
+    writer.mapHeader(3)
     writer.key("From")
     writer.raw(from.utf8)
     writer.key("Incarnation")
@@ -109,7 +109,7 @@ extension Accusation {
 
 extension Alive {
   fileprivate func write(to writer: inout MessagePackWriter) {
-    writer.map(6)
+    writer.mapHeader(6)
     writer.key("Addr")
     writer.raw(address.ipBytes)
     writer.key("Incarnation")
@@ -127,7 +127,7 @@ extension Alive {
 
 extension PushPull.State {
   func write(to writer: inout MessagePackWriter) {
-    writer.map(7)
+    writer.mapHeader(7)
     writer.key("Addr")
     writer.raw(address.ipBytes)
     writer.key("Incarnation")

@@ -15,7 +15,7 @@ struct MessagePackReader {
   var position: Int
   private let end: Int
   /// The number of values in unknown fields that may still be skipped, which bounds the work that a message can cause.
-  private var skipBudget = Swim.Limits.skippedValues
+  private var skipBudget = Swim.Limits.maxSkippedValues
 
   init(_ bytes: [UInt8], from start: Int = 0, to end: Int? = nil) {
     self.bytes = bytes
@@ -54,7 +54,7 @@ struct MessagePackReader {
       isMap = true
     default: throw WireError(.notAMap, at: start)
     }
-    guard count <= Swim.Limits.fields else { throw WireError(.tooLarge, at: start) }
+    guard count <= Swim.Limits.maxFields else { throw WireError(.tooLarge, at: start) }
     for index in 0..<count {
       let field = isMap ? try key(among: names) : (index < names.count ? index : nil)
       if let field { try body(&self, field) } else { try skip() }
@@ -150,7 +150,7 @@ struct MessagePackReader {
     case 0xc6, 0xdb: count = try length(4)
     default: throw WireError(.wrongKind(marker), at: start)
     }
-    guard count <= Swim.Limits.streamBytes else { throw WireError(.tooLarge, at: start) }
+    guard count <= Swim.Limits.maxStreamBytes else { throw WireError(.tooLarge, at: start) }
     guard count <= remaining else { throw WireError(.truncated, at: end) }
     position += count
     return position - count..<position
@@ -159,7 +159,7 @@ struct MessagePackReader {
   /// Skips one value of any type, including the values nested in it.
   private mutating func skip(depth: Int = 0) throws(WireError) {
     let start = position
-    guard depth <= Swim.Limits.skippedNestingDepth, skipBudget > 0 else { throw WireError(.tooDeep, at: start) }
+    guard depth <= Swim.Limits.maxSkippedNestingDepth, skipBudget > 0 else { throw WireError(.tooDeep, at: start) }
     skipBudget -= 1
     let marker = try byte()
     switch marker {

@@ -5,7 +5,7 @@ struct MessagePackWriter {
   var bytes: [UInt8] = []
 
   /// Writes the header of a map with `count` key-value pairs (fixmap).
-  mutating func map(_ count: Int) {
+  mutating func mapHeader(_ count: Int) {
     precondition(count < 16, "a message has \(count) fields; the short map header holds 15")
     bytes.append(0x80 | UInt8(count))
   }
@@ -21,10 +21,10 @@ struct MessagePackWriter {
   mutating func unsigned(_ value: UInt64) {
     switch value {
     case 0..<0x80: bytes.append(UInt8(value))
-    case 0x80..<0x100: bigEndian(value, 0xcc, 1)
-    case 0x100..<0x1_0000: bigEndian(value, 0xcd, 2)
-    case 0x1_0000..<0x1_0000_0000: bigEndian(value, 0xce, 4)
-    default: bigEndian(value, 0xcf, 8)
+    case 0x80..<0x100: appendBigEndian(value, 0xcc, 1)
+    case 0x100..<0x1_0000: appendBigEndian(value, 0xcd, 2)
+    case 0x1_0000..<0x1_0000_0000: appendBigEndian(value, 0xce, 4)
+    default: appendBigEndian(value, 0xcf, 8)
     }
   }
 
@@ -36,14 +36,14 @@ struct MessagePackWriter {
   mutating func raw(_ value: some Collection<UInt8>) {
     switch value.count {
     case 0..<32: bytes.append(0xa0 | UInt8(value.count))
-    case 32..<0x1_0000: bigEndian(UInt64(value.count), 0xda, 2)
-    default: bigEndian(UInt64(value.count), 0xdb, 4)
+    case 32..<0x1_0000: appendBigEndian(UInt64(value.count), 0xda, 2)
+    default: appendBigEndian(UInt64(value.count), 0xdb, 4)
     }
     bytes.append(contentsOf: value)
   }
 
   /// Writes the format byte `marker`, then the low `count` bytes of `value` in big-endian order.
-  private mutating func bigEndian(_ value: UInt64, _ marker: UInt8, _ count: Int) {
+  private mutating func appendBigEndian(_ value: UInt64, _ marker: UInt8, _ count: Int) {
     bytes.append(marker)
     for index in (0..<count).reversed() { bytes.append(UInt8(truncatingIfNeeded: value >> UInt64(8 * index))) }
   }

@@ -16,11 +16,12 @@ package enum Packet {
   /// The size of the length field of each part of a compound message.
   package static let partLengthBytes = 2
 
-  /// Encodes a single message as is, or up to `Swim.Limits.compoundParts` messages as a compound message.
+  /// Encodes a single message as is, or up to `Swim.Limits.maxCompoundParts` messages as a compound message.
   package static func encode(_ messages: [Message]) -> [UInt8] {
     if messages.count == 1 { return messages[0].encoded }
     precondition(
-      1...Swim.Limits.compoundParts ~= messages.count, "\(messages.count) messages in one packet; a compound holds 127")
+      1...Swim.Limits.maxCompoundParts ~= messages.count,
+      "\(messages.count) messages in one packet; a compound holds 127")
     let parts = messages.map(\.encoded)
     var bytes = [MessageType.compound.rawValue, UInt8(parts.count)]
     for part in parts {
@@ -50,12 +51,12 @@ private struct PacketDecoder {
   var contents = Packet.Contents()
   /// The number of bytes that decompression may still produce. All parts of the datagram share this budget, so that
   /// nesting cannot multiply it.
-  private var decompressionBudget = Swim.Limits.decompressedPacketBytes
+  private var decompressionBudget = Swim.Limits.maxDecompressedPacketBytes
 
   init() {}
 
   mutating func decodeDatagram(_ bytes: [UInt8]) {
-    guard bytes.count <= Swim.Limits.incomingPacketBytes else { return recordError(.tooLarge, at: 0) }
+    guard bytes.count <= Swim.Limits.maxIncomingPacketBytes else { return recordError(.tooLarge, at: 0) }
     guard bytes.first == MessageType.checksum.rawValue else { return decode(bytes, 0, bytes.count, depth: 0) }
     // The checksum layer is the type byte, a 4-byte big-endian CRC-32 of the message, and the message.
     guard bytes.count > 5 else { return recordError(.truncated, at: bytes.count) }
@@ -68,7 +69,7 @@ private struct PacketDecoder {
 
   private mutating func decode(_ bytes: [UInt8], _ start: Int, _ end: Int, depth: Int) {
     guard start < end else { return recordError(.empty, at: start) }
-    guard depth <= Swim.Limits.nestingDepth else { return recordError(.tooDeep, at: start) }
+    guard depth <= Swim.Limits.maxNestingDepth else { return recordError(.tooDeep, at: start) }
     guard let type = MessageType(rawValue: bytes[start]) else {
       return recordError(.unknownType(bytes[start]), at: start)
     }

@@ -19,7 +19,7 @@ package struct StreamDecoder: Sendable {
     case atMessage
     case inMessage(MessageProgress)
     /// The message is complete and is returned next, after its `.skipped` event.
-    case read(StreamMessage)
+    case complete(StreamMessage)
     case ended
   }
 
@@ -35,7 +35,7 @@ package struct StreamDecoder: Sendable {
   package var bufferedBytes: Int {
     switch state {
     case .inMessage(let progress): return bytes.count + progress.memberBytes
-    case .atLabel, .atMessage, .read, .ended: return bytes.count
+    case .atLabel, .atMessage, .complete, .ended: return bytes.count
     }
   }
 
@@ -44,14 +44,14 @@ package struct StreamDecoder: Sendable {
   /// Returns the next event, or nil if more bytes are needed. No event follows a message or an encrypted frame; later
   /// bytes are ignored.
   package mutating func next() throws(WireError) -> Event? {
-    guard bytes.count <= Swim.Limits.streamBytes else { throw WireError(.tooLarge, at: bytes.count) }
+    guard bytes.count <= Swim.Limits.maxStreamBytes else { throw WireError(.tooLarge, at: bytes.count) }
     if case .atLabel = state, let event = try readLabel() { return event }
     if case .atMessage = state {
       guard let type = bytes.first else { return nil }
       if type == MessageType.encrypt.rawValue { return try readFrame() }
       state = .inMessage(MessageProgress())
     }
-    if case .read(let message) = state {
+    if case .complete(let message) = state {
       state = .ended
       return .message(message)
     }
@@ -60,7 +60,7 @@ package struct StreamDecoder: Sendable {
     do throws(WireError) {
       let message = try progress.read(bytes)
       guard let skipped = progress.skipped else { return .message(message) }
-      state = .read(message)
+      state = .complete(message)
       return .skipped(skipped)
     } catch {
       guard error.code == .truncated, !progress.isDecompressed else { throw error }
@@ -96,14 +96,14 @@ package struct StreamDecoder: Sendable {
   }
 
   private mutating func readFrame() throws(WireError) -> Event? {
-    let header = EncryptionFrame.streamHeaderBytes
-    guard bytes.count >= header else { return nil }
-    let length = bytes[1..<header].reduce(0) { $0 << 8 | Int($1) }
-    guard length <= Swim.Limits.encryptedStreamBytes else { throw WireError(.tooLarge, at: 1) }
+    let headerBytes = EncryptionFrame.streamHeaderBytes
+    guard bytes.count >= headerBytes else { return nil }
+    let length = bytes[1..<headerBytes].reduce(0) { $0 << 8 | Int($1) }
+    guard length <= Swim.Limits.maxEncryptedStreamBytes else { throw WireError(.tooLarge, at: 1) }
     guard length >= EncryptionFrame.overheadBytes else { throw WireError(.badLength, at: 1) }
-    guard bytes.count >= header + length else { return nil }
+    guard bytes.count >= headerBytes + length else { return nil }
     state = .ended
-    return .encrypted(header: Array(bytes[..<header]), frame: Array(bytes[header..<header + length]))
+    return .encrypted(header: Array(bytes[..<headerBytes]), frame: Array(bytes[headerBytes..<headerBytes + length]))
   }
 }
 
@@ -113,11 +113,11 @@ package struct StreamDecoder: Sendable {
 package struct SkippedMembers: Sendable, Equatable {
   package private(set) var count = 1
   /// The error for the first skipped state.
-  package let first: WireError
+  package let firstError: WireError
 
-  init(first: WireError) { self.first = first }
+  init(firstError: WireError) { self.firstError = firstError }
 
-  fileprivate mutating func add() { count += 1 }
+  fileprivate mutating func incrementCount() { count += 1 }
 }
 
 /// The parsing state of a partially received message, kept so that a long member list is not parsed again for each
@@ -126,9 +126,9 @@ private struct MessageProgress: Sendable {
   private struct PartialPushPull: Sendable {
     var isJoin = false
     /// The number of member states that the header announces.
-    var count = 0
+    var stateCount = 0
     /// The size of the application-defined state that follows the member states.
-    var userBytes = 0
+    var userStateBytes = 0
     var states: [PushPull.State] = []
     var skipped: SkippedMembers?
 
@@ -137,24 +137,24 @@ private struct MessageProgress: Sendable {
   }
 
   private var position = 0
-  private var members: PartialPushPull?
+  private var partialPushPull: PartialPushPull?
   /// Whether a compressed message was received in full and decompressed. From then on, more input cannot cure a
   /// `.truncated` error.
   private(set) var isDecompressed = false
 
-  var skipped: SkippedMembers? { members?.skipped }
+  var skipped: SkippedMembers? { partialPushPull?.skipped }
 
   init() {}
 
   /// An estimate of the memory that the decoded states use. The factor of 2 allows for the array's spare capacity.
   /// Names and metadata are not included: `StreamDecoder.bufferedBytes` approximates them by adding the size of the
   /// input.
-  var memberBytes: Int { (members?.states.count ?? 0) * 2 * MemoryLayout<PushPull.State>.stride }
+  var memberBytes: Int { (partialPushPull?.states.count ?? 0) * 2 * MemoryLayout<PushPull.State>.stride }
 
   /// Parses `bytes`, which is all input received so far, resuming after the last complete member state. Throws
   /// `.truncated` if the message is incomplete.
   mutating func read(_ bytes: [UInt8]) throws(WireError) -> StreamMessage {
-    if members != nil { return try readMembers(bytes) }
+    if partialPushPull != nil { return try readMembers(bytes) }
     guard let first = bytes.first else { throw WireError(.truncated, at: 0) }
     guard let type = MessageType(rawValue: first) else { throw WireError(.unknownType(first), at: 0) }
     var reader = MessagePackReader(bytes, from: 1)
@@ -164,12 +164,12 @@ private struct MessageProgress: Sendable {
     case .user: return .user(try reader.userMessage())
     case .error: return .error(try reader.errorText())
     case .pushPull:
-      members = try readHeader(&reader)
+      partialPushPull = try readHeader(&reader)
       position = reader.position
       return try readMembers(bytes)
     case .compress:
       guard !isDecompressed else { throw WireError(.tooDeep, at: 0) }
-      let decompressed = try reader.decompressedBody(limit: Swim.Limits.decompressedStreamBytes)
+      let decompressed = try reader.decompressedBody(limit: Swim.Limits.maxDecompressedStreamBytes)
       isDecompressed = true
       return try read(decompressed)
     case .indirectPing, .nack, .suspect, .alive, .dead, .compound, .encrypt, .checksum, .label:
@@ -181,8 +181,8 @@ private struct MessageProgress: Sendable {
     var header = PartialPushPull()
     try reader.fields(["Nodes", "UserStateLen", "Join"]) { (reader, field) throws(WireError) in
       switch field {
-      case 0: header.count = try reader.count(upTo: Swim.Limits.pushPullStates)
-      case 1: header.userBytes = try reader.count(upTo: Swim.Limits.userBytes)
+      case 0: header.stateCount = try reader.count(upTo: Swim.Limits.maxPushPullStates)
+      case 1: header.userStateBytes = try reader.count(upTo: Swim.Limits.maxUserBytes)
       default: header.isJoin = try reader.bool()
       }
     }
@@ -190,19 +190,23 @@ private struct MessageProgress: Sendable {
   }
 
   private mutating func readMembers(_ bytes: [UInt8]) throws(WireError) -> StreamMessage {
-    while let count = members?.count, let read = members?.readCount, read < count {
+    while let count = partialPushPull?.stateCount, let read = partialPushPull?.readCount, read < count {
       var reader = MessagePackReader(bytes, from: position)
       switch try reader.pushPullState() {
-      case .success(let state): members?.states.append(state)
+      case .success(let state): partialPushPull?.states.append(state)
       case .failure(let error):
-        if members?.skipped == nil { members?.skipped = SkippedMembers(first: error) } else { members?.skipped?.add() }
+        if partialPushPull?.skipped == nil {
+          partialPushPull?.skipped = SkippedMembers(firstError: error)
+        } else {
+          partialPushPull?.skipped?.incrementCount()
+        }
       }
       position = reader.position
     }
-    guard let members else { preconditionFailure("members are read before their header") }
+    guard let partialPushPull else { preconditionFailure("members are read before their header") }
     var reader = MessagePackReader(bytes, from: position)
-    let userState = try reader.rawBytes(members.userBytes)
-    return .pushPull(PushPull(isJoin: members.isJoin, states: members.states, userState: userState))
+    let userState = try reader.rawBytes(partialPushPull.userStateBytes)
+    return .pushPull(PushPull(isJoin: partialPushPull.isJoin, states: partialPushPull.states, userState: userState))
   }
 }
 
@@ -210,7 +214,7 @@ extension MessagePackReader {
   fileprivate mutating func userMessage() throws(WireError) -> [UInt8] {
     var count = 0
     try fields(["UserMsgLen"]) { (reader, _) throws(WireError) in
-      count = try reader.count(upTo: Swim.Limits.userBytes)
+      count = try reader.count(upTo: Swim.Limits.maxUserBytes)
     }
     return try rawBytes(count)
   }

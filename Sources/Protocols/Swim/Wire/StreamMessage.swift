@@ -24,13 +24,13 @@ package enum StreamMessage: Hashable, Sendable {
       pushPull.write(to: &writer)
     case .user(let payload):
       writer.bytes.append(MessageType.user.rawValue)
-      writer.map(1)
+      writer.mapHeader(1)
       writer.key("UserMsgLen")
       writer.unsigned(UInt64(payload.count))
       writer.bytes += payload
     case .error(let text):
       writer.bytes.append(MessageType.error.rawValue)
-      writer.map(1)
+      writer.mapHeader(1)
       writer.key("Error")
       writer.raw(text.utf8)
     }
@@ -40,7 +40,7 @@ package enum StreamMessage: Hashable, Sendable {
 
 extension PushPull {
   fileprivate func write(to writer: inout MessagePackWriter) {
-    writer.map(3)
+    writer.mapHeader(3)
     writer.key("Join")
     writer.bool(isJoin)
     writer.key("Nodes")

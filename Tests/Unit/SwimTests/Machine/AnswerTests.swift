@@ -116,9 +116,9 @@ struct AnswerTests {
     var stranger = Self.request
     stranger.source = PingSource(name: "n1", address: Lab.address(50))
     // Non-members have a lower limit, so they cannot use up the capacity that members need.
-    for _ in 0..<Swim.Limits.relaysForNonMembers { #expect(lab.hear(.indirectPing(stranger)).ignored.isEmpty) }
+    for _ in 0..<Swim.Limits.maxRelaysForNonMembers { #expect(lab.hear(.indirectPing(stranger)).ignored.isEmpty) }
     #expect(lab.hear(.indirectPing(stranger)) == [.ignored(.tooManyRelays)])
-    let rest = Swim.Limits.relays - Swim.Limits.relaysForNonMembers
+    let rest = Swim.Limits.maxRelays - Swim.Limits.maxRelaysForNonMembers
     for _ in 0..<rest { #expect(lab.hear(.indirectPing(Self.request)).ignored.isEmpty) }
     #expect(lab.hear(.indirectPing(Self.request)) == [.ignored(.tooManyRelays)])
     lab.pass(.milliseconds(600))

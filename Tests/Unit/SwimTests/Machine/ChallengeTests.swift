@@ -53,7 +53,7 @@ import Testing
       lab.hear(.suspect(Lab.accusation("n\(number)", by: "other")))
       return Self.pushPulls(lab(.challenge("n\(number)", overStream: true)))
     }
-    #expect(opened.count == Swim.Limits.challengeExchanges)
+    #expect(opened.count == Swim.Limits.maxConcurrentChallenges)
   }
 
   private static func pushPulls(_ effects: [Swim.Effect]) -> [(Swim.OutgoingExchange, PushPull)] {

@@ -150,7 +150,7 @@ struct DialTests {
     _ = refuse(&lab, for: .seconds(3600))
     let dialled = refuse(&lab, for: .seconds(60)).dials
     #expect(dialled.contains { (1...4).map(Lab.address).contains($0.1) }, "\(dialled)")
-    #expect(dialled.count <= 4 * Swim.Limits.redialsPerInterval, "at a low rate all the same")
+    #expect(dialled.count <= 4 * Swim.Limits.maxReconnectsPerInterval, "at a low rate all the same")
   }
 
   /// Advances time while `members` ack their pings. Streams get no response.

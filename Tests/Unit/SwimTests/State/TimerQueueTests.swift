@@ -23,15 +23,15 @@ struct TimerQueueTests {
   func order() {
     var queue = TimerQueue()
     for number in 0..<2000 {
-      queue.schedule(.relay(UInt32(number)), at: .zero + .milliseconds(number * 7919 % 2000))
+      queue.schedule(.relayTimeout(UInt32(number)), at: .zero + .milliseconds(number * 7919 % 2000))
     }
     #expect(queue.needsCompaction)
-    queue.compact { if case .relay(let number) = $0 { number.isMultiple(of: 3) } else { true } }
+    queue.compact { if case .relayTimeout(let number) = $0 { number.isMultiple(of: 3) } else { true } }
     #expect(queue.count == 667 && !queue.needsCompaction)
     queue.schedule(.gossip, at: .zero)
     var last = Instant.zero
     var fired = 0
-    while let next = queue.next, queue.pop(until: next) != nil {
+    while let next = queue.nextDeadline, queue.pop(until: next) != nil {
       #expect(next >= last)
       (last, fired) = (next, fired + 1)
     }

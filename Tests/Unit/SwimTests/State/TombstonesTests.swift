@@ -13,7 +13,7 @@ struct DepartedTests {
 
   @Test("the oldest tombstone is evicted at the limit, and reinserting a member makes it the newest")
   func limit() {
-    let limit = Swim.Limits.tombstones
+    let limit = Swim.Limits.maxTombstones
     var departed = Tombstones()
     for number in 0..<limit { #expect(departed.insert(member(number)) == nil) }
     #expect(departed.insert(member(0)) == nil)

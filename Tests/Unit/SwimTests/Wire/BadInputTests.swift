@@ -65,8 +65,8 @@ struct BadInputTests {
         [7, 1, 0, UInt8(inner.count)] + inner
       }
     }
-    #expect(Packet.decode(nested(Swim.Limits.nestingDepth)).messages.count == 1)
-    #expect(Packet.decode(nested(Swim.Limits.nestingDepth + 1)).errors.map(\.code) == [.tooDeep])
+    #expect(Packet.decode(nested(Swim.Limits.maxNestingDepth)).messages.count == 1)
+    #expect(Packet.decode(nested(Swim.Limits.maxNestingDepth + 1)).errors.map(\.code) == [.tooDeep])
   }
 
   @Test("a datagram that decompresses beyond the size limit is rejected")
@@ -90,7 +90,7 @@ struct BadInputTests {
     let part = Self.compressed(writer)
     let whole = Packet.decode(
       [7, 100] + (0..<100).flatMap { _ in [0, UInt8(part.count)] } + (0..<100).flatMap { _ in part })
-    #expect(whole.messages.count == Swim.Limits.decompressedPacketBytes / Swim.Limits.minDecompressedPartCost)
+    #expect(whole.messages.count == Swim.Limits.maxDecompressedPacketBytes / Swim.Limits.minDecompressedPartCost)
     #expect(Set(whole.errors.map(\.code)) == [.tooLarge])
     // A part that exceeds the budget uses it up, so the next part is rejected too.
     let bomb = Self.compressed(.bomb(words: 3837))
@@ -102,7 +102,7 @@ struct BadInputTests {
   @Test("a stream that exceeds the maximum decompression ratio is rejected")
   func streamBomb() {
     let bytes = Self.compressed(.bomb(words: 3837))
-    #expect(CodeWriter.bomb(words: 3837).expandedBytes < Swim.Limits.decompressedStreamBytes)
+    #expect(CodeWriter.bomb(words: 3837).expandedBytes < Swim.Limits.maxDecompressedStreamBytes)
     var decoder = StreamDecoder(readsLabel: true)
     decoder.append(bytes)
     var fault: WireError.Code?

@@ -57,11 +57,11 @@ struct StreamTests {
         Issue.record("\(events)")
         return
       }
-      #expect(skipped.count == 1 && skipped.first.code == code)
+      #expect(skipped.count == 1 && skipped.firstError.code == code)
       #expect(state.states.map(\.name) == ["a", "a"] && state.userState == [7])
     }
     let whole = try StreamDecoder.decode(decrypted: bytes)
-    #expect(whole.skipped?.first.code == code)
+    #expect(whole.skipped?.firstError.code == code)
   }
 
   @Test("a label header in a response is rejected")

@@ -59,7 +59,7 @@ struct VectorTests {
       #expect(message.encoded == vector.bytes)
     } else if ![9, 12, 244].contains(vector.bytes[0]) {
       let messages = Packet.decode(vector.bytes).messages
-      guard messages.count <= Swim.Limits.compoundParts else { return }
+      guard messages.count <= Swim.Limits.maxCompoundParts else { return }
       #expect(Packet.encode(messages) == vector.bytes)
     }
   }

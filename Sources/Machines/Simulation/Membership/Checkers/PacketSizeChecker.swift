@@ -10,7 +10,7 @@ struct PacketSizeChecker {
 
   mutating func sent(_ messages: [Message], as bytes: [UInt8], by name: String) {
     if bytes.count > Self.mostBytes { fail("\(name) sent \(bytes.count) bytes, \(Self.mostBytes) are allowed") }
-    if messages.count > Swim.Limits.compoundParts { fail("\(name) sent \(messages.count) parts in one packet") }
+    if messages.count > Swim.Limits.maxCompoundParts { fail("\(name) sent \(messages.count) parts in one packet") }
     let contents = Packet.decode(bytes)
     if contents.messages != messages || !contents.errors.isEmpty {
       fail("\(name) sent a packet that does not decode to its messages: \(messages)")
