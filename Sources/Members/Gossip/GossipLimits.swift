@@ -2,9 +2,9 @@
 enum GossipLimits {
   /// The maximum number of bytes buffered across all incoming TCP streams, including unsent responses. It allows one
   /// large stream, but not many at once. Beyond it, `StreamEviction` chooses streams to close.
-  static let incomingBytes = 64 << 20
+  static let maxIncomingBytes = 64 << 20
   /// The maximum number of finished streams that wait for their peers to close. Any further one is closed at once.
-  static let lingeringStreams = 128
+  static let maxLingeringStreams = 128
   /// How many ephemeral ports to try when the one that the kernel chose for TCP is in use for UDP.
   static let maxPortAttempts = 32
   /// How long startup waits for the first response from a seed member. That response shows whether another member
@@ -31,7 +31,7 @@ enum GossipLimits {
   /// The maximum number of (source host, reason) pairs whose log backoff is tracked.
   static let maxDropSources = 256
   /// The maximum number of membership changes logged individually per second. The rest are summarized in one line.
-  static let memberLinesPerSecond = 20
+  static let maxMemberLinesPerSecond = 20
   /// The window of the rate limit on log lines about membership changes, and the delay before their summary.
   static let memberLogInterval: Duration = .seconds(1)
   /// The maximum number of peers that are saved for rejoining after a restart.
@@ -39,15 +39,15 @@ enum GossipLimits {
   /// The maximum number of peers kept in memory as candidates for saving.
   static let maxTrackedPeers = 1024
   /// The maximum number of bytes that are read from the file of saved peers.
-  static let peersFileBytes = 65_536
+  static let maxPeersFileBytes = 65_536
   /// The delay between a membership change and saving the peers, which coalesces further changes.
   static let peersSaveDelay: Duration = .seconds(1)
   /// How long a member that leaves the cluster waits for its peers file to be written.
   static let peersFlushTimeout: Duration = .seconds(5)
   /// The maximum number of suspects that `/metrics` lists by name.
-  static let suspectSamples = 32
+  static let maxSuspectsInMetrics = 32
   /// The maximum number of addresses in one log line.
-  static let addressesLogged = 8
+  static let maxAddressesLogged = 8
   /// UDP to a member counts as blocked after this many consecutive probes that succeed only over TCP. Fewer could be
   /// caused by ordinary packet loss.
   static let streamOnlyProbeThreshold = 3
@@ -57,24 +57,24 @@ enum GossipLimits {
   /// The maximum number of keys in a keyring. Decryption tries each key in turn.
   static let maxKeys = 16
   /// The maximum size of a key file.
-  static let keyFileBytes = 65_536
+  static let maxKeyFileBytes = 65_536
   /// The maximum size of a key request (a request to list or change a member's gossip keys), or of its response.
-  static let keyRequestBytes = 65_536
+  static let maxKeyRequestBytes = 65_536
   /// How long the challenge that protects a key request from replay stays valid.
   static let challengeLifetime: Duration = .seconds(60)
   /// The timeout of a key request to one live member.
   static let keyRequestTimeout: Duration = .seconds(5)
   /// The maximum number of members to which one cluster-wide key operation sends requests concurrently.
-  static let concurrentKeyRequests = 32
+  static let maxConcurrentKeyRequests = 32
   /// The timeout of a key request to a dead member. Dead members get requests because they may only be partitioned.
   static let deadMemberKeyRequestTimeout: Duration = .seconds(2)
   /// The maximum number of dead members that get a key request, most recently dead first. It is limited because each
   /// one that is really gone takes the whole timeout.
   static let maxDeadMemberKeyRequests = 64
-  /// The maximum number of entries in `PeerKeys`, the cache of peers that need a key other than the primary key.
-  static let peerKeys = 1024
-  /// How long an entry in `PeerKeys` stays valid.
+  /// The maximum number of entries in `PeerKeyCache`, the cache of peers that need a key other than the primary key.
+  static let maxPeerKeys = 1024
+  /// How long an entry in `PeerKeyCache` stays valid.
   static let peerKeyLifetime: Duration = .seconds(60)
   /// The maximum number of concurrent requests to `/keys` on one member.
-  static let concurrentKeyReports = 4
+  static let maxConcurrentKeyReports = 4
 }

@@ -237,7 +237,7 @@ package final class RoleLifecycle: @unchecked Sendable {
   }
 
   private func updateMemberTargets(_ membership: Membership) {
-    targets?.update(members: Set(membership.members.flatMap(\.listeners) + ownListeners))
+    targets?.update(members: Set(membership.members.flatMap(\.listenAddresses) + ownListeners))
   }
 
   /// The open file limit below which a warning is logged, because file descriptors would run out before any other

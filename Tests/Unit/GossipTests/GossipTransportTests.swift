@@ -78,7 +78,7 @@ import Testing
     for number in 1...300 {
       _ = try await Stranger.connect(to: address, on: crowd, sending: Self.pushPull(userBytes: 1))
       try await waits("each is answered", loop) { arrivals.requests == number }
-      #expect(await loop.spawn { transport.lingeringCount }.value <= GossipLimits.lingeringStreams)
+      #expect(await loop.spawn { transport.lingeringCount }.value <= GossipLimits.maxLingeringStreams)
     }
     #expect(await loop.spawn { transport.lingeringCount }.value > 0)
     await loop.spawn { transport.close() }.value

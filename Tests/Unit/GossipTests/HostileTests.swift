@@ -25,7 +25,7 @@ import Testing
     let flood = try await Flood.run(
       packets: 100_000, burst: 500, pause: .milliseconds(10), to: first.membership.boundAddress)
     // Each packet sent was either read or dropped by the kernel, and both cases are counted.
-    let counted = await first.on { $0.dropCounts.values.reduce(0, +) + $0.datagramOverflow }
+    let counted = await first.on { $0.dropCounts.values.reduce(0, +) + $0.overflowDrops }
     #expect(counted > flood.sent / 2, "\(counted) of \(flood.sent) are accounted for")
     let counts = await first.on { $0.dropCounts }
     #expect(isEncrypted ? counts["wrong_key"] ?? 0 > 100 : counts.count > 5, "\(counts)")

@@ -62,7 +62,7 @@ import Testing
       #expect(throws: EnvelopeError.self) { try inside.open(datagram: bare) }
     }
     let relabelled = LabelHeader.encode(blue) + Envelope(keyring: ring).datagram([Self.ping])
-    #expect(throws: EnvelopeError.sealed(.noMatchingKey)) {
+    #expect(throws: EnvelopeError.decryptionFailed(.noMatchingKey)) {
       try Envelope(keyring: ring, label: blue).open(datagram: relabelled)
     }
     #expect(throws: EnvelopeError.malformed(WireError(.badLabel, at: 1))) {

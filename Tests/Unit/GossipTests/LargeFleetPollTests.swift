@@ -11,7 +11,7 @@ import Testing
   /// A `LoadPoller` in follow mode whose nodes exist only as alive messages. `n0` is busy, and `n1` has just been sent
   /// tasks.
   private final class Fleet {
-    static let size = LoadPoller.idlePollsPerRound + 44
+    static let size = LoadPoller.maxIdlePollsPerRound + 44
 
     let membership: Membership
     private(set) var board: LoadPoller!
@@ -63,7 +63,7 @@ import Testing
       #expect(fleet.respond().count == Fleet.size)
       let (first, second) = (fleet.round(), fleet.round())
       for round in [first, second] {
-        #expect(round.count == LoadPoller.idlePollsPerRound + 2 && round.isSuperset(of: ["n0", "n1"]))
+        #expect(round.count == LoadPoller.maxIdlePollsPerRound + 2 && round.isSuperset(of: ["n0", "n1"]))
       }
       #expect(first.union(second).count == Fleet.size)
     }

@@ -56,11 +56,11 @@ import Testing
   func crashed(hasResponded: Bool) {
     var history = PollHistory(hasJustJoined: hasResponded)
     if hasResponded { history.recordResponse(at: .zero) }
-    history.recordGossip()
+    history.recordAliveMessage()
     history = Self.failed(history)
     #expect(history.silence(in: .suspect, at: .zero)?.isRunning == false)
     #expect(history.silence(in: .dead, at: .zero) == nil)
-    history.recordGossip()
+    history.recordAliveMessage()
     #expect(history.silence(in: .dead, at: .zero)?.isRunning == true)
     history.recordResponse(at: .zero)
     #expect(history.silence(in: .alive, at: .zero) == nil)

@@ -109,7 +109,8 @@ import Testing
     let reasons = Lock<[String]>([])
     let (board, client) = await first.on { membership in
       let client = HTTPClient(loop: membership.loop)
-      let board = LoadPoller(membership: membership, client: client, calls: MemberRequestBuilder(), mode: .continuous)
+      let board = LoadPoller(
+        membership: membership, client: client, requestBuilder: MemberRequestBuilder(), mode: .continuous)
       board.onPollFailure = { member, _, reason in reasons.withLock { $0.append("\(member.name): \(reason)") } }
       return (board, client)
     }

@@ -73,7 +73,7 @@ import Testing
     let first = try PeersFile.open(directory: deep)
     #expect(throws: FileError.self) { try PeersFile.open(directory: deep) }
     do { _ = try PeersFile.open(directory: deep) } catch {
-      #expect(PeersFile.cause(of: error, in: deep).contains("another process uses the directory \(deep)"))
+      #expect(PeersFile.message(of: error, in: deep).contains("another process uses the directory \(deep)"))
     }
     first.close()
     try PeersFile.open(directory: deep).close()

@@ -58,7 +58,7 @@ final class NodeWatch: @unchecked Sendable {
 
   /// The nodes that are alive or suspect, and those whose death is suspended.
   var liveNodes: [ClusterMember] {
-    membership.members.filter { $0.meta.role == .node && ($0.isListening || known[$0.name] != nil) }
+    membership.members.filter { $0.meta.role == .node && ($0.isAliveOrSuspect || known[$0.name] != nil) }
   }
 
   /// A coordinator that starts asks for them with every input, until all nodes have responded.
@@ -98,7 +98,7 @@ final class NodeWatch: @unchecked Sendable {
     let tags = before?.tags.updated(member.meta.tags, load) ?? ReportedTags(member.meta.tags, load)
     var report = dispatcher.report(of: member.name, load, availability(of: member, load), tags: tags)
     known[member.name] = Known(report: report, authority: authority, tags: tags)
-    if before == nil, !member.isListening { cachedNames = nil }
+    if before == nil, !member.isAliveOrSuspect { cachedNames = nil }
     report.process = process
     dispatcher.nodeSeen(report, at: authority)
   }

@@ -23,7 +23,7 @@ struct MemberProblems {
       let problem = report.problem(of: member)
       // The scheduler and the polls report the other errors. A silent node may be dead, and not yet declared so.
       if let problem, problem.severity == .warning || member.problem != nil { faults.append((member.name, problem)) }
-      for expiry in member.meta.expiries where member.isListening && expiry.isNear(at: time) {
+      for expiry in member.meta.expiries where member.isAliveOrSuspect && expiry.expiresSoon(at: time) {
         expiring.append((member.name, expiry))
       }
       guard member.meta.role == .node else { continue }
@@ -56,7 +56,7 @@ struct MemberProblems {
 
   private static func missingStandby(in report: NodesReport) -> ClusterProblem? {
     let others = report.members.filter { $0.meta.role == .coordinator && !$0.isSelf }
-    guard !others.contains(where: { $0.isListening && $0.meta.isStandby }),
+    guard !others.contains(where: { $0.isAliveOrSuspect && $0.meta.isStandby }),
       let name = others.filter(\.isDead).map(\.name).min()
     else { return nil }
     return ClusterProblem(

@@ -29,7 +29,7 @@ final class ClusterView: @unchecked Sendable {
   init(service: CoordinatorService, membership: Membership, journalID: String = FencedWriter.makeToken()) {
     (self.service, self.membership, self.journalID) = (service, membership, journalID)
     board = LoadPoller(
-      membership: membership, client: service.client, calls: service.dispatcher.calls, mode: .continuous)
+      membership: membership, client: service.client, requestBuilder: service.dispatcher.calls, mode: .continuous)
     watch = NodeWatch(membership: membership, board: board, dispatcher: service.dispatcher)
     nodes = NodesEndpoint(
       membership: membership, poller: board, ownResources: resources,

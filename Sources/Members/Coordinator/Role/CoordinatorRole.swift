@@ -13,7 +13,7 @@ package enum CoordinatorRole {
   /// - Returns: the exit status: 0 after a drain, 2 for a usage error, 1 when it could not start.
   package static func run(_ configuration: CoordinatorConfiguration) -> Int32 {
     RoleLifecycle.run(configuration.cluster, role: .coordinator) { lifecycle in
-      if let path = configuration.callbackSecretFile { SecretFile.check(path, log: lifecycle.log) }
+      if let path = configuration.callbackSecretFile { SecretFile.warnIfWorldAccessible(path, log: lifecycle.log) }
       if case .postgres(let database) = configuration.journal {
         return try await GroupMember.start(configuration, database, lifecycle)
       }

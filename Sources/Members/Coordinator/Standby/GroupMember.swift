@@ -95,7 +95,9 @@ final class GroupMember: @unchecked Sendable {
   }
 
   private func checkSetup() async throws {
-    for case let path? in [options.keyFile, options.url.passwordFile] { SecretFile.check(path, log: log) }
+    for case let path? in [options.keyFile, options.url.passwordFile] {
+      SecretFile.warnIfWorldAccessible(path, log: log)
+    }
     if try await database.lacksSynchronousReplica() {
       log.warning(
         "no_synchronous_replica",

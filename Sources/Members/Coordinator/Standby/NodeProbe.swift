@@ -14,7 +14,7 @@ final class NodeProbe: @unchecked Sendable {
 
   init(_ membership: Membership, calls: MemberRequestBuilder, on loop: EventLoop) {
     (client, self.loop) = (HTTPClient(loop: loop, configuration: HTTPClientConfiguration()), loop)
-    board = LoadPoller(membership: membership, client: client, calls: calls, mode: .onDemand)
+    board = LoadPoller(membership: membership, client: client, requestBuilder: calls, mode: .onDemand)
   }
 
   /// Judges by the responses to earlier calls.

@@ -39,14 +39,14 @@ package enum AESGCM {
       // Allocate at least one byte, so that the output pointer is valid even for an empty message.
       var plaintext = [UInt8](repeating: 0, count: max(1, ciphertext.count))
       var count: Int32 = 0
-      var rest: Int32 = 0
+      var finalCount: Int32 = 0
       require(EVP_DecryptInit_ex(context, cipher(for: key), nil, key, Array(nonce)))
       if !associated.isEmpty {
         require(EVP_DecryptUpdate(context, nil, &count, associated, Int32(associated.count)))
       }
       require(EVP_DecryptUpdate(context, &plaintext, &count, ciphertext, Int32(ciphertext.count)))
       require(EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, Int32(tagBytes), &tag))
-      guard EVP_DecryptFinal_ex(context, nil, &rest) == 1 else {
+      guard EVP_DecryptFinal_ex(context, nil, &finalCount) == 1 else {
         ERR_clear_error()
         return nil
       }

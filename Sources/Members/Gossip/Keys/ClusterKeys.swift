@@ -81,7 +81,7 @@ package final class ClusterKeys: @unchecked Sendable {
 
   private var targets: [ClusterMember] { membership.members.filter { $0.state != .left } }
 
-  /// Sends the requests, at most `GossipLimits.concurrentKeyRequests` at a time.
+  /// Sends the requests, at most `GossipLimits.maxConcurrentKeyRequests` at a time.
   ///
   /// - Parameter received: the responses that the caller already has, by member name, to include in the result.
   /// - Returns: a row for each of `members`, in the same order.
@@ -89,19 +89,19 @@ package final class ClusterKeys: @unchecked Sendable {
     _ requests: [(ClusterMember, KeyRequest)], of members: [ClusterMember], received: [String: KeyResponse] = [:]
   ) async -> [KeyReport.Row] {
     let round = Round(requests, received)
-    let senders = (0..<min(GossipLimits.concurrentKeyRequests, requests.count)).map { _ in
+    let senders = (0..<min(GossipLimits.maxConcurrentKeyRequests, requests.count)).map { _ in
       membership.loop.spawn { [self] in
         while let (member, request) = round.next() { round.responses[member.name] = await send(member, request) }
       }
     }
-    for asker in senders { await asker.value }
+    for sender in senders { await sender.value }
     return members.map { KeyReport.Row($0, round.responses[$0.name]) }
   }
 
   private func send(_ member: ClusterMember, _ request: KeyRequest) async -> KeyResponse {
     guard member.isSelf else {
       let timeout = member.state == .dead ? GossipLimits.deadMemberKeyRequestTimeout : GossipLimits.keyRequestTimeout
-      return await membership.sendKeyRequest(request, of: member.gossip, within: timeout)
+      return await membership.sendKeyRequest(request, to: member.gossip, within: timeout)
     }
     return await withUnsafeContinuation { (continuation: UnsafeContinuation<KeyResponse, Never>) in
       membership.keyringService.handle(request) { continuation.resume(returning: $0) }
@@ -131,9 +131,9 @@ extension ClusterMember {
 
 extension Membership {
   fileprivate func sendKeyRequest(
-    _ request: KeyRequest, of address: SocketAddress, within timeout: Duration
+    _ request: KeyRequest, to address: SocketAddress, within timeout: Duration
   ) async -> KeyResponse {
-    await KeyCall.send(request, of: address, within: timeout, through: transport, on: loop)
+    await KeyCall.send(request, to: address, within: timeout, through: transport, on: loop)
   }
 }
 

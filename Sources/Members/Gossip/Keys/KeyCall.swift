@@ -37,7 +37,7 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
   /// Sends a key request and returns the response. A transport failure or a timeout is returned as `.refused` with the
   /// reason.
   static func send(
-    _ request: KeyRequest, of address: SocketAddress, within timeout: Duration, through transport: GossipTransport,
+    _ request: KeyRequest, to address: SocketAddress, within timeout: Duration, through transport: GossipTransport,
     on loop: EventLoop
   ) async -> KeyResponse {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<KeyResponse, Never>) in
@@ -70,7 +70,7 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
     bytes.withUnsafeBufferPointer { decoder.append($0) }  // Guarded by: the bytes live until this call returns.
     do throws(WireError) {
       guard let event = try decoder.next() else {
-        guard decoder.bufferedBytes <= 2 * GossipLimits.keyRequestBytes else { throw WireError(.tooLarge, at: 0) }
+        guard decoder.bufferedBytes <= 2 * GossipLimits.maxKeyRequestBytes else { throw WireError(.tooLarge, at: 0) }
         return
       }
       handle(event)
@@ -88,7 +88,7 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
       let opened = try transport.envelope.open(frame: frame, header: header)
       handle(opened.message, in: opened.key)
     } catch {
-      if error == .sealed(.noMatchingKey), tryNextKey() { return }
+      if error == .decryptionFailed(.noMatchingKey), tryNextKey() { return }
       finish(.refused(Self.text(of: error)))
     }
   }
@@ -120,8 +120,8 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
 
   private static func text(of error: EnvelopeError) -> String {
     switch error {
-    case .sealed(.noMatchingKey): "has none of the required keys"
-    case .sealed(.badFrame(let code)): "sent a malformed response: \(WireError(code, at: 0))"
+    case .decryptionFailed(.noMatchingKey): "has none of the required keys"
+    case .decryptionFailed(.badFrame(let code)): "sent a malformed response: \(WireError(code, at: 0))"
     case .malformed(let error): "sent a malformed response: \(error)"
     case .label(let detail): detail
     }

@@ -22,7 +22,8 @@ struct KeyHistory: Sendable {
     let path = path(for: keyFile)
     guard Directory.exists(path) else { return nil }
     let keyring = try Keyring.reading(file: path, origin: "flag --secure")
-    let text = String(decoding: (try? File.contents(at: path, limit: GossipLimits.keyFileBytes)) ?? [], as: UTF8.self)
+    let text = String(
+      decoding: (try? File.contents(at: path, limit: GossipLimits.maxKeyFileBytes)) ?? [], as: UTF8.self)
     let lines = text.split(separator: "\n").filter { $0.hasPrefix(removedPrefix) }
     return KeyHistory(
       keyring: keyring, removed: lines.compactMap { KeyFingerprint(String($0.dropFirst(removedPrefix.count))) })

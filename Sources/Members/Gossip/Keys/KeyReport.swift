@@ -31,9 +31,9 @@ struct KeyReport {
       case .refused where member.state == .dead: outcome = .skipped(Self.absenceReason(member))
       case .refused(let reason): outcome = .failed(reason)
       case .conflict: outcome = .failed(KeyRefusal.conflict.text)
-      case nil where member.isListening && member.meta.role == nil:
+      case nil where member.isAliveOrSuspect && member.meta.role == nil:
         outcome = .skipped("not an Ignareo member: change its keys with its own program")
-      case nil where member.isListening: outcome = .failed("was not asked: it joined after the change started")
+      case nil where member.isAliveOrSuspect: outcome = .failed("was not asked: it joined after the change started")
       case nil: outcome = .skipped(Self.absenceReason(member))
       }
     }

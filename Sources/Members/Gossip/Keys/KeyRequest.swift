@@ -13,8 +13,8 @@ enum KeyRequest: Equatable {
 
   /// Decodes a user message. Returns nil if it is not a valid key request.
   init?(_ bytes: [UInt8]) {
-    guard bytes.first == UInt8(ascii: "{"), bytes.count <= GossipLimits.keyRequestBytes,
-      let value = try? JSONValue.parse(bytes), value["ignareo"]?.string == KeyResponse.subject,
+    guard bytes.first == UInt8(ascii: "{"), bytes.count <= GossipLimits.maxKeyRequestBytes,
+      let value = try? JSONValue.parse(bytes), value["ignareo"]?.string == KeyResponse.messageType,
       let verb = value["order"]?.string
     else { return nil }
     // On the wire, the `order` field names the operation, and `tell` means list.
@@ -31,7 +31,7 @@ enum KeyRequest: Equatable {
   var bytes: [UInt8] {
     var writer = JSONWriter()
     writer.object {
-      $0.member("ignareo", KeyResponse.subject)
+      $0.member("ignareo", KeyResponse.messageType)
       switch self {
       case .list: $0.member("order", "tell")
       case .change(let change, let challenge, let expected):
@@ -80,11 +80,11 @@ enum KeyResponse: Equatable {
   case conflict
 
   /// The value of the `ignareo` field, which identifies a user message as a key request or response.
-  static let subject = "keys"
+  static let messageType = "keys"
 
   init?(_ bytes: [UInt8]) {
-    guard bytes.count <= GossipLimits.keyRequestBytes, let value = try? JSONValue.parse(bytes),
-      value["ignareo"]?.string == Self.subject
+    guard bytes.count <= GossipLimits.maxKeyRequestBytes, let value = try? JSONValue.parse(bytes),
+      value["ignareo"]?.string == Self.messageType
     else { return nil }
     if let reason = value["refused"]?.string {
       self = value["overtaken"]?.bool == true ? .conflict : .refused(reason)
@@ -98,7 +98,7 @@ enum KeyResponse: Equatable {
   var bytes: [UInt8] {
     var writer = JSONWriter()
     writer.object {
-      $0.member("ignareo", Self.subject)
+      $0.member("ignareo", Self.messageType)
       switch self {
       case .success(let keys, let challenge):
         $0.member("keys", keys.map(\.text))

@@ -8,8 +8,8 @@ package import Swim
 /// Messages are encrypted into `EncryptionFrame`s. memberlist's encryption version 0 pads the message (PKCS #7) and
 /// version 1 does not. Both are accepted; version 1 is sent.
 package struct Keyring: Sendable {
-  private static let fileLimit = GossipLimits.keyFileBytes
-  private static let paddingBlock = 16
+  private static let maxFileBytes = GossipLimits.maxKeyFileBytes
+  private static let paddingBlockBytes = 16
 
   package let keys: [GossipKey]
 
@@ -47,10 +47,10 @@ package struct Keyring: Sendable {
   ) throws(UsageError) -> Keyring {
     func usageError(_ why: String) -> UsageError { UsageError(origin: origin, reason: why) }
     let bytes: [UInt8]
-    do { bytes = try open().readToEnd(limit: fileLimit) } catch {
+    do { bytes = try open().readToEnd(limit: maxFileBytes) } catch {
       throw usageError("\(path) cannot be read: \(error.systemMessage)")
     }
-    guard bytes.count < fileLimit else { throw usageError("\(path) is too long for a key file") }
+    guard bytes.count < maxFileBytes else { throw usageError("\(path) is too long for a key file") }
     var keys: [GossipKey] = []
     let text = String(decoding: bytes, as: UTF8.self)
     let lines = text.split(omittingEmptySubsequences: false) { $0.isNewline }
@@ -83,7 +83,7 @@ package struct Keyring: Sendable {
   func seal(_ plain: [UInt8], version: UInt8, nonce: [UInt8], associated: [UInt8]) -> [UInt8] {
     var padded = plain
     if version == EncryptionFrame.paddedVersion {
-      let padding = Self.paddingBlock - plain.count % Self.paddingBlock
+      let padding = Self.paddingBlockBytes - plain.count % Self.paddingBlockBytes
       padded += [UInt8](repeating: UInt8(padding), count: padding)
     }
     return [version] + nonce + AESGCM.seal(padded, key: keys[0].bytes, nonce: nonce[...], associated: associated)

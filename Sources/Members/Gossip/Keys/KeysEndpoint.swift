@@ -16,7 +16,7 @@ package final class KeysEndpoint: @unchecked Sendable {
   package func respond(to exchange: HTTPExchange) {
     guard keyringService.keyring != nil else { return exchange.respond(.gossipUnencrypted) }
     // Each request fans out to every member, so limit concurrency to keep one client from overloading the cluster.
-    guard requestsInFlight < GossipLimits.concurrentKeyReports else { return exchange.respond(.busy) }
+    guard requestsInFlight < GossipLimits.maxConcurrentKeyReports else { return exchange.respond(.busy) }
     guard exchange.request.methodIs("POST") else {
       requestsInFlight += 1
       exchange.loop.spawn { [self] in
@@ -25,7 +25,7 @@ package final class KeysEndpoint: @unchecked Sendable {
       }
       return
     }
-    exchange.collectBody(upTo: GossipLimits.keyRequestBytes) { [self] result in
+    exchange.collectBody(upTo: GossipLimits.maxKeyRequestBytes) { [self] result in
       switch result {
       case .failure(let error): exchange.respond(error)
       case .success(let body): handleChange(body, exchange)
@@ -65,7 +65,7 @@ extension Problem {
 
   fileprivate static let busy = Problem(
     status: 503, code: "busy", title: "Too many concurrent key requests",
-    detail: "\(GossipLimits.concurrentKeyReports) such requests are in progress; retry in a second.", retryAfter: 1)
+    detail: "\(GossipLimits.maxConcurrentKeyReports) such requests are in progress; retry in a second.", retryAfter: 1)
 
   fileprivate static let staleRequest = Problem(
     status: 409, code: "stale_order", title: "The key request is stale",

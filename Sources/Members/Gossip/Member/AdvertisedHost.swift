@@ -26,13 +26,14 @@ struct AdvertisedHost {
     }
     guard let advertise = options.advertise else {
       // `ListeningAddress` substitutes the wildcard if `--gossip` is this machine's name and resolves to loopback.
-      let isWidened = listening.isUnspecified && !options.gossip.hostIsAddress
+      let isWildcardForOwnName = listening.isUnspecified && !options.gossip.hostIsAddress
       host = nil
-      if isWidened {
+      if isWildcardForOwnName {
         candidates = await Self.addresses(forOwnName: options.gossip.host, options, on: loop)
       } else {
         candidates =
-          listening.isUnspecified ? await Self.privateRoutes(to: options.join, like: listening, on: loop) : []
+          listening.isUnspecified
+          ? await Self.privateSourceAddresses(to: options.join, inFamilyOf: listening, on: loop) : []
       }
       return
     }
@@ -76,18 +77,18 @@ struct AdvertisedHost {
   /// wildcard, one of this machine's addresses.
   func gossip(bound: SocketAddress) throws(StartError) -> SocketAddress {
     let port = options.advertisedPort ?? bound.port
-    let fitting = candidates.first { $0.isIPv6 == bound.isIPv6 }
+    let sameFamily = candidates.first { $0.isIPv6 == bound.isIPv6 }
     guard let host else {
       return
-        (bound.isUnspecified ? fitting ?? InterfaceChoice.best(of: LocalAddresses.all, isIPv6: bound.isIPv6) : bound)
+        (bound.isUnspecified ? sameFamily ?? InterfaceChoice.best(of: LocalAddresses.all, isIPv6: bound.isIPv6) : bound)
         .with(port: port)
     }
-    guard let fitting else {
+    guard let sameFamily else {
       let family = bound.isIPv6 ? "IPv6" : "IPv4"
       throw StartError(
         "flag --advertise: \(host) has no \(family) address, but gossip is bound to \(bound)", exitStatus: 2)
     }
-    return fitting.with(port: port)
+    return sameFamily.with(port: port)
   }
 
   /// Returns the HTTP address to advertise. Without `--advertise-http`, an API that is bound to loopback is advertised
@@ -115,8 +116,8 @@ struct AdvertisedHost {
   }
 
   /// Returns this machine's source addresses toward the first seed member that it reaches over a private network.
-  private static func privateRoutes(
-    to seeds: [Authority], like listening: SocketAddress, on loop: EventLoop
+  private static func privateSourceAddresses(
+    to seeds: [Authority], inFamilyOf listening: SocketAddress, on loop: EventLoop
   ) async -> [SocketAddress] {
     // All names share one deadline, or a long list would delay the start when DNS is down.
     let deadline = loop.now + hintTimeout
@@ -124,8 +125,8 @@ struct AdvertisedHost {
       let timeout = max(deadline - loop.now, .milliseconds(1))
       let peers = try? await Resolver.resolve(host: seed.host, port: seed.port, on: loop, timeout: timeout)
       let sources = (peers ?? []).compactMap(LocalAddresses.source(toward:))
-      let found = sources.filter { $0.isIPv6 == listening.isIPv6 && ($0.isPrivate || $0.isShared) }
-        .filter { !InterfaceChoice.isInferior($0, among: LocalAddresses.all) }
+      let found = sources.filter { $0.isIPv6 == listening.isIPv6 && ($0.isPrivate || $0.isInSharedAddressSpace) }
+        .filter { !InterfaceChoice.isAvoidableBridgeAddress($0, among: LocalAddresses.all) }
       if !found.isEmpty { return found }
     }
     return []

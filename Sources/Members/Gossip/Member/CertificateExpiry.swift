@@ -17,7 +17,7 @@ package struct CertificateExpiry: Hashable, Sendable {
   }
 
   /// The end of the year 9999 in Unix time, the latest time that X.509 and RFC 3339 can express.
-  private static let latest = 253_402_300_799
+  private static let maxSeconds = 253_402_300_799
   private static let warningPeriod: Duration = .seconds(30 * 86_400)
 
   package let kind: Kind
@@ -26,13 +26,13 @@ package struct CertificateExpiry: Hashable, Sendable {
 
   package init(_ kind: Kind, seconds: Int) {
     self.kind = kind
-    self.seconds = max(0, min(seconds, Self.latest))
+    self.seconds = max(0, min(seconds, Self.maxSeconds))
   }
 
   package var time: Timestamp { Timestamp(milliseconds: Int64(seconds) * 1_000) }
 
   /// Returns whether the certificate has expired or expires within `warningPeriod`.
-  package func isNear(at now: Timestamp) -> Bool { now.duration(to: time) < Self.warningPeriod }
+  package func expiresSoon(at now: Timestamp) -> Bool { now.duration(to: time) < Self.warningPeriod }
 
   /// Returns whole days, rounded toward zero. The result is negative after the expiry.
   package func daysLeft(at now: Timestamp) -> Int { Int((time.milliseconds - now.milliseconds) / 86_400_000) }

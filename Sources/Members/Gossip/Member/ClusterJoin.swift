@@ -48,9 +48,9 @@ final class ClusterJoin: @unchecked Sendable {
         self?.finishStartup(.proceed)
       }
       startup = (continuation, timeout)
-      let seeds = JoinAddresses(names, on: loop, log: log) { [weak self] in self?.resolved($0, join: join) }
+      let seeds = JoinAddresses(names, on: loop, log: log) { [weak self] in self?.handleResolved($0, join: join) }
       self.seeds = seeds
-      resolved(seeds.all, join: join)
+      handleResolved(seeds.all, join: join)
     }
   }
 
@@ -75,7 +75,7 @@ final class ClusterJoin: @unchecked Sendable {
     if attempts.remove(exchange) != nil { lastFailure = failure }
   }
 
-  private func resolved(_ addresses: [SocketAddress], join: ([Swim.Address]) -> Void) {
+  private func handleResolved(_ addresses: [SocketAddress], join: ([Swim.Address]) -> Void) {
     guard !addresses.isEmpty else { return }
     join(addresses.map { Swim.Address($0) })
     // The state machine never contacts its own address, so if that is the only seed, no response will come.

@@ -48,7 +48,7 @@ package struct ClusterMember: Sendable {
   }
 
   /// The addresses that the member listens on, as far as they are known without DNS.
-  package var listeners: [SocketAddress] {
+  package var listenAddresses: [SocketAddress] {
     guard let http = meta.http else { return [gossip] }
     return [gossip, gossip.with(port: http.port)] + [SocketAddress(ip: http.host, port: http.port)].compactMap(\.self)
   }
@@ -57,7 +57,7 @@ package struct ClusterMember: Sendable {
   package var isSuspect: Bool { state == .suspect }
   package var isDead: Bool { state == .dead }
   /// Whether the member is alive or suspect, and so may still respond.
-  package var isListening: Bool { state == .alive || state == .suspect }
+  package var isAliveOrSuspect: Bool { state == .alive || state == .suspect }
 }
 
 /// A change in a member's state, as reported to observers.

@@ -21,7 +21,9 @@ enum InterfaceChoice {
   /// Returns whether `address` is on a container bridge while another interface has a private address of the same
   /// family. That other address is better to advertise: a seed member in a local container can reach both, but members
   /// on other hosts cannot reach the bridge.
-  static func isInferior(_ address: SocketAddress, among interfaces: [(interface: String, address: SocketAddress)])
+  static func isAvoidableBridgeAddress(
+    _ address: SocketAddress, among interfaces: [(interface: String, address: SocketAddress)]
+  )
     -> Bool
   {
     interfaces.contains { $0.address.ip == address.ip && isContainerBridge($0.interface) }
@@ -56,5 +58,5 @@ extension SocketAddress {
   }
 
   /// Whether the address is in the shared address space 100.64.0.0/10 (RFC 6598), which VPNs such as Tailscale use.
-  var isShared: Bool { !isIPv6 && ipBytes[0] == 100 && 64...127 ~= ipBytes[1] }
+  var isInSharedAddressSpace: Bool { !isIPv6 && ipBytes[0] == 100 && 64...127 ~= ipBytes[1] }
 }

@@ -7,15 +7,15 @@ final class JoinAddresses: @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let loop: EventLoop
   private let log: Log
-  private let changed: ([SocketAddress]) -> Void
+  private let onChange: ([SocketAddress]) -> Void
   /// The latest addresses of each `--join` entry, in the order of the entries; empty until its name has resolved.
   private var resolved: [[SocketAddress]]
   private var tasks: [Task<Void, any Error>] = []
 
-  init(_ authorities: [Authority], on loop: EventLoop, log: Log, changed: @escaping ([SocketAddress]) -> Void) {
+  init(_ authorities: [Authority], on loop: EventLoop, log: Log, onChange: @escaping ([SocketAddress]) -> Void) {
     self.loop = loop
     self.log = log
-    self.changed = changed
+    self.onChange = onChange
     resolved = authorities.map { SocketAddress(ip: $0.host, port: $0.port).map { [$0] } ?? [] }
     for (index, authority) in authorities.enumerated() where resolved[index].isEmpty {
       tasks.append(loop.spawn { [weak self] in try await self?.keepResolving(authority, index) })
@@ -40,7 +40,7 @@ final class JoinAddresses: @unchecked Sendable {
         let addresses = try await Resolver.resolve(host: authority.host, port: authority.port, on: loop)
         if addresses != resolved[index] {
           resolved[index] = addresses
-          changed(all)
+          onChange(all)
         }
       } catch {
         if lastWarning.map({ loop.now - $0 >= GossipLimits.warningInterval }) ?? true {

@@ -11,27 +11,27 @@ struct MemberLogRateLimit {
   }
 
   private var windowStart = Instant.zero
-  private var lines = 0
-  private var counts: [String: Int] = [:]
+  private var linesInWindow = 0
+  private var suppressedCounts: [String: Int] = [:]
 
   /// Counts one log line about an event of `kind`, such as `joined`, and returns whether it may be logged.
   mutating func admit(_ kind: String, at now: Instant) -> Verdict {
     if now - windowStart >= GossipLimits.memberLogInterval {
       windowStart = now
-      lines = 0
+      linesInWindow = 0
     }
-    if lines < GossipLimits.memberLinesPerSecond {
-      lines += 1
+    if linesInWindow < GossipLimits.maxMemberLinesPerSecond {
+      linesInWindow += 1
       return .log
     }
-    defer { counts[kind, default: 0] += 1 }
-    return .suppressed(isFirst: counts.isEmpty)
+    defer { suppressedCounts[kind, default: 0] += 1 }
+    return .suppressed(isFirst: suppressedCounts.isEmpty)
   }
 
   /// Returns the number of suppressed lines by kind, and resets the counts.
   mutating func takeSuppressedCounts() -> [String: Int] {
-    defer { counts = [:] }
-    return counts
+    defer { suppressedCounts = [:] }
+    return suppressedCounts
   }
 }
 

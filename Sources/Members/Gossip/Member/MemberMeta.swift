@@ -12,7 +12,7 @@ import Messages
 /// `"expires":{"member":1838505600,"ca":2082585600}`.
 package struct MemberMeta: Hashable, Sendable {
   /// memberlist's limit on a member's metadata.
-  package static let limitBytes = 512
+  package static let maxBytes = 512
 
   /// The member's role; nil for a memberlist peer that is not Ignareo, which member listings show as "other".
   package var role: MemberRole?
@@ -60,7 +60,7 @@ package struct MemberMeta: Hashable, Sendable {
   /// Decodes gossiped metadata. Anything that is not Ignareo's format becomes `foreign`.
   package init(bytes: [UInt8]) {
     self = .foreign
-    guard bytes.first == UInt8(ascii: "{"), bytes.count <= Self.limitBytes, let value = try? JSONValue.parse(bytes),
+    guard bytes.first == UInt8(ascii: "{"), bytes.count <= Self.maxBytes, let value = try? JSONValue.parse(bytes),
       let version = value["ignareo"]?.string
     else { return }
     self.version = version
@@ -84,7 +84,7 @@ package struct MemberMeta: Hashable, Sendable {
   /// more important `draining` and `slow` flags still fit.
   package var bytes: [UInt8] {
     let all = encoded(with: expiries)
-    return all.count <= Self.limitBytes ? all : encoded(with: [])
+    return all.count <= Self.maxBytes ? all : encoded(with: [])
   }
 
   private func encoded(with expiries: [CertificateExpiry]) -> [UInt8] {
@@ -112,7 +112,7 @@ package struct MemberMeta: Hashable, Sendable {
     return writer.bytes
   }
 
-  /// Checks that the encoded metadata stays within `limitBytes`.
+  /// Checks that the encoded metadata stays within `maxBytes`.
   ///
   /// - Throws: if the tags make the metadata too long, now or once the member drains or is slow.
   package func checkFits() throws(UsageError) {
@@ -120,10 +120,10 @@ package struct MemberMeta: Hashable, Sendable {
     // No space is reserved for `isUnauthenticated` (the `open` field): it is gossiped only if it fits.
     longest.isDraining = true
     longest.isSlow = true
-    let excess = longest.bytes.count - Self.limitBytes
+    let excess = longest.bytes.count - Self.maxBytes
     guard excess > 0 else { return }
     throw UsageError(
       origin: "flag --tag",
-      reason: "the tags are \(excess) bytes too long for gossip, which carries \(Self.limitBytes) bytes in all")
+      reason: "the tags are \(excess) bytes too long for gossip, which carries \(Self.maxBytes) bytes in all")
   }
 }

@@ -22,7 +22,7 @@ extension Membership {
     metrics.counter(
       "ignareo_gossip_overflow_total",
       "Gossip datagrams that the kernel dropped: they arrived faster than they were read.",
-      datagramOverflow)
+      overflowDrops)
     metrics.counter("ignareo_gossip_ignored_total", "Gossip that changed nothing, by reason; mostly duplicates.") {
       for reason in IgnoreReason.allCases { $0.sample(ignoredCounts[reason] ?? 0, ["reason": reason.label]) }
     }
@@ -44,9 +44,9 @@ extension Membership {
       restarts.count)
     metrics.gauge(
       "ignareo_cluster_slow_members", "Live members that report being slow; they get no new tasks.",
-      members.count { $0.isListening && $0.meta.isSlow })
+      members.count { $0.isAliveOrSuspect && $0.meta.isSlow })
     metrics.gauge("ignareo_cluster_suspect_seconds", "Seconds each member has been suspected, and by which members.") {
-      for member in members.filter({ $0.state == .suspect }).prefix(GossipLimits.suspectSamples) {
+      for member in members.filter({ $0.state == .suspect }).prefix(GossipLimits.maxSuspectsInMetrics) {
         let seconds = Double(WallClock.now.milliseconds - member.since.milliseconds) / 1000
         $0.sample(max(0, seconds), ["name": member.name, "by": member.suspectedBy.joined(separator: ",")])
       }
@@ -56,15 +56,17 @@ extension Membership {
   private func writeTraffic(into metrics: inout MetricsWriter) {
     let traffic = traffic
     let directions = [("in", traffic.received), ("out", traffic.sent)]
-    func count(_ name: String, _ help: String, _ number: (GossipTraffic.Direction) -> Int) {
+    func writeCounter(_ name: String, _ help: String, _ number: (GossipTraffic.Direction) -> Int) {
       metrics.counter(name, help) {
         for (direction, counts) in directions { $0.sample(number(counts), ["direction": direction]) }
       }
     }
-    count("ignareo_gossip_datagrams_total", "Valid gossip datagrams received, and datagrams sent.") { $0.datagrams }
-    count("ignareo_gossip_datagram_bytes_total", "Bytes in gossip datagrams, including encryption.") { $0.bytes }
-    count("ignareo_gossip_messages_total", "Messages in gossip datagrams.") { $0.messages }
-    count("ignareo_gossip_streams_total", "Incoming and outgoing gossip streams.") { $0.streams }
+    writeCounter("ignareo_gossip_datagrams_total", "Valid gossip datagrams received, and datagrams sent.") {
+      $0.datagrams
+    }
+    writeCounter("ignareo_gossip_datagram_bytes_total", "Bytes in gossip datagrams, including encryption.") { $0.bytes }
+    writeCounter("ignareo_gossip_messages_total", "Messages in gossip datagrams.") { $0.messages }
+    writeCounter("ignareo_gossip_streams_total", "Incoming and outgoing gossip streams.") { $0.streams }
     metrics.counter(
       "ignareo_gossip_datagrams_unsent_total", "Gossip datagrams that this machine could not send.",
       traffic.unsentDatagrams)

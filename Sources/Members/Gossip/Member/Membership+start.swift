@@ -51,7 +51,7 @@ extension Membership {
     } catch {
       throw StartError(error)
     }
-    if let path = options.gossipKeyFile { SecretFile.check(path, log: log) }
+    if let path = options.gossipKeyFile { SecretFile.warnIfWorldAccessible(path, log: log) }
     let label = Array(options.gossipLabel.utf8)
     let configuration = options.profile.configuration(
       overheadBytes: Envelope.overheadBytes(isEncrypted: keyring != nil, label: label))

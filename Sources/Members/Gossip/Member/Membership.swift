@@ -43,7 +43,7 @@ package final class Membership: @unchecked Sendable {
   private var observers: [(MemberChange, ClusterMember) -> Void] = []
   private(set) var restarts = RestartDetector()
   private var wallClock = WallClockConverter()
-  private var metas = MetaCache()
+  private var metaCache = MetaCache()
 
   /// Creates a member on a bound transport. It sends nothing before `begin`.
   init(
@@ -88,12 +88,12 @@ package final class Membership: @unchecked Sendable {
     // Sort indices, because each member is hundreds of bytes and would be expensive to move.
     let members = machine.members(at: loop.now)
     let names = members.map(\.name)
-    return names.indices.sorted { names[$0] < names[$1] }.map { describe(members[$0]) }
+    return names.indices.sorted { names[$0] < names[$1] }.map { snapshot(members[$0]) }
   }
 
   package func member(named name: String) -> ClusterMember? {
     loop.assertCurrent()
-    return machine.member(named: name).map(describe)
+    return machine.member(named: name).map(snapshot)
   }
 
   /// Calls `observer` on the loop for each later change of another member. It does not replay the current members.
@@ -130,7 +130,7 @@ package final class Membership: @unchecked Sendable {
   }
 
   /// The number of datagrams that the kernel dropped because the receive buffer was full.
-  var datagramOverflow: Int {
+  var overflowDrops: Int {
     loop.assertCurrent()
     return transport.overflowDrops
   }
@@ -140,13 +140,13 @@ package final class Membership: @unchecked Sendable {
     return transport.traffic
   }
 
-  /// Changes this member's metadata and gossips it. A change that exceeds `MemberMeta.limitBytes` is ignored.
+  /// Changes this member's metadata and gossips it. A change that exceeds `MemberMeta.maxBytes` is ignored.
   package func updateMeta(_ change: (inout MemberMeta) -> Void) {
     loop.assertCurrent()
     var changed = meta
     change(&changed)
     let bytes = changed.bytes
-    guard changed != meta, bytes.count <= MemberMeta.limitBytes else { return }
+    guard changed != meta, bytes.count <= MemberMeta.maxBytes else { return }
     meta = changed
     feed(.setMeta(bytes))
   }
@@ -309,26 +309,26 @@ package final class Membership: @unchecked Sendable {
     events.record(event, join: join)
     if case .joinFailing = event { join.finishStartup(.proceed) }
     guard let (change, member) = event.change else { return }
-    let started = metas.meta(member.meta, of: member.name).started
+    let started = metaCache.meta(member.meta, of: member.name).started
     if restarts.record(change, member.name, started: started, at: loop.now) { events.recordRestart(of: member) }
-    let described = describe(member)
-    if change == .forgotten { metas.remove(member.name) }
-    peers?.record(change, described)
-    for observer in observers { observer(change, described) }
+    let memberSnapshot = snapshot(member)
+    if change == .forgotten { metaCache.remove(member.name) }
+    peers?.record(change, memberSnapshot)
+    for observer in observers { observer(change, memberSnapshot) }
   }
 
   /// Converts the state machine's record of a member to the snapshot that callers get.
-  private func describe(_ member: Member) -> ClusterMember {
-    let isListening = member.state == .alive || member.state == .suspect
+  private func snapshot(_ member: Member) -> ClusterMember {
+    let isAliveOrSuspect = member.state == .alive || member.state == .suspect
     let began = max(member.since, restarts.restartTime(of: member.name) ?? .zero)
     return ClusterMember(
       name: member.name,
       gossip: SocketAddress(ipBytes: member.address.ipBytes, port: member.address.port) ?? address,
       state: member.state, incarnation: member.incarnation, since: wallClock.time(of: began, now: loop.now),
-      meta: metas.meta(member.meta, of: member.name), suspectedBy: member.suspectedBy,
+      meta: metaCache.meta(member.meta, of: member.name), suspectedBy: member.suspectedBy,
       diesIn: member.state == .suspect ? machine.suspicionDeadline(of: member.name).map { $0 - loop.now } : nil,
-      roundTrip: isListening ? member.roundTrip : nil, problem: problem(of: member),
-      lacksUDP: isListening && member.streamOnlyProbes >= GossipLimits.streamOnlyProbeThreshold,
+      roundTrip: isAliveOrSuspect ? member.roundTrip : nil, problem: problem(of: member),
+      lacksUDP: isAliveOrSuspect && member.streamOnlyProbes >= GossipLimits.streamOnlyProbeThreshold,
       isSelf: member.name == name)
   }
 

@@ -11,7 +11,7 @@ final class MembershipLog: @unchecked Sendable {
   private let log: Log
   /// This member's advertised gossip address.
   private let address: SocketAddress
-  private var memberLines = MemberLogRateLimit()
+  private var rateLimit = MemberLogRateLimit()
   private var lastKeyWarning: Instant?
 
   init(address: SocketAddress, on loop: EventLoop, log: Log) {
@@ -40,10 +40,13 @@ final class MembershipLog: @unchecked Sendable {
     case .left(let member): logMember("member_left", member)
     case .reaped(let member): log.debug("member_forgotten", ["name": member.name])
     case .joinSucceeded(let address): log.info("joined", ["through": "\(address)"])
-    case .nameConflict(let name, let held, let claimed):
+    case .nameConflict(let name, let holder, let claimant):
       log.warning(
         "name_conflict",
-        ["name": name, "held_by": "\(held)", "claimed_by": "\(claimed)", "way_out": "give each member its own --name"])
+        [
+          "name": name, "held_by": "\(holder)", "claimed_by": "\(claimant)",
+          "way_out": "give each member its own --name",
+        ])
     case .unreachableByDatagram(let member):
       log.warning(
         "udp_unreachable",
@@ -107,7 +110,7 @@ final class MembershipLog: @unchecked Sendable {
   }
 
   private static func listing(_ addresses: [Swim.Address]) -> String {
-    let named = addresses.prefix(GossipLimits.addressesLogged).map { "\($0)" }
+    let named = addresses.prefix(GossipLimits.maxAddressesLogged).map { "\($0)" }
     let omitted = addresses.count - named.count
     return (named + (omitted > 0 ? ["and \(omitted) more"] : [])).joined(separator: ",")
   }
@@ -115,7 +118,7 @@ final class MembershipLog: @unchecked Sendable {
   /// Returns whether the rate limit allows a line about an event of `kind`, and schedules a summary if not. Writing a
   /// line blocks this thread, so a burst of changes must not log one line each.
   private func admitsLine(_ kind: String) -> Bool {
-    switch memberLines.admit(kind, at: loop.now) {
+    switch rateLimit.admit(kind, at: loop.now) {
     case .log: return true
     case .suppressed(isFirst: false): return false
     case .suppressed(isFirst: true):
@@ -125,7 +128,7 @@ final class MembershipLog: @unchecked Sendable {
   }
 
   private func logSuppressedCounts() {
-    let suppressed = memberLines.takeSuppressedCounts()
+    let suppressed = rateLimit.takeSuppressedCounts()
     let counts = suppressed.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
     log.warning(
       "member_events", ["unlisted": counts.joined(separator: ","), "way_out": "GET /nodes lists all members"])

@@ -30,7 +30,7 @@ struct NameConflict {
   }
 
   /// The start times decide a conflict only if they differ by no more than this.
-  private static let simultaneousMicroseconds: Int64 = 60_000_000
+  private static let maxStartDifferenceMicroseconds: Int64 = 60_000_000
 
   private let name: String
   private let address: Swim.Address
@@ -90,10 +90,10 @@ struct NameConflict {
   }
 
   func verdict(on rival: PushPull.State) -> Verdict {
-    guard let theirs = MemberMeta(bytes: rival.meta).started,
-      abs(theirs - startMicroseconds) <= Self.simultaneousMicroseconds
+    guard let rivalStart = MemberMeta(bytes: rival.meta).started,
+      abs(rivalStart - startMicroseconds) <= Self.maxStartDifferenceMicroseconds
     else { return .listedWins }
-    return (startMicroseconds, address.sortKey) > (theirs, rival.address.sortKey) ? .weLose : .weWin
+    return (startMicroseconds, address.sortKey) > (rivalStart, rival.address.sortKey) ? .weLose : .weWin
   }
 
   private mutating func lose(to rival: PushPull.State, at now: Instant) -> [Effect] {

@@ -14,7 +14,7 @@ final class PeerTracker: @unchecked Sendable {
   private var peers: [String: SavedPeer] = [:]
   private var alive: Set<String> = []
   /// Whether the file listed any peers at startup, which means that a member used the directory before.
-  private var wasUsed = false
+  private var hadSavedPeers = false
   private var isDirty = false
   private var isSaving = false
   private var timer: LoopTimer?
@@ -33,9 +33,9 @@ final class PeerTracker: @unchecked Sendable {
     do throws(FileError) {
       let opened = try PeersFile.open(directory: directory)
       file = opened
-      let (remembered, badLines) = try opened.read()
-      for peer in remembered { peers[peer.name] = peer }
-      wasUsed = !remembered.isEmpty
+      let (savedPeers, badLines) = try opened.read()
+      for peer in savedPeers { peers[peer.name] = peer }
+      hadSavedPeers = !savedPeers.isEmpty
       if badLines > 0 {
         log.warning(
           "peers_damaged",
@@ -51,7 +51,7 @@ final class PeerTracker: @unchecked Sendable {
       log.warning(
         "peers_not_remembered",
         [
-          "cause": PeersFile.cause(of: error, in: directory),
+          "cause": PeersFile.message(of: error, in: directory),
           "way_out": "until that is fixed, a restart finds the cluster through --join or through the others",
         ])
     }
@@ -61,14 +61,14 @@ final class PeerTracker: @unchecked Sendable {
   /// The addresses to rejoin through, most recently alive first.
   var addresses: [SocketAddress] {
     loop.assertCurrent()
-    return newest.map(\.address)
+    return peersToSave.map(\.address)
   }
 
   /// Returns whether a member used this directory before, and none of its peers is called `name`. A live member with
   /// that name is then presumably the directory's previous process.
   func remembersCluster(without name: String) -> Bool {
     loop.assertCurrent()
-    return wasUsed && peers[name] == nil
+    return hadSavedPeers && peers[name] == nil
   }
 
   func record(_ change: MemberChange, _ member: ClusterMember) {
@@ -101,7 +101,7 @@ final class PeerTracker: @unchecked Sendable {
     guard isDirty, !isSaving, let file else { return }
     isDirty = false
     isSaving = true
-    let list = newest
+    let list = peersToSave
     let failure: String?
     do throws(LoopError) {
       failure = try await BlockingCall.run("peers", on: loop) {
@@ -126,8 +126,8 @@ final class PeerTracker: @unchecked Sendable {
   func flush() async {
     loop.assertCurrent()
     let deadline = loop.now + GossipLimits.peersFlushTimeout
-    let before = failures
-    while isDirty || isSaving, file != nil, failures == before, loop.now < deadline {
+    let failuresBefore = failures
+    while isDirty || isSaving, file != nil, failures == failuresBefore, loop.now < deadline {
       if !isSaving { loop.spawn { [self] in await save() } }
       do { try await loop.sleep(for: .milliseconds(5)) } catch { return }
     }
@@ -145,7 +145,7 @@ final class PeerTracker: @unchecked Sendable {
   private var now: Int64 { WallClock.now.milliseconds / 1000 }
 
   /// The peers to save: live ones first, then the most recently alive, up to `GossipLimits.maxSavedPeers`.
-  private var newest: [SavedPeer] {
+  private var peersToSave: [SavedPeer] {
     let sorted = peers.values.sorted {
       let left = alive.contains($0.name)
       let right = alive.contains($1.name)

@@ -34,7 +34,7 @@ struct PeersFile: Sendable {
   }
 
   /// Returns the log message for an error from `open` or `read`.
-  static func cause(of error: FileError, in directory: String) -> String {
+  static func message(of error: FileError, in directory: String) -> String {
     error.code == EWOULDBLOCK
       ? "another process uses the directory \(directory); give each its own with --data" : error.text
   }
@@ -43,7 +43,7 @@ struct PeersFile: Sendable {
 
   /// Returns the saved peers and the number of invalid lines. A missing file has no peers.
   func read() throws(FileError) -> (peers: [SavedPeer], badLines: Int) {
-    Self.parse(try File.contentsIfExists(at: path, limit: GossipLimits.peersFileBytes)?[...] ?? [])
+    Self.parse(try File.contentsIfExists(at: path, limit: GossipLimits.maxPeersFileBytes)?[...] ?? [])
   }
 
   /// Replaces the file. If a power failure brings back the old version, only the newest peers are lost.

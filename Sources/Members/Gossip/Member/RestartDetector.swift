@@ -4,7 +4,7 @@ import Clockwork
 /// their metadata reveals the restart.
 struct RestartDetector {
   /// The process start time in each member's metadata, in microseconds since 1970, by member name.
-  private var starts: [String: Int64] = [:]
+  private var startTimes: [String: Int64] = [:]
   /// When each live member's restart was detected.
   private var restarts: [String: Instant] = [:]
   /// The total number of restarts detected.
@@ -14,16 +14,18 @@ struct RestartDetector {
   mutating func record(_ change: MemberChange, _ name: String, started: Int64?, at now: Instant) -> Bool {
     switch change {
     case .joined:
-      starts[name] = started
+      startTimes[name] = started
       restarts[name] = nil
     case .updated:
-      guard let started, let known = starts.updateValue(started, forKey: name), known != started else { return false }
+      guard let started, let previous = startTimes.updateValue(started, forKey: name), previous != started else {
+        return false
+      }
       restarts[name] = now
       count += 1
       return true
     case .died, .left: restarts[name] = nil
     case .forgotten:
-      starts[name] = nil
+      startTimes[name] = nil
       restarts[name] = nil
     case .suspected, .refuted: break
     }

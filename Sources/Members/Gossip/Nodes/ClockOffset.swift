@@ -35,7 +35,7 @@ package struct ClockOffset: Equatable, Sendable {
 /// NTP's clock filter (RFC 5905, section 10): selects the recent sample with the shortest round trip, which queueing
 /// has distorted least.
 struct ClockFilter: Sendable {
-  private static let sampleLimit = 8
+  private static let maxSamples = 8
 
   private var samples: [ClockOffset] = []
 
@@ -44,7 +44,7 @@ struct ClockFilter: Sendable {
   /// Adds a sample, and discards the older samples that contradict it: one of the two clocks must have been set since
   /// they were taken.
   mutating func add(_ sample: ClockOffset) {
-    if samples.count == Self.sampleLimit { samples.removeFirst() }
+    if samples.count == Self.maxSamples { samples.removeFirst() }
     samples.removeAll { !sample.agrees(with: $0) }
     samples.append(sample)
   }

@@ -4,14 +4,15 @@ import Messages
 package import Net
 
 extension LoadPoller {
-  private static let bodyLimit = 1 << 20
+  private static let maxBodyBytes = 1 << 20
 
   /// Creates a poller that sends `GET /status` with `client`, over keep-alive connections.
-  package convenience init(membership: Membership, client: HTTPClient, calls: MemberRequestBuilder, mode: Mode) {
+  package convenience init(membership: Membership, client: HTTPClient, requestBuilder: MemberRequestBuilder, mode: Mode)
+  {
     self.init(membership: membership, mode: mode) { name, authority, timeout, then in
-      var request = calls.request("/status", of: name, at: authority)
+      var request = requestBuilder.request("/status", of: name, at: authority)
       request.timeout = timeout
-      request.maxBodyBytes = Self.bodyLimit
+      request.maxBodyBytes = Self.maxBodyBytes
       var status = 0
       var body = [UInt8]()
       client.start(

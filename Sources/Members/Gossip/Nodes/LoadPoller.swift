@@ -10,7 +10,7 @@ import Swim
 package final class LoadPoller: @unchecked Sendable {
   package enum Mode: Sendable {
     /// Polls every live node once a second, and immediately when it joins. In a large cluster, idle nodes take turns,
-    /// `idlePollsPerRound` per second. Coordinators use this mode.
+    /// `maxIdlePollsPerRound` per second. Coordinators use this mode.
     case continuous
     /// Polls only when `refresh` is called for a client's request. Nodes use this mode.
     case onDemand
@@ -63,10 +63,10 @@ package final class LoadPoller: @unchecked Sendable {
   /// times out sooner.
   private static let continuousTimeout: Duration = .seconds(5)
   private static let onDemandTimeout: Duration = .milliseconds(500)
-  private static let concurrency = 256
+  private static let maxConcurrentPolls = 256
   /// The maximum number of idle nodes polled per round. A poll costs about 100 µs of CPU time, so an idle fleet of any
   /// size costs a few percent of a core.
-  static let idlePollsPerRound = 256
+  static let maxIdlePollsPerRound = 256
   /// How long a node does not count as idle after gossip marked it suspect or dead.
   private static let suspicionRetention: Duration = .seconds(120)
   /// The number of consecutive failed polls after which a node counts as unresponsive.
@@ -150,8 +150,8 @@ package final class LoadPoller: @unchecked Sendable {
   /// Returns the time since each named node last responded. Nodes that have never responded are omitted.
   func responseAges(of names: [String]) -> [String: Duration] {
     loop.assertCurrent()
-    let times = names.compactMap { name in entries[name]?.history.respondedAt.map { (name, loop.now - $0) } }
-    return Dictionary(uniqueKeysWithValues: times)
+    let failureCount = names.compactMap { name in entries[name]?.history.respondedAt.map { (name, loop.now - $0) } }
+    return Dictionary(uniqueKeysWithValues: failureCount)
   }
 
   /// Polls the nodes unless the cached loads are fresh, and calls `done` when the polls complete or after half a
@@ -161,11 +161,11 @@ package final class LoadPoller: @unchecked Sendable {
   /// second old could show a batch as running after the user has seen it end, but polling a large cluster for every
   /// client request would be expensive.
   ///
-  /// In `continuous` mode with more than `concurrency` nodes, `done` is called immediately: busy nodes are polled every
-  /// second anyway.
+  /// In `continuous` mode with more than `maxConcurrentPolls` nodes, `done` is called immediately: busy nodes are
+  /// polled every second anyway.
   package func refresh(then done: @escaping () -> Void) {
     loop.assertCurrent()
-    guard !isClosed, mode == .onDemand || roundSize <= Self.concurrency else { return done() }
+    guard !isClosed, mode == .onDemand || roundSize <= Self.maxConcurrentPolls else { return done() }
     if waiters.isEmpty {
       if let freshSince, loop.now - freshSince < freshness { return done() }
       beginRound()
@@ -186,7 +186,7 @@ package final class LoadPoller: @unchecked Sendable {
   private func handle(_ change: MemberChange, _ member: ClusterMember) {
     switch change {
     case .joined, .updated, .refuted:
-      entries[member.name]?.history.recordGossip()
+      entries[member.name]?.history.recordAliveMessage()
       // If a dead node rejoins, ignore any earlier poll, which may hang until its timeout and block new polls.
       if change == .joined { entries[member.name]?.poll = nil }
       guard mode == .continuous, !isClosed else { return }
@@ -196,7 +196,7 @@ package final class LoadPoller: @unchecked Sendable {
     case .suspected, .died:
       guard mode == .continuous, !isClosed, let entry = entries[member.name] else { return }
       // If idle nodes take turns, this node's last response may be old, so poll it now to see whether it still runs.
-      let mayBeStale = roundSize > Self.idlePollsPerRound && entry.isIdle(at: loop.now)
+      let mayBeStale = roundSize > Self.maxIdlePollsPerRound && entry.isIdle(at: loop.now)
       entry.suspectedAt = loop.now
       guard mayBeStale else { return }
       enqueue(member, hasJustJoined: false)
@@ -207,13 +207,13 @@ package final class LoadPoller: @unchecked Sendable {
   /// How long cached loads count as fresh: 100 ms or 1 ms per node, whichever is longer.
   private var freshness: Duration { max(.milliseconds(100), .milliseconds(roundSize)) }
 
-  /// Starts a round of polls: one for each node, except that `continuous` mode polls at most `idlePollsPerRound` idle
-  /// nodes, least recently polled first.
+  /// Starts a round of polls: one for each node, except that `continuous` mode polls at most `maxIdlePollsPerRound`
+  /// idle nodes, least recently polled first.
   func beginRound() {
     roundSize = 0
     var idle: [(member: ClusterMember, lastPoll: Int)] = []
     for member in membership.members where !member.isSelf && member.meta.role == .node {
-      guard member.isListening || shouldPollDeadNode(member.name) else {
+      guard member.isAliveOrSuspect || shouldPollDeadNode(member.name) else {
         entries[member.name]?.load = nil
         continue
       }
@@ -226,7 +226,7 @@ package final class LoadPoller: @unchecked Sendable {
         enqueue(member, hasJustJoined: false)
       }
     }
-    for offset in idle.indices.sorted(by: { idle[$0].lastPoll < idle[$1].lastPoll }).prefix(Self.idlePollsPerRound) {
+    for offset in idle.indices.sorted(by: { idle[$0].lastPoll < idle[$1].lastPoll }).prefix(Self.maxIdlePollsPerRound) {
       enqueue(idle[offset].member, hasJustJoined: false)
     }
     startQueuedPolls()
@@ -255,7 +255,7 @@ package final class LoadPoller: @unchecked Sendable {
   }
 
   private func startQueuedPolls() {
-    while pollsInFlight < Self.concurrency, let (name, poll) = queue.popFirst() {
+    while pollsInFlight < Self.maxConcurrentPolls, let (name, poll) = queue.popFirst() {
       guard let entry = entries[name], entry.poll == poll else { continue }
       pollsInFlight += 1
       let start = MonotonicClock.now

@@ -5,10 +5,10 @@ enum NaturalOrder {
     var b = Substring(right).utf8
     while let first = a.first, let second = b.first {
       if isDigit(first), isDigit(second) {
-        let one = number(&a)
-        let other = number(&b)
-        if one.count != other.count { return one.count < other.count }
-        if !one.elementsEqual(other) { return one.lexicographicallyPrecedes(other) }
+        let leftDigits = removeLeadingNumber(&a)
+        let rightDigits = removeLeadingNumber(&b)
+        if leftDigits.count != rightDigits.count { return leftDigits.count < rightDigits.count }
+        if !leftDigits.elementsEqual(rightDigits) { return leftDigits.lexicographicallyPrecedes(rightDigits) }
       } else {
         if first != second { return first < second }
         a = a.dropFirst()
@@ -22,7 +22,7 @@ enum NaturalOrder {
   private static func isDigit(_ byte: UInt8) -> Bool { 0x30...0x39 ~= byte }
 
   /// Removes the leading digits from `text` and returns them without leading zeros.
-  private static func number(_ text: inout Substring.UTF8View) -> Substring.UTF8View {
+  private static func removeLeadingNumber(_ text: inout Substring.UTF8View) -> Substring.UTF8View {
     let digits = text.prefix(while: isDigit)
     text = text.dropFirst(digits.count)
     return digits.drop { $0 == 0x30 }

@@ -49,11 +49,11 @@ package struct NodeDiagnosis: Sendable {
         return NodeProblem(text: "does not respond to this node over HTTP: \(pollFailure)", severity: .warning)
       }
       let text = "gets no tasks because it does not respond over HTTP: \(pollFailure)"
-      return NodeProblem(text: text, severity: member.isListening ? .error : .warning)
+      return NodeProblem(text: text, severity: member.isAliveOrSuspect ? .error : .warning)
     }
-    let errors = member.isListening ? [ejectionText, impairment].compactMap(\.self) : []
+    let errors = member.isAliveOrSuspect ? [ejectionText, impairment].compactMap(\.self) : []
     let warnings =
-      [programLoadFailure, gossipFailure, Self.udpText(member, observer), member.isListening ? clockText : nil]
+      [programLoadFailure, gossipFailure, Self.udpText(member, observer), member.isAliveOrSuspect ? clockText : nil]
       .compactMap(\.self)
       + (resources.map(Self.shortages) ?? [])
     let text = (errors + warnings).joined(separator: ". Also, ")

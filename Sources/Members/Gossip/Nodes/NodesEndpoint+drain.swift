@@ -5,7 +5,7 @@ package import Net
 
 extension NodesEndpoint {
   private static let drainTimeout: Duration = .seconds(10)
-  private static let drainBodyBytes = 64 << 10
+  private static let maxDrainResponseBytes = 64 << 10
 
   /// Handles `POST /nodes/{name}/drain` by forwarding it to the member's own `POST /drain`.
   ///
@@ -21,9 +21,9 @@ extension NodesEndpoint {
     if member.isSelf, let drainSelf {
       membership.log.audit(.drain, name, by: exchange)
       drainSelf()
-      return exchange.respond(status: 202, json: Self.draining(name))
+      return exchange.respond(status: 202, json: Self.drainingBody(name))
     }
-    guard member.isListening else {
+    guard member.isAliveOrSuspect else {
       return exchange.respond(
         .notDrainable("'\(name)' is \(member.state): there is nothing to drain.", exchange.request.path))
     }
@@ -38,14 +38,14 @@ extension NodesEndpoint {
     exchange.loop.spawn {
       var request = requestBuilder.request("/drain", of: name, at: http, method: "POST")
       request.timeout = Self.drainTimeout
-      request.maxBodyBytes = Self.drainBodyBytes
+      request.maxBodyBytes = Self.maxDrainResponseBytes
       do throws(HTTPClientError) {
         let response = try await client.fetch(request)
         guard response.status == 202 else {
           return exchange.respond(
             .drainFailed("'\(name)' at \(http) returned \(response.status) for POST /drain.", exchange.request.path))
         }
-        exchange.respond(status: 202, json: Self.draining(name))
+        exchange.respond(status: 202, json: Self.drainingBody(name))
       } catch {
         exchange.respond(
           .drainFailed(
@@ -55,7 +55,7 @@ extension NodesEndpoint {
   }
 
   /// Returns the body of the 202 response to a drain request.
-  private static func draining(_ name: String) -> [UInt8] {
+  private static func drainingBody(_ name: String) -> [UInt8] {
     var writer = JSONWriter()
     writer.object {
       $0.member("name", name)

@@ -23,9 +23,9 @@ struct NodesPage {
   private func row(_ member: ClusterMember) -> String {
     let load = report.load(of: member)
     let isDraining = member.meta.isDraining || load?.isDraining == true
-    let marks =
+    let flags =
       (report.isSlow(member) ? " slow" : "") + (isDraining ? " draining" : "")
-      + (member.isListening && member.meta.isStandby ? " standby" : "")
+      + (member.isAliveOrSuspect && member.meta.isStandby ? " standby" : "")
       + (report.isOutdated(member) ? " outdated" : "")
     let isSuspectOrDead = member.state == .suspect || member.state == .dead
     let suspectedBy =
@@ -34,7 +34,7 @@ struct NodesPage {
     let tags = member.meta.tags.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
     let cells: [String] =
       [
-        member.name, member.meta.roleName, "\(member.state)\(marks)\(suspectedBy)\(problem)",
+        member.name, member.meta.roleName, "\(member.state)\(flags)\(suspectedBy)\(problem)",
         member.meta.http?.description ?? "",
         member.gossip.description, load.map { "\($0.running)" } ?? "", load.map { "\($0.queued)" } ?? "",
         load.map { "\($0.capacity)" } ?? "", load.map { "\($0.done)" } ?? "", load.map { "\($0.failed)" } ?? "",

@@ -64,9 +64,9 @@ package struct NodesPaging: Equatable, Sendable {
     guard self != .everything else { return Page(members: members[...], count: nil, next: nil) }
     let sortedMembers = members.map { (cursor: Cursor(rank: rank(of: $0, in: report), name: $0.name), member: $0) }
       .sorted { $0.cursor < $1.cursor }
-    let rest = after.map { after in sortedMembers.drop { $0.cursor <= after } } ?? sortedMembers[...]
-    let page = rest.prefix(limit ?? .max)
-    let next = page.count < rest.count ? page.last.map { "\($0.cursor.rank)-\($0.cursor.name)" } : nil
+    let remaining = after.map { after in sortedMembers.drop { $0.cursor <= after } } ?? sortedMembers[...]
+    let page = remaining.prefix(limit ?? .max)
+    let next = page.count < remaining.count ? page.last.map { "\($0.cursor.rank)-\($0.cursor.name)" } : nil
     return Page(members: page.map(\.member)[...], count: members.count, next: next)
   }
 

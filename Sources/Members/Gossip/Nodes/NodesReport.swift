@@ -69,7 +69,7 @@ package struct NodesReport: Sendable {
 
   /// The certificate that expires first among the live members.
   package var firstExpiry: (member: String, expiry: CertificateExpiry)? {
-    let all = members.filter(\.isListening).flatMap { member in member.meta.expiries.map { (member.name, $0) } }
+    let all = members.filter(\.isAliveOrSuspect).flatMap { member in member.meta.expiries.map { (member.name, $0) } }
     return all.min { $0.1.seconds < $1.1.seconds }
   }
 
@@ -85,7 +85,7 @@ package struct NodesReport: Sendable {
 
   /// Returns whether the member reports itself as slow: in its last load if there is one, else in its gossip metadata.
   func isSlow(_ member: ClusterMember) -> Bool {
-    member.isListening && (load(of: member)?.isSlow ?? member.meta.isSlow)
+    member.isAliveOrSuspect && (load(of: member)?.isSlow ?? member.meta.isSlow)
   }
 
   /// Returns the body of `GET /nodes`. The filter applies to the member list, but not to the totals in `cluster`.
@@ -144,7 +144,7 @@ package struct NodesReport: Sendable {
         }
       }
       object.member("rtt_ms", ifPresent: member.roundTrip.map { Self.rounded($0.inMilliseconds) })
-      if member.isListening, let clock = diagnoses[member.name]?.clock {
+      if member.isAliveOrSuspect, let clock = diagnoses[member.name]?.clock {
         object.member("clock_offset_s", clock.offset.inMilliseconds.rounded() / 1_000)
       }
       let load = load(of: member)
@@ -155,10 +155,10 @@ package struct NodesReport: Sendable {
       }
       if member.meta.lostDirectTasks > 0 { object.member("lost_direct_tasks", member.meta.lostDirectTasks) }
       resources(of: member)?.write(into: &object)
-      if load != nil || (member.meta.role == .node && member.isListening) { object.member("slow", isSlow(member)) }
+      if load != nil || (member.meta.role == .node && member.isAliveOrSuspect) { object.member("slow", isSlow(member)) }
       for expiry in member.meta.expiries { object.member(expiry.kind.field, expiry.time.rfc3339) }
-      if member.isListening, diagnoses[member.name]?.isEjected == true { object.member("ejected", true) }
-      if member.isListening, member.meta.isStandby { object.member("standby", true) }
+      if member.isAliveOrSuspect, diagnoses[member.name]?.isEjected == true { object.member("ejected", true) }
+      if member.isAliveOrSuspect, member.meta.isStandby { object.member("standby", true) }
       if member.meta.isUnauthenticated { object.member("open", true) }
       if member.meta.role != nil { object.member("draining", member.meta.isDraining || load?.isDraining == true) }
     }

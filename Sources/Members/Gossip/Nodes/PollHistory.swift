@@ -44,7 +44,7 @@ struct PollHistory: Sendable {
 
   /// Records a gossiped alive message from the node. The message counts as evidence that the node is running only if a
   /// poll has already failed. If it came before the failure, the node could have crashed in between.
-  mutating func recordGossip() { if failures > 0 { isSeenOnlyByGossip = true } }
+  mutating func recordAliveMessage() { if failures > 0 { isSeenOnlyByGossip = true } }
 
   /// Returns the diagnosis if the node counts as unresponsive, or else nil.
   ///

@@ -57,10 +57,14 @@ package struct DropCounter {
   /// Returns whether to log a drop from `source`, and updates its backoff. The delay doubles after each line, up to a
   /// maximum, and resets once nothing has been logged for the source for twice that maximum.
   private mutating func shouldLog(_ source: Source, at now: Instant) -> Bool {
-    let first = GossipLimits.dropLogInterval
+    let initialDelay = GossipLimits.dropLogInterval
     guard var backoff = sources[source], now - backoff.lastLogged < GossipLimits.maxDropLogInterval * 2 else {
-      if sources.count >= GossipLimits.maxDropSources { sources = sources.filter { now - $0.value.lastLogged < first } }
-      if sources.count < GossipLimits.maxDropSources { sources[source] = LogBackoff(lastLogged: now, delay: first) }
+      if sources.count >= GossipLimits.maxDropSources {
+        sources = sources.filter { now - $0.value.lastLogged < initialDelay }
+      }
+      if sources.count < GossipLimits.maxDropSources {
+        sources[source] = LogBackoff(lastLogged: now, delay: initialDelay)
+      }
       return true
     }
     guard now - backoff.lastLogged >= backoff.delay else { return false }
@@ -95,7 +99,7 @@ package struct DropCounter {
     switch error {
     case .label(let detail): record("label", from: source, detail, remedy: Self.wrongLabelRemedy, at: now)
     case .malformed(let error): record(error, from: source, at: now)
-    case .sealed(let error): record(error, from: source, at: now)
+    case .decryptionFailed(let error): record(error, from: source, at: now)
     }
   }
 

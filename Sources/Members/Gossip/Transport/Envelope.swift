@@ -52,7 +52,9 @@ struct Envelope: Sendable {
     if let detail = labelMismatch(found) { throw .label(detail) }
     let inner = found.isEmpty ? bytes : Array(rest)
     guard let keyring else { return inner }
-    do throws(CipherError) { return try keyring.open(inner, associated: label) } catch { throw .sealed(error) }
+    do throws(CipherError) { return try keyring.open(inner, associated: label) } catch {
+      throw .decryptionFailed(error)
+    }
   }
 
   // MARK: Streams
@@ -78,10 +80,10 @@ struct Envelope: Sendable {
   func open(
     frame: [UInt8], header: [UInt8]
   ) throws(EnvelopeError) -> (message: StreamMessage, key: GossipKey, skipped: SkippedMembers?) {
-    guard let keyring else { throw .sealed(.noMatchingKey) }
+    guard let keyring else { throw .decryptionFailed(.noMatchingKey) }
     let (plain, key): ([UInt8], GossipKey)
     do throws(CipherError) { (plain, key) = try keyring.openReturningKey(frame, associated: header + label) } catch {
-      throw .sealed(error)
+      throw .decryptionFailed(error)
     }
     do throws(WireError) {
       let (message, skipped) = try StreamDecoder.decode(decrypted: plain)
@@ -98,5 +100,5 @@ enum EnvelopeError: Error, Equatable {
   case label(String)
   case malformed(WireError)
   /// The message cannot be decrypted.
-  case sealed(CipherError)
+  case decryptionFailed(CipherError)
 }

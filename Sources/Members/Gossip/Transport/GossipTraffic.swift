@@ -7,9 +7,9 @@ struct GossipTraffic: Sendable {
     private(set) var messages = 0
     var streams = 0
 
-    mutating func record(datagram: Int, messages: Int) {
+    mutating func record(datagramBytes: Int, messages: Int) {
       datagrams += 1
-      bytes += datagram
+      bytes += datagramBytes
       self.messages += messages
     }
   }

@@ -31,13 +31,13 @@ final class GossipTransport: @unchecked Sendable {
   private var awaitingReply: Set<Swim.IncomingExchange> = []
   private var outgoing: [Swim.OutgoingExchange: OutgoingStream] = [:]
   /// The cache of which secondary key to use for each peer that does not accept the primary key.
-  private(set) var peerKeys = PeerKeys()
+  private(set) var peerKeys = PeerKeyCache()
   /// Called when an outgoing stream succeeds with a secondary key because the peer did not accept the primary key. It
   /// is called before the response is delivered.
   var onSecondaryKeyAccepted: ((Swim.OutgoingExchange, Swim.Address, GossipKey) -> Void)?
-  private var nextIncoming: UInt64 = 0
+  private var lastIncomingNumber: UInt64 = 0
   /// Limits the streams that linger after their response until the peer closes, since each holds a file descriptor.
-  private let lingerSlots = LingerSlots(limit: GossipLimits.lingeringStreams)
+  private let lingerSlots = LingerSlots(limit: GossipLimits.maxLingeringStreams)
 
   /// - Parameters:
   ///   - timeout: the maximum total duration of a stream.
@@ -45,7 +45,7 @@ final class GossipTransport: @unchecked Sendable {
   ///     responses.
   init(
     loop: EventLoop, envelope: Envelope = Envelope(), timeout: Duration,
-    maxBufferedBytes: Int = GossipLimits.incomingBytes,
+    maxBufferedBytes: Int = GossipLimits.maxIncomingBytes,
     log: Log, onArrival: @escaping (Arrival) -> Void
   ) {
     self.loop = loop
@@ -87,14 +87,14 @@ final class GossipTransport: @unchecked Sendable {
   /// Sends `messages` in one packet. Returns false if the send failed locally.
   func send(_ messages: [Message], to address: Swim.Address) -> Bool {
     guard let socket = port?.socket, let target = address.socketAddress else { return false }
-    let unsent = socket.sendErrorCount
+    let errorsBefore = socket.sendErrorCount
     let bytes = envelope.datagram(messages)
     socket.send(bytes, to: target)
-    guard socket.sendErrorCount == unsent else {
+    guard socket.sendErrorCount == errorsBefore else {
       traffic.unsentDatagrams += 1
       return false
     }
-    traffic.sent.record(datagram: bytes.count, messages: messages.count)
+    traffic.sent.record(datagramBytes: bytes.count, messages: messages.count)
     return true
   }
 
@@ -106,7 +106,7 @@ final class GossipTransport: @unchecked Sendable {
       return drops.record(error, from: source, at: loop.now)
     }
     let contents = Packet.decode(plain)
-    traffic.received.record(datagram: bytes.count, messages: contents.messages.count)
+    traffic.received.record(datagramBytes: bytes.count, messages: contents.messages.count)
     for error in contents.errors { drops.record(error, from: source, at: loop.now) }
     if !contents.messages.isEmpty { onArrival(.datagram(contents.messages, from: Swim.Address(source))) }
   }
@@ -122,9 +122,9 @@ final class GossipTransport: @unchecked Sendable {
       recordDrop("streams_full", from: stalled.connection.peer, "\(incoming.count) concurrent streams: one is closed")
       end(stalled)
     }
-    nextIncoming += 1
+    lastIncomingNumber += 1
     traffic.received.streams += 1
-    let stream = IncomingStream(Swim.IncomingExchange(number: nextIncoming), connection, self)
+    let stream = IncomingStream(Swim.IncomingExchange(number: lastIncomingNumber), connection, self)
     incoming[stream.exchange] = stream
     stream.start(timeout: timeout)
   }
@@ -171,7 +171,7 @@ final class GossipTransport: @unchecked Sendable {
     case .skipped(let skipped): if envelope.keyring == nil { drops.record(skipped, from: source, at: loop.now) }
     case .message(let message):
       guard envelope.keyring == nil else {
-        drops.record(.sealed(.noMatchingKey), from: source, at: loop.now)
+        drops.record(.decryptionFailed(.noMatchingKey), from: source, at: loop.now)
         return finish(stream, with: .error("not encrypted, and this member has a key"))
       }
       handle(message, of: stream)

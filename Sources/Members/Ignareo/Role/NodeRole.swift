@@ -82,7 +82,8 @@ package enum NodeRole {
     let status = { service.status(name: membership.name, version: Release.version, resources: resources.latest) }
     service.onSlowness = { isSlow in membership.updateMeta { $0.isSlow = isSlow } }
     let board = LoadPoller(
-      membership: membership, client: service.client, calls: lifecycle.credentials.requestBuilder, mode: .onDemand)
+      membership: membership, client: service.client, requestBuilder: lifecycle.credentials.requestBuilder,
+      mode: .onDemand)
     let nodes = NodesEndpoint(membership: membership, poller: board, ownStatus: status)
     let keys = KeysEndpoint(membership: membership)
     service.serve(

@@ -49,7 +49,7 @@ package final class MemberCredentials: @unchecked Sendable {
         guard hasMutualTLS else { return nil }
         return (role == .coordinator ? !hasTokens : coordinators.names.contains(where: names.covers)) ? .operate : .read
       }
-    for path in files.secrets { SecretFile.check(path, log: log) }
+    for path in files.secrets { SecretFile.warnIfWorldAccessible(path, log: log) }
   }
 
   /// Whether the API requires a token or a client certificate.
@@ -126,7 +126,7 @@ package final class MemberCredentials: @unchecked Sendable {
     timer?.cancel()
     guard loaded.tls != nil else { return }
     let now = WallClock.now
-    for expiry in loaded.expiries where expiry.isNear(at: now) {
+    for expiry in loaded.expiries where expiry.expiresSoon(at: now) {
       log.warning(
         "certificate_ends",
         ["in_days": "\(expiry.daysLeft(at: now))", "certificate": expiry.kind.rawValue, "way_out": expiry.kind.remedy])

@@ -21,8 +21,8 @@ enum CertificateHealth {
   private static func diagnosis(_ expiries: [(String, CertificateExpiry)], now: Timestamp) -> Diagnosis? {
     guard let (name, first) = expiries.first else { return nil }
     let (subject, date) = (first.kind == .ca ? "CA certificate" : "certificate", first.time.rfc3339.prefix(10))
-    guard first.isNear(at: now) else { return .well(subject, "valid until \(date) or later on all members") }
-    let others = expiries.dropFirst().filter { $0.1.isNear(at: now) }.map(\.0)
+    guard first.expiresSoon(at: now) else { return .well(subject, "valid until \(date) or later on all members") }
+    let others = expiries.dropFirst().filter { $0.1.expiresSoon(at: now) }.map(\.0)
     var rest = others.isEmpty ? "" : "; also due: " + others.prefix(namesShown).joined(separator: ", ")
     if others.count > namesShown { rest += " and \(others.count - namesShown) more" }
     guard first.time > now else { return .ill(subject, "\(name): expired on \(date)\(rest)", first.kind.remedy) }

@@ -5,7 +5,7 @@ import Swim
 /// that was down during a key rotation still has an older key as its primary or only key.
 ///
 /// Entries expire after a minute. The primary key is then tried again, since the peer's keyring may have been fixed.
-struct PeerKeys {
+struct PeerKeyCache {
   private struct Entry {
     let key: GossipKey
     let recordedAt: Instant
@@ -36,12 +36,14 @@ struct PeerKeys {
       entries[address] = nil
       return
     }
-    if entries.count >= GossipLimits.peerKeys {
+    if entries.count >= GossipLimits.maxPeerKeys {
       entries = entries.filter { now - $0.value.recordedAt < GossipLimits.peerKeyLifetime }
-      if entries.count >= GossipLimits.peerKeys { return }
+      if entries.count >= GossipLimits.maxPeerKeys { return }
     }
     // Do not renew an entry that is still valid: it must expire, so that the primary key is eventually tried again.
-    if let known = entries[address], known.key == key, now - known.recordedAt < GossipLimits.peerKeyLifetime { return }
+    if let existing = entries[address], existing.key == key, now - existing.recordedAt < GossipLimits.peerKeyLifetime {
+      return
+    }
     entries[address] = Entry(key: key, recordedAt: now)
   }
 }
