@@ -9,10 +9,10 @@ import Net
 ///     let options = try ClusterFlags.options(from: flags, role: .node)
 package enum ClusterFlags {
   /// The maximum length of a member name in bytes. Names appear in URLs, logs and metric labels.
-  private static let nameLimit = 128
+  private static let maxNameBytes = 128
   /// The maximum length in bytes of the gossip label, which separates clusters. Each gossip packet carries the label
   /// and encodes its length in one byte.
-  private static let labelLimit = 255
+  private static let maxLabelBytes = 255
 
   package static func declarations(for role: MemberRole) -> [Flag] {
     let defaults = ClusterOptions(role: role)
@@ -54,11 +54,11 @@ package enum ClusterFlags {
     options.membership.name = try name(flags)
     options.http = try flags.listeningAuthority("http") ?? options.http
     options.membership.gossip = try flags.listeningAuthority("gossip") ?? options.membership.gossip
-    if let gossip = try advertised("advertise", flags) {
+    if let gossip = try advertiseAddress("advertise", flags) {
       options.membership.advertise = gossip.host
       options.membership.advertisedPort = gossip.port == 0 ? nil : gossip.port
     }
-    options.membership.advertisedHTTP = try advertised("advertise-http", flags)
+    options.membership.advertisedHTTP = try advertiseAddress("advertise-http", flags)
     options.membership.join = try flags.remoteAuthorities("join")
     options.membership.profile = try flags.choice("profile", of: GossipProfile.self) ?? options.membership.profile
     if let path = flags.text("gossip-key-file") {
@@ -85,8 +85,8 @@ package enum ClusterFlags {
 
   private static func name(_ flags: ScannedFlags) throws(UsageError) -> String? {
     guard let name = flags.text("name") else { return nil }
-    guard !name.isEmpty, name.utf8.count <= nameLimit else {
-      throw flags.error("name", "a name has 1 to \(nameLimit) bytes")
+    guard !name.isEmpty, name.utf8.count <= maxNameBytes else {
+      throw flags.error("name", "a name has 1 to \(maxNameBytes) bytes")
     }
     guard name.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7f && $0 != UInt8(ascii: "/") }) else {
       throw flags.error("name", "a name cannot contain a space, control character or '/'")
@@ -96,8 +96,8 @@ package enum ClusterFlags {
 
   private static func label(_ flags: ScannedFlags) throws(UsageError) -> String {
     guard let label = flags.text("gossip-label") else { return "" }
-    guard 1...labelLimit ~= label.utf8.count else {
-      throw flags.error("gossip-label", "a label has 1 to \(labelLimit) bytes")
+    guard 1...maxLabelBytes ~= label.utf8.count else {
+      throw flags.error("gossip-label", "a label has 1 to \(maxLabelBytes) bytes")
     }
     return label
   }
@@ -162,7 +162,7 @@ package enum ClusterFlags {
   }
 
   /// Parses an advertised `HOST[:PORT]`. The port is 0 if the flag omits it.
-  private static func advertised(_ flag: String, _ flags: ScannedFlags) throws(UsageError) -> Authority? {
+  private static func advertiseAddress(_ flag: String, _ flags: ScannedFlags) throws(UsageError) -> Authority? {
     guard let text = flags.text(flag) else { return nil }
     // If there is no port, the host may be written with or without brackets, even if it is an IPv6 address.
     let bare = text.hasPrefix("[") && text.hasSuffix("]") ? String(text.dropFirst().dropLast()) : text

@@ -51,7 +51,7 @@ package struct ClusterOptions: Sendable {
   }
 
   /// The host names by which clients may address this member: its listen, advertised and allowed hosts.
-  package var ownNames: [String] {
+  package var hostNames: [String] {
     [http.host, membership.advertise, membership.advertisedHTTP?.host].compactMap { $0 } + allowedHosts
   }
 }

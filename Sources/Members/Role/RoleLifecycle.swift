@@ -24,13 +24,13 @@ package final class RoleLifecycle: @unchecked Sendable {
     package let close: @Sendable () async -> Void
     /// Returns the number of unfinished direct tasks: those that clients submitted to this node and not through a
     /// coordinator, so that no other member knows about them. Called on the loop.
-    package let directTasks: @Sendable () -> Int
+    package let unfinishedDirectTaskCount: @Sendable () -> Int
 
     package init(
       membership: Membership, http: SocketAddress, drain: @escaping @Sendable () async -> Void,
-      close: @escaping @Sendable () async -> Void, directTasks: @escaping @Sendable () -> Int = { 0 }
+      close: @escaping @Sendable () async -> Void, unfinishedDirectTaskCount: @escaping @Sendable () -> Int = { 0 }
     ) {
-      self.directTasks = directTasks
+      self.unfinishedDirectTaskCount = unfinishedDirectTaskCount
       self.membership = membership
       self.http = http
       self.drain = drain
@@ -54,35 +54,35 @@ package final class RoleLifecycle: @unchecked Sendable {
   package let credentials: MemberCredentials
   /// The SSRF guard, which restricts the destinations of the requests that tasks make; nil if there are no
   /// restrictions.
-  package let targets: TargetGuard?
+  package let targetGuard: TargetGuard?
   private var state = State.starting(mustStop: false)
   /// The Swift task that starts the role. It is kept so that a stop request can cancel it, since startup can take
   /// minutes.
-  private var start: Task<Void, Never>?
+  private var startupTask: Task<Void, Never>?
   private var signals: Signals?
   private var stopSignals = StopSignals()
-  private var orphans: OrphanReaper?
+  private var orphanReaper: OrphanReaper?
   /// The timer for the next update of the SSRF guard's list of member addresses.
-  private var targetsTimer: LoopTimer?
-  private var ownListeners: [SocketAddress] = []
+  private var targetGuardUpdateTimer: LoopTimer?
+  private var listenAddresses: [SocketAddress] = []
   /// Terminates the process immediately with the given exit status, without cleanup.
-  private let abort: (Int32) -> Void
+  private let exitImmediately: (Int32) -> Void
   /// Announces that the member is ready. By default it prints the line to standard output.
-  private let ready: (ReadyLine) -> Void
+  private let announceReady: (ReadyLine) -> Void
 
   init(
     _ options: ClusterOptions, _ role: MemberRole, _ loop: EventLoop, _ log: Log,
     credentials: LoadedCredentials = LoadedCredentials(),
-    ready: ((ReadyLine) -> Void)? = nil, abort: @escaping (Int32) -> Void = { _exit($0) }
+    announceReady: ((ReadyLine) -> Void)? = nil, exitImmediately: @escaping (Int32) -> Void = { _exit($0) }
   ) {
     self.options = options
     self.role = role
     self.loop = loop
     self.log = log
-    self.ready = ready ?? { $0.write(log: log) }
-    self.abort = abort
+    self.announceReady = announceReady ?? { $0.write(log: log) }
+    self.exitImmediately = exitImmediately
     self.credentials = MemberCredentials(options.credentials, credentials, role: role, on: loop, log: log)
-    targets = options.targets.isEmpty ? nil : TargetGuard(options.targets)
+    targetGuard = options.targets.isEmpty ? nil : TargetGuard(options.targets)
   }
 
   /// Runs a role on the calling thread until it stops.
@@ -105,17 +105,17 @@ package final class RoleLifecycle: @unchecked Sendable {
     // SIGHUP reloads the credentials. Without credential files it keeps its default action, so a terminal hangup ends
     // the process.
     let signals = [SIGTERM, SIGINT] + (options.credentials.isEmpty ? [] : [SIGHUP])
-    let closed = ProcessSetup.closedStandardStreams
+    let closedStreams = ProcessSetup.closedStandardStreams
     ProcessSetup.raiseOpenFileLimit()
     ProcessSetup.ignoreBrokenPipes()
     ProcessSetup.retainFreedPages()
     // Block the signals before any thread starts, so that all threads inherit the mask.
     Signals.block(signals)
     let log = Log(level: options.logLevel.level, format: options.logFormat.format, process: options.membership.name)
-    if !closed.isEmpty {
+    if !closedStreams.isEmpty {
       log.warning(
         "standard_stream_closed",
-        ["descriptors": closed.map(String.init).joined(separator: ","), "effect": "output to them is discarded"])
+        ["descriptors": closedStreams.map(String.init).joined(separator: ","), "effect": "output to them is discarded"])
     }
     do throws(LoopError) {
       let lifecycle = RoleLifecycle(options, role, try EventLoop(name: "main"), log, credentials: credentials)
@@ -133,8 +133,8 @@ package final class RoleLifecycle: @unchecked Sendable {
       } catch {
         return failed(error)
       }
-      orphans = OrphanReaper(on: loop)
-      self.start = loop.spawn { [self] in
+      orphanReaper = OrphanReaper(on: loop)
+      self.startupTask = loop.spawn { [self] in
         do { started(try await start(self)) } catch { failed(error) }
       }
     }
@@ -170,12 +170,12 @@ package final class RoleLifecycle: @unchecked Sendable {
     state = .running(running)
     let membership = running.membership
     let http = running.http
-    ready(
+    announceReady(
       ReadyLine(
         role: role, name: membership.name, http: http.description, gossip: membership.boundAddress.description))
     logLimits()
     warnIfInsecure(running)
-    recordOwnListeners([http, membership.boundAddress])
+    recordListenAddresses([http, membership.boundAddress])
     watchMembers(membership)
     log.info(
       "ready",
@@ -217,27 +217,27 @@ package final class RoleLifecycle: @unchecked Sendable {
   private func watchMembers(_ membership: Membership) {
     credentials.attach(to: membership)
     for member in membership.members { credentials.recordIfCoordinator(member) }
-    updateMemberTargets(membership)
+    updateTargetGuard(membership)
     membership.observe { [self, weak membership] _, member in
       credentials.recordIfCoordinator(member)
       // Coalesce the updates, since thousands of members may change at once.
-      guard let membership, targets != nil, targetsTimer?.isPending != true else { return }
-      targetsTimer = loop.schedule(after: .milliseconds(100)) { [weak self, weak membership] in
-        if let self, let membership { updateMemberTargets(membership) }
+      guard let membership, targetGuard != nil, targetGuardUpdateTimer?.isPending != true else { return }
+      targetGuardUpdateTimer = loop.schedule(after: .milliseconds(100)) { [weak self, weak membership] in
+        if let self, let membership { updateTargetGuard(membership) }
       }
     }
   }
 
   /// Records this member's listen addresses, so that the SSRF guard can deny tasks access to them. The member list is
   /// not enough: with a wildcard address or a mapped port, a member listens on addresses that it does not advertise.
-  private func recordOwnListeners(_ bound: [SocketAddress]) {
-    ownListeners = bound.flatMap { address in
+  private func recordListenAddresses(_ bound: [SocketAddress]) {
+    listenAddresses = bound.flatMap { address in
       address.isUnspecified ? LocalAddresses.all.map { $0.address.with(port: address.port) } : [address]
     }
   }
 
-  private func updateMemberTargets(_ membership: Membership) {
-    targets?.update(members: Set(membership.members.flatMap(\.listenAddresses) + ownListeners))
+  private func updateTargetGuard(_ membership: Membership) {
+    targetGuard?.update(members: Set(membership.members.flatMap(\.listenAddresses) + listenAddresses))
   }
 
   /// The open file limit below which a warning is logged, because file descriptors would run out before any other
@@ -298,7 +298,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     case .exitImmediately:
       log.warning("stopped_at_once", ["cause": "a second signal"])
       // Exit with 128 plus the signal number, the shell's convention, to show that running work was interrupted.
-      abort(128 + signal)
+      exitImmediately(128 + signal)
     }
   }
 
@@ -306,7 +306,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     switch state {
     case .starting:
       state = .starting(mustStop: true)
-      start?.cancel()
+      startupTask?.cancel()
     case .running(let running):
       state = .stopping
       log.info("draining", ["cause": cause, "timeout_s": "\(options.drainTimeout.inSeconds)"])
@@ -328,16 +328,16 @@ package final class RoleLifecycle: @unchecked Sendable {
     running.membership.updateMeta { $0.isDraining = true }
     let work = loop.spawn { await running.drain() }
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
-      let first = OnceCallback { continuation.resume() }
+      let resumeOnce = OnceCallback { continuation.resume() }
       let timer = loop.schedule(after: options.drainTimeout) { [log] in
         log.warning("drain_timeout", ["way_out": "--drain-timeout gives running tasks more time"])
         work.cancel()
-        first.call()
+        resumeOnce.call()
       }
       loop.spawn {
         await work.value
         timer.cancel()
-        first.call()
+        resumeOnce.call()
       }
     }
   }
@@ -346,14 +346,14 @@ package final class RoleLifecycle: @unchecked Sendable {
   /// update to spread. Without the wait, the leave message that follows would replace the update in the broadcast
   /// queue.
   private func announceLostTasks(_ running: Running) async {
-    guard case let count = running.directTasks(), count > 0 else { return }
+    guard case let count = running.unfinishedDirectTaskCount(), count > 0 else { return }
     running.membership.updateMeta { $0.lostDirectTasks = count }
     try? await loop.sleep(for: running.membership.gossipInterval * 3)
   }
 
   private func end(exitStatus: Int32) {
     signals?.close()
-    orphans?.close()
+    orphanReaper?.close()
     state = .stopped(exitStatus: exitStatus)
     loop.stop()
   }

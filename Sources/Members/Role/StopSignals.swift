@@ -11,15 +11,15 @@ package struct StopSignals {
   static let duplicateWindow = Duration.milliseconds(150)
 
   /// The time of the first signal.
-  private var first: Instant?
+  private var firstSignalTime: Instant?
 
   package init() {}
 
   package mutating func record(at now: Instant) -> SignalAction {
-    guard let first else {
-      first = now
+    guard let firstSignalTime else {
+      firstSignalTime = now
       return .stop
     }
-    return now - first < Self.duplicateWindow ? .ignore : .exitImmediately
+    return now - firstSignalTime < Self.duplicateWindow ? .ignore : .exitImmediately
   }
 }

@@ -109,7 +109,8 @@ import Testing
     let story = Story()
     let loop = try EventLoop(name: "role")
     let lifecycle = RoleLifecycle(
-      Self.options(), .node, loop, .silent, ready: { _ in }, abort: { story.tell("aborted with \($0)") })
+      Self.options(), .node, loop, .silent, announceReady: { _ in },
+      exitImmediately: { story.tell("aborted with \($0)") })
     let status = try await beside {
       lifecycle.run(signals: []) { lifecycle in
         let running = try await Self.serve(lifecycle, story) {

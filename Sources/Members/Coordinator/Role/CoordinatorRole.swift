@@ -58,7 +58,7 @@ package enum CoordinatorRole {
     _ lifecycle: RoleLifecycle
   ) async throws -> RoleLifecycle.Running {
     let http = try await lifecycle.listen { address throws(LoopError) in
-      try service.listen(address, names: configuration.cluster.ownNames, lockedBy: lifecycle.credentials)
+      try service.listen(address, names: configuration.cluster.hostNames, lockedBy: lifecycle.credentials)
     }
     if let opening {
       let found = try await BlockingCall.run("journal-open", on: lifecycle.loop) { opening.readBatches() }
@@ -107,7 +107,7 @@ extension CoordinatorService {
     self.init(
       loop: lifecycle.loop, journal: Journal(engine), log: lifecycle.log, keep: keep,
       callbacks: CallbackRules(secret: configuration.callbackSecret), memory: configuration.cluster.memory,
-      calls: lifecycle.credentials.requestBuilder, targets: lifecycle.targets, secrets: secrets, folder: folder)
+      calls: lifecycle.credentials.requestBuilder, targets: lifecycle.targetGuard, secrets: secrets, folder: folder)
     dispatcher.setGrace(configuration.cluster.grace)
   }
 }

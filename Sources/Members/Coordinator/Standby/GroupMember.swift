@@ -130,7 +130,7 @@ final class GroupMember: @unchecked Sendable {
 
   @discardableResult private func listen(_ address: SocketAddress) throws(LoopError) -> SocketAddress {
     let server = try HTTPServer(
-      loop: loop, address: address, names: configuration.cluster.ownNames,
+      loop: loop, address: address, names: configuration.cluster.hostNames,
       limits: HTTPServerLimits(memory: configuration.cluster.memory), handler: api)
     self.server = server
     server.makeUrgent()
@@ -208,7 +208,7 @@ final class GroupMember: @unchecked Sendable {
         return stepDown.check(health, hasPeer: hasPeer, at: loop.now)
       }
       server.take()?.close()
-      _ = try service.listen(http, names: configuration.cluster.ownNames, lockedBy: lifecycle.credentials)
+      _ = try service.listen(http, names: configuration.cluster.hostNames, lockedBy: lifecycle.credentials)
       service.isOpen = lifecycle.isExposedUnauthenticated(at: http)
       service.restore(succession.contents)
       let view = ClusterView(service: service, membership: membership, journalID: head.groupID)

@@ -19,11 +19,12 @@ package enum NodeRole {
       let service = NodeService(
         loops: try loops(configuration.loops, first: lifecycle.loop), capacity: configuration.capacity, types: types,
         connectionsPerHost: configuration.connectionsPerHost, memory: configuration.cluster.memory,
-        grace: configuration.cluster.grace, targets: lifecycle.targets, stores: configuration.stores, log: lifecycle.log
+        grace: configuration.cluster.grace, targets: lifecycle.targetGuard, stores: configuration.stores,
+        log: lifecycle.log
       )
       let resources = ResourceMonitor(stores: configuration.stores.directories)
       let http = try await lifecycle.listen { address throws(LoopError) in
-        try service.listen(address, names: configuration.cluster.ownNames, lockedBy: lifecycle.credentials)
+        try service.listen(address, names: configuration.cluster.hostNames, lockedBy: lifecycle.credentials)
       }
       let membership = try await Membership.start(
         lifecycle.options.membership, role: .node, http: http, tags: configuration.tags, on: lifecycle.loop,
@@ -33,7 +34,7 @@ package enum NodeRole {
       started(Node(name: membership.name, httpAddress: http.description, lifecycle: lifecycle))
       return RoleLifecycle.Running(
         membership: membership, http: http, drain: { await service.drain() }, close: { await service.close() },
-        directTasks: { service.directTasks })
+        unfinishedDirectTaskCount: { service.directTasks })
     }
   }
 

@@ -26,8 +26,8 @@ package struct CADirectory: Sendable {
       throw UsageError(origin: "DIR", reason: "\(path) already contains a CA; `ignareo certs rotate` replaces it")
     }
     try Self.createDirectory(path)
-    let authority = try Self.generateCA()
-    try write(authority.certificate, Name.caBundle)
+    let ca = try Self.generateCA()
+    try write(ca.certificate, Name.caBundle)
     try write(GossipKey.generate().base64 + "\n", Name.gossipKey)
     var tokens = Self.tokenFileHeader
     for role in AccessRole.allCases {
@@ -37,7 +37,7 @@ package struct CADirectory: Sendable {
     }
     try write(tokens, Name.tokens)
     // The CA key marks the directory as initialized. Write it last, so that an interrupted run can be repeated.
-    try write(authority.key, Name.caKey)
+    try write(ca.key, Name.caKey)
   }
 
   /// Locates an existing CA directory.
@@ -89,19 +89,20 @@ package struct CADirectory: Sendable {
     return try issue(member, all, try loadCA())
   }
 
-  private func issue(_ member: String, _ hosts: [String], _ authority: CertificateAuthority) throws(UsageError)
+  private func issue(_ member: String, _ hosts: [String], _ ca: CertificateAuthority) throws(UsageError)
     -> String
   {
     let name = String(member.map { $0 == "*" ? "any" : String($0) }.joined())
     let directory = "\(path)/\(name)"
-    let earlier = readIfPresent("\(name)/\(Name.certificate)").flatMap { try? TLSIdentity.names(in: $0) }
-    if let known = earlier?.members.patterns.first, known != member {
-      throw UsageError(origin: "NAME", reason: "the directory \(directory) belongs to '\(known)'; move it first")
+    let previousNames = readIfPresent("\(name)/\(Name.certificate)").flatMap { try? TLSIdentity.names(in: $0) }
+    if let existingMember = previousNames?.members.patterns.first, existingMember != member {
+      throw UsageError(
+        origin: "NAME", reason: "the directory \(directory) belongs to '\(existingMember)'; move it first")
     }
     // Keep the previous certificate's hosts, so that a renewal does not have to repeat them.
-    let all = hosts + (earlier?.hosts ?? []).filter { !hosts.contains($0) }
+    let all = hosts + (previousNames?.hosts ?? []).filter { !hosts.contains($0) }
     try Self.createDirectory(directory)
-    let issued = try Self.withUsageError { () throws(TLSFailure) in try authority.issue(to: member, hosts: all) }
+    let issued = try Self.withUsageError { () throws(TLSFailure) in try ca.issue(to: member, hosts: all) }
     try write(issued.key, "\(name)/\(Name.key)")
     try write(issued.certificate + (readIfPresent(Self.crossSigned) ?? ""), "\(name)/\(Name.certificate)")
     for file in [Name.caBundle, Name.gossipKey, Name.tokens] {
@@ -122,7 +123,7 @@ package struct CADirectory: Sendable {
     try write(crossSigned, Self.crossSigned)
     try write(next.key, Name.caKey)
     var directories: [String] = []
-    for directory in members {
+    for directory in memberDirectories {
       guard let certificate = readIfPresent("\(directory)/\(Name.certificate)"),
         let key = readIfPresent("\(directory)/\(Name.key)")
       else {
@@ -144,7 +145,7 @@ package struct CADirectory: Sendable {
   /// Replaces the gossip key file in the CA directory and in every member's subdirectory.
   package func write(_ keyring: Keyring) throws(UsageError) {
     try write(keyring.fileText, Name.gossipKey)
-    for directory in members { try write(keyring.fileText, "\(directory)/\(Name.gossipKey)") }
+    for directory in memberDirectories { try write(keyring.fileText, "\(directory)/\(Name.gossipKey)") }
   }
 
   // MARK: Tokens
@@ -166,8 +167,8 @@ package struct CADirectory: Sendable {
         throw UsageError(origin: "flag --name", reason: "a token named '\(given)' already exists")
       }
     }
-    let free = (1...).lazy.map { "\(role.rawValue)-\($0)" }.first { !list.has($0) }
-    let name = given ?? free ?? role.rawValue
+    let unusedName = (1...).lazy.map { "\(role.rawValue)-\($0)" }.first { !list.has($0) }
+    let name = given ?? unusedName ?? role.rawValue
     let token = AccessToken.generate()
     let line = TokenList.line(token, name: name, role: role)
     try writeTokens(file + (file.hasSuffix("\n") ? "" : "\n") + line)
@@ -200,13 +201,13 @@ package struct CADirectory: Sendable {
     // Validate the list first, so that a file that members would reject is never written.
     _ = try Self.parseTokens(text)
     try write(text, Name.tokens)
-    for directory in members { try write(text, "\(directory)/\(Name.tokens)") }
+    for directory in memberDirectories { try write(text, "\(directory)/\(Name.tokens)") }
   }
 
   // MARK: Files
 
   /// The names of the members' subdirectories, sorted.
-  private var members: [String] {
+  private var memberDirectories: [String] {
     Self.directories(in: path).filter { Directory.exists("\(path)/\($0)/\(Name.certificate)") }
   }
 
@@ -244,8 +245,8 @@ package struct CADirectory: Sendable {
 
   /// Generates a CA. Its subject name has a random suffix, because verifiers distinguish CAs by name.
   private static func generateCA() throws(UsageError) -> CertificateAuthority {
-    let number = String(UInt32.random(in: .min ... .max), radix: 36)
-    return try withUsageError { () throws(TLSFailure) in try CertificateAuthority(named: "Ignareo cluster \(number)") }
+    let suffix = String(UInt32.random(in: .min ... .max), radix: 36)
+    return try withUsageError { () throws(TLSFailure) in try CertificateAuthority(named: "Ignareo cluster \(suffix)") }
   }
 
   private static func withUsageError<Value>(_ body: () throws(TLSFailure) -> Value) throws(UsageError) -> Value {

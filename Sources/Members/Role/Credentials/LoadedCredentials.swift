@@ -68,13 +68,13 @@ struct LoadedCredentials: Sendable {
     let caBundle = try files.caBundle.map { path throws(UsageError) in try Self.text(path) }
     do throws(TLSFailure) {
       let identity = try TLSIdentity(pem: identityPEM, describedAs: "certificate in \(certificate)")
-      let authorities = try caBundle.map { text throws(TLSFailure) in try TLSTrustStore(pem: text) }
+      let trustStore = try caBundle.map { text throws(TLSFailure) in try TLSTrustStore(pem: text) }
       tls = try TLSContext.server(
-        as: identity, trusting: authorities, requiresClientCertificate: tokens == nil,
+        as: identity, trusting: trustStore, requiresClientCertificate: tokens == nil,
         plaintextResponse: Self.plaintextResponse)
       names = identity.names
       hosts = identity.hosts
-      let ca = authorities.flatMap(identity.notAfter(ofIssuerIn:)).map { CertificateExpiry(.ca, seconds: $0) }
+      let ca = trustStore.flatMap(identity.notAfter(ofIssuerIn:)).map { CertificateExpiry(.ca, seconds: $0) }
       expiries = [CertificateExpiry(.member, seconds: identity.notAfter), ca].compactMap(\.self)
     } catch {
       throw UsageError("\(error.text)")
