@@ -68,7 +68,7 @@ package enum ListeningAddress {
           [
             "flag": flag, "address": "\(authority)", "cause": "an outgoing connection of this machine has the port",
             "effect": "startup waits until it is closed",
-            "way_out": PortUsage.reservationCommand(of: [Int(authority.port)], keeping: PortUsage.reserved)
+            "way_out": PortUsage.reservationCommand(of: [Int(authority.port)], keeping: PortUsage.reservedPorts)
               + " keeps such connections away",
           ])
         isLogged = true
@@ -83,7 +83,7 @@ package enum ListeningAddress {
   /// Returns whether no socket listens on a port that is in use, which means that an outgoing connection occupies it.
   private static func isHeldByOutgoingConnection(_ port: UInt16, _ datagrams: Bool, on loop: EventLoop) async -> Bool {
     let hasListener = try? await BlockingCall.run("port-use", on: loop) {
-      PortUsage.hasListener(port, datagrams: datagrams)
+      PortUsage.hasListener(port, includingUDP: datagrams)
     }
     return hasListener == false
   }

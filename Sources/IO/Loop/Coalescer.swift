@@ -7,7 +7,7 @@ package struct CoalescingPolicy {
   /// that waits for each result before it sends more work: it loses at most that fraction of its throughput.
   private static let ageDivisor = 16
   /// The shortest delay that is worth a timer: the resolution of the event loop's timers.
-  private static let shortestWait = Duration.milliseconds(1)
+  private static let minDelay = Duration.milliseconds(1)
 
   private let interval: Duration
   private var lastFlush: Instant?
@@ -23,7 +23,7 @@ package struct CoalescingPolicy {
     let proportionalDeadline = Instant(
       nanoseconds: now.nanoseconds + (now.nanoseconds - start.nanoseconds) / Int64(Self.ageDivisor))
     let deadline = min(lastFlush + interval, proportionalDeadline)
-    return deadline - now < Self.shortestWait ? nil : deadline
+    return deadline - now < Self.minDelay ? nil : deadline
   }
 
   package mutating func recordFlush(at now: Instant) { lastFlush = now }

@@ -176,7 +176,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     let isBusy = localQueueHead < localQueue.count || !pendingFlushes.isEmpty
     poller.wait(until: !canBlock || isBusy ? .zero : timers.earliest ?? .distantFuture, now: iterationEnd)
     iterationStart = MonotonicClock.now
-    jobBudget = LoopLimits.jobsPerIteration
+    jobBudget = LoopLimits.maxJobsPerIteration
     // Run the jobs and flush the writes of each batch of events before dispatching the next batch. The data is then
     // still in the CPU caches, and the peer can process it in the meantime.
     poller.dispatch(afterEach: pollUrgentWatches) {
@@ -192,7 +192,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   }
 
   @inline(__always)
-  private func pollUrgentWatches() { poller.urgent.pollIfDue(iterationStart: iterationStart) { flush() } }
+  private func pollUrgentWatches() { poller.urgentWatches.pollIfDue(iterationStart: iterationStart) { flush() } }
 
   /// Fires the timers that have expired. A timer that one of them schedules waits for the next iteration, even if it is
   /// already due; otherwise a timer that reschedules itself could starve the loop.
@@ -203,7 +203,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
       timer.fire()
       pollUrgentWatches()
     }
-    expiredTimers.removeAll(keepingCapacity: expiredTimers.count < LoopLimits.jobsPerIteration)
+    expiredTimers.removeAll(keepingCapacity: expiredTimers.count < LoopLimits.maxJobsPerIteration)
   }
 
   /// Moves work submitted by other threads to the local queue. No wakeup is lost: a thread that pushes onto an empty
@@ -241,7 +241,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     completedWork.append(contentsOf: remaining)
     swap(&localQueue, &completedWork)
     localQueueHead = 0
-    completedWork.removeAll(keepingCapacity: completedWork.capacity <= 4 * LoopLimits.jobsPerIteration)
+    completedWork.removeAll(keepingCapacity: completedWork.capacity <= 4 * LoopLimits.maxJobsPerIteration)
   }
 
   /// Runs `work` on the loop after `delay`: never early, and at most one iteration late. Event loop thread only.
@@ -275,7 +275,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     // Writes made during this flush go to the next one. Swapping two arrays avoids allocation.
     swap(&pendingFlushes, &activeFlushes)
     for connection in activeFlushes { connection.flush() }
-    activeFlushes.removeAll(keepingCapacity: activeFlushes.count < LoopLimits.jobsPerIteration)
+    activeFlushes.removeAll(keepingCapacity: activeFlushes.count < LoopLimits.maxJobsPerIteration)
   }
 }
 

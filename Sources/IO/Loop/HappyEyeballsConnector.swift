@@ -12,7 +12,7 @@ package final class HappyEyeballsConnector: @unchecked Sendable {
   private var remainingAddresses: ArraySlice<SocketAddress>
   private var attempts: [Int: TCPConnector] = [:]
   private var attemptCount = 0
-  private var nextAttempt: LoopTimer?
+  private var nextAttemptTimer: LoopTimer?
   private var completion: ((Result<TCPConnection, LoopError>) -> Void)?
 
   /// - Parameters:
@@ -48,7 +48,7 @@ package final class HappyEyeballsConnector: @unchecked Sendable {
     let remainingTime = max(.milliseconds(1), deadline - MonotonicClock.now)
     // The attempts retain this object until the last one finishes.
     attempts[number] = TCPConnector.start(address, loop, remainingTime) { [self] in attemptFinished(number, $0) }
-    nextAttempt =
+    nextAttemptTimer =
       remainingAddresses.isEmpty
       ? nil : loop.schedule(after: LoopLimits.connectionAttemptDelay) { [self] in startNextAttempt() }
   }
@@ -62,7 +62,7 @@ package final class HappyEyeballsConnector: @unchecked Sendable {
       if remainingAddresses.isEmpty || error.code == .timeout || error.code == .exhausted {
         if attempts.isEmpty || error.code == .exhausted { finish(result) }
       } else {
-        nextAttempt?.cancel()
+        nextAttemptTimer?.cancel()
         startNextAttempt()
       }
     }
@@ -77,19 +77,19 @@ package final class HappyEyeballsConnector: @unchecked Sendable {
 
   private func cancelAttempts() {
     remainingAddresses = []
-    nextAttempt?.cancel()
-    nextAttempt = nil
-    let others = attempts.values
+    nextAttemptTimer?.cancel()
+    nextAttemptTimer = nil
+    let runningAttempts = attempts.values
     attempts = [:]
-    for attempt in others { attempt.cancel() }
+    for attempt in runningAttempts { attempt.cancel() }
   }
 
   /// Interleaves the address families. Two IPv6 addresses followed by two IPv4 addresses, `a6 b6 c4 d4`, become `a6 c4
   /// b6 d4`.
   static func interleaveFamilies(_ addresses: [SocketAddress]) -> [SocketAddress] {
-    let isFirst = { (address: SocketAddress) in address.isIPv6 == addresses[0].isIPv6 }
-    let first = addresses.filter(isFirst)
-    let second = addresses.filter { !isFirst($0) }
+    let isInFirstFamily = { (address: SocketAddress) in address.isIPv6 == addresses[0].isIPv6 }
+    let first = addresses.filter(isInFirstFamily)
+    let second = addresses.filter { !isInFirstFamily($0) }
     return (0..<max(first.count, second.count)).flatMap { index in
       [first, second].compactMap { index < $0.count ? $0[index] : nil }
     }

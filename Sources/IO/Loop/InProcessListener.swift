@@ -63,10 +63,10 @@ package final class InProcessListener: @unchecked Sendable {
     }
     var storage = sockaddr_storage()
     var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
-    let isNamed = withUnsafeMutablePointer(to: &storage) {
+    let hasAddress = withUnsafeMutablePointer(to: &storage) {
       $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(descriptor, $0, &length) == 0 }
     }
-    guard isBound, isNamed else { throw LoopError(errno: errno, "bind a local socket") }
+    guard isBound, hasAddress else { throw LoopError(errno: errno, "bind a local socket") }
     return withUnsafeBytes(of: &storage) { Array($0.prefix(Int(length))) }
   }
 

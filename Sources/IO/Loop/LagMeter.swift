@@ -4,25 +4,25 @@ import Clockwork
 struct LagMeter {
   private static let window: Duration = .seconds(1)
   private var windowStart = Instant.zero
-  private var current: Duration = .zero
-  private var previous: Duration = .zero
+  private var currentPeak: Duration = .zero
+  private var previousPeak: Duration = .zero
 
   mutating func recordIteration(_ start: Instant, _ end: Instant) {
     advanceWindow(to: end)
     let duration = end - start
-    if duration > current { current = duration }
+    if duration > currentPeak { currentPeak = duration }
   }
 
   mutating func peak(at now: Instant) -> Duration {
     advanceWindow(to: now)
-    return max(current, previous)
+    return max(currentPeak, previousPeak)
   }
 
   private mutating func advanceWindow(to now: Instant) {
     let age = now - windowStart
     guard age >= Self.window else { return }
-    previous = age < Self.window * 2 ? current : .zero
-    current = .zero
+    previousPeak = age < Self.window * 2 ? currentPeak : .zero
+    currentPeak = .zero
     windowStart = now
   }
 }

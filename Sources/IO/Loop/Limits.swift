@@ -5,36 +5,36 @@ package enum LoopLimits {
   static let maxInlineParseBytes = 64 << 10
   /// The maximum number of `SwiftTaskPool` jobs started per iteration of the event loop, so that a burst does not
   /// starve other work. `Resolver` also uses it as the batch size for its queues.
-  package static let jobStartsPerIteration = 256
+  package static let maxJobStartsPerIteration = 256
   /// The maximum number of idle pooled Swift tasks per event loop; each holds 1.4 KB.
   static let maxIdlePooledTasks = 256
   /// The maximum number of events returned by one `epoll_wait`.
-  static let eventsPerIteration = 512
+  static let maxEventsPerIteration = 512
   /// The number of events dispatched before the jobs they enqueued are run and their writes are flushed.
   static let eventsPerBatch = 32
   /// The interval at which a long iteration polls its high-priority file descriptors (`UrgentWatches`).
-  static let urgentInterval: Duration = .milliseconds(5)
+  static let urgentPollInterval: Duration = .milliseconds(5)
   /// The maximum number of events dispatched per poll of the high-priority file descriptors.
-  static let urgentEventsPerPoll = 8
+  static let maxUrgentEventsPerPoll = 8
   /// The maximum number of jobs run per iteration, so that a flood of jobs cannot starve I/O.
-  static let jobsPerIteration = 4096
+  static let maxJobsPerIteration = 4096
   /// The maximum number of extra iterations that a stopping event loop runs to drain its queued jobs.
   static let maxShutdownIterations = 1000
   /// The size of the receive buffer, and so of one read. All sockets of an event loop share one buffer.
   static let receiveBufferBytes = 65_536
   /// The maximum number of reads from a connection per readiness event, for fairness between connections.
-  static let readsPerEvent = 1
+  static let maxReadsPerEvent = 1
   /// The maximum number of connections accepted per readiness event.
-  static let acceptsPerEvent = 64
+  static let maxAcceptsPerEvent = 64
   /// The maximum number of datagrams read per readiness event.
-  static let datagramsPerEvent = 64
+  static let maxDatagramsPerEvent = 64
   /// The `SO_RCVBUF` requested for UDP sockets. The kernel caps it at `net.core.rmem_max`.
   static let datagramBufferBytes: Int32 = 4 << 20
   /// The maximum number of bytes that a TLS connection encrypts at a time, so that a large response is not held in
   /// memory twice.
   static let tlsChunkBytes = 65_536
   /// The largest ciphertext buffer capacity that an idle TLS connection retains.
-  static let retainedCiphertextBytes = 2048
+  static let maxRetainedCiphertextBytes = 2048
   /// The buffer size from which a write bypasses the send queue, because copying would cost more than a system call.
   static let directWriteThreshold = 32_768
   /// The size in bytes of a connection's send queue above which the connection is congested.
@@ -48,7 +48,7 @@ package enum LoopLimits {
   static let pipeLowWatermark = 16_384
   /// The maximum number of reads from a pipe per readiness event. It is low because even one read can return many short
   /// lines, which take time to process.
-  static let pipeReadsPerEvent = 1
+  static let maxPipeReadsPerEvent = 1
   /// The maximum number of reads that drain a pipe after its writer has exited. That is enough to empty a full pipe,
   /// but bounded in case another process keeps writing to it.
   static let maxPipeDrainReads = 64
@@ -58,7 +58,7 @@ package enum LoopLimits {
   static let exitPollInterval: Duration = .milliseconds(20)
   /// The maximum number of threads that call `getaddrinfo`. A call can block for 30 seconds if a name server does not
   /// respond.
-  package static let resolverThreads = 32
+  package static let maxResolverThreads = 32
   /// The maximum number of lookups that wait for a `getaddrinfo` thread.
   static let resolverQueueCapacity = 200_000
   /// The maximum time that a lookup waits in the queue for a `getaddrinfo` thread. It is also the connect timeout for
@@ -74,7 +74,7 @@ package enum LoopLimits {
   static let resolverReloadRetryDelay: Duration = .milliseconds(100)
   /// The maximum number of DNS responses read per readiness event. It covers the resolver's whole congestion window
   /// (`QueryWindow`), so that responses do not pile up and get dropped while the event loop is busy.
-  static let dnsResponsesPerEvent = 512
+  static let maxDNSResponsesPerEvent = 512
   /// The Happy Eyeballs Connection Attempt Delay: the wait before also trying the next address (RFC 8305, section 8).
   static let connectionAttemptDelay: Duration = .milliseconds(250)
   /// The backlog passed to listen(2).

@@ -63,14 +63,14 @@ package struct Log: Sendable {
       }.joined()
       sink(Array("\(time) \(level.name) \(event)\(formattedFields)\n".utf8))
     case .json:
-      let members = fields.map { ",\(Self.quoted($0.key)):\(Self.value($0.value, of: $0.key))" }.joined()
+      let members = fields.map { ",\(Self.quoted($0.key)):\(Self.jsonValue($0.value, of: $0.key))" }.joined()
       sink(Array("{\"time\":\"\(time)\",\"level\":\"\(level.name)\",\"event\":\"\(event)\"\(members)}\n".utf8))
     }
   }
 
   /// Returns the JSON value of a field: a number if the key has a unit suffix and `text` is numeric, otherwise a
   /// string.
-  private static func value(_ text: String, of key: String) -> String {
+  private static func jsonValue(_ text: String, of key: String) -> String {
     ["_s", "_ms", "_bytes"].contains { key.hasSuffix($0) } && isNumber(text) ? text : quoted(text)
   }
 

@@ -48,7 +48,7 @@ package final class Watch: @unchecked Sendable {
   /// second, spurious call for the same event.
   package func makeUrgent() {
     loop.assertCurrent()
-    if handler != nil { loop.poller.urgent.add(self) }
+    if handler != nil { loop.poller.urgentWatches.add(self) }
   }
 
   func deliver(_ readiness: Readiness) { handler?(readiness) }
@@ -88,10 +88,10 @@ final class Poller: @unchecked Sendable {
   private var generations: [UInt32] = []
   private var freeSlots: [Int] = []
   @exclusivity(unchecked) private var events = [epoll_event](
-    repeating: epoll_event(), count: LoopLimits.eventsPerIteration)
+    repeating: epoll_event(), count: LoopLimits.maxEventsPerIteration)
   private var readyCount = 0
   /// The high-priority registrations, which are also polled in the middle of a long iteration.
-  let urgent = UrgentWatches()
+  let urgentWatches = UrgentWatches()
 
   /// The `epoll_data` that identifies the eventfd.
   private static let wakeUpKey = UInt64.max
@@ -143,7 +143,7 @@ final class Poller: @unchecked Sendable {
   func remove(_ watch: Watch) {
     let slot = Int(watch.key >> 32)
     watches[slot] = nil
-    urgent.remove(watch)
+    urgentWatches.remove(watch)
     generations[slot] &+= 1
     freeSlots.append(slot)
     _ = epoll_ctl(epoll, EPOLL_CTL_DEL, watch.descriptor, nil)  // Fails harmlessly if it is already closed.
@@ -180,7 +180,7 @@ final class Poller: @unchecked Sendable {
   /// tasks that resume later, and must not leak these two file descriptors.
   func close() {
     watches = []
-    urgent.removeAll()
+    urgentWatches.removeAll()
     isOpen.withLock { isOpen in
       guard isOpen else { return }
       isOpen = false

@@ -4,11 +4,11 @@ package enum PortUsage {
   private static let listeningStates = ["0A", "07"]
 
   /// Returns whether a socket listens on the port, as opposed to an outgoing connection using it as its source port.
-  /// UDP sockets count if `datagrams` is set. Also returns true if the socket tables cannot be read.
+  /// UDP sockets count if `includingUDP` is set. Also returns true if the socket tables cannot be read.
   ///
   /// This call blocks: the tables of a busy machine are large.
-  package static func hasListener(_ port: UInt16, datagrams: Bool = false) -> Bool {
-    let tables = (["tcp", "tcp6"] + (datagrams ? ["udp", "udp6"] : [])).compactMap {
+  package static func hasListener(_ port: UInt16, includingUDP: Bool = false) -> Bool {
+    let tables = (["tcp", "tcp6"] + (includingUDP ? ["udp", "udp6"] : [])).compactMap {
       (try? File.contents(at: "/proc/self/net/\($0)", limit: 64 << 20)).map { String(decoding: $0, as: UTF8.self) }
     }
     return tables.isEmpty || tables.contains { listens($0, on: port) }
@@ -28,12 +28,12 @@ package enum PortUsage {
   }
 
   /// Returns the `sysctl` command that excludes `ports` from ephemeral port allocation. It repeats the ports that are
-  /// already `reserved`, because the command replaces the whole list.
-  package static func reservationCommand(of ports: [Int], keeping reserved: String) -> String {
-    let all = reserved.split(whereSeparator: \.isWhitespace).map(String.init) + ports.map(String.init)
+  /// already `reservedPorts`, because the command replaces the whole list.
+  package static func reservationCommand(of ports: [Int], keeping reservedPorts: String) -> String {
+    let all = reservedPorts.split(whereSeparator: \.isWhitespace).map(String.init) + ports.map(String.init)
     return "sysctl -w net.ipv4.ip_local_reserved_ports=\(all.joined(separator: ","))"
   }
 
   /// The value of `ip_local_reserved_ports`, such as `7946-7947,55555`. Reading it blocks.
-  package static var reserved: String { File.text(at: "/proc/sys/net/ipv4/ip_local_reserved_ports") }
+  package static var reservedPorts: String { File.text(at: "/proc/sys/net/ipv4/ip_local_reserved_ports") }
 }

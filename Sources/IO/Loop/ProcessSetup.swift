@@ -4,15 +4,15 @@ import Glibc
 /// Process-wide startup settings: resource limits, standard streams, signal dispositions and malloc tuning.
 package enum ProcessSetup {
   /// The maximum number of open file descriptors (the soft `RLIMIT_NOFILE`).
-  package static var openFileLimit: Int { Int(clamping: openFiles.rlim_cur) }
+  package static var openFileLimit: Int { Int(clamping: openFilesRlimit.rlim_cur) }
 
   /// Raises the soft `RLIMIT_NOFILE` to the hard limit. Each connection needs a file descriptor, so the usual soft
   /// limit of 1,024 would be the first resource to run out.
   package static func raiseOpenFileLimit() {
-    var limit = openFiles
+    var limit = openFilesRlimit
     guard limit.rlim_cur < limit.rlim_max else { return }
     limit.rlim_cur = limit.rlim_max
-    setrlimit(resource, &limit)
+    setrlimit(openFilesResource, &limit)
   }
 
   /// The standard file descriptors (0 to 2) that were closed when the process started.
@@ -58,11 +58,11 @@ package enum ProcessSetup {
   /// short-lived process's run time.
   package static func growHeapsInLargeSteps() { mallopt(M_TOP_PAD, 4 << 20) }
 
-  private static let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
+  private static let openFilesResource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
 
-  private static var openFiles: rlimit {
+  private static var openFilesRlimit: rlimit {
     var limit = rlimit(rlim_cur: 1024, rlim_max: 1024)
-    getrlimit(resource, &limit)
+    getrlimit(openFilesResource, &limit)
     return limit
   }
 }

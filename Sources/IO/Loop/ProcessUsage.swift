@@ -16,7 +16,7 @@ package struct ProcessUsage: Sendable {
     residentBytes = ResidentMemory.bytes
     openDescriptors = Self.countDescriptors()
     descriptorLimit = ProcessSetup.openFileLimit
-    startedAt = Self.start
+    startedAt = Self.startTime
   }
 
   private static func seconds(_ time: timespec) -> Double { Double(time.tv_sec) + Double(time.tv_nsec) / 1e9 }
@@ -34,10 +34,10 @@ package struct ProcessUsage: Sendable {
   // MARK: Start time
 
   /// The start time, computed once because the result would shift with every adjustment of the wall clock.
-  private static let start = readStart() ?? 0
+  private static let startTime = readStartTime() ?? 0
 
   /// Reads the start time, which the kernel reports in clock ticks since boot, and converts it to Unix time.
-  private static func readStart() -> Double? {
+  private static func readStartTime() -> Double? {
     let status = (try? File.contents(at: "/proc/self/stat", limit: 1_024)) ?? []
     // Field 2, the parenthesized command name, may contain any character, so parse from the last `)`. `fields` then
     // starts at field 3, which puts `starttime` (field 22) at index 19.

@@ -34,8 +34,8 @@ enum Socket {
     let index: Int = 8
     var counters = [UInt32](repeating: 0, count: index + 1)
     var length = socklen_t(MemoryLayout<UInt32>.stride * counters.count)
-    let isKnown = getsockopt(descriptor, SOL_SOCKET, option, &counters, &length) == 0
-    return isKnown ? Int(counters[index]) : 0
+    let succeeded = getsockopt(descriptor, SOL_SOCKET, option, &counters, &length) == 0
+    return succeeded ? Int(counters[index]) : 0
   }
 
   /// Sends the bytes from offset `start` until the socket would block.

@@ -18,7 +18,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// The prefix of the abstract socket names. It is random, so that no other process can bind them first.
-  private static let inProcessName = "\0ignareo-" + String(UInt64.random(in: .min ... .max), radix: 36)
+  private static let inProcessNamePrefix = "\0ignareo-" + String(UInt64.random(in: .min ... .max), radix: 36)
 
   /// - Parameter ipBytes: 4 or 16 bytes. An IPv4-mapped address (`::ffff:a.b.c.d`) is converted to IPv4.
   package init?(ipBytes: [UInt8], port: UInt16) {
@@ -73,7 +73,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     if isInProcess {
       var address = sockaddr_un()
       address.sun_family = sa_family_t(AF_UNIX)
-      withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: "\(Self.inProcessName)-\(port)".utf8) }
+      withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: "\(Self.inProcessNamePrefix)-\(port)".utf8) }
       return Self.withSockAddrPointer(&address, body)
     }
     if isIPv6 {

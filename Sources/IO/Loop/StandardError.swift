@@ -16,21 +16,21 @@ package final class StandardError: Sendable {
   private let descriptor: Int32
   /// The number of lines dropped since the last successful write. The lock is held while a line is written, so that
   /// lines do not interleave and no other thread fills the pipe between `poll` and `write`.
-  private let dropped = Lock(0)
+  private let droppedLineCount = Lock(0)
 
   package init(_ descriptor: Int32) { self.descriptor = descriptor }
 
   /// Writes one complete line. Callable from any thread.
   package func write(_ line: [UInt8]) {
-    dropped.withLock { dropped in
+    droppedLineCount.withLock { droppedLineCount in
       // After one timeout, do not wait again until the file descriptor has become writable.
-      guard isWritable(within: dropped == 0 ? Self.writeTimeout : .zero) else {
-        dropped += 1
+      guard isWritable(within: droppedLineCount == 0 ? Self.writeTimeout : .zero) else {
+        droppedLineCount += 1
         return
       }
-      if dropped > 0 {
-        writeChunks(Array("\(dropped) log lines were dropped: stderr was not being read\n".utf8)[...])
-        dropped = 0
+      if droppedLineCount > 0 {
+        writeChunks(Array("\(droppedLineCount) log lines were dropped: stderr was not being read\n".utf8)[...])
+        droppedLineCount = 0
       }
       writeChunks(line[...])
     }

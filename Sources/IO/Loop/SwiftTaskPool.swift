@@ -74,7 +74,7 @@ package final class SwiftTaskPool: @unchecked Sendable {
       iterationStart = loop.now
       startedThisIteration = 0
     }
-    return startedThisIteration < LoopLimits.jobStartsPerIteration
+    return startedThisIteration < LoopLimits.maxJobStartsPerIteration
   }
 
   private func dispatchNextIteration() {

@@ -44,7 +44,7 @@ package final class TCPConnection: @unchecked Sendable {
   private var ignoresEOF = false
   private var hasReportedEnd = false
   // Exclusivity is unchecked: the closure passed to `write` receives only the buffer, so access is not reentrant.
-  @exclusivity(unchecked) private var output = SendQueue()
+  @exclusivity(unchecked) private var sendQueue = SendQueue()
   private var isFlushScheduled = false
   private var wasCongested = false
   /// The timeout of a graceful close. It also retains the connection, which its owner may have released.
@@ -145,7 +145,7 @@ package final class TCPConnection: @unchecked Sendable {
   }
 
   private func read() {
-    for _ in 0..<LoopLimits.readsPerEvent {
+    for _ in 0..<LoopLimits.maxReadsPerEvent {
       let count = recv(descriptor, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count, 0)
       if count > 0 {
         if let tlsState {
@@ -230,19 +230,19 @@ package final class TCPConnection: @unchecked Sendable {
     repeat {
       tlsState.markSent(try send(tlsState.stream.pendingOutput, from: tlsState.start))
       guard !tlsState.hasOutput, tlsState.stream.isHandshakeComplete else { return }
-      output.removeFirst(try tlsState.encrypt(bytes: output.bytes, from: output.start))
-      if case .closing = state, output.count == 0 { tlsState.stream.sendCloseNotify() }
+      sendQueue.removeFirst(try tlsState.encrypt(bytes: sendQueue.bytes, from: sendQueue.start))
+      if case .closing = state, sendQueue.count == 0 { tlsState.stream.sendCloseNotify() }
     } while tlsState.hasOutput
   }
 
   // MARK: Writing
 
   /// The number of buffered bytes that have not yet been written to the socket.
-  package var queuedBytes: Int { output.count + (tlsState?.pendingBytes ?? 0) }
+  package var queuedBytes: Int { sendQueue.count + (tlsState?.pendingBytes ?? 0) }
   /// Whether the send queue is above the high watermark, in which case the owner should wait for `connectionDrained`
   /// before it writes more. Bytes that `write(slices:)` sent directly also count until the next flush. Otherwise a fast
   /// peer would never cause congestion, and an owner that writes until congested would never return to the event loop.
-  package var isCongested: Bool { queuedBytes + output.bypassedBytes > LoopLimits.highWatermark }
+  package var isCongested: Bool { queuedBytes + sendQueue.bypassedBytes > LoopLimits.highWatermark }
 
   /// Requests a `connectionDrained` callback from a later flush, as if the connection had been congested.
   package func requestDrainCallback() { wasCongested = true }
@@ -257,7 +257,7 @@ package final class TCPConnection: @unchecked Sendable {
     guard hasLargeSlice, state == .open, tlsState == nil, !interest.contains(.write) else {
       return write { for slice in slices { $0 += slice } }
     }
-    sentBytes += output.send(followedBy: slices, to: descriptor)
+    sentBytes += sendQueue.send(followedBy: slices, to: descriptor)
     scheduleFlush()
   }
 
@@ -266,7 +266,7 @@ package final class TCPConnection: @unchecked Sendable {
   package func write(_ body: (inout [UInt8]) -> Void) {
     loop.assertCurrent()
     guard state == .open else { return }
-    body(&output.bytes)
+    body(&sendQueue.bytes)
     scheduleFlush()
   }
 
@@ -281,7 +281,11 @@ package final class TCPConnection: @unchecked Sendable {
     isFlushScheduled = false
     guard state != .closed else { return }
     do throws(LoopError) {
-      if let tlsState { try send(tlsState) } else { output.removeFirst(try send(output.bytes, from: output.start)) }
+      if let tlsState {
+        try send(tlsState)
+      } else {
+        sendQueue.removeFirst(try send(sendQueue.bytes, from: sendQueue.start))
+      }
     } catch { return writeFailed(error) }
     afterFlush()
   }
@@ -302,7 +306,7 @@ package final class TCPConnection: @unchecked Sendable {
   }
 
   private func afterFlush() {
-    output.compact()
+    sendQueue.compact()
     // Data that is waiting for the TLS handshake does not need `EPOLLOUT`.
     setInterest(.write, queuedBytes > 0 && (tlsState?.hasOutput ?? true))
     if queuedBytes == 0, case .closing = state { return startLingering() }
@@ -361,7 +365,7 @@ package final class TCPConnection: @unchecked Sendable {
   private func notifyFlushed() { if let onFlushed = onFlushed.take() { onFlushed() } }
 
   private func discardInput() {
-    for _ in 0..<LoopLimits.readsPerEvent {
+    for _ in 0..<LoopLimits.maxReadsPerEvent {
       let count = recv(descriptor, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count, 0)
       if count > 0 { continue }
       if count == 0 || (errno != EAGAIN && errno != EINTR) { close() }
@@ -383,9 +387,9 @@ package final class TCPConnection: @unchecked Sendable {
     watch?.cancel()
     watch = nil
     Glibc.close(descriptor)
-    output = SendQueue()
+    sendQueue = SendQueue()
     closingTimer.take()?.cancel()
-    tlsState?.releaseCallback()
+    tlsState?.releaseHandshakeCallback()
     delegate = nil
     notifyFlushed()
   }

@@ -83,7 +83,7 @@ package final class TCPListener: @unchecked Sendable {
   private func accept() {
     // epoll may have returned this event before the listener was paused.
     guard !isPaused else { return }
-    for _ in 0..<LoopLimits.acceptsPerEvent {
+    for _ in 0..<LoopLimits.maxAcceptsPerEvent {
       let (connected, remote) = SocketAddress.read { shim_accept(descriptor, $0, $1) }
       if connected < 0 {
         switch errno {

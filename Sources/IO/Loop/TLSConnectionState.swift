@@ -31,12 +31,13 @@ final class TLSConnectionState {
     start += count
     guard start == stream.pendingOutput.count else { return }
     // Keep the capacity for the next request, unless a burst has made the buffer large.
-    stream.pendingOutput.removeAll(keepingCapacity: stream.pendingOutput.capacity <= LoopLimits.retainedCiphertextBytes)
+    stream.pendingOutput.removeAll(
+      keepingCapacity: stream.pendingOutput.capacity <= LoopLimits.maxRetainedCiphertextBytes)
     start = 0
   }
 
   /// Releases the handshake callback to break a retain cycle: it usually captures the connection that owns this object.
-  func releaseCallback() { onHandshake = nil }
+  func releaseHandshakeCallback() { onHandshake = nil }
 
   func notifyHandshakeIfComplete() {
     guard stream.isHandshakeComplete, let onHandshake else { return }

@@ -55,7 +55,7 @@ package final class UDPSocket: @unchecked Sendable {
   }
 
   private func receive(_ onDatagram: (Span<UInt8>, SocketAddress) -> Void) {
-    for _ in 0..<LoopLimits.datagramsPerEvent {
+    for _ in 0..<LoopLimits.maxDatagramsPerEvent {
       let buffer = loop.receiveBuffer
       let (count, source) = SocketAddress.read {
         Int32(recvfrom(descriptor, buffer.baseAddress, buffer.count, 0, $0, $1))

@@ -21,31 +21,31 @@ final class UrgentWatches {
 
   func removeAll() { watches = [:] }
 
-  /// Calls the handlers of the ready file descriptors, if the iteration has run for `LoopLimits.urgentInterval` and the
-  /// next pass is due.
+  /// Calls the handlers of the ready file descriptors, if the iteration has run for `LoopLimits.urgentPollInterval` and
+  /// the next pass is due.
   ///
   /// - Parameter flush: sends what the handlers have written.
   @inline(__always)
   func pollIfDue(iterationStart: Instant, flush: () -> Void) {
     guard !watches.isEmpty, case let start = MonotonicClock.now, start >= nextPass,
-      start >= iterationStart + LoopLimits.urgentInterval
+      start >= iterationStart + LoopLimits.urgentPollInterval
     else { return }
     // Poll twice: if the first poll accepts a connection, the second one reads its request in the same pass.
     if dispatchReady() { _ = dispatchReady() }
     flush()
     let end = MonotonicClock.now
-    nextPass = end + max(LoopLimits.urgentInterval, end - start)
+    nextPass = end + max(LoopLimits.urgentPollInterval, end - start)
   }
 
-  /// Polls without blocking, and calls the handlers of up to `LoopLimits.urgentEventsPerPoll` ready file descriptors.
-  /// Returns whether any was ready.
+  /// Polls without blocking, and calls the handlers of up to `LoopLimits.maxUrgentEventsPerPoll` ready file
+  /// descriptors. Returns whether any was ready.
   private func dispatchReady() -> Bool {
     let all = Array(watches.values)
     // poll(2) and epoll use the same values for their event flags, so no translation is needed.
     var requests = all.map { pollfd(fd: $0.descriptor, events: Int16($0.interest.rawValue), revents: 0) }
     guard poll(&requests, nfds_t(requests.count), 0) > 0 else { return false }
     let ready = all.indices.filter { requests[$0].revents != 0 }
-    for _ in 0..<min(ready.count, LoopLimits.urgentEventsPerPoll) {
+    for _ in 0..<min(ready.count, LoopLimits.maxUrgentEventsPerPoll) {
       roundRobinIndex = (roundRobinIndex + 1) % ready.count
       let index = ready[roundRobinIndex]
       all[index].deliver(Readiness(rawValue: UInt32(UInt16(bitPattern: requests[index].revents))))

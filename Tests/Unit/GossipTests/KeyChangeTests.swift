@@ -86,7 +86,7 @@ import Testing
     let link = file.path + "-link"
     #expect(symlink(file.path, link) == 0)
     defer { unlink(link) }
-    #expect(try #require(Keyring(keys: [second, first])).write(to: link) == .onDisk)
+    #expect(try #require(Keyring(keys: [second, first])).write(to: link) == .durable)
     #expect(try Keyring.reading(file: file.path).keys == [second, first])
     var facts = stat()
     #expect(stat(file.path, &facts) == 0 && facts.st_mode & 0o777 == 0o600)

@@ -190,7 +190,7 @@ struct PoolTests {
         (largest, before) = (max(largest, begun - before), begun)
       }
       #expect(begun == 5_000)
-      #expect(largest <= 2 * LoopLimits.jobStartsPerIteration)
+      #expect(largest <= 2 * LoopLimits.maxJobStartsPerIteration)
     }
   }
 

@@ -18,7 +18,7 @@ import Testing
   func replaced() throws {
     let path = "\(root)/file"
     for text in ["first", "", String(repeating: "longer than one page ", count: 10_000)] {
-      #expect(try AtomicFile.write(Array(text.utf8), to: path) == .onDisk)
+      #expect(try AtomicFile.write(Array(text.utf8), to: path) == .durable)
       #expect(try String(contentsOfFile: path, encoding: .utf8) == text)
     }
     #expect(try permissions(path) == 0o600)

@@ -107,7 +107,7 @@ private final class Notes: @unchecked Sendable {
         await loop.yield()
         (largest, before) = (max(largest, notes.count - before), notes.count)
       }
-      #expect(largest <= 2 * LoopLimits.jobStartsPerIteration)
+      #expect(largest <= 2 * LoopLimits.maxJobStartsPerIteration)
     }
   }
 }

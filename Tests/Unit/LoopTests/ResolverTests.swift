@@ -120,7 +120,7 @@ private final class LocalNameServer: TCPConnectionDelegate {
     defer { loop.stop() }
     for ip in ["10.1.2.3", "2001:db8::1"] {
       try "\(ip) db".write(toFile: root + "/etc/hosts", atomically: true, encoding: .utf8)
-      let resolver = Resolver(loop: loop, files: files, system: SystemResolver { _ in .success([]) })
+      let resolver = Resolver(loop: loop, files: files, systemResolver: SystemResolver { _ in .success([]) })
       let texts = await loop.spawn { () async -> [String] in await resolve(["db", "other"], by: resolver) }.value
       #expect(texts == [ip, "resolve other: \(LookupFailure.noAddress)"])
     }

@@ -42,12 +42,12 @@ import Testing
         try? await resolver.resolve(host: "host-\(number)", on: loop).first?.ipBytes[3]
       }
     }
-    while gate.state.withLock({ $0.standing < LoopLimits.resolverThreads }) { await loop.spawn {}.value }
+    while gate.state.withLock({ $0.standing < LoopLimits.maxResolverThreads }) { await loop.spawn {}.value }
     gate.state.withLock { $0.isOpen = true }
     for (number, lookup) in lookups.enumerated() {
       #expect(await lookup.value == (number == 13 ? nil : UInt8(truncatingIfNeeded: number)))
     }
-    #expect(gate.state.withLock(\.most) == LoopLimits.resolverThreads)
+    #expect(gate.state.withLock(\.most) == LoopLimits.maxResolverThreads)
   }
 
   @Test("a blocked lookup fails with a timeout error, and later lookups still succeed")

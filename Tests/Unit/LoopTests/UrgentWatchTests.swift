@@ -35,7 +35,7 @@ import Testing
       watches[2].cancel()
       let long: @Sendable () -> Void = {
         #expect(write(writeEnd, "x", 1) == 1)
-        while MonotonicClock.now < loop.now + LoopLimits.urgentInterval {}
+        while MonotonicClock.now < loop.now + LoopLimits.urgentPollInterval {}
       }
       await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
         let last: @Sendable () -> Void = {
@@ -43,7 +43,7 @@ import Testing
           loop.schedule(after: .zero) { loop.schedule(after: .zero) { continuation.resume() } }
         }
         // Start from a later timer, so that no urgent poll in the current iteration has postponed the next poll.
-        loop.schedule(after: LoopLimits.urgentInterval * 10) {
+        loop.schedule(after: LoopLimits.urgentPollInterval * 10) {
           for work in [long, last] {
             if backlog == .jobs { loop.execute(work) } else { loop.schedule(at: loop.now, work) }
           }

@@ -3,7 +3,7 @@
 package final class AtomicFile {
   /// The durability of a replacement whose rename has succeeded.
   package enum Outcome: Sendable, Equatable {
-    case onDisk
+    case durable
     /// The rename succeeded, but fsync(2) of the directory failed, so a power failure may restore the old file.
     case unsynced(FileError)
 
@@ -49,7 +49,7 @@ package final class AtomicFile {
   package func publish() throws(FileError) -> Outcome {
     try replace()
     do { try Directory.syncParent(of: path) } catch { return .unsynced(error) }
-    return .onDisk
+    return .durable
   }
 
   /// Renames the file like `publish`, but does not sync the directory. Use it for files that need not survive a crash.

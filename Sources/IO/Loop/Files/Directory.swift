@@ -25,7 +25,7 @@ package struct Directory: Sendable {
 
   /// Returns whether `path` exists. Follows symbolic links.
   package static func exists(_ path: String, in parent: Directory? = nil) -> Bool {
-    faccessat(base(parent), path, F_OK, 0) == 0
+    faccessat(directoryDescriptor(parent), path, F_OK, 0) == 0
   }
 
   /// Returns the canonical absolute path, with symbolic links resolved (realpath(3)).
@@ -68,7 +68,7 @@ package struct Directory: Sendable {
   package static func create(_ path: String, permissions: UInt32 = 0o700, in parent: Directory? = nil)
     throws(FileError) -> Bool
   {
-    let result = mkdirat(base(parent), path, permissions)
+    let result = mkdirat(directoryDescriptor(parent), path, permissions)
     return try succeeded(result, unless: EEXIST, "create the directory \(path)")
   }
 
@@ -97,25 +97,25 @@ package struct Directory: Sendable {
   ///
   /// - Parameter parent: the base of a relative `destination`. It does not apply to `path`.
   package static func move(_ path: String, to destination: String, in parent: Directory? = nil) throws(FileError) {
-    try FileError.check(renameat(AT_FDCWD, path, base(parent), destination), "move \(path)")
+    try FileError.check(renameat(AT_FDCWD, path, directoryDescriptor(parent), destination), "move \(path)")
   }
 
   /// Renames `path` without replacing an existing destination (`RENAME_NOREPLACE`).
   ///
   /// - Returns: false if the destination exists.
   package static func move(_ path: String, toNew destination: String, in parent: Directory) throws(FileError) -> Bool {
-    let result = shim_rename_exclusive(AT_FDCWD, path, base(parent), destination)
+    let result = shim_rename_exclusive(AT_FDCWD, path, directoryDescriptor(parent), destination)
     guard result < 0, errno == EINVAL || errno == ENOSYS || errno == EOPNOTSUPP else {
       return try succeeded(result, unless: EEXIST, "move \(path)")
     }
     // NFS does not support `RENAME_NOREPLACE`, but link(2) also fails instead of replacing a file.
-    if linkat(AT_FDCWD, path, base(parent), destination, 0) == 0 {
+    if linkat(AT_FDCWD, path, directoryDescriptor(parent), destination, 0) == 0 {
       unlink(path)
       return true
     }
     // FUSE mounts such as rclone's support neither `RENAME_NOREPLACE` nor hard links, so check and then rename. This is
     // racy: another process may create the destination after the check.
-    let check = faccessat(base(parent), destination, F_OK, AT_SYMLINK_NOFOLLOW)
+    let check = faccessat(directoryDescriptor(parent), destination, F_OK, AT_SYMLINK_NOFOLLOW)
     guard try !succeeded(check, unless: ENOENT, "move \(path)") else { return false }
     try move(path, to: destination, in: parent)
     return true
@@ -123,7 +123,7 @@ package struct Directory: Sendable {
 
   /// Unlinks a file. Succeeds if it does not exist.
   package static func removeFile(_ path: String, in parent: Directory? = nil) throws(FileError) {
-    try succeeded(unlinkat(base(parent), path, 0), unless: ENOENT, "remove \(path)")
+    try succeeded(unlinkat(directoryDescriptor(parent), path, 0), unless: ENOENT, "remove \(path)")
   }
 
   /// Removes an empty directory. Succeeds if it does not exist.
@@ -139,7 +139,7 @@ package struct Directory: Sendable {
   }
 
   /// Returns the `dirfd` argument for system calls such as openat(2).
-  private static func base(_ parent: Directory?) -> Int32 { parent?.file.descriptor ?? AT_FDCWD }
+  private static func directoryDescriptor(_ parent: Directory?) -> Int32 { parent?.file.descriptor ?? AT_FDCWD }
 
   /// Checks the result of a system call.
   ///

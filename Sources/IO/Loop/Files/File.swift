@@ -84,12 +84,12 @@ package final class File: Sendable {
   /// - Parameter name: the name to use in error messages instead of the random path.
   package static func createTemporary(prefix: String, name: String) throws(FileError) -> (file: File, path: String) {
     let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789")
-    var attempts = 100
+    var remainingAttempts = 100
     while true {
       let path = prefix + (0..<6).compactMap { _ in alphabet.randomElement() }
-      attempts -= 1
+      remainingAttempts -= 1
       do { return (try File(path, [.readWrite, .createNew], name: name), path) } catch {
-        guard error.code == EEXIST, attempts > 0 else {
+        guard error.code == EEXIST, remainingAttempts > 0 else {
           throw FileError("create a temporary file for \(name)", code: error.code)
         }
       }
@@ -101,7 +101,7 @@ package final class File: Sendable {
   package func status() throws(FileError) -> FileStatus { try FileStatus(of: self) }
 
   /// Copies the owner, group and permissions from `status`. Best effort: errors such as `EPERM` are ignored.
-  package func copyAccess(from status: FileStatus) {
+  package func copyOwnerAndPermissions(from status: FileStatus) {
     fchown(descriptor, status.owner, status.group)
     fchmod(descriptor, status.permissions)
   }

@@ -12,7 +12,7 @@ package struct FileStatus: Equatable, Sendable {
   let group: gid_t
   package let permissions: UInt32
   /// The status change time (ctime). It is stored only so that `==` compares it.
-  private let changed: Duration
+  private let statusChangeTime: Duration
   private let device: dev_t
 
   /// Calls stat(2), or lstat(2) if `followsLink` is false. The call blocks.
@@ -38,7 +38,7 @@ package struct FileStatus: Equatable, Sendable {
     owner = status.st_uid
     group = status.st_gid
     permissions = status.st_mode & 0o777
-    changed = Duration(status.st_ctim)
+    statusChangeTime = Duration(status.st_ctim)
     device = status.st_dev
   }
 

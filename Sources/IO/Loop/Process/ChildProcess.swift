@@ -40,7 +40,7 @@ package final class ChildProcess: @unchecked Sendable {
 
   private static let spawnCounter = Lock(0)
   /// The number of children that this process has spawned. Safe to read from any thread.
-  static var startCount: Int { spawnCounter.withLock { $0 } }
+  static var spawnCount: Int { spawnCounter.withLock { $0 } }
 
   package let loop: EventLoop
   package let pid: Int32
@@ -52,7 +52,7 @@ package final class ChildProcess: @unchecked Sendable {
   /// The write end of a pipe that lets the child detect this process's death: when it closes, the kernel sends
   /// `ProcessCommand.parentDeathSignal` to the child's process group. It is closed when the child is reaped.
   private let lifeline: Int32?
-  private var exit: ExitWatch?
+  private var exitWatch: ExitWatch?
   /// The number of bytes written to stdin that the child never read. Set when the child is reaped.
   package private(set) var unreadBytes = 0
 
@@ -79,7 +79,7 @@ package final class ChildProcess: @unchecked Sendable {
       _ = shim_signal_group_at_close(lifeline.childEnd, pid, signal)
     }
     streams.closeChildEnds()
-    exit = ExitWatch(pid, on: loop, usesPidfd: usesPidfd) { [self] isReapable in exited(isReapable) }
+    exitWatch = ExitWatch(pid, on: loop, usesPidfd: usesPidfd) { [self] isReapable in exited(isReapable) }
     attach(streams)
   }
 
@@ -88,8 +88,8 @@ package final class ChildProcess: @unchecked Sendable {
   private func attach(_ streams: ChildStreams) {
     if let pipe = streams.input {
       input = try? PipeWriter(
-        pipe.parentEnd, on: loop, drained: { [unowned self] in delegate?.childDrained(self) },
-        broken: { [unowned self] in delegate?.child(self, closed: .input) })
+        pipe.parentEnd, on: loop, onDrained: { [unowned self] in delegate?.childDrained(self) },
+        onBroken: { [unowned self] in delegate?.child(self, closed: .input) })
       if input == nil { closeUnregistered(pipe, .input) }
     }
     if let pipe = streams.output {
@@ -104,8 +104,8 @@ package final class ChildProcess: @unchecked Sendable {
 
   private func reader(of pipe: ChildPipe, _ stream: Stream) -> PipeReader? {
     try? PipeReader(
-      pipe.parentEnd, on: loop, received: { [unowned self] in delegate?.child(self, wrote: $0, to: stream) },
-      ended: { [unowned self] in closed(stream) })
+      pipe.parentEnd, on: loop, onData: { [unowned self] in delegate?.child(self, wrote: $0, to: stream) },
+      onEnd: { [unowned self] in closed(stream) })
   }
 
   /// Closes a pipe that could not be registered. The delegate is notified asynchronously, not from inside `init`.
@@ -203,7 +203,7 @@ package final class ChildProcess: @unchecked Sendable {
     let end = waitpid(pid, &status, WNOHANG) == pid ? ProcessTermination(waitStatus: status) : .unknown
     if let lifeline { close(lifeline) }
     state = .reaped
-    exit = nil
+    exitWatch = nil
     let delegate = delegate
     self.delegate = nil
     delegate?.child(self, ended: end)

@@ -10,7 +10,7 @@ struct ChildStreams {
   /// closes, the kernel signals the child's process group.
   private(set) var lifeline: ChildPipe?
   /// The descriptor of `/dev/null`; nil if no stream is redirected to it.
-  private var null: Int32?
+  private var nullDescriptor: Int32?
 
   /// Opens the descriptors that `command` needs.
   ///
@@ -21,7 +21,7 @@ struct ChildStreams {
       output = try Self.pipe(.fromChild, command.output)
       errors = try Self.pipe(.fromChild, command.errors)
       if command.parentDeathSignal != nil { lifeline = try ChildPipe(.toChild) }
-      if [command.input, command.output, command.errors].contains(.null) { null = try Self.openNull() }
+      if [command.input, command.output, command.errors].contains(.null) { nullDescriptor = try Self.openNull() }
     } catch {
       close()
       throw error
@@ -35,7 +35,7 @@ struct ChildStreams {
       stream, pipe -> Int32? in
       switch stream {
       case .inherited: nil
-      case .null: null
+      case .null: nullDescriptor
       case .pipe: pipe?.childEnd
       }
     }
@@ -46,7 +46,7 @@ struct ChildStreams {
   /// `EPIPE` when the child closes them.
   func closeChildEnds() {
     for pipe in pipes { Glibc.close(pipe.childEnd) }
-    if let null { Glibc.close(null) }
+    if let nullDescriptor { Glibc.close(nullDescriptor) }
   }
 
   func close() {

@@ -16,25 +16,25 @@ package final class PipeReader: @unchecked Sendable {
   private let descriptor: Int32
   private var state = State.paused
   /// The data callback. Its bytes point into the loop's receive buffer and are valid only during the call.
-  private let received: (Span<UInt8>) -> Void
-  private let ended: () -> Void
+  private let onData: (Span<UInt8>) -> Void
+  private let onEnd: () -> Void
 
   /// Takes ownership of `descriptor`, which must be non-blocking. If this throws, the caller still owns it.
   ///
-  /// - Parameter ended: called once, at EOF or after an error.
+  /// - Parameter onEnd: called once, at EOF or after an error.
   package init(
-    _ descriptor: Int32, on loop: EventLoop, received: @escaping (Span<UInt8>) -> Void, ended: @escaping () -> Void
+    _ descriptor: Int32, on loop: EventLoop, onData: @escaping (Span<UInt8>) -> Void, onEnd: @escaping () -> Void
   ) throws(LoopError) {
     self.loop = loop
     self.descriptor = descriptor
-    self.received = received
-    self.ended = ended
+    self.onData = onData
+    self.onEnd = onEnd
     try watch()
   }
 
   private func watch() throws(LoopError) {
     state = .reading(
-      try loop.watch(descriptor, .read) { [weak self] _ in self?.read(maxReads: LoopLimits.pipeReadsPerEvent) })
+      try loop.watch(descriptor, .read) { [weak self] _ in self?.read(maxReads: LoopLimits.maxPipeReadsPerEvent) })
   }
 
   var isOpen: Bool { if case .closed = state { false } else { true } }
@@ -52,7 +52,7 @@ package final class PipeReader: @unchecked Sendable {
     guard case .paused = state else { return }
     do throws(LoopError) { try watch() } catch {
       close()
-      ended()
+      onEnd()
     }
   }
 
@@ -75,14 +75,14 @@ package final class PipeReader: @unchecked Sendable {
     for _ in 0..<maxReads where isOpen {
       let count = Glibc.read(descriptor, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count)
       if count > 0 {
-        received(Span(_unsafeElements: UnsafeBufferPointer(loop.receiveBuffer)[..<count]))
+        onData(Span(_unsafeElements: UnsafeBufferPointer(loop.receiveBuffer)[..<count]))
       } else if count < 0 && errno == EINTR {
         continue
       } else if count < 0 && errno == EAGAIN {
         return
       } else {
         close()
-        return ended()
+        return onEnd()
       }
     }
   }

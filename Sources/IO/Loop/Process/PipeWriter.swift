@@ -23,21 +23,21 @@ package final class PipeWriter: @unchecked Sendable {
   private var wasCongested = false
   /// The total number of bytes passed to `write`, including those still queued.
   private(set) var writtenBytes = 0
-  private let drained: () -> Void
-  private let broken: () -> Void
+  private let onDrained: () -> Void
+  private let onBroken: () -> Void
 
   /// Takes ownership of `descriptor`, which must be non-blocking. If this throws, the caller still owns it.
   ///
   /// - Parameters:
-  ///   - drained: called when the queue falls to the low watermark after `isCongested` was true.
-  ///   - broken: called once, when the last reader has closed the pipe.
+  ///   - onDrained: called when the queue falls to the low watermark after `isCongested` was true.
+  ///   - onBroken: called once, when the last reader has closed the pipe.
   package init(
-    _ descriptor: Int32, on loop: EventLoop, drained: @escaping () -> Void, broken: @escaping () -> Void
+    _ descriptor: Int32, on loop: EventLoop, onDrained: @escaping () -> Void, onBroken: @escaping () -> Void
   ) throws(LoopError) {
     self.loop = loop
     self.descriptor = descriptor
-    self.drained = drained
-    self.broken = broken
+    self.onDrained = onDrained
+    self.onBroken = onBroken
     Self.blockBrokenPipeSignal()
     // Even with an empty interest set, epoll reports `EPOLLERR` when the last reader closes the pipe.
     watch = try loop.watch(descriptor, []) { [weak self] in self?.handle($0) }
@@ -131,7 +131,7 @@ package final class PipeWriter: @unchecked Sendable {
     watch?.update(queuedBytes == 0 ? [] : .write)
     if wasCongested, queuedBytes <= LoopLimits.pipeLowWatermark, state == .open {
       wasCongested = false
-      drained()
+      onDrained()
     }
   }
 
@@ -146,7 +146,7 @@ package final class PipeWriter: @unchecked Sendable {
     watch?.cancel()
     watch = nil
     if state == .closing { return close() }
-    broken()
+    onBroken()
   }
 
   /// Reopens the pipe for reading through `/proc`, empties its buffer and returns the byte count. Reading the bytes,

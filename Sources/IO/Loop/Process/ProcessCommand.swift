@@ -47,13 +47,13 @@ package struct ProcessCommand: Sendable {
   package static func environment(
     setting variables: [(name: String, value: String)] = [], without names: [String] = [], only: [String]? = nil
   ) -> [String] {
-    let hidden = Set(names + variables.map(\.name))
+    let excludedNames = Set(names + variables.map(\.name))
     var all = variables.map { "\($0.name)=\($0.value)" }
     var entry = environ
     while let text = entry.pointee {
       let pair = String(cString: text)
       let name = String(pair.prefix { $0 != "=" })
-      if !hidden.contains(name), only?.contains(name) ?? true { all.append(pair) }
+      if !excludedNames.contains(name), only?.contains(name) ?? true { all.append(pair) }
       entry += 1
     }
     return all

@@ -40,9 +40,9 @@ package struct ProcessMark: Sendable {
   /// contains the sub-ID, so a mark with a sub-ID ignores the environment.
   func matches(environment: @autoclosure () -> [UInt8], limits: [UInt8]) -> Bool {
     let label = Array("\nMax file locks".utf8)
-    let rest = Self.find(label, in: limits).map { limits[($0 + label.count)...] } ?? []
-    let soft = rest.drop { $0 == UInt8(ascii: " ") }.prefix { $0 != UInt8(ascii: " ") }
-    let limit = UInt(String(decoding: soft, as: UTF8.self)) ?? 0
+    let afterLabel = Self.find(label, in: limits).map { limits[($0 + label.count)...] } ?? []
+    let softLimit = afterLabel.drop { $0 == UInt8(ascii: " ") }.prefix { $0 != UInt8(ascii: " ") }
+    let limit = UInt(String(decoding: softLimit, as: UTF8.self)) ?? 0
     guard subID == 0 else { return limit == self.limit }
     return limit / Self.subIDCount == number
       || Self.find(Array("\0\(entry)\0".utf8), in: [0] + environment() + [0]) != nil

@@ -11,7 +11,7 @@ package enum ProcessTrees {
   }
 
   /// A process in one of the measured trees.
-  struct Member {
+  struct TreeProcess {
     let id: pid_t
     let root: pid_t
     /// The CPU time of the process, including that of the children it has reaped.
@@ -19,7 +19,7 @@ package enum ProcessTrees {
   }
 
   /// The fields of `/proc/PID/stat` that are needed: the parent's PID, the process group ID and the CPU time in ticks.
-  private struct Entry {
+  private struct ProcessStat {
     let parent: pid_t
     let group: pid_t
     let ticks: Int
@@ -33,37 +33,39 @@ package enum ProcessTrees {
   /// - Parameter roots: the PIDs of process group leaders, such as those that `ChildProcess` spawns.
   package static func usage(of roots: [Int32]) -> [Int32: Usage] {
     var usage = Dictionary(uniqueKeysWithValues: roots.map { ($0, Usage()) })
-    for member in members(of: Set(roots), in: allEntries) {
-      usage[member.root]!.memoryBytes += memory(of: member.id, counting: ["Pss_Anon:", "Pss_Shmem:"])
-      usage[member.root]!.cpuTime += member.cpuTime
+    for process in processes(of: Set(roots), in: allEntries) {
+      usage[process.root]!.memoryBytes += memory(of: process.id, counting: ["Pss_Anon:", "Pss_Shmem:"])
+      usage[process.root]!.cpuTime += process.cpuTime
     }
     return usage
   }
 
   /// All descendants of this process.
-  static var descendants: [Member] {
+  static var descendants: [TreeProcess] {
     let entries = allEntries
     let ownPID = getpid()
-    return members(of: Set(entries.filter { $0.value.parent == ownPID }.keys), in: entries)
+    return processes(of: Set(entries.filter { $0.value.parent == ownPID }.keys), in: entries)
   }
 
   /// Returns the proportional set size (PSS): resident memory, with shared pages divided among their processes.
   static func residentBytes(of id: pid_t) -> Int { memory(of: id, counting: ["Pss:"]) }
 
-  private static var allEntries: [pid_t: Entry] {
-    var entries: [pid_t: Entry] = [:]
-    for id in StrayProcesses.all { entries[id] = entry(id) }
+  private static var allEntries: [pid_t: ProcessStat] {
+    var entries: [pid_t: ProcessStat] = [:]
+    for id in StrayProcesses.allPIDs { entries[id] = entry(id) }
     return entries
   }
 
-  private static func members(of roots: Set<pid_t>, in entries: [pid_t: Entry]) -> [Member] {
+  private static func processes(of roots: Set<pid_t>, in entries: [pid_t: ProcessStat]) -> [TreeProcess] {
     entries.compactMap { id, entry in
-      root(of: id, entry, entries, roots).map { Member(id: id, root: $0, cpuTime: tick * entry.ticks) }
+      root(of: id, entry, entries, roots).map { TreeProcess(id: id, root: $0, cpuTime: tick * entry.ticks) }
     }
   }
 
   /// Returns the root of the tree that a process belongs to, by its process group or else by its ancestors.
-  private static func root(of id: pid_t, _ entry: Entry, _ entries: [pid_t: Entry], _ roots: Set<pid_t>) -> pid_t? {
+  private static func root(of id: pid_t, _ entry: ProcessStat, _ entries: [pid_t: ProcessStat], _ roots: Set<pid_t>)
+    -> pid_t?
+  {
     if roots.contains(entry.group) { return entry.group }
     var ancestor = id
     var steps = 0
@@ -75,17 +77,18 @@ package enum ProcessTrees {
     return roots.contains(ancestor) ? ancestor : nil
   }
 
-  private static func entry(_ id: pid_t) -> Entry? {
+  private static func entry(_ id: pid_t) -> ProcessStat? {
     // The `comm` field is in parentheses and may contain any character, so parse from the last `)`.
     let text = (try? File.contents(at: "/proc/\(id)/stat", limit: 1_024)) ?? []
-    guard let close = text.lastIndex(of: UInt8(ascii: ")")) else { return nil }
-    let fields = text[(close + 1)...].split(separator: UInt8(ascii: " ")).map {
+    guard let closingParenthesis = text.lastIndex(of: UInt8(ascii: ")")) else { return nil }
+    let fields = text[(closingParenthesis + 1)...].split(separator: UInt8(ascii: " ")).map {
       Int(String(decoding: $0, as: UTF8.self))
     }
     // `fields[0]` is field 3 in proc(5), the state. It is followed by the parent's PID and the process group ID.
     guard fields.count > 14, let parent = fields[1], let group = fields[2] else { return nil }
     // The ticks are the sum of utime, stime, cutime and cstime (proc(5), fields 14 to 17).
-    return Entry(parent: pid_t(parent), group: pid_t(group), ticks: fields[11...14].compactMap(\.self).reduce(0, +))
+    return ProcessStat(
+      parent: pid_t(parent), group: pid_t(group), ticks: fields[11...14].compactMap(\.self).reduce(0, +))
   }
 
   /// Returns the sum of the given `smaps_rollup` fields, converted from KiB to bytes.

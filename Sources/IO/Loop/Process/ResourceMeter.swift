@@ -10,9 +10,9 @@ package struct ResourceMeter: Sendable {
   }
 
   /// The result of a scan of this process's descendants.
-  private struct Descendants {
-    /// The number of children that this process had spawned before the scan (`ChildProcess.startCount`).
-    var startCount = 0
+  private struct DescendantScan {
+    /// The number of children that this process had spawned before the scan (`ChildProcess.spawnCount`).
+    var spawnCount = 0
     /// Each descendant's CPU clock at the time of the scan.
     var cpuClocks: [pid_t: Duration] = [:]
     var cpuTime = Duration.zero
@@ -21,28 +21,28 @@ package struct ResourceMeter: Sendable {
     /// Whether this scan is still accurate: no child has been spawned since, and no descendant has used CPU time, so
     /// none can have forked or allocated memory. The check spares an idle process from rescanning, which is expensive
     /// because it reads a file for every process on the machine.
-    var areCurrent: Bool {
-      startCount == ChildProcess.startCount && cpuClocks.allSatisfy { ResourceMeter.cpuClock(of: $0) == $1 }
+    var isUpToDate: Bool {
+      spawnCount == ChildProcess.spawnCount && cpuClocks.allSatisfy { ResourceMeter.cpuClock(of: $0) == $1 }
     }
 
-    static func scan() -> Descendants {
-      var found = Descendants(startCount: ChildProcess.startCount)
-      for member in ProcessTrees.descendants {
-        found.cpuClocks[member.id] = ResourceMeter.cpuClock(of: member.id) ?? .zero
-        found.cpuTime += member.cpuTime
-        found.residentBytes += ProcessTrees.residentBytes(of: member.id)
+    static func scan() -> DescendantScan {
+      var found = DescendantScan(spawnCount: ChildProcess.spawnCount)
+      for descendant in ProcessTrees.descendants {
+        found.cpuClocks[descendant.id] = ResourceMeter.cpuClock(of: descendant.id) ?? .zero
+        found.cpuTime += descendant.cpuTime
+        found.residentBytes += ProcessTrees.residentBytes(of: descendant.id)
       }
       return found
     }
   }
 
-  private var descendants = Descendants()
+  private var descendants = DescendantScan()
   private var previous: (cpuTime: Duration, at: Instant)?
 
   package init() {}
 
   package mutating func measure() -> Reading {
-    if !descendants.areCurrent { descendants = .scan() }
+    if !descendants.isUpToDate { descendants = .scan() }
     let cpuTime = Self.ownCPUTime + descendants.cpuTime
     let now = MonotonicClock.now
     // Clamp at zero: the total CPU time decreases when an orphaned process is reparented and stops being a descendant.

@@ -12,7 +12,7 @@ enum ShellLine {
   static func isSimpleCommand(_ line: String) -> Bool {
     guard !line.utf8.contains(where: { "|&;()`\n".utf8.contains($0) }) else { return false }
     let word = line.drop { $0 == " " }.prefix { $0 != " " }
-    let isName = word.utf8.allSatisfy { byte in
+    let isPlainName = word.utf8.allSatisfy { byte in
       switch byte {
       case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
         UInt8(ascii: "0")...UInt8(ascii: "9"):
@@ -20,7 +20,7 @@ enum ShellLine {
       default: "_./+-".utf8.contains(byte)
       }
     }
-    return isName && isExecutable(String(word))
+    return isPlainName && isExecutable(String(word))
   }
 
   /// Returns whether `name` is an executable file, searching `PATH` if it has no slash. This rules out the builtins

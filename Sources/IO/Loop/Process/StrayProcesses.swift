@@ -6,7 +6,7 @@ package enum StrayProcesses {
   /// SIGKILL to those that remain after `gracePeriod`.
   package static func terminate(with mark: ProcessMark, gracePeriod: Duration) {
     func strays() -> [pid_t] {
-      all.filter { id in
+      allPIDs.filter { id in
         id != getpid() && mark.matches(environment: environment(of: id), limits: limits(of: id))
       }
     }
@@ -22,11 +22,11 @@ package enum StrayProcesses {
   /// The children of this process that have exited and have not been reaped.
   static var zombies: Set<pid_t> {
     let ownPID = getpid()
-    return Set(all.filter { id in state(of: id).map { $0.isZombie && $0.parent == ownPID } ?? false })
+    return Set(allPIDs.filter { id in state(of: id).map { $0.isZombie && $0.parent == ownPID } ?? false })
   }
 
   /// The PIDs of all processes in `/proc`.
-  static var all: [pid_t] { ((try? Directory.names(in: "/proc")) ?? []).compactMap { pid_t($0) } }
+  static var allPIDs: [pid_t] { ((try? Directory.names(in: "/proc")) ?? []).compactMap { pid_t($0) } }
 
   /// Returns the contents of `/proc/PID/environ`; empty if the process has exited or belongs to another user.
   private static func environment(of id: pid_t) -> [UInt8] { (try? File.contents(at: "/proc/\(id)/environ")) ?? [] }
@@ -36,8 +36,8 @@ package enum StrayProcesses {
   private static func state(of id: pid_t) -> (isZombie: Bool, parent: pid_t)? {
     // The `comm` field is in parentheses and may contain any character, so parse from the last `)`.
     let text = (try? File.contents(at: "/proc/\(id)/stat")) ?? []
-    guard let close = text.lastIndex(of: UInt8(ascii: ")")) else { return nil }
-    let fields = text[(close + 1)...].split(separator: UInt8(ascii: " "), maxSplits: 2)
+    guard let closingParenthesis = text.lastIndex(of: UInt8(ascii: ")")) else { return nil }
+    let fields = text[(closingParenthesis + 1)...].split(separator: UInt8(ascii: " "), maxSplits: 2)
     guard fields.count > 1, let parent = pid_t(String(decoding: fields[1], as: UTF8.self)) else { return nil }
     return (fields[0].elementsEqual([UInt8(ascii: "Z")]), parent)
   }

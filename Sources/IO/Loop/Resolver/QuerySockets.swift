@@ -10,15 +10,15 @@ import Glibc
 /// Guarded by: the loop's thread.
 final class QuerySockets {
   /// One UDP socket, with its own source port, that is connected to a name server.
-  private final class Port {
+  private final class QuerySocket {
     let server: NameServer
     let descriptor: Int32
     /// The socket's registration with the loop; nil once the socket is closed.
     var watch: Watch?
     /// The total number of queries sent on this socket.
-    var sent = 0
+    var sentCount = 0
     /// The number of queries on this socket that have not finished.
-    var pending = 0
+    var pendingCount = 0
 
     init(_ server: NameServer, _ descriptor: Int32) {
       self.server = server
@@ -32,9 +32,9 @@ final class QuerySockets {
   private let loop: EventLoop
   private let report: (ResolverInput) -> Void
   /// The open sockets, oldest first.
-  private var ports: [Port] = []
+  private var sockets: [QuerySocket] = []
   /// The socket of each unfinished query, by DNS query ID.
-  private var byID: [UInt16: Port] = [:]
+  private var socketsByQueryID: [UInt16: QuerySocket] = [:]
 
   /// Creates an empty set of sockets.
   ///
@@ -47,9 +47,9 @@ final class QuerySockets {
   func send(_ query: [UInt8], id: UInt16, to server: NameServer) {
     do throws(LoopError) {
       let port = try port(for: server)
-      port.sent += 1
-      port.pending += 1
-      byID[id] = port
+      port.sentCount += 1
+      port.pendingCount += 1
+      socketsByQueryID[id] = port
       guard Glibc.send(port.descriptor, query, query.count, 0) < 0 else { return }
       // A full send buffer is treated as packet loss, which retransmission handles.
       if errno != EAGAIN, errno != ENOBUFS, errno != EINTR { fail(port) }
@@ -60,23 +60,23 @@ final class QuerySockets {
 
   /// Stops waiting for the response to a query, and closes its socket if no other query uses it.
   func forget(_ id: UInt16) {
-    guard let port = byID.removeValue(forKey: id) else { return }
-    port.pending -= 1
-    if port.pending == 0 { close(port) }
+    guard let port = socketsByQueryID.removeValue(forKey: id) else { return }
+    port.pendingCount -= 1
+    if port.pendingCount == 0 { close(port) }
   }
 
-  private func port(for server: NameServer) throws(LoopError) -> Port {
-    guard let current = ports.last(where: { $0.server == server }) else { return try open(to: server) }
+  private func port(for server: NameServer) throws(LoopError) -> QuerySocket {
+    guard let current = sockets.last(where: { $0.server == server }) else { return try open(to: server) }
     // Switch to a new socket only if enough descriptors remain for each of the other name servers to get one.
-    guard current.sent >= Self.queriesPerPort, ports.count + DNSLimits.nameServers <= Self.maxDescriptors else {
+    guard current.sentCount >= Self.queriesPerPort, sockets.count + DNSLimits.nameServers <= Self.maxDescriptors else {
       return current
     }
     return (try? open(to: server)) ?? current
   }
 
-  private func open(to server: NameServer) throws(LoopError) -> Port {
+  private func open(to server: NameServer) throws(LoopError) -> QuerySocket {
     let address = SocketAddress(server)
-    let port = Port(server, try Socket.open(address, stream: false))
+    let port = QuerySocket(server, try Socket.open(address, stream: false))
     do throws(LoopError) {
       Socket.setOption(port.descriptor, SOL_SOCKET, SO_RCVBUF, LoopLimits.datagramBufferBytes)
       guard address.withSockAddr({ connect(port.descriptor, $0, $1) }) == 0 else {
@@ -87,35 +87,35 @@ final class QuerySockets {
       Glibc.close(port.descriptor)
       throw error
     }
-    ports.append(port)
+    sockets.append(port)
     return port
   }
 
-  private func receive(on port: Port) {
-    for _ in 0..<LoopLimits.dnsResponsesPerEvent {
+  private func receive(on port: QuerySocket) {
+    for _ in 0..<LoopLimits.maxDNSResponsesPerEvent {
       guard port.watch != nil else { return }
       let count = recv(port.descriptor, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count, 0)
       guard count >= 0 else { return errno == EAGAIN || errno == EINTR ? () : fail(port) }
       guard count >= 2 else { continue }
       // A DNS message starts with its 16-bit ID.
       let id = UInt16(loop.receiveBuffer[0]) << 8 | UInt16(loop.receiveBuffer[1])
-      if byID[id] === port { report(.received(Array(loop.receiveBuffer[..<count]), id: id)) }
+      if socketsByQueryID[id] === port { report(.received(Array(loop.receiveBuffer[..<count]), id: id)) }
     }
   }
 
   /// Closes the socket and reports all of its queries as undeliverable.
-  private func fail(_ port: Port) {
+  private func fail(_ port: QuerySocket) {
     close(port)
-    for id in byID.keys.filter({ byID[$0] === port }) where byID[id] === port {
+    for id in socketsByQueryID.keys.filter({ socketsByQueryID[$0] === port }) where socketsByQueryID[id] === port {
       report(.undeliverable(id: id, .unreachable))
     }
   }
 
-  private func close(_ port: Port) {
+  private func close(_ port: QuerySocket) {
     guard let watch = port.watch.take() else { return }
     watch.cancel()
     Glibc.close(port.descriptor)
-    ports.removeAll { $0 === port }
+    sockets.removeAll { $0 === port }
   }
 }
 

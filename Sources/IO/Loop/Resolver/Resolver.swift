@@ -6,7 +6,7 @@ import DNS
 /// Guarded by: the loop's thread; each entry point asserts it.
 package final class Resolver: @unchecked Sendable {
   /// The result of a successful lookup.
-  package struct Answer: Sendable {
+  package struct LookupResult: Sendable {
     fileprivate let ips: [IPBytes]
     /// The remaining time for which the addresses may be cached.
     package let ttl: Duration
@@ -33,7 +33,7 @@ package final class Resolver: @unchecked Sendable {
   private struct Caller {
     let host: String
     let group: UInt64
-    let completion: (Result<Answer, LoopError>) -> Void
+    let completion: (Result<LookupResult, LoopError>) -> Void
   }
 
   /// The maximum number of sockets that a resolver has open. An idle resolver has none.
@@ -41,7 +41,7 @@ package final class Resolver: @unchecked Sendable {
 
   private let loop: EventLoop
   /// The `getaddrinfo` thread pool, for names that the state machine does not resolve itself.
-  private let system: SystemResolver
+  private let systemResolver: SystemResolver
   /// The TTL of results that have none of their own: those from `getaddrinfo`, and IP address literals.
   private let systemTTL: Duration
   /// The source of the system's resolver configuration; nil if the configuration is fixed.
@@ -64,16 +64,16 @@ package final class Resolver: @unchecked Sendable {
   /// The lookups not yet passed to the state machine. `scheduleJob` drains this queue.
   private var pendingLookups = FIFO<WaiterID>()
   /// The results not yet passed to their callers. `scheduleJob` drains this queue.
-  private var finished = FIFO<(WaiterID, Resolution)>()
+  private var finishedLookups = FIFO<(WaiterID, Resolution)>()
   private var isJobScheduled = false
 
   init(
     loop: EventLoop, files: ResolverFiles?, configuration: ResolverConfiguration = .init(),
-    system: SystemResolver = .shared, systemTTL: Duration = LoopLimits.systemLookupTTL
+    systemResolver: SystemResolver = .shared, systemTTL: Duration = LoopLimits.systemLookupTTL
   ) {
     self.loop = loop
     self.files = files
-    self.system = system
+    self.systemResolver = systemResolver
     self.systemTTL = systemTTL
     machine = ResolverMachine(configuration, random: SystemRandomNumberGenerator())
   }
@@ -90,7 +90,7 @@ package final class Resolver: @unchecked Sendable {
   package convenience init(
     loop: EventLoop, blocking: @escaping @Sendable (_ host: String) -> Result<[SocketAddress], LoopError>, ttl: Duration
   ) {
-    self.init(loop: loop, files: nil, system: SystemResolver(blocking), systemTTL: ttl)
+    self.init(loop: loop, files: nil, systemResolver: SystemResolver(blocking), systemTTL: ttl)
   }
 
   /// Resolves a host with `getaddrinfo`, without caching. May be called from any thread. It is meant for the few host
@@ -118,14 +118,14 @@ package final class Resolver: @unchecked Sendable {
   ///     or `exhausted` if the process is out of file descriptors or the queue is full.
   @discardableResult
   package func lookUp(
-    _ host: String, group: UInt64 = 0, completion: @escaping (Result<Answer, LoopError>) -> Void
+    _ host: String, group: UInt64 = 0, completion: @escaping (Result<LookupResult, LoopError>) -> Void
   ) -> Lookup {
     loop.assertCurrent()
     lastWaiterID += 1
     let id = WaiterID(lastWaiterID)
     callers[id] = Caller(host: host, group: group, completion: completion)
     if let address = SocketAddress(ip: host, port: 0) {
-      finished.append((id, Resolution(.success([address.ipBytes]), ttl: systemTTL)))
+      finishedLookups.append((id, Resolution(.success([address.ipBytes]), ttl: systemTTL)))
     } else {
       pendingLookups.append(id)
       if let files, reloadAt <= loop.now { reload(files) }
@@ -151,15 +151,15 @@ package final class Resolver: @unchecked Sendable {
   /// Schedules a job on the event loop that starts pending lookups and delivers finished ones. The job handles a
   /// bounded batch and then reschedules itself, so that a burst does not starve other work.
   private func scheduleJob() {
-    guard !isJobScheduled, !finished.isEmpty || (!pendingLookups.isEmpty && reloadTimer == nil) else { return }
+    guard !isJobScheduled, !finishedLookups.isEmpty || (!pendingLookups.isEmpty && reloadTimer == nil) else { return }
     isJobScheduled = true
     loop.execute { [self] in
-      for _ in 0..<LoopLimits.jobStartsPerIteration {
+      for _ in 0..<LoopLimits.maxJobStartsPerIteration {
         guard reloadTimer == nil, let id = pendingLookups.popFirst() else { break }
         if let caller = callers[id] { handle(.lookUp(id, host: caller.host, group: caller.group)) }
       }
-      for _ in 0..<LoopLimits.jobStartsPerIteration {
-        guard let (id, resolution) = finished.popFirst() else { break }
+      for _ in 0..<LoopLimits.maxJobStartsPerIteration {
+        guard let (id, resolution) = finishedLookups.popFirst() else { break }
         if let caller = callers.removeValue(forKey: id) { caller.completion(Self.result(resolution, for: caller.host)) }
       }
       isJobScheduled = false
@@ -173,7 +173,7 @@ package final class Resolver: @unchecked Sendable {
     inputs.append(input)
     guard !isHandling else { return }
     isHandling = true
-    for _ in 0..<LoopLimits.jobStartsPerIteration {
+    for _ in 0..<LoopLimits.maxJobStartsPerIteration {
       guard let input = inputs.popFirst() else { break }
       machine.handle(input, at: MonotonicClock.now, into: &effects)
       for effect in effects { perform(effect) }
@@ -202,10 +202,10 @@ package final class Resolver: @unchecked Sendable {
       sockets.forget(id)
       tcpQueries.removeValue(forKey: id)?.close()
     case .resolveWithSystem(let host):
-      system.lookUp(host, on: loop, timeout: LoopLimits.systemLookupTimeout) { [self] in
+      systemResolver.lookUp(host, on: loop, timeout: LoopLimits.systemLookupTimeout) { [self] in
         handle(.systemResponded(host: host, resolution($0, for: host)))
       }
-    case .finish(let id, let resolution): finished.append((id, resolution))
+    case .finish(let id, let resolution): finishedLookups.append((id, resolution))
     }
   }
 
@@ -221,9 +221,9 @@ package final class Resolver: @unchecked Sendable {
     }
   }
 
-  private static func result(_ resolution: Resolution, for host: String) -> Result<Answer, LoopError> {
+  private static func result(_ resolution: Resolution, for host: String) -> Result<LookupResult, LoopError> {
     switch resolution.result {
-    case .success(let ips): .success(Answer(ips: ips, ttl: resolution.ttl))
+    case .success(let ips): .success(LookupResult(ips: ips, ttl: resolution.ttl))
     case .failure(.exhausted(let reason)): .failure(LoopError(.exhausted, "resolve \(host): \(reason)"))
     case .failure(let failure): .failure(LoopError(.unresolved, "resolve \(host): \(failure)"))
     }

@@ -32,14 +32,14 @@ final class ResolverFiles: Sendable {
     // changes how names resolve, because direct DNS queries would then give different results.
     guard getenv("HOSTALIASES") == nil, !root.isEmpty || !Self.isInterposed else { return configuration }
     guard var resolvConf = text(of: "resolv.conf"), let nsswitch = text(of: "nsswitch.conf"),
-      let gaiConf = text(of: "gai.conf"), let hosts = readHosts(), let interfaces = Self.interfaces()
+      let gaiConf = text(of: "gai.conf"), let hosts = readHosts(), let interfaceAddresses = Self.interfaceAddresses()
     else { return nil }
     if let domains = getenv("LOCALDOMAIN") { resolvConf += "\nsearch \(String(cString: domains)) ." }
     if let options = getenv("RES_OPTIONS") { resolvConf += "\noptions \(String(cString: options))" }
     configuration.hostName = HostName.current?.lowercased() ?? ""
     configuration.resolvConf = ResolvConf(resolvConf, hostName: configuration.hostName, address: Self.address)
     configuration.sources = NameSources(nsswitch, resolvedIsRunning: access(root + "/run/systemd/resolve", F_OK) == 0)
-    configuration.preference = AddressPreference(interfaces: interfaces, gaiConf: gaiConf)
+    configuration.preference = AddressPreference(interfaces: interfaceAddresses, gaiConf: gaiConf)
     configuration.hosts = hosts
     return configuration
   }
@@ -71,7 +71,7 @@ final class ResolverFiles: Sendable {
 
   /// Returns this machine's IPv6 addresses. They are read from `/proc` because `getifaddrs` needs netlink, which
   /// service sandboxes often deny.
-  private static func interfaces() -> [IPBytes]? {
+  private static func interfaceAddresses() -> [IPBytes]? {
     let path = "/proc/self/net/if_inet6"
     guard access(path, R_OK) == 0 else { return [] }
     return (try? File.contents(at: path))?.split(separator: UInt8(ascii: "\n")).compactMap { line in

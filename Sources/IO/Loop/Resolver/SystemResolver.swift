@@ -13,8 +13,8 @@ final class SystemResolver: Sendable {
   /// The queue of pending lookups. All threads share it, so a slow lookup occupies one thread and delays no other
   /// lookup.
   private struct Backlog {
-    var calls = FIFO<Call>()
-    var threads = 0
+    var calls = FIFO<SystemLookup>()
+    var threadCount = 0
   }
 
   private let backlog = Lock(Backlog())
@@ -28,12 +28,12 @@ final class SystemResolver: Sendable {
   ///   - timeout: starts when a thread picks up the lookup. The wait for a thread has a separate timeout.
   ///   - completion: called once, asynchronously, on `loop`.
   func lookUp(_ host: String, on loop: EventLoop, timeout: Duration, completion: @escaping (Outcome) -> Void) {
-    let call = Call(host, loop, timeout, completion)
+    let call = SystemLookup(host, loop, timeout, completion)
     let (isQueued, needsThread) = backlog.withLock { backlog in
       guard backlog.calls.count < LoopLimits.resolverQueueCapacity else { return (false, false) }
       backlog.calls.append(call)
-      guard backlog.threads < LoopLimits.resolverThreads else { return (true, false) }
-      backlog.threads += 1
+      guard backlog.threadCount < LoopLimits.maxResolverThreads else { return (true, false) }
+      backlog.threadCount += 1
       return (true, true)
     }
     guard isQueued else {
@@ -43,17 +43,17 @@ final class SystemResolver: Sendable {
     call.setTimeout(LoopLimits.resolverQueueTimeout, "wait for a thread to resolve \(host)")
     guard needsThread else { return }
     // A dispatch queue is unsuitable: it has only about one thread per core, even when those threads are blocked.
-    let failure = BlockingThread("resolver") { [self] in work() }.start()
+    let failure = BlockingThread("resolver") { [self] in runWorker() }.start()
     if failure != 0 { threadDidNotStart(errno: failure) }
   }
 
   /// Handles a failure to start a thread. The remaining threads serve the queue; if there are none, the queued calls
   /// fail.
   private func threadDidNotStart(errno: Int32) {
-    let stranded: [Call] = backlog.withLock { backlog in
-      backlog.threads -= 1
-      var stranded: [Call] = []
-      while backlog.threads == 0, let call = backlog.calls.popFirst() { stranded.append(call) }
+    let stranded: [SystemLookup] = backlog.withLock { backlog in
+      backlog.threadCount -= 1
+      var stranded: [SystemLookup] = []
+      while backlog.threadCount == 0, let call = backlog.calls.popFirst() { stranded.append(call) }
       return stranded
     }
     for call in stranded {
@@ -63,8 +63,8 @@ final class SystemResolver: Sendable {
   }
 
   /// The body of a pool thread: runs queued lookups, and returns when the queue is empty.
-  private func work() {
-    while let call = next() {
+  private func runWorker() {
+    while let call = dequeueLookup() {
       guard !call.isFinished.load(ordering: .relaxed) else { continue }
       call.loop.execute { call.setTimeout(call.timeout, "resolve \(call.host)") }
       let result = blockingLookup(call.host)
@@ -73,10 +73,10 @@ final class SystemResolver: Sendable {
   }
 
   /// Dequeues the next lookup. If there is none, returns nil and stops counting the calling thread, which must exit.
-  private func next() -> Call? {
+  private func dequeueLookup() -> SystemLookup? {
     backlog.withLock { backlog in
       if let call = backlog.calls.popFirst() { return call }
-      backlog.threads -= 1
+      backlog.threadCount -= 1
       return nil
     }
   }
@@ -105,7 +105,7 @@ final class SystemResolver: Sendable {
 }
 
 /// One blocking lookup. Guarded by: the loop's thread, except for the atomic flag, which the pool's threads read.
-private final class Call: @unchecked Sendable {
+private final class SystemLookup: @unchecked Sendable {
   let host: String
   let loop: EventLoop
   let isFinished = Atomic<Bool>(false)

@@ -7,7 +7,7 @@ final class TCPQuery: TCPConnectionDelegate {
   private let id: UInt16
   /// The callback for the response or a failure; nil once the query is closed.
   private var report: ((ResolverInput) -> Void)?
-  private var dial: HappyEyeballsConnector?
+  private var connector: HappyEyeballsConnector?
   private var connection: TCPConnection?
   private var input: [UInt8] = []
 
@@ -16,7 +16,7 @@ final class TCPQuery: TCPConnectionDelegate {
   ) {
     self.id = id
     self.report = report
-    dial = HappyEyeballsConnector([SocketAddress(server)], on: loop, timeout: LoopLimits.resolverQueueTimeout) {
+    connector = HappyEyeballsConnector([SocketAddress(server)], on: loop, timeout: LoopLimits.resolverQueueTimeout) {
       [self] result in
       switch result {
       case .failure(let error): self.report?(.undeliverable(id: id, LookupFailure(transport: error)))
@@ -32,7 +32,7 @@ final class TCPQuery: TCPConnectionDelegate {
 
   func close() {
     report = nil
-    dial.take()?.cancel()
+    connector.take()?.cancel()
     connection.take()?.close()
   }
 

@@ -49,9 +49,9 @@ package final class PermitServer {
       }
       _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
     }
-    output = try PipeWriter(writing, on: loop, drained: {}, broken: { [weak self] in self?.end(nil) })
+    output = try PipeWriter(writing, on: loop, onDrained: {}, onBroken: { [weak self] in self?.end(nil) })
     input = try PipeReader(
-      reading, on: loop, received: { [weak self] in self?.take($0) }, ended: { [weak self] in self?.end(nil) })
+      reading, on: loop, onData: { [weak self] in self?.take($0) }, onEnd: { [weak self] in self?.end(nil) })
   }
 
   private func take(_ bytes: Span<UInt8>) {

@@ -69,7 +69,7 @@ final class AtomicOutput {
     try? Directory.removeFile(path)
     let sibling: OutputFile
     do { sibling = try OutputFile(path: path) } catch { throw .refusal("flag --output: \(error)") }
-    try? sibling.file.copyAccess(from: current.file.status())
+    try? sibling.file.copyOwnerAndPermissions(from: current.file.status())
     return sibling
   }
 

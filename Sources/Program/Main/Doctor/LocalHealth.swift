@@ -13,7 +13,7 @@ enum LocalHealth {
   static func diagnoses(data: String) -> [Diagnosis] {
     [
       openFiles(ProcessSetup.openFileLimit), memory(MachineMemory.bytes),
-      outgoing(File.text(at: "/proc/sys/net/ipv4/ip_local_port_range"), PortUsage.reserved),
+      outgoing(File.text(at: "/proc/sys/net/ipv4/ip_local_port_range"), PortUsage.reservedPorts),
       disk(data),
     ]
   }
