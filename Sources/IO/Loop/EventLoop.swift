@@ -80,7 +80,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   /// contents are valid until the read handler returns.
   private(set) lazy var plaintextBuffer: UnsafeMutableRawBufferPointer = {
     hasPlaintextBuffer = true
-    return .allocate(byteCount: LoopLimits.receiveBufferBytes + TLSStream.recordBytes, alignment: 16)
+    return .allocate(byteCount: LoopLimits.receiveBufferBytes + TLSStream.maxRecordBytes, alignment: 16)
   }()
   private var hasPlaintextBuffer = false
 

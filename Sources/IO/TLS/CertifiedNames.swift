@@ -7,7 +7,7 @@ import COpenSSL
 /// certificate without such a URI, as issued by other CAs, the DNS and IP SANs are used, or the subject's common name
 /// if there are none.
 package struct CertifiedNames: Sendable, Equatable {
-  static let scheme = "ignareo:member:"
+  static let uriPrefix = "ignareo:member:"
 
   /// The names from the certificate. One `*` in a name matches any sequence of characters.
   package let patterns: [String]
@@ -16,8 +16,8 @@ package struct CertifiedNames: Sendable, Equatable {
 
   init(of certificate: OpaquePointer?) {
     let names = TLSPeerName.alternativeNames(in: certificate)
-    let members = names.uris.filter { $0.hasPrefix(Self.scheme) }.map {
-      Self.percentDecoded($0.dropFirst(Self.scheme.count))
+    let members = names.uris.filter { $0.hasPrefix(Self.uriPrefix) }.map {
+      Self.percentDecoded($0.dropFirst(Self.uriPrefix.count))
     }
     if !members.isEmpty {
       patterns = members
@@ -51,7 +51,7 @@ package struct CertifiedNames: Sendable, Equatable {
   /// Returns the URI SAN for a name pattern. The pattern is percent-encoded, because a comma would start another SAN in
   /// OpenSSL's extension syntax.
   static func uri(of pattern: String) -> String {
-    scheme
+    uriPrefix
       + pattern.utf8.map { byte in
         isUnescaped(byte) ? String(UnicodeScalar(byte)) : "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16)
       }.joined()

@@ -85,14 +85,14 @@ package final class TLSContext: @unchecked Sendable {
     SSL_CTX_set_alpn_select_cb(context.pointer, alpnSelectCallback, Unmanaged.passUnretained(context).toOpaque())
     // OpenSSL requires a session ID context to resume sessions when client certificates are verified. Its value is
     // arbitrary.
-    var name = Array("ignareo".utf8)
-    SSL_CTX_set_session_id_context(context.pointer, &name, UInt32(name.count))
+    var sessionIDContext = Array("ignareo".utf8)
+    SSL_CTX_set_session_id_context(context.pointer, &sessionIDContext, UInt32(sessionIDContext.count))
     if let clientCAs {
       SSL_CTX_set1_cert_store(context.pointer, clientCAs.store)
       let requireFlag = requiresClientCertificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0
       SSL_CTX_set_verify(context.pointer, SSL_VERIFY_PEER | requireFlag, nil)
       // Advertise the acceptable CA names. Without them, a browser would offer all of the user's certificates.
-      for authority in clientCAs.certificates { SSL_CTX_add_client_CA(context.pointer, authority.pointer) }
+      for caCertificate in clientCAs.certificates { SSL_CTX_add_client_CA(context.pointer, caCertificate.pointer) }
     }
     return context
   }

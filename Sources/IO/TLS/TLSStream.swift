@@ -7,7 +7,7 @@ import COpenSSL
 package final class TLSStream {
   /// The number of bytes by which the plaintext buffer of `receive` must exceed the size of its input. The input may
   /// complete a record that was partially received earlier, so this is the maximum record size (16 KiB) plus a margin.
-  package static let recordBytes = 16_384 + 512
+  package static let maxRecordBytes = 16_384 + 512
   /// The maximum number of renegotiations. Some TLS 1.2 servers renegotiate to request a client certificate.
   private static let maxRenegotiations = 3
 

@@ -21,11 +21,11 @@ package final class TLSTrustStore: @unchecked Sendable {
     ERR_clear_error()
     guard X509_STORE_load_file(store, file) == 1 else {
       // The object is fully initialized, so `deinit` frees the store.
-      let cause = ERR_peek_error()
+      let errorCode = ERR_peek_error()
       ERR_clear_error()
       let reason =
-        ERR_GET_LIB(cause) == ERR_LIB_SYS
-        ? String(cString: strerror(ERR_GET_REASON(cause)))
+        ERR_GET_LIB(errorCode) == ERR_LIB_SYS
+        ? String(cString: strerror(ERR_GET_REASON(errorCode)))
         : "it is not a valid PEM bundle; convert a DER file with `openssl x509 -inform der -in FILE`"
       throw TLSFailure(.other, "the CA certificates in \(file) cannot be used: \(reason)")
     }

@@ -287,7 +287,7 @@ private struct Pair {
 
   @discardableResult
   func receive(_ bytes: [UInt8], _ stream: TLSStream) throws -> [UInt8] {
-    var clear = [UInt8](repeating: 0, count: bytes.count + TLSStream.recordBytes)
+    var clear = [UInt8](repeating: 0, count: bytes.count + TLSStream.maxRecordBytes)
     let count = try clear.withUnsafeMutableBytes { clear in
       try bytes.withUnsafeBytes { try stream.receive($0, into: clear) }
     }

@@ -3,10 +3,10 @@ import COpenSSL
 /// A cluster's private CA. It issues the members' certificates, and cross-signs its successor during a CA rotation.
 package struct CertificateAuthority: Sendable {
   /// The validity of a CA certificate, in days.
-  private static let days = 3650
+  private static let validityDays = 3650
   /// The validity of a cluster member's certificate, in days. Some TLS clients reject a server certificate that is
   /// valid for longer.
-  private static let memberDays = 825
+  private static let memberValidityDays = 825
 
   /// A certificate and its private key, in PEM format.
   package struct Issued: Sendable {
@@ -24,7 +24,7 @@ package struct CertificateAuthority: Sendable {
   /// Generates a new self-signed CA.
   package init(named name: String) throws(TLSFailure) {
     let key = PEMReader.Key(owning: shim_make_key())
-    let builder = CertificateBuilder(name, days: Self.days, key)
+    let builder = CertificateBuilder(name, validityDays: Self.validityDays, key)
     builder.add(NID_basic_constraints, "critical,CA:TRUE,pathlen:1")
     builder.add(NID_key_usage, "critical,keyCertSign,cRLSign")
     builder.add(NID_subject_key_identifier, "hash")
@@ -55,7 +55,7 @@ package struct CertificateAuthority: Sendable {
   ///   - hosts: the host names and IP addresses that clients connect to, which become SANs.
   package func issue(to member: String, hosts: [String]) throws(TLSFailure) -> Issued {
     let key = PEMReader.Key(owning: shim_make_key())
-    let builder = CertificateBuilder(member, days: Self.memberDays, key)
+    let builder = CertificateBuilder(member, validityDays: Self.memberValidityDays, key)
     builder.add(NID_basic_constraints, "critical,CA:FALSE")
     builder.add(NID_key_usage, "critical,digitalSignature")
     builder.add(NID_ext_key_usage, "serverAuth,clientAuth")
@@ -67,7 +67,7 @@ package struct CertificateAuthority: Sendable {
   /// Cross-signs the next CA and returns the certificate as PEM. Members with certificates from the next CA include it
   /// in their chain, so that peers that trust only this CA accept them.
   package func crossSign(for next: CertificateAuthority) throws(TLSFailure) -> String {
-    let builder = CertificateBuilder(copying: next.caCertificate, days: Self.days, next.caKey)
+    let builder = CertificateBuilder(copying: next.caCertificate, validityDays: Self.validityDays, next.caKey)
     builder.add(NID_basic_constraints, "critical,CA:TRUE,pathlen:0")
     builder.add(NID_key_usage, "critical,keyCertSign,cRLSign")
     builder.add(NID_subject_key_identifier, "hash")
@@ -84,19 +84,19 @@ private struct CertificateBuilder {
   /// The subject's key pair.
   private let key: PEMReader.Key
 
-  init(_ name: String, days: Int, _ key: PEMReader.Key) {
-    self.init(days: days, key)
+  init(_ name: String, validityDays: Int, _ key: PEMReader.Key) {
+    self.init(validityDays: validityDays, key)
     let subject = X509_get_subject_name(certificate.pointer)
     // The common name is limited to 64 characters (RFC 5280). A member's full name is in the SAN extension.
     X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, String(name.prefix(64)), -1, -1, 0)
   }
 
-  init(copying other: PEMReader.Certificate, days: Int, _ key: PEMReader.Key) {
-    self.init(days: days, key)
+  init(copying other: PEMReader.Certificate, validityDays: Int, _ key: PEMReader.Key) {
+    self.init(validityDays: validityDays, key)
     X509_set_subject_name(certificate.pointer, X509_get_subject_name(other.pointer))
   }
 
-  private init(days: Int, _ key: PEMReader.Key) {
+  private init(validityDays: Int, _ key: PEMReader.Key) {
     // `signed` reports any error in this thread's OpenSSL error queue, so clear stale errors first.
     ERR_clear_error()
     certificate = PEMReader.Certificate(owning: X509_new())
@@ -112,7 +112,7 @@ private struct CertificateBuilder {
     BN_to_ASN1_INTEGER(number, X509_get_serialNumber(pointer))
     BN_free(number)
     X509_gmtime_adj(X509_getm_notBefore(pointer), Self.notBeforeOffset)
-    X509_gmtime_adj(X509_getm_notAfter(pointer), days * 86_400)
+    X509_gmtime_adj(X509_getm_notAfter(pointer), validityDays * 86_400)
     X509_set_pubkey(pointer, key.pointer)
   }
 
