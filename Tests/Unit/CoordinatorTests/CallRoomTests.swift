@@ -12,7 +12,7 @@ import Testing
       #expect(!room.isFull)
       room.held += 1
       #expect(room.isFull)
-      #expect(HTTPServerLimits(memory: memory).bufferedBytes == most)
+      #expect(HTTPServerLimits(memory: memory).maxBufferedBytes == most)
     }
   }
 }

@@ -50,7 +50,9 @@ struct RequestArgumentTests {
     let bearer = try arguments(#"{"url":"http://h","auth":{"bearer":"t0k.en=="}}"#).request
     #expect(bearer.headers["Authorization"] == "Bearer t0k.en==")
     let digest = try arguments(#"{"url":"http://h","auth":{"digest":["ann","secret"]}}"#).request
-    #expect(digest.digest == HTTPClientRequest.Credentials(user: "ann", password: "secret") && digest.headers.isEmpty)
+    #expect(
+      digest.digestCredentials == HTTPClientRequest.Credentials(user: "ann", password: "secret")
+        && digest.headers.isEmpty)
   }
 
   @Test(

@@ -212,7 +212,7 @@ struct ShardTests {
       #expect(shard.isComplete)
       let escapedBytes = 6 * (100 << 10) + 2
       for index in 0..<6 { #expect(shard[index]?["value"]?["body"]?.bytes.count == escapedBytes) }
-      try await eventually(node.loop, "all is given back") { bodies.heldBytes == 0 }
+      try await eventually(node.loop, "all is given back") { bodies.reservedBytes == 0 }
     }
   }
 

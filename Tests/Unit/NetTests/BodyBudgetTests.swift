@@ -35,13 +35,13 @@ import Testing
         }
       }
       try await eventually(loop, "all are whole") {
-        peak = max(peak, bodies.heldBytes)
+        peak = max(peak, bodies.reservedBytes)
         while peak >= limit, let end = endings.popLast() { end() }
         return ended.whole == count
       }
       // Each transfer may have read one more chunk before it was paused, and the oldest one is never paused.
       #expect(peak >= limit && peak <= limit + size + count * (128 << 10), "\(peak)")
-      #expect(bodies.heldBytes == 0)
+      #expect(bodies.reservedBytes == 0)
     }
   }
 
@@ -59,18 +59,18 @@ import Testing
       var answers: [HTTPClientResponse] = []
       for _ in 0..<3 { answers.append(try await client.fetch(HTTPClientRequest(server.url("/")))) }
       // Up to 64 KiB of each body may be uncounted.
-      #expect(3 * (size - 64 << 10)...3 * size ~= bodies.heldBytes, "\(bodies.heldBytes)")
+      #expect(3 * (size - 64 << 10)...3 * size ~= bodies.reservedBytes, "\(bodies.reservedBytes)")
       let shares = answers.compactMap(\.reservation)
-      #expect(shares.count == 3 && shares[0].tryHold(2 * size))
+      #expect(shares.count == 3 && shares[0].tryResize(2 * size))
       // One reservation may exceed the limit; otherwise none might ever complete.
-      #expect(shares[1].tryHold(7 * size) && !shares[2].tryHold(7 * size))
+      #expect(shares[1].tryResize(7 * size) && !shares[2].tryResize(7 * size))
       // A replayed body reserves twice, and must not wait for its own excess.
-      #expect(shares[1].tryHold(8 * size))
-      shares[1].hold(0)
-      #expect(bodies.heldBytes <= 3 * size)
+      #expect(shares[1].tryResize(8 * size))
+      shares[1].resize(0)
+      #expect(bodies.reservedBytes <= 3 * size)
       answers = []
     }
-    #expect(bodies.heldBytes == 0)
+    #expect(bodies.reservedBytes == 0)
   }
 
   @Test("the time that a body is paused by the budget does not count toward the timeout", arguments: Engines.allCases)
@@ -84,7 +84,7 @@ import Testing
       }
       defer { server.close() }
       var hog: BodyReservation? = BodyReservation(of: bodies)
-      #expect(hog?.tryHold(1 << 20) == true)
+      #expect(hog?.tryResize(1 << 20) == true)
       loop.schedule(after: .milliseconds(1_500)) { hog = nil }
       var request = HTTPClientRequest(server.url())
       request.timeout = .seconds(1)
@@ -108,7 +108,7 @@ import Testing
       for _ in 0..<count { loop.spawn { _ = try? await client.fetch(HTTPClientRequest(server.url())) } }
       try await eventually(loop, "the overdraft is used up") { bodies.isOverdrawn }
       // Each transfer may have read one more chunk, and the last one exempted from the limit its whole body.
-      #expect(bodies.heldBytes <= total + 2 * size + count * (128 << 10))
+      #expect(bodies.reservedBytes <= total + 2 * size + count * (128 << 10))
     }
   }
 

@@ -20,7 +20,7 @@ struct ClientDigestTests {
       for method in ["POST", "GET"] {
         var request = HTTPClientRequest(server.url("/order"), method: method)
         if method == "POST" { request.body = .bytes(Array("one coffee".utf8)) }
-        request.digest = HTTPClientRequest.Credentials(user: "me", password: "secret")
+        request.digestCredentials = HTTPClientRequest.Credentials(user: "me", password: "secret")
         var heads: [Int] = []
         var result: Result<HTTPClientTiming, HTTPClientError>?
         client.start(request, onHead: { heads.append($0.status) }, onBody: { _ in }, onEnd: { result = $0 })
@@ -45,7 +45,7 @@ struct ClientDigestTests {
       }
       defer { server.close() }
       var request = HTTPClientRequest(server.url("/order"), method: "POST", body: .bytes([1, 2, 3]))
-      request.digest = HTTPClientRequest.Credentials(user: "me", password: "secret")
+      request.digestCredentials = HTTPClientRequest.Credentials(user: "me", password: "secret")
       #expect(try await client.fetch(request).body == Array("thanks".utf8))
       #expect(server.requests.map(\.body) == [[1, 2, 3], []])
     }
@@ -63,7 +63,7 @@ struct ClientDigestTests {
         var request = HTTPClientRequest(
           throughProxy ? "http://shop.example/order" : server.url("/order"), method: "POST", body: .bytes([1, 2]))
         if throughProxy { request.proxy = "127.0.0.1:\(server.port)" }
-        if place < 8 { request.digest = HTTPClientRequest.Credentials(user: "me", password: "secret") }
+        if place < 8 { request.digestCredentials = HTTPClientRequest.Credentials(user: "me", password: "secret") }
         client.start(request, onBody: { _ in }, onEnd: { _ in ended += 1 })
         if place == 7 { try await eventually(loop, "the first have ended") { ended == 8 } }
       }
@@ -84,7 +84,7 @@ struct ClientDigestTests {
       }
       defer { server.close() }
       var request = HTTPClientRequest(server.url("/a?b=c#d"))
-      request.digest = HTTPClientRequest.Credentials(user: "me", password: "secret")
+      request.digestCredentials = HTTPClientRequest.Credentials(user: "me", password: "secret")
       #expect(try await client.fetch(request).status == 200)
       let told = server.requests.map { $0.header("Authorization") ?? "" }
       #expect(told[0].isEmpty && told[1].contains("\"n1\"") && told[2].contains("\"n2\""))
@@ -106,7 +106,7 @@ struct ClientDigestTests {
       upload.write([1, 2, 3])
       upload.finish()
       var request = HTTPClientRequest(server.url("/order"), method: "POST", body: .upload(upload))
-      request.digest = HTTPClientRequest.Credentials(user: "me", password: "secret")
+      request.digestCredentials = HTTPClientRequest.Credentials(user: "me", password: "secret")
       let error = try await failure(of: request, on: client)
       #expect(error.message.contains("requires authentication"))
     }
@@ -119,7 +119,7 @@ struct ClientDigestTests {
       defer { server.close() }
       for method in ["GET", "POST"] {
         var request = HTTPClientRequest(server.url("/order"), method: method, body: .none)
-        request.digest = HTTPClientRequest.Credentials(user: "me", password: "wrong")
+        request.digestCredentials = HTTPClientRequest.Credentials(user: "me", password: "wrong")
         let response = try await client.fetch(request)
         #expect(response.status == 401 && response.body == Array("who?".utf8))
       }
@@ -135,7 +135,7 @@ struct ClientDigestTests {
       }
       defer { server.close() }
       var request = HTTPClientRequest(server.url())
-      request.digest = HTTPClientRequest.Credentials(user: "me", password: "secret")
+      request.digestCredentials = HTTPClientRequest.Credentials(user: "me", password: "secret")
       #expect(try await client.fetch(request).status == 401)
       #expect(server.requests.count == 1 && server.requests[0].header("Authorization") == nil)
     }

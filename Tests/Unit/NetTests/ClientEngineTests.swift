@@ -233,7 +233,7 @@ struct ClientEngineTests {
         let expected: [String: HTTPClientError.Code] = [
           "/broken": .closed, "/stuck": .timeout, "/cancelled": .cancelled,
         ]
-        #expect(error.code == expected[path] && !error.surelyNoEffect, "\(error)")
+        #expect(error.code == expected[path] && !error.isKnownUnprocessed, "\(error)")
         try await eventually(loop, "nothing stays open") { client.connectionCounts.open == 0 }
         #expect(client.own.opened == 1)
       }
@@ -253,7 +253,7 @@ struct ClientEngineTests {
       let request = HTTPClientRequest(server.url("/order"), method: "POST")
       // One file descriptor is left: the relay can listen, but libcurl cannot connect to it.
       let error = try await Descriptors.withRoom(for: 1) { try await failure(of: request, on: client) }
-      #expect(error.code == .closed && !error.surelyNoEffect, "\(error)")
+      #expect(error.code == .closed && !error.isKnownUnprocessed, "\(error)")
       #expect(error.message.contains("too many open files"))
     }
   }

@@ -17,7 +17,7 @@ struct ClientFailureTests {
       #expect(error.code == .connect)
       #expect(error.host == "127.0.0.1:\(port)")
       #expect(error.message == "127.0.0.1:\(port): connect: connection refused")
-      #expect(error.surelyNoEffect)
+      #expect(error.isKnownUnprocessed)
     }
   }
 
@@ -27,7 +27,7 @@ struct ClientFailureTests {
       let error = try await failure(of: HTTPClientRequest("http://nosuchhost.invalid/"), on: client)
       #expect(error.code == .dns)
       #expect(error.message.hasPrefix("nosuchhost.invalid:80: resolve nosuchhost.invalid: "))
-      #expect(error.surelyNoEffect)
+      #expect(error.isKnownUnprocessed)
     }
   }
 
@@ -41,7 +41,7 @@ struct ClientFailureTests {
     try await withClient { _, client in
       let error = try await failure(of: HTTPClientRequest(url), on: client)
       #expect(error.code == .badURL, "\(error)")
-      #expect(error.surelyNoEffect)
+      #expect(error.isKnownUnprocessed)
     }
   }
 
@@ -81,7 +81,7 @@ struct ClientFailureTests {
       defer { server.close() }
       let error = try await failure(of: HTTPClientRequest(server.url()), on: client)
       #expect(error.code == .closed, "\(error)")
-      #expect(!error.surelyNoEffect)
+      #expect(!error.isKnownUnprocessed)
       #expect(error.message.hasPrefix("127.0.0.1:\(server.port): "))
     }
   }
@@ -168,7 +168,7 @@ struct ClientFailureTests {
       let error = try await failure(of: HTTPClientRequest(server.url("/order"), method: "POST"), on: client)
       #expect(error.code == .closed)
       #expect(error.message.contains("POST is not sent twice"))
-      #expect(!error.surelyNoEffect)
+      #expect(!error.isKnownUnprocessed)
       #expect(server.requests.count { $0.target == "/order" } == 1)
       _ = try await client.fetch(HTTPClientRequest(server.url()))
       #expect(try await client.fetch(HTTPClientRequest(server.url("/safe"))).status == 200)
@@ -190,11 +190,11 @@ struct ClientFailureTests {
       _ = try await client.fetch(HTTPClientRequest(url))
       client.trustConnections(to: url)
       let error = try await failure(of: HTTPClientRequest(url, method: method), on: client)
-      #expect(!error.surelyNoEffect && error.code == (method == "POST" ? .closed : .connect), "\(error)")
+      #expect(!error.isKnownUnprocessed && error.code == (method == "POST" ? .closed : .connect), "\(error)")
       #expect(server?.requests.count == 2)
       // The server is gone, so this request cannot have been sent.
       let refused = try await failure(of: HTTPClientRequest(url, method: method), on: client)
-      #expect(refused.code == .connect && refused.surelyNoEffect)
+      #expect(refused.code == .connect && refused.isKnownUnprocessed)
     }
   }
 

@@ -74,7 +74,7 @@ struct ClientFramingTests {
         }
         defer { server.close() }
         let error = try await failure(of: HTTPClientRequest(server.url()), on: client)
-        #expect(error.code == .protocolError && !error.surelyNoEffect, "\(error)")
+        #expect(error.code == .protocolError && !error.isKnownUnprocessed, "\(error)")
         #expect(!error.message.contains("0.9"))
         try await eventually(loop, "its connection is closed") { client.connectionCounts.open == 0 }
       }
@@ -250,9 +250,9 @@ struct ClientFramingTests {
       let upload = HTTPUpload(byteCount: 100)
       upload.write([1])
       var request = HTTPClientRequest(server.url, method: "POST", body: .upload(upload))
-      (request.bodyUse, request.requiresWholeBody) = (.dropped, true)
+      (request.bodyUse, request.requiresCompleteUpload) = (.dropped, true)
       let error = try await failure(of: request, on: client)
-      #expect(error.message.contains("whole request body") && !error.surelyNoEffect, "\(error)")
+      #expect(error.message.contains("whole request body") && !error.isKnownUnprocessed, "\(error)")
     }
   }
 

@@ -41,7 +41,7 @@ struct ClientHandshakeTests {
       request.verifiesTLS = true
       request.caBundle = other.certificate
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .tls && error.surelyNoEffect, "\(error)")
+      #expect(error.code == .tls && error.isKnownUnprocessed, "\(error)")
       request.caBundle = authority.certificate
       request.clientCertificate = other.issue(subject: "me").text
       #expect(try await client.fetch(request).status == 200)
@@ -86,12 +86,12 @@ struct ClientHandshakeTests {
       request.connectTimeout = .milliseconds(50)
       let error = try await failure(of: request, on: client)
       #expect(
-        error.code == .connect && error.surelyNoEffect && error.message.contains("TLS handshake did not finish"),
+        error.code == .connect && error.isKnownUnprocessed && error.message.contains("TLS handshake did not finish"),
         "\(error)")
       let closing = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { $0.close() }
       defer { closing.close() }
       let cut = try await failure(of: HTTPClientRequest("https://127.0.0.1:\(closing.localAddress.port)/"), on: client)
-      #expect(cut.code == .tls && cut.surelyNoEffect && cut.message.contains("during the TLS handshake"), "\(cut)")
+      #expect(cut.code == .tls && cut.isKnownUnprocessed && cut.message.contains("during the TLS handshake"), "\(cut)")
     }
   }
 
@@ -105,7 +105,7 @@ struct ClientHandshakeTests {
       var request = HTTPClientRequest(server.url())
       for _ in 0..<5 {
         let error = try await failure(of: request, on: client)
-        #expect(error.code == .tls && error.surelyNoEffect && error.message.contains("SSL_CERT_FILE"), "\(error)")
+        #expect(error.code == .tls && error.isKnownUnprocessed && error.message.contains("SSL_CERT_FILE"), "\(error)")
       }
       request.verifiesTLS = false
       #expect(try await client.fetch(request).status == 200)
@@ -123,7 +123,7 @@ struct ClientHandshakeTests {
       var request = HTTPClientRequest(server.url(), method: "POST", body: .bytes([1]))
       request.caBundle = authority.certificate
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .tls && error.surelyNoEffect && error.certificate == .client, "\(error)")
+      #expect(error.code == .tls && error.isKnownUnprocessed && error.certificate == .client, "\(error)")
       #expect(error.message.contains("client certificate"), "\(error)")
     }
   }

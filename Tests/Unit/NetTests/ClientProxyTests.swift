@@ -74,7 +74,7 @@ struct ClientProxyTests {
       var request = HTTPClientRequest("https://a.invalid/")
       (request.proxy, request.caBundle) = (proxy.url(), authority.certificate)
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .tls && error.certificate == .server && error.surelyNoEffect)
+      #expect(error.code == .tls && error.certificate == .server && error.isKnownUnprocessed)
     }
   }
 

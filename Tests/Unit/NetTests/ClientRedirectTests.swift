@@ -117,7 +117,7 @@ struct ClientRedirectTests {
       _ = try await client.fetch(HTTPClientRequest(server.url("/same"), headers: headers))
       #expect(server.requests.last?.header("authorization") == "Bearer secret")
       let error = try await failure(of: HTTPClientRequest(server.url("/file")), on: client)
-      #expect(error.code == .badURL && !error.surelyNoEffect)
+      #expect(error.code == .badURL && !error.isKnownUnprocessed)
       #expect(error.message.contains("the server redirects to \"file:///etc/passwd\", which is not a valid URL"))
     }
   }

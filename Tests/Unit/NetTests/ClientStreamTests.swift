@@ -98,7 +98,7 @@ struct ClientStreamTests {
       transfer.cancel()
       #expect(results.count == 1)
       guard case .failure(let error) = results[0] else { return #expect(Bool(false), "it must fail") }
-      #expect(error.code == .cancelled && !error.surelyNoEffect)
+      #expect(error.code == .cancelled && !error.isKnownUnprocessed)
       try await eventually(loop, "the server sees the close") { server.connections[0].peerHasClosed }
       #expect(client.transferCount == 0)
     }

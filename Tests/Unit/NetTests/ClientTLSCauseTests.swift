@@ -48,7 +48,7 @@ struct ClientTLSCauseTests {
       var request = HTTPClientRequest(server.url, method: "POST")
       request.caBundle = Self.root.certificate
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .tls && error.surelyNoEffect)
+      #expect(error.code == .tls && error.isKnownUnprocessed)
       #expect(error.message.contains(": \(flaw.words)"), "\(error)")
     }
   }
@@ -91,7 +91,7 @@ struct ClientTLSCauseTests {
       }
       defer { plain.close() }
       let error = try await failure(of: HTTPClientRequest("https://127.0.0.1:\(plain.localAddress.port)/"), on: client)
-      #expect(error.message.contains("not TLS") && error.surelyNoEffect, "\(error)")
+      #expect(error.message.contains("not TLS") && error.isKnownUnprocessed, "\(error)")
     }
   }
 }

@@ -14,7 +14,7 @@ struct ClientTLSTests {
     try await withClient { _, client in
       var request = HTTPClientRequest("https://127.0.0.1:\(server.port)/", method: "POST")
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .tls && error.surelyNoEffect)
+      #expect(error.code == .tls && error.isKnownUnprocessed)
       #expect(error.message.hasPrefix("127.0.0.1:\(server.port): "))
       request.method = "GET"
       request.verifiesTLS = false
@@ -45,7 +45,7 @@ struct ClientTLSTests {
       }
       defer { plain.close() }
       let error = try await failure(of: HTTPClientRequest("https://127.0.0.1:\(plain.localAddress.port)/"), on: client)
-      #expect(error.code == .tls && error.surelyNoEffect)
+      #expect(error.code == .tls && error.isKnownUnprocessed)
     }
   }
 }

@@ -279,7 +279,7 @@ struct ClientTests {
         var request = HTTPClientRequest("https://shop.invalid/orders", method: "POST", body: .bytes([1]))
         request.proxy = "http://127.0.0.1:\(server.port)"
         let error = try await failure(of: request, on: client)
-        #expect(error.code == .connect && error.surelyNoEffect, "\(error)")
+        #expect(error.code == .connect && error.isKnownUnprocessed, "\(error)")
         #expect(error.host == "shop.invalid:443 through the proxy 127.0.0.1:\(server.port)")
         #expect(answer.isEmpty || error.message.contains("403"), "\(error)")
         #expect(!error.message.contains("refused"))

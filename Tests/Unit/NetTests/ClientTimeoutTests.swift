@@ -19,7 +19,7 @@ struct ClientTimeoutTests {
       request.timeout = .milliseconds(60)
       let start = MonotonicClock.now
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .timeout && !error.surelyNoEffect)
+      #expect(error.code == .timeout && !error.isKnownUnprocessed)
       #expect(
         error.message
           == "127.0.0.1:\(server.port): not completed within 0.06 s: the request was sent, but no response arrived")
@@ -102,11 +102,11 @@ struct ClientTimeoutTests {
       var request = HTTPClientRequest("http://127.0.0.1:\(full.port)/", method: "POST")
       request.connectTimeout = .milliseconds(80)
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .connect && error.surelyNoEffect)
+      #expect(error.code == .connect && error.isKnownUnprocessed)
       #expect(error.message == "127.0.0.1:\(full.port): not connected within 0.08 s")
       request.timeout = .milliseconds(40)
       let early = try await failure(of: request, on: client)
-      #expect(early.code == .timeout && early.surelyNoEffect)
+      #expect(early.code == .timeout && early.isKnownUnprocessed)
       #expect(early.message.hasSuffix("the connection is not established"))
       #expect(client.connectionCounts.open == 0)
     }
@@ -123,7 +123,7 @@ struct ClientTimeoutTests {
       var request = HTTPClientRequest(server.url())
       request.timeout = .milliseconds(30)
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .timeout && error.surelyNoEffect)
+      #expect(error.code == .timeout && error.isKnownUnprocessed)
       #expect(error.message.hasSuffix("all connections are in use"))
       #expect(server.connections.count == 1)
     }

@@ -105,7 +105,7 @@ struct ConnectionPoolTests {
         return (0..<3).map { _ in client.start(request, onBody: { _ in }, onEnd: { _ in }) }
       }
       // Four hosts with two handshakes each make the client busy.
-      let dials = transfers.count { if case .dial = $0.hop?.holder { true } else { false } }
+      let dials = transfers.count { if case .dial = $0.hop?.stage { true } else { false } }
       #expect(dials == (hasStartTime ? 10 * 2 : 4 * 2 + 6))
       for transfer in transfers { transfer.cancel() }
       try await eventually(loop, "the bound is lifted") { !client.http1.handshakes.isBusy }

@@ -47,7 +47,7 @@ struct HTTP2ResendTests {
           switch outcome {
           case .success: #expect(method == "GET")
           case .failure(let error):
-            #expect(method == "POST" && !error.surelyNoEffect && error.code == .closed, "\(error)")
+            #expect(method == "POST" && !error.isKnownUnprocessed && error.code == .closed, "\(error)")
           }
         }
       }
@@ -63,7 +63,7 @@ struct HTTP2ResendTests {
       }
       for outcome in outcomes {
         let error = #expect(throws: HTTPClientError.self) { try outcome.get() }
-        #expect(error?.surelyNoEffect == false, "\(outcome)")
+        #expect(error?.isKnownUnprocessed == false, "\(outcome)")
       }
     }
   }
@@ -77,7 +77,7 @@ struct HTTP2ResendTests {
         let client = HTTPClient(loop: server.loop)
         defer { client.close() }
         let error = try await failure(of: server.request("POST"), on: client)
-        #expect(error.surelyNoEffect && error.code == .closed, "\(error)")
+        #expect(error.isKnownUnprocessed && error.code == .closed, "\(error)")
         #expect(server.requests - before > 1 && server.requests - before < 50)
       }
     }
@@ -109,9 +109,9 @@ struct HTTP2ResendTests {
       let client = HTTPClient(loop: server.loop)
       defer { client.close() }
       var request = server.request("POST")
-      (request.body, request.requiresWholeBody) = (.bytes([UInt8](repeating: 7, count: 1 << 20)), true)
+      (request.body, request.requiresCompleteUpload) = (.bytes([UInt8](repeating: 7, count: 1 << 20)), true)
       let error = try await failure(of: request, on: client)
-      #expect(error.code != .timeout && !error.surelyNoEffect, "\(error)")
+      #expect(error.code != .timeout && !error.isKnownUnprocessed, "\(error)")
     }
   }
 

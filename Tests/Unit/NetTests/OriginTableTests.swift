@@ -25,7 +25,7 @@ struct OriginTableTests {
     for number in 0..<10_000 { #expect(try origin(number, in: table) === busy[number]) }
     for origin in busy { origin.release() }
     for number in 10_000..<20_000 { _ = try origin(number, in: table) }
-    #expect(table.count <= ClientLimits.origins)
+    #expect(table.count <= ClientLimits.maxCachedOrigins)
   }
 
   @Test("only the evicted origins that are in libcurl's DNS cache are removed from it")

@@ -13,7 +13,7 @@ struct TransferStateMachineTests {
 
     init(excludesWaits: Bool = true, idleTimeout: Duration? = nil) {
       machine = TransferStateMachine(clock: TransferClock(timeout: .seconds(10), idleTimeout: idleTimeout, at: .zero))
-      if excludesWaits { machine.excludeWaits() }
+      if excludesWaits { machine.excludeQueueTimeFromTimeouts() }
     }
 
     @discardableResult
@@ -24,14 +24,16 @@ struct TransferStateMachineTests {
     var hasExpired: Bool { machine.clock.expiry(at: now) != nil }
   }
 
-  private static let path: [Input] = [.start, .resolved, .admitted, .slotGranted, .connectionAssigned, .startGranted]
+  private static let path: [Input] = [.start, .resolved, .admitted, .slotGranted, .connectionAssigned, .sendPermitted]
 
   @Test("a hop is sent only after DNS, the gate, a slot, a connection and the gate again")
   func order() {
     var run = Run()
     #expect(
-      run.send(Self.path) == [.resolve, .requestAdmission, .requestSlot, .requestConnection, .requestStart, .send])
-    #expect(run.send([.nextHop(mayHaveActed: true)] + Self.path.dropFirst()).contains(.requestStart))
+      run.send(Self.path) == [
+        .resolve, .requestAdmission, .requestSlot, .requestConnection, .requestPermissionToSend, .send,
+      ])
+    #expect(run.send([.nextHop(mayHaveBeenProcessed: true)] + Self.path.dropFirst()).contains(.requestPermissionToSend))
   }
 
   @Test("an hour in any queue does not count toward the timeout", arguments: 1...5)
@@ -75,12 +77,12 @@ struct TransferStateMachineTests {
     var run = Run()
     run.send(Self.path)
     let actions = run.send([.connectionLost(wasReused: true, wasSent: wasSent, isIdempotent: isIdempotent)])
-    #expect(run.machine.mayHaveActed == wasSent)
+    #expect(run.machine.mayHaveBeenProcessed == wasSent)
     guard isIdempotent || !wasSent else { return #expect(actions == [.fail(.notIdempotent)]) }
     #expect(actions == [.requestConnection] && run.machine.needsNewConnection)
     // The server may have counted the first transmission, so the second one passes the gate too.
-    #expect(run.send([.dialStarted, .connectionAssigned]) == [.none, wasSent ? .requestStart : .send])
-    if wasSent { run.send([.startGranted]) }
+    #expect(run.send([.dialStarted, .connectionAssigned]) == [.none, wasSent ? .requestPermissionToSend : .send])
+    if wasSent { run.send([.sendPermitted]) }
     let loss = Input.connectionLost(wasReused: false, wasSent: true, isIdempotent: true)
     #expect(run.send([loss]) == [.fail(.newConnectionClosed)])
   }
@@ -90,8 +92,8 @@ struct TransferStateMachineTests {
     var run = Run()
     run.send(Self.path.prefix(5) + [.blocked])
     #expect(run.send([.connectionLost(wasReused: false, wasSent: false, isIdempotent: false)]) == [.none])
-    #expect(run.machine.wait == .gate && !run.machine.mayHaveActed)
-    #expect(run.send([.startGranted, .dialStarted, .connectionAssigned]) == [.requestConnection, .none, .send])
+    #expect(run.machine.wait == .gate && !run.machine.mayHaveBeenProcessed)
+    #expect(run.send([.sendPermitted, .dialStarted, .connectionAssigned]) == [.requestConnection, .none, .send])
   }
 
   @Test("after an abort, no input causes an action and no wait remains", arguments: 0...5)

@@ -7,7 +7,7 @@ package enum LoginPage {
   package static let path = "/login"
   package static let cookie = "ignareo"
   private static let maxBodyBytes = 4_096
-  private static let cookieSeconds = 30 * 86_400
+  private static let cookieMaxAgeSeconds = 30 * 86_400
 
   /// Handles a request for the login page on a server that does not require authentication.
   package static func handle(_ exchange: HTTPExchange) { handle(exchange, nil) }
@@ -35,7 +35,7 @@ package enum LoginPage {
     guard authenticator.caller(with: token) != nil else {
       return authenticator.throttle(exchange) { reject(exchange, isTokenInvalid: true) }
     }
-    let cookie = setCookieValue(token.text, maxAge: cookieSeconds, exchange)
+    let cookie = setCookieValue(token.text, maxAge: cookieMaxAgeSeconds, exchange)
     exchange.respond(status: 303, headers: ["Location": next, "Set-Cookie": cookie, "Cache-Control": "no-store"])
   }
 

@@ -78,10 +78,11 @@ package final class RequestAuthenticator: @unchecked Sendable {
   }
 
   private static func respondUnauthorized(_ exchange: HTTPExchange, isTokenInvalid: Bool) {
-    let isPage = exchange.request.methodIs("GET") && exchange.request.headers.accept.best(of: [.json, .html]) == .html
-    guard !isPage else { return LoginPage.reject(exchange, isTokenInvalid: isTokenInvalid) }
+    let wantsHTML =
+      exchange.request.methodIs("GET") && exchange.request.headers.accept.best(of: [.json, .html]) == .html
+    guard !wantsHTML else { return LoginPage.reject(exchange, isTokenInvalid: isTokenInvalid) }
     let isProxied = hasProxyCredentials(exchange.request.headers)
-    var problem: Problem = isTokenInvalid ? .invalidToken : isProxied ? .noCookie : .noToken
+    var problem: Problem = isTokenInvalid ? .invalidToken : isProxied ? .noTokenBehindProxy : .noToken
     // A 401 would make a browser discard the reverse proxy's basic auth password and prompt for it again, so browsers
     // get 403 instead. They are recognized by their `Sec-Fetch-Site` header.
     if isProxied, exchange.request.headers["Sec-Fetch-Site"] != nil { problem.status = 403 }
@@ -119,7 +120,7 @@ extension Problem {
     "This member requires a token: send 'Authorization: Bearer TOKEN'. Commands read it from IGNAREO_TOKEN or "
       + "from the --secure directory; create one with `ignareo token new`.", "Bearer realm=\"ignareo\"")
 
-  fileprivate static let noCookie = unauthorized(
+  fileprivate static let noTokenBehindProxy = unauthorized(
     "This member requires a token, and Authorization has no Bearer token. If a proxy needs that header, send "
       + "'Cookie: \(LoginPage.cookie)=TOKEN'. Commands read the token from IGNAREO_TOKEN.", "Bearer realm=\"ignareo\"")
 

@@ -5,12 +5,12 @@ package enum ClientLimits {
   // MARK: Messages
 
   /// The maximum size of a response's status line and headers, interim (1xx) responses included.
-  static let headBytes = 256 << 10
+  static let maxHeadBytes = 256 << 10
   /// The parser limits of the built-in HTTP/1.1 engine. A response head that exceeds them is handed over to libcurl's
   /// parser.
-  static let message: HTTPLimits = {
+  static let parserLimits: HTTPLimits = {
     var limits = HTTPLimits()
-    limits.headerBlockBytes = headBytes
+    limits.headerBlockBytes = maxHeadBytes
     limits.headerFields = 1024
     return limits
   }()
@@ -23,49 +23,49 @@ package enum ClientLimits {
   // MARK: Response bodies
 
   /// The maximum size of a body that `HTTPClient.fetch` collects in memory if its request sets no limit.
-  package static let collectedBytes = 64 << 20
+  package static let defaultMaxBodyBytes = 64 << 20
   /// The maximum buffer capacity that is allocated for a body before it arrives.
-  static let reservedBytes = 256 << 10
+  static let maxPreallocatedBytes = 256 << 10
   /// The typical compression ratio of a web page, used to estimate the decompressed size of a body.
   static let compressionRatio = 6
   /// The maximum number of bytes of an unwanted body that are read and discarded to keep the connection reusable.
-  static let drainedBytes = 64 << 10
+  static let maxDrainedBytes = 64 << 10
   /// The step size in which a growing body is counted against the memory budget (`BodyBudget`).
-  package static let chargedBytes = 64 << 10
+  package static let budgetStepBytes = 64 << 10
   /// The interval at which a full memory budget is checked again while downloads are paused.
-  static let budgetPoll: Duration = .milliseconds(20)
+  static let budgetPollInterval: Duration = .milliseconds(20)
   /// The maximum number of paused downloads that are resumed in one iteration of the event loop.
   static let maxResumesPerIteration = 32
   /// While the memory budget is full, `BodyThrottle` pauses all downloads but one. If that one has not grown by
-  /// `chargedBytes` for this long, it counts as stalled, and another download is resumed.
-  static let bodyStall: Duration = .milliseconds(100)
+  /// `budgetStepBytes` for this long, it counts as stalled, and another download is resumed.
+  static let bodyStallTimeout: Duration = .milliseconds(100)
 
   // MARK: Request bodies
 
   /// The largest body that is copied into libcurl and sent with the head. libcurl reads larger bodies in chunks.
-  static let copiedBodyBytes = 64 << 10
+  static let maxCopiedBodyBytes = 64 << 10
   /// The high watermark of an upload's queue, above which the writer should wait.
-  static let uploadCongestedBytes = 256 << 10
+  static let uploadHighWatermark = 256 << 10
   /// The low watermark of an upload's queue, at which a waiting writer is notified.
-  static let uploadDrainedBytes = 64 << 10
+  static let uploadLowWatermark = 64 << 10
   static let uploadChunkBytes = 64 << 10
   /// The size of TCP's initial congestion window (RFC 6928). A request up to this size is transmitted without waiting
   /// for an acknowledgment, so it counts as delivered as soon as it is written.
   static let initialWindowBytes = 14_600
   /// The range of intervals for polling whether the peer has acknowledged a request body. The kernel has no event for
   /// TCP acknowledgments, so they are polled with backoff.
-  static let deliveryPolls = Duration.milliseconds(1)...Duration.milliseconds(50)
+  static let deliveryPollIntervals = Duration.milliseconds(1)...Duration.milliseconds(50)
 
   // MARK: Hosts
 
   /// The number of cached origins beyond which unused ones are evicted.
-  static let origins = 4096
+  static let maxCachedOrigins = 4096
   /// The maximum number of cached origins that are examined in each eviction pass.
-  static let originsSwept = 6
+  static let maxOriginsPerSweep = 6
   /// How long addresses stay in use after their TTL while they cannot be refreshed (RFC 8767).
   static let staleAddressLifetime: Duration = .seconds(600)
   /// The delay before retrying a failed DNS refresh.
-  static let refreshRetry: Duration = .seconds(2)
+  static let refreshRetryDelay: Duration = .seconds(2)
   /// How long a DNS lookup waits for a free file descriptor.
   static let lookupDescriptorWait: Duration = .seconds(60)
 
@@ -75,10 +75,10 @@ package enum ClientLimits {
   /// dial that completes raises the limit by one.
   static let initialDials = (plain: 8, tls: 2)
   /// The maximum number of concurrent TLS handshakes.
-  static let handshakes = 256
+  static let maxConcurrentHandshakes = 256
   /// The number of concurrent TLS handshakes at which the CPU is presumed saturated. Measured latencies then reflect
   /// the local load rather than the speed of the hosts.
-  static let busyHandshakes = 8
+  static let busyHandshakeThreshold = 8
   /// The factor that sets how long a request may wait for a busy connection instead of dialing a new one. It is
   /// multiplied by the event loop's peak number of concurrent requests.
   static let reuseWaitPerRequest = (plain: Duration.microseconds(300), tls: Duration.milliseconds(3))
@@ -89,41 +89,41 @@ package enum ClientLimits {
   static let responsesPerDial = (plain: 16, tls: 64)
   /// A dial that takes longer than this stops counting toward the limits on concurrent dials and handshakes, so that
   /// dead hosts do not block others.
-  static let slowDial: Duration = .milliseconds(500)
+  static let slowDialThreshold: Duration = .milliseconds(500)
   /// The delay before retrying a dial when the process is out of file descriptors or local ports.
-  static let socketRetry: Duration = .milliseconds(50)
+  static let socketRetryDelay: Duration = .milliseconds(50)
   /// How long an idle keep-alive connection stays open.
   static let idleTimeout: Duration = .seconds(90)
   /// The maximum number of idle connections closed in one iteration of the event loop, because each sends a TLS alert.
   static let maxClosesPerIteration = 256
   /// A connection younger than this is reused even if DNS no longer lists its address, because many hosts rotate their
   /// records.
-  static let addressGrace: Duration = .seconds(5)
+  static let addressGracePeriod: Duration = .seconds(5)
   /// The interval at which `HTTPClientConfiguration.isCongested` is polled while requests are held back because the
   /// consumer of the responses has fallen behind.
-  static let congestionPoll: Duration = .milliseconds(5)
+  static let congestionPollInterval: Duration = .milliseconds(5)
   /// How long connection pools grow cautiously after the consumer was congested, because congestion tends to recur.
   static let congestionCooldown: Duration = .seconds(1)
-  /// The maximum number of held-back requests that start per `congestionPoll`. Once congestion ends, each poll starts
-  /// one more than the previous poll, up to this number. If all started at once, their responses would arrive at once
-  /// too.
-  static let startsPerPoll = 256
+  /// The maximum number of held-back requests that start per `congestionPollInterval`. Once congestion ends, each poll
+  /// starts one more than the previous poll, up to this number. If all started at once, their responses would arrive at
+  /// once too.
+  static let maxStartsPerPoll = 256
 
   // MARK: TLS and libcurl
 
   /// How long a CA file is assumed to be unchanged.
   static let caFileTTL: Duration = .seconds(60)
   /// The maximum number of cached TLS contexts. Each combination of CAs and client certificate needs its own.
-  static let tlsContexts = 64
+  static let maxTLSContexts = 64
   /// The maximum number of TLS session tickets kept per pool.
-  static let tickets = 16
+  static let maxSessionTickets = 16
   /// The maximum number of libcurl easy handles pooled for later requests. Each holds a few kilobytes.
-  static let pooledHandles = 1024
+  static let maxPooledHandles = 1024
   /// libcurl's idle connections are limited to `maxConnections` divided by this number, because libcurl has no call to
   /// close an idle connection on demand.
   static let curlIdleDivisor = 8
   /// The age beyond which libcurl does not reuse a connection, so that it picks up a changed DNS record.
-  static let curlConnectionSeconds = 120
+  static let curlMaxConnectionAgeSeconds = 120
   /// The number of leading bytes kept from the body of an error response.
-  package static let sampledBytes = 4 << 10
+  package static let bodyPrefixBytes = 4 << 10
 }

@@ -26,7 +26,7 @@ package final class HTTPClient: @unchecked Sendable {
   @exclusivity(unchecked) private var transfers: [HTTPTransfer] = []
   private var isClosed = false
   private var startedCount = 0
-  private var errors: [HTTPClientError.Code: Int] = [:]
+  private var errorCounts: [HTTPClientError.Code: Int] = [:]
 
   /// Creates a client. Call this on the event loop's thread, and call `close()` before releasing the client.
   package init(loop: EventLoop, configuration: HTTPClientConfiguration = HTTPClientConfiguration()) {
@@ -37,8 +37,8 @@ package final class HTTPClient: @unchecked Sendable {
     slots = ConnectionSlots(configuration, on: loop)
     throttle = configuration.bodyBudget.map { BodyThrottle($0, on: loop) }
     http1 = HTTP1Engine(configuration, slots: slots, on: loop)
-    curl = CurlEngine(configuration, nesting: reentrancy, on: loop) { [http1] in http1.reclaimSockets() }
-    origins = OriginTable { [curl] in curl.names.evict($0) }
+    curl = CurlEngine(configuration, reentrancy: reentrancy, on: loop) { [http1] in http1.reclaimSockets() }
+    origins = OriginTable { [curl] in curl.dnsCache.evict($0) }
   }
 
   deinit { assert(isClosed, "an HTTPClient was released without close()") }
@@ -57,7 +57,7 @@ package final class HTTPClient: @unchecked Sendable {
     statistics.running = slots.inUse
     statistics.waiting = transfers.count - slots.inUse
     statistics.started = startedCount
-    statistics.errors = errors
+    statistics.errors = errorCounts
     statistics.builtIn = http1.connections
     statistics.libcurl = curl.connections
     return statistics
@@ -141,7 +141,7 @@ package final class HTTPClient: @unchecked Sendable {
 
   /// Removes a transfer that has ended from `transfers`, and counts its failure, if any.
   func remove(_ transfer: HTTPTransfer, failure: HTTPClientError.Code?) {
-    if let failure { errors[failure, default: 0] += 1 }
+    if let failure { errorCounts[failure, default: 0] += 1 }
     let last = transfers.removeLast()
     guard last !== transfer else { return }
     transfers[transfer.index] = last
@@ -152,12 +152,12 @@ package final class HTTPClient: @unchecked Sendable {
   /// addresses that the hop would connect to. A request to a cluster member needs `HTTP1Engine`, because only that
   /// engine verifies the certificate against the member's name.
   func denial(of route: Route, for transfer: HTTPTransfer) -> String? {
-    if transfer.request.member != nil, configuration.engines == .libcurl || route.dialed.addresses.all.isEmpty {
+    if transfer.request.memberName != nil, configuration.engines == .libcurl || route.dialed.addresses.all.isEmpty {
       return "the built-in HTTP client cannot connect to this member's address"
     }
     if transfer.request.forbidsPrivateAddresses, PrivateAddresses.scope(of: route) != .public {
       transfer.request.addressLog?.recordRefusal()
-      return PrivateAddresses.denial
+      return PrivateAddresses.denialMessage
     }
     return transfer.request.isClusterInternal ? nil : configuration.targetGuard?.denial(of: route)
   }
@@ -167,7 +167,7 @@ package final class HTTPClient: @unchecked Sendable {
   func denial(of host: String, at address: SocketAddress, for transfer: HTTPTransfer) -> String? {
     if transfer.request.forbidsPrivateAddresses, transfer.request.proxy == nil, PrivateAddresses.contain(address) {
       transfer.request.addressLog?.recordRefusal()
-      return PrivateAddresses.denial
+      return PrivateAddresses.denialMessage
     }
     return transfer.request.isClusterInternal ? nil : configuration.targetGuard?.denial(of: host, at: address)
   }

@@ -30,7 +30,7 @@ package struct HTTPClientConfiguration: Sendable {
   /// The engines in use. Tests and benchmarks change this to run each engine separately.
   package var engines = Engines.both
   /// The path of a PEM bundle of trusted CA certificates; nil if there is no bundle.
-  package var caFile = CAFileCache.system
+  package var caFile = CAFileCache.systemBundlePath
 
   /// The SSRF protection that restricts where requests may go. If nil, all targets are allowed.
   package var targetGuard: TargetGuard?

@@ -37,7 +37,7 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
   package let message: String
   /// Whether the server certainly has not processed the request, because none of it was sent or the server rejected it
   /// unprocessed. Such a request is safe to retry even if it is not idempotent.
-  package let surelyNoEffect: Bool
+  package let isKnownUnprocessed: Bool
   /// Which certificate was rejected, the server's or the client's own; nil for other failures.
   package let certificate: Certificate?
   /// The status and URL of the final response, if its head arrived before the failure.
@@ -56,13 +56,13 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
   package enum Certificate: Hashable, Sendable { case server, client }
 
   package init(
-    _ code: Code, host: String, _ message: String, surelyNoEffect: Bool, certificate: Certificate? = nil,
+    _ code: Code, host: String, _ message: String, isKnownUnprocessed: Bool, certificate: Certificate? = nil,
     response: Response? = nil
   ) {
     self.code = code
     self.host = host
     self.message = message
-    self.surelyNoEffect = surelyNoEffect
+    self.isKnownUnprocessed = isKnownUnprocessed
     self.certificate = certificate
     self.response = response
   }
@@ -74,7 +74,9 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
 
   /// Whether the server's certificate does not chain to a trusted CA. The cause may be just a missing intermediate
   /// certificate.
-  package var isUnknownIssuer: Bool { certificate == .server && message.contains(TLSCause.unknownIssuer) }
+  package var isUnknownIssuer: Bool {
+    certificate == .server && message.contains(CertificateErrorMessage.unknownIssuer)
+  }
 
   /// Whether the host refused the connection (`ECONNREFUSED`).
   package var isRefused: Bool {

@@ -51,8 +51,8 @@ package struct HTTPClientRequest: Sendable {
     case counted
     /// The body is discarded, so the response may end right after its head.
     case dropped
-    /// Only the first `ClientLimits.sampledBytes` bytes of the body are kept, and the rest is discarded.
-    case sampled
+    /// Only the first `ClientLimits.bodyPrefixBytes` bytes of the body are kept, and the rest is discarded.
+    case prefixOnly
     /// The body is kept up to `maxBodyBytes`, at which point the response ends instead of failing.
     case truncated
   }
@@ -87,19 +87,19 @@ package struct HTTPClientRequest: Sendable {
   /// Whether a successful response is accepted only once the server has received the whole request body. Requests
   /// between cluster members leave this off, because a member that does not need a request's body responds without
   /// reading it.
-  package var requiresWholeBody = false
+  package var requiresCompleteUpload = false
   package var followsRedirects = true
   /// A callback that runs on the event loop before a redirect changes the method to GET. If it returns a reason, the
   /// transfer fails with that reason instead.
   package var redirectToGetVeto: (@Sendable (_ status: Int, _ source: String, _ target: String) -> String?)?
   package var maxRedirects = 10
   /// The maximum size of the body after decompression, which guards against decompression bombs. If nil, the limit is
-  /// `ClientLimits.collectedBytes` for `fetch`, and a streamed response has none.
+  /// `ClientLimits.defaultMaxBodyBytes` for `fetch`, and a streamed response has none.
   package var maxBodyBytes: Int?
   package var bodyUse = BodyUse.kept
   /// A predicate that identifies error statuses. Only the start of a matching response's body is kept
-  /// (`BodyUse.sampled`), regardless of `bodyUse`.
-  package var isError: (@Sendable (_ status: Int) -> Bool)?
+  /// (`BodyUse.prefixOnly`), regardless of `bodyUse`.
+  package var isErrorStatus: (@Sendable (_ status: Int) -> Bool)?
   /// The earliest time at which the request is written. The connection is established in advance.
   package var notBefore: Instant?
   /// The proxy URL: `http://`, `https://`, `socks4a://` or `socks5h://`, followed by `host:port`. If nil, no proxy is
@@ -112,7 +112,7 @@ package struct HTTPClientRequest: Sendable {
   package var clientCertificate: String?
   /// The name of the cluster member that the server must be. Its certificate is verified against this name instead of
   /// the URL's host.
-  package var member: String?
+  package var memberName: String?
   /// Whether this is one of the cluster's internal requests, which are exempt from `TargetRules`.
   package var isClusterInternal = false
   /// Whether the request and its redirects are forbidden to connect to `PrivateAddresses` (SSRF protection), even if
@@ -125,13 +125,13 @@ package struct HTTPClientRequest: Sendable {
   package var addressLog: AddressLog?
   /// The credentials for Digest authentication (RFC 7616), which needs a challenge from the server first. For other
   /// schemes, set the `Authorization` header.
-  package var digest: Credentials?
+  package var digestCredentials: Credentials?
   /// A callback that supplies the `Authorization` header when the request is written, because a token may expire while
   /// the request is queued. Returning nil cancels the request before any of it is sent.
-  package var authorization: (@Sendable () -> String?)?
+  package var authorizationProvider: (@Sendable () -> String?)?
   /// Whether a redirect to another origin removes nearly every header, instead of only those that look like
   /// credentials. See `CredentialScope`.
-  package var hasStrictScope = false
+  package var hasStrictCredentialScope = false
   /// Whether the `Referer` header was generated rather than set by the user. If so, each redirect recomputes it under
   /// the `strict-origin-when-cross-origin` policy (see `Referrer`).
   package var hasAutomaticReferrer = false
@@ -169,11 +169,11 @@ package struct HTTPClientRequest: Sendable {
   }
 
   /// Returns whether the rest of the request body must still be sent after a response with this status and these
-  /// headers has arrived. That is so for a success, or a redirect to the request's result, if `requiresWholeBody` is
-  /// set. An error, or a redirect that moves the request to another URL, means that the client should stop sending (RFC
-  /// 9112, section 9.5).
+  /// headers has arrived. That is so for a success, or a redirect to the request's result, if `requiresCompleteUpload`
+  /// is set. An error, or a redirect that moves the request to another URL, means that the client should stop sending
+  /// (RFC 9112, section 9.5).
   @inline(__always) func mustFinishBody(after status: Int, _ headers: HTTPHeaders) -> Bool {
-    requiresWholeBody && (status < 300 || status == 303 || status == 302 && redirectsToResult(headers))
+    requiresCompleteUpload && (status < 300 || status == 303 || status == 302 && redirectsToResult(headers))
   }
 
   /// Returns whether a 302 response to a POST points to the result of the POST, since most frameworks send 302 where

@@ -41,7 +41,7 @@ package final class HTTPUpload: @unchecked Sendable {
   }
 
   /// Whether the writer should wait for `onDrain`.
-  package var isCongested: Bool { queuedBytes > ClientLimits.uploadCongestedBytes }
+  package var isCongested: Bool { queuedBytes > ClientLimits.uploadHighWatermark }
 
   package func write(_ bytes: [UInt8]) {
     precondition(!isFinished, "write after finish")
@@ -120,8 +120,8 @@ package final class HTTPUpload: @unchecked Sendable {
 
   /// Whether `onDrain` must be called now. The getter has a side effect: it returns true only once after each
   /// congestion.
-  var drainIsDue: Bool {
-    guard wasCongested, queuedBytes <= ClientLimits.uploadDrainedBytes else { return false }
+  var shouldNotifyDrain: Bool {
+    guard wasCongested, queuedBytes <= ClientLimits.uploadLowWatermark else { return false }
     wasCongested = false
     return true
   }

@@ -11,7 +11,7 @@ package struct LineSplitter {
     package let beginning: ArraySlice<UInt8>
   }
 
-  private static let beginningBytes = 64
+  private static let maxBeginningBytes = 64
 
   /// The maximum line length in bytes, excluding the line ending.
   package let limit: Int
@@ -50,9 +50,9 @@ package struct LineSplitter {
       if end == start, partialLine.isEmpty {
         // Skip runs of newlines in bulk. One megabyte of compressed input can expand to a gigabyte of newlines, and
         // handling them one by one would take far more CPU time than real content does.
-        let blank = Self.blankLines(in: bytes, from: start)
-        number += blank
-        start += blank
+        let newlineCount = Self.countNewlines(in: bytes, from: start)
+        number += newlineCount
+        start += newlineCount
         continue
       }
       number += 1
@@ -74,13 +74,13 @@ package struct LineSplitter {
     // Allow one extra byte, which may be the carriage return of a CRLF.
     if partialLine.count > limit + 1 {
       number += 1
-      throw TooLong(line: number, beginning: partialLine.prefix(Self.beginningBytes))
+      throw TooLong(line: number, beginning: partialLine.prefix(Self.maxBeginningBytes))
     }
     return []
   }
 
   /// Returns the number of consecutive newlines at `start`.
-  private static func blankLines(in bytes: ArraySlice<UInt8>, from start: Int) -> Int {
+  private static func countNewlines(in bytes: ArraySlice<UInt8>, from start: Int) -> Int {
     bytes.withUnsafeBytes { buffer in
       let first = start - bytes.startIndex
       var offset = first
@@ -120,7 +120,7 @@ package struct LineSplitter {
     // blank line, because some programs export an empty table as a file that contains only the mark.
     if number == 1, line.starts(with: [0xef, 0xbb, 0xbf] as [UInt8]) { line = line.dropFirst(3) }
     guard line.count <= limit else {
-      throw TooLong(line: number, beginning: line.prefix(Self.beginningBytes))
+      throw TooLong(line: number, beginning: line.prefix(Self.maxBeginningBytes))
     }
     if line.contains(where: { $0 != 0x20 && $0 != 0x09 && $0 != 0x0d }) { body(line, number) }
   }

@@ -10,7 +10,7 @@ package struct DurationHistogram: Sendable, Equatable {
     .milliseconds(100), .milliseconds(250), .milliseconds(500), .seconds(1), .milliseconds(2_500), .seconds(5),
     .seconds(10), .seconds(30), .seconds(60), .seconds(300), .seconds(1_800),
   ]
-  private static let nanoseconds = bounds.map(\.inNanoseconds)
+  private static let boundsInNanoseconds = bounds.map(\.inNanoseconds)
 
   private var counts = BucketCounts()
   /// The sum of all durations. It is a `Duration`, not a 64-bit count of nanoseconds, which would overflow in ten days
@@ -22,7 +22,7 @@ package struct DurationHistogram: Sendable, Equatable {
   package mutating func record(_ duration: Duration) {
     let nanoseconds = duration.inNanoseconds
     var bucket = 0
-    while bucket < Self.nanoseconds.count, nanoseconds > Self.nanoseconds[bucket] { bucket += 1 }
+    while bucket < Self.boundsInNanoseconds.count, nanoseconds > Self.boundsInNanoseconds[bucket] { bucket += 1 }
     counts.add(to: bucket)
     sum += duration
   }

@@ -7,12 +7,12 @@ extension HTTPServer {
     metrics.gauge(
       "ignareo_http_connections", "Open API connections, including WebSockets and idle ones.",
       connectionCount)
-    metrics.counter("ignareo_http_connections_opened_total", "API connections accepted.", opened)
+    metrics.counter("ignareo_http_connections_opened_total", "API connections accepted.", acceptedCount)
     metrics.counter(
       "ignareo_http_connections_refused_total",
-      "API connections rejected with 503 because the connection limit was reached.", refused)
+      "API connections rejected with 503 because the connection limit was reached.", rejectedCount)
     metrics.counter("ignareo_http_requests_total", "API responses, by route and status class.") {
-      requests.write(into: &$0)
+      requestCounts.write(into: &$0)
     }
   }
 }

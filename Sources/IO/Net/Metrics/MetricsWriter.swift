@@ -17,22 +17,22 @@ package struct MetricsWriter: Sendable {
     fileprivate let name: String
 
     package mutating func sample(_ value: Int, _ labels: KeyValuePairs<String, String> = [:]) {
-      writer.line(name, labels, "\(value)")
+      writer.writeSampleLine(name, labels, "\(value)")
     }
 
     package mutating func sample(_ value: Double, _ labels: KeyValuePairs<String, String> = [:]) {
-      writer.line(name, labels, MetricsWriter.text(of: value))
+      writer.writeSampleLine(name, labels, MetricsWriter.text(of: value))
     }
 
     /// Writes a histogram's cumulative buckets, its sum in seconds and its count.
     package mutating func sample(_ histogram: DurationHistogram, _ labels: KeyValuePairs<String, String> = [:]) {
       var count = 0
-      for (bound, number) in histogram.buckets {
-        count += number
-        writer.line("\(name)_bucket", labels, bound: MetricsWriter.text(of: bound), "\(count)")
+      for (bound, bucketCount) in histogram.buckets {
+        count += bucketCount
+        writer.writeSampleLine("\(name)_bucket", labels, bound: MetricsWriter.text(of: bound), "\(count)")
       }
-      writer.line("\(name)_sum", labels, MetricsWriter.text(of: histogram.seconds))
-      writer.line("\(name)_count", labels, "\(count)")
+      writer.writeSampleLine("\(name)_sum", labels, MetricsWriter.text(of: histogram.seconds))
+      writer.writeSampleLine("\(name)_count", labels, "\(count)")
     }
   }
 
@@ -46,7 +46,7 @@ package struct MetricsWriter: Sendable {
   /// Writes a gauge, a value that can go up and down.
   package mutating func gauge(_ name: String, _ help: String, _ body: (inout Samples) -> Void) {
     precondition(!name.hasSuffix("_total"), "\(name) is called like a counter")
-    family(name, samples: name, "gauge", help, body)
+    writeFamily(name, samples: name, "gauge", help, body)
   }
 
   package mutating func gauge(_ name: String, _ help: String, _ value: Int) {
@@ -61,7 +61,7 @@ package struct MetricsWriter: Sendable {
   package mutating func counter(_ name: String, _ help: String, _ body: (inout Samples) -> Void) {
     precondition(name.hasSuffix("_total"), "the counter \(name) does not end in _total")
     // In OpenMetrics, the `_total` suffix is part of the sample name but not of the family name.
-    family(format == .openMetrics ? String(name.dropLast(6)) : name, samples: name, "counter", help, body)
+    writeFamily(format == .openMetrics ? String(name.dropLast(6)) : name, samples: name, "counter", help, body)
   }
 
   package mutating func counter(_ name: String, _ help: String, _ value: Int) {
@@ -70,7 +70,7 @@ package struct MetricsWriter: Sendable {
 
   package mutating func histogram(_ name: String, _ help: String, _ body: (inout Samples) -> Void) {
     precondition(name.hasSuffix("_seconds"), "the histogram \(name) is one of durations and does not say so")
-    family(name, samples: name, "histogram", help, body)
+    writeFamily(name, samples: name, "histogram", help, body)
   }
 
   /// Finishes the output and returns it.
@@ -80,7 +80,7 @@ package struct MetricsWriter: Sendable {
     return bytes
   }
 
-  private mutating func family(
+  private mutating func writeFamily(
     _ name: String, samples: String, _ type: String, _ help: String, _ body: (inout Samples) -> Void
   ) {
     precondition(Self.isValidName(name), "'\(name)' names no metric")
@@ -88,16 +88,16 @@ package struct MetricsWriter: Sendable {
     bytes += "# HELP \(name) ".utf8
     append(help, escapingQuotes: format == .openMetrics)
     bytes += "\n# TYPE \(name) \(type)\n".utf8
-    var part = Samples(writer: self, name: samples)
-    // Drop this writer's reference to the buffer, so that the copy in `part` owns it uniquely and appending does not
-    // trigger a copy-on-write.
+    var familyWriter = Samples(writer: self, name: samples)
+    // Drop this writer's reference to the buffer, so that the copy in `familyWriter` owns it uniquely and appending
+    // does not trigger a copy-on-write.
     bytes = []
-    body(&part)
-    self = part.writer
+    body(&familyWriter)
+    self = familyWriter.writer
   }
 
   /// Writes one sample line. `bound` is a histogram bucket's upper bound, which becomes the `le` label.
-  private mutating func line(
+  private mutating func writeSampleLine(
     _ name: String, _ labels: KeyValuePairs<String, String>, bound: String? = nil, _ value: String
   ) {
     bytes += name.utf8

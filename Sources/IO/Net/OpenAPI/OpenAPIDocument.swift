@@ -102,16 +102,16 @@ package struct OpenAPIDocument {
   }
 
   private func write(_ route: Route, into item: inout JSONWriter) {
-    guard let described = paths[route.path] else { preconditionFailure("\(route.path) is not described") }
-    let methods = (described.members ?? []).map(\.key.string).filter { $0 != "parameters" }
+    guard let pathItem = paths[route.path] else { preconditionFailure("\(route.path) is not described") }
+    let methods = (pathItem.members ?? []).map(\.key.string).filter { $0 != "parameters" }
     precondition(
       Set(methods) == Set(route.methods.map { $0.lowercased() }).subtracting(["head"]),
       "\(route.path) knows \(route.methods), and \(methods) are described")
-    described.forEachMember { name, value in
+    pathItem.forEachMember { name, value in
       if name == "parameters" { return item.member("parameters", value) }
       item.object(name.string) { write(value, isHead: false, into: &$0) }
     }
-    if route.methods.contains("HEAD"), let get = described["get"] {
+    if route.methods.contains("HEAD"), let get = pathItem["get"] {
       item.object("head") { write(get, isHead: true, into: &$0) }
     }
   }
@@ -126,7 +126,7 @@ package struct OpenAPIDocument {
       default: writer.member(name.string, value)
       }
     }
-    let all = defaultResponses.merging(operation["responses"]?.fields ?? [:]) { _, own in own }
+    let all = defaultResponses.merging(operation["responses"]?.fields ?? [:]) { _, specific in specific }
     writer.object("responses") { responses in
       for (status, response) in all.sorted(by: { $0.key < $1.key }) {
         responses.member(status, isHead ? bodiless(response) : response)
@@ -137,9 +137,9 @@ package struct OpenAPIDocument {
   /// Returns `response` without its `content`, for a `HEAD` operation. A `$ref` is resolved first.
   private func bodiless(_ response: JSONValue) -> JSONValue {
     let name = response["$ref"]?.string?.split(separator: "/").last.map(String.init)
-    let whole = name.flatMap { component("responses", $0) } ?? response
+    let resolved = name.flatMap { component("responses", $0) } ?? response
     return .object { object in
-      whole.forEachMember { name, value in if !(name == "content") { object.member(name.string, value) } }
+      resolved.forEachMember { name, value in if !(name == "content") { object.member(name.string, value) } }
     }
   }
 }

@@ -44,7 +44,7 @@ package final class PostgresClient: @unchecked Sendable {
   private var state = State.disconnected
   private var queue: [Request] = []
   /// The index of the host that the next `PrimarySearch` tries first.
-  private var firstHost = 0
+  private var firstHostIndex = 0
 
   /// Creates a client and loads its CA certificates, which blocks for up to 60 ms with the system CA bundle.
   ///
@@ -55,8 +55,8 @@ package final class PostgresClient: @unchecked Sendable {
     var file: String?
     if case .file(let path) = url.rootCertificates { file = path }
     if url.rootCertificates == .system {
-      CAFileCache.prepareSystem()
-      file = CAFileCache.system
+      CAFileCache.prepareSystemBundle()
+      file = CAFileCache.systemBundlePath
       guard file != nil else {
         throw PostgresError(message: "this system has no CA bundle; install ca-certificates, or add sslrootcert=FILE")
       }
@@ -132,7 +132,9 @@ package final class PostgresClient: @unchecked Sendable {
     case .disconnected:
       queue.removeFirst().timer?.cancel()
       let url = pinned.map(url.restricted) ?? url
-      let search = PrimarySearch(url, startingAt: firstHost, context: context, deadline: request.deadline, on: loop) {
+      let search = PrimarySearch(
+        url, startingAt: firstHostIndex, context: context, deadline: request.deadline, on: loop
+      ) {
         [self] in searchEnded($0)
       }
       state = .connecting(search, request)
@@ -145,7 +147,7 @@ package final class PostgresClient: @unchecked Sendable {
 
   private func searchEnded(_ result: Result<PostgresConnection, PostgresError>) {
     guard case .connecting(let search, let request) = state else { return }
-    firstHost = search.hostIndex
+    firstHostIndex = search.hostIndex
     switch result {
     case .success(let connection):
       connection.onEvent = { [self] in handle($0) }
@@ -170,7 +172,7 @@ package final class PostgresClient: @unchecked Sendable {
       finish(request, result, next: .idle(connection))
     case (.executing(_, let request), .failed(let error, _)):
       // A read-only host is not the primary, so the next search starts with the following host.
-      if error.isReadOnly { firstHost = (firstHost + 1) % url.hosts.count }
+      if error.isReadOnly { firstHostIndex = (firstHostIndex + 1) % url.hosts.count }
       finish(request, .failure(error), next: .disconnected)
     case (.idle, .failed): state = .disconnected
     default: preconditionFailure("a PostgreSQL connection reported an event out of order")
@@ -191,6 +193,6 @@ package final class PostgresClient: @unchecked Sendable {
   }
 
   private func error(_ message: String) -> PostgresError {
-    PostgresError(message: message).at(pinnedHost() ?? url.hosts[firstHost])
+    PostgresError(message: message).at(pinnedHost() ?? url.hosts[firstHostIndex])
   }
 }

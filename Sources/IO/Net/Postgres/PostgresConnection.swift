@@ -17,7 +17,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
 
   /// The thread that reads the password file and derives SCRAM keys. Nil if the thread could not be started, in which
   /// case both run on the event loop.
-  private static let loginThread = try? BackgroundThread("scram")
+  private static let authenticationThread = try? BackgroundThread("scram")
 
   let host: PostgresURL.Host
   /// The event callback. It is called only after `init` has returned, and never after `close()`.
@@ -28,17 +28,17 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
   private let encryption: PostgresSession.Encryption
   private let context: TLSContext
   private var lookup: Resolver.Lookup?
-  private var dial: HappyEyeballsConnector?
+  private var connector: HappyEyeballsConnector?
   private var socket: TCPConnection?
   private var session: PostgresSession?
 
   /// Starts connecting to `host`.
   ///
-  /// - Parameter dialTimeout: the timeout for the TCP connect only. The caller enforces its own deadline for the whole
-  ///   startup.
+  /// - Parameter connectTimeout: the timeout for the TCP connect only. The caller enforces its own deadline for the
+  ///   whole startup.
   init(
     to host: PostgresURL.Host, of url: PostgresURL, encryption: PostgresSession.Encryption, context: TLSContext,
-    dialTimeout: Duration, on loop: EventLoop
+    connectTimeout: Duration, on loop: EventLoop
   ) {
     self.host = host
     self.url = url
@@ -48,9 +48,10 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     lookup = loop.resolver.lookUp(host.name) { [self] result in
       lookup = nil
       switch result {
-      case .success(let answer):
-        dial = HappyEyeballsConnector(answer.addresses(port: host.port), on: loop, timeout: dialTimeout) { [self] in
-          dialed($0)
+      case .success(let lookup):
+        connector = HappyEyeballsConnector(lookup.addresses(port: host.port), on: loop, timeout: connectTimeout) {
+          [self] in
+          handleConnectResult($0)
         }
       case .failure(let error): fail(PostgresError(message: "\(error)"))
       }
@@ -70,12 +71,12 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     onEvent = nil
     session = nil
     lookup.take()?.cancel()
-    dial.take()?.cancel()
+    connector.take()?.cancel()
     socket.take()?.close()
   }
 
-  private func dialed(_ result: Result<TCPConnection, LoopError>) {
-    dial = nil
+  private func handleConnectResult(_ result: Result<TCPConnection, LoopError>) {
+    connector = nil
     switch result {
     case .success(let socket):
       self.socket = socket
@@ -83,7 +84,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
       guard let path = url.passwordFile else { return startSession(url) }
       // The password file is reread for each connection, so that rotating the password needs no restart.
       let read = { @Sendable [url, host] in url.withPassword(for: host, from: (try? File.contents(at: path)) ?? []) }
-      guard let thread = Self.loginThread else { return startSession(read()) }
+      guard let thread = Self.authenticationThread else { return startSession(read()) }
       thread.run(on: loop, read) { [self] in startSession($0) }
     case .failure(let error):
       fail(PostgresError(message: "\(error); check that the server is running and reachable"))
@@ -110,7 +111,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
           handle(.tlsEstablished(certificateHash: socket?.tls?.peerCertificateHash))
         }
       case .deriveKey(let derivation):
-        guard let thread = Self.loginThread else { return handle(.keyDerived(derivation.run())) }
+        guard let thread = Self.authenticationThread else { return handle(.keyDerived(derivation.run())) }
         thread.run(on: loop, { derivation.run() }, then: { [self] in handle(.keyDerived($0)) })
       case .ready: onEvent?(.ready)
       case .completed(let result): onEvent?(.completed(result.mapError { $0.at(host) }))

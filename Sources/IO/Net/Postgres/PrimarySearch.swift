@@ -12,27 +12,27 @@ final class PrimarySearch {
   private let context: TLSContext
   private let loop: EventLoop
   private let deadline: Instant
-  private let firstHost: Int
+  private let firstHostIndex: Int
   private var completion: ((Result<PostgresConnection, PostgresError>) -> Void)?
-  private var failedHosts = 0
+  private var failedHostCount = 0
   private var errors: [PostgresError] = []
   private var connection: PostgresConnection?
   private var hostTimer: LoopTimer?
 
   /// The index of the host being tried. After a success, that is the primary; after a failure, it is the host that the
   /// next search should try first.
-  var hostIndex: Int { (firstHost + failedHosts) % url.hosts.count }
+  var hostIndex: Int { (firstHostIndex + failedHostCount) % url.hosts.count }
 
   /// Starts the search.
   ///
   /// - Parameter completion: called once, after this initializer returns and no later than `deadline`, unless
   ///   `cancel()` is called first.
   init(
-    _ url: PostgresURL, startingAt firstHost: Int, context: TLSContext, deadline: Instant, on loop: EventLoop,
+    _ url: PostgresURL, startingAt firstHostIndex: Int, context: TLSContext, deadline: Instant, on loop: EventLoop,
     completion: @escaping (Result<PostgresConnection, PostgresError>) -> Void
   ) {
     self.url = url
-    self.firstHost = firstHost
+    self.firstHostIndex = firstHostIndex
     self.context = context
     self.deadline = deadline
     self.loop = loop
@@ -60,14 +60,14 @@ final class PrimarySearch {
   private func tryHost() {
     let now = MonotonicClock.now
     // Unless the URL sets a connect timeout, the remaining time is divided equally among the untried hosts.
-    let share = max((deadline - now) / (url.hosts.count - failedHosts), PostgresLimits.minConnectTimeout)
-    let hostDeadline = min(deadline, now + (url.connectTimeout ?? share))
+    let timePerHost = max((deadline - now) / (url.hosts.count - failedHostCount), PostgresLimits.minConnectTimeout)
+    let hostDeadline = min(deadline, now + (url.connectTimeout ?? timePerHost))
     hostTimer = loop.schedule(at: hostDeadline) { [self] in
       let message = "timed out while connecting; check that the server is running and reachable"
       errors.append(PostgresError(message: message).at(url.hosts[hostIndex]))
       // The overall deadline expired, and earlier hosts used up part of the time. This host is not counted as failed,
       // so `hostIndex` stays on it and the next search tries it first. Otherwise it might never get enough time.
-      if hostDeadline == deadline, failedHosts > 0 { return finish(.failure(PostgresError(combining: errors))) }
+      if hostDeadline == deadline, failedHostCount > 0 { return finish(.failure(PostgresError(combining: errors))) }
       skipHost()
     }
     connect(encryptionModes[...])
@@ -78,7 +78,7 @@ final class PrimarySearch {
   private func connect(_ encryptionModes: ArraySlice<PostgresSession.Encryption>) {
     let attempt = PostgresConnection(
       to: url.hosts[hostIndex], of: url, encryption: encryptionModes[encryptionModes.startIndex], context: context,
-      dialTimeout: max(deadline - MonotonicClock.now, .zero) + .seconds(1), on: loop)
+      connectTimeout: max(deadline - MonotonicClock.now, .zero) + .seconds(1), on: loop)
     connection = attempt
     attempt.onEvent = { [self] event in
       switch event {
@@ -99,8 +99,8 @@ final class PrimarySearch {
   private func skipHost() {
     hostTimer.take()?.cancel()
     connection.take()?.close()
-    failedHosts += 1
-    if failedHosts < url.hosts.count {
+    failedHostCount += 1
+    if failedHostCount < url.hosts.count {
       guard MonotonicClock.now >= deadline else { return tryHost() }
       errors.append(PostgresError(message: "timed out before trying \(url.hosts[hostIndex])"))
     }

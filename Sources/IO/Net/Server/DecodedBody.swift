@@ -19,7 +19,7 @@ package final class DecodedBody: @unchecked Sendable {
 
   /// The maximum number of compressed bytes decoded per iteration of the event loop. Limiting only the output would not
   /// be enough, because a deflate block that produces no output still costs CPU time.
-  private static let bytesPerIteration = 8 << 10
+  private static let maxInputBytesPerIteration = 8 << 10
 
   private let exchange: HTTPExchange
   private let coding: ContentCoding
@@ -138,7 +138,7 @@ package final class DecodedBody: @unchecked Sendable {
 
   private func decode() {
     guard !isPaused, !exchange.isFinishedByHandler, case .decoding(let input, var offset) = state else { return }
-    let part = input.span.extracting(..<min(input.count, offset + Self.bytesPerIteration))
+    let part = input.span.extracting(..<min(input.count, offset + Self.maxInputBytesPerIteration))
     let decoded: [UInt8]?
     do throws(GzipError) { decoded = try reader.next(in: part, at: &offset) } catch {
       return fail(Self.invalidGzipError(error))

@@ -42,7 +42,7 @@ package final class HTTPExchange: @unchecked Sendable {
   package var needsRedaction: Bool { caller?.role == .read }
   /// The index of the matched route in `HTTPHandler.routes`, which labels the response in the metrics. Nil if no route
   /// matched.
-  package var route: Int?
+  package var routeIndex: Int?
   private var connection: HTTPServerConnection?
   private var body = Body.unread
   private var responseState = ResponseState.none
@@ -141,7 +141,7 @@ package final class HTTPExchange: @unchecked Sendable {
 
   /// Sends a complete response, adding `Content-Length` and `Date`.
   package func respond(status: Int, headers: HTTPHeaders = [:], body: [UInt8] = []) {
-    guard begin() else { return }
+    guard canStartResponse() else { return }
     let isBodiless = status == 204 || status == 304
     writeHead(status, headers, isBodiless ? .none : .length(body.count))
     responseState = .streaming(chunked: false)
@@ -157,7 +157,7 @@ package final class HTTPExchange: @unchecked Sendable {
 
   /// Sends a complete JSON response whose body is `parts`, without first copying them into one buffer.
   package func respond(status: Int = 200, headers: HTTPHeaders = [:], json parts: [ArraySlice<UInt8>]) {
-    guard begin() else { return }
+    guard canStartResponse() else { return }
     var headers = headers
     headers.add("Content-Type", "application/json")
     writeHead(status, headers, .length(parts.reduce(0) { $0 + $1.count }))
@@ -180,7 +180,7 @@ package final class HTTPExchange: @unchecked Sendable {
 
   /// Starts a response of unknown length. It is chunked, or delimited by closing the connection for HTTP/1.0.
   package func startStream(status: Int, headers: HTTPHeaders = [:]) {
-    guard begin() else { return }
+    guard canStartResponse() else { return }
     let framing = HTTPFraming.stream(for: request.version)
     if framing == .untilClose {
       mustClose = true
@@ -214,13 +214,13 @@ package final class HTTPExchange: @unchecked Sendable {
       return
     }
     guard count > ResponseBacklog.maxChunkBytes || !backlog.isEmpty else {
-      return queue(parts, count: count, isChunked)
+      return writeToConnection(parts, count: count, isChunked)
     }
     for part in parts where !part.isEmpty { backlog.append(part) }
     sendBacklog()
   }
 
-  private func queue(_ parts: [ArraySlice<UInt8>], count: Int, _ isChunked: Bool) {
+  private func writeToConnection(_ parts: [ArraySlice<UInt8>], count: Int, _ isChunked: Bool) {
     if isChunked { connection?.write { HTTPWire.appendChunkHead(length: count, to: &$0) } }
     connection?.write(slices: isChunked ? parts + [HTTPWire.chunkEnd] : parts)
   }
@@ -237,7 +237,7 @@ package final class HTTPExchange: @unchecked Sendable {
 
   private func flushBacklog(_ isChunked: Bool) {
     while let connection, !connection.isCongested, let chunk = backlog.next() {
-      queue([chunk], count: chunk.count, isChunked)
+      writeToConnection([chunk], count: chunk.count, isChunked)
     }
   }
 
@@ -277,15 +277,15 @@ package final class HTTPExchange: @unchecked Sendable {
   /// - Returns: the connection, or nil if the client has disconnected.
   func switchProtocols(_ headers: HTTPHeaders) -> HTTPServerConnection? {
     precondition(bodyIsComplete, "\(request.target) has a body, which would be taken for the next protocol")
-    guard begin(), let connection else { return nil }
+    guard canStartResponse(), let connection else { return nil }
     writeHead(101, headers, .none)
     responseState = .complete
-    release()
+    detachFromConnection()
     return connection
   }
 
   /// Returns whether a response can be started: none has been started yet, and the client is still connected.
-  private func begin() -> Bool {
+  private func canStartResponse() -> Bool {
     loop.assertCurrent()
     guard case .none = responseState else {
       assertionFailure("\(request.method) \(request.target) is answered already")
@@ -297,7 +297,7 @@ package final class HTTPExchange: @unchecked Sendable {
 
   private func writeHead(_ status: Int, _ headers: HTTPHeaders, _ framing: HTTPFraming) {
     guard let connection else { return }
-    connection.recordResponse(route: route, status: status)
+    connection.recordResponse(route: routeIndex, status: status)
     // If the client is still waiting for 100 (Continue), it may or may not send the body after this response. The start
     // of its next request would be ambiguous, so the connection must close.
     if awaitsContinue || !connection.keepsAlive(request) { mustClose = true }
@@ -315,7 +315,7 @@ package final class HTTPExchange: @unchecked Sendable {
     try? setBufferedBytes(0)
     connection.responseCompleted()
     // The exchange releases its connection once both the response and the request body are complete.
-    if bodyIsComplete { release() }
+    if bodyIsComplete { detachFromConnection() }
   }
 
   // MARK: Interface for the connection
@@ -367,7 +367,7 @@ package final class HTTPExchange: @unchecked Sendable {
     let body = self.body
     self.body = .complete
     if case .reading(let handler) = body, !isFinishedByHandler { handler(.end) }
-    if isResponseComplete { release() }
+    if isResponseComplete { detachFromConnection() }
   }
 
   /// Fails the request body. The rest of the input cannot be parsed, so the connection closes after this response.
@@ -388,7 +388,7 @@ package final class HTTPExchange: @unchecked Sendable {
 
   func connectionEnded() {
     let handlers = isFinishedByHandler ? [] : abortHandlers
-    release()
+    detachFromConnection()
     fail(Self.clientDisconnected)
     for handler in handlers { handler() }
     drained()
@@ -408,7 +408,7 @@ package final class HTTPExchange: @unchecked Sendable {
   }
 
   /// Detaches the exchange from its connection and releases its share of the memory budget.
-  private func release() {
+  private func detachFromConnection() {
     try? setBufferedBytes(0)
     connection = nil
     backlog = ResponseBacklog()

@@ -47,27 +47,28 @@ package final class HTTPServer: @unchecked Sendable {
   /// The number of bytes currently charged to the memory budget (see `reserveMemory`).
   private var bufferedBytes = 0
   /// The total number of connections accepted.
-  private(set) var opened = 0
+  private(set) var acceptedCount = 0
   /// The total number of connections rejected because of a connection limit.
-  private(set) var refused = 0
-  var requests: RequestCounts
+  private(set) var rejectedCount = 0
+  var requestCounts: RequestCounts
 
   /// Creates a server and starts listening on `address`.
   ///
-  /// - Parameter names: the host names by which browsers may address the server, in addition to this machine's name.
+  /// - Parameter hostNames: the host names by which browsers may address the server, in addition to this machine's
+  ///   name.
   /// - Throws: `LoopError` with `addressInUse`, `badAddress` or `exhausted`.
   package init(
-    loop: EventLoop, address: SocketAddress, names: [String] = [], limits: HTTPServerLimits = HTTPServerLimits(),
+    loop: EventLoop, address: SocketAddress, hostNames: [String] = [], limits: HTTPServerLimits = HTTPServerLimits(),
     tls: TLSContext? = nil, handler: any HTTPHandler
   ) throws(LoopError) {
     self.loop = loop
     self.limits = limits
     self.handler = handler
     security = ServerSecurity(tls: tls)
-    configuredHosts = Set((names + [HostName.current].compactMap { $0 }).map { $0.lowercased() })
+    configuredHosts = Set((hostNames + [HostName.current].compactMap { $0 }).map { $0.lowercased() })
     allowedHosts = configuredHosts
-    lingerSlots = LingerSlots(limit: limits.lingering)
-    requests = RequestCounts(routes: handler.routes)
+    lingerSlots = LingerSlots(limit: limits.maxLingeringConnections)
+    requestCounts = RequestCounts(routes: handler.routes)
     listener = try TCPListener(loop: loop, address: address) { [weak self] connection in
       if let self { accept(connection) } else { connection.close() }
     }
@@ -116,17 +117,17 @@ package final class HTTPServer: @unchecked Sendable {
     }
     connections[ObjectIdentifier(served)] = served
     connectionsPerAddress.add(served.peer)
-    opened += 1
-    if connectionCount > limits.connections { evictIdleConnections() }
+    acceptedCount += 1
+    if connectionCount > limits.maxConnections { evictIdleConnections() }
     // The per-address limit applies only if authentication is enabled. Without authentication, the server trusts every
     // client that can reach it.
     let exceedsAddressLimit =
-      security.authenticator != nil && connectionsPerAddress.count(of: served.peer) > limits.connectionsPerAddress
-    guard connectionCount > limits.connections || exceedsAddressLimit else {
+      security.authenticator != nil && connectionsPerAddress.count(of: served.peer) > limits.maxConnectionsPerAddress
+    guard connectionCount > limits.maxConnections || exceedsAddressLimit else {
       served.start()
       return pauseAcceptingIfFull()
     }
-    refused += 1
+    rejectedCount += 1
     // With TLS, the connection is closed without a response. A 503 cannot be sent before the handshake completes, and
     // waiting for that would occupy a slot.
     if security.tls == nil { served.reject(exceedsAddressLimit: exceedsAddressLimit) } else { served.abort() }
@@ -149,7 +150,7 @@ package final class HTTPServer: @unchecked Sendable {
   }
 
   private var hasCapacity: Bool {
-    connectionCount < limits.connections
+    connectionCount < limits.maxConnections
       || connections.values.prefix(Self.maxIdleScan).contains(where: \.isEvictable)
   }
 
@@ -165,7 +166,7 @@ package final class HTTPServer: @unchecked Sendable {
   /// that has just connected is about to send a request.
   private func evictIdleConnections() {
     let idle = connections.values.prefix(Self.maxIdleScan).compactMap { served in
-      (served as? HTTPServerConnection).flatMap { candidate in candidate.idleUntil.map { (candidate, until: $0) } }
+      (served as? HTTPServerConnection).flatMap { candidate in candidate.idleDeadline.map { (candidate, until: $0) } }
     }
     for (connection, _) in idle.sorted(by: { $0.until < $1.until }).prefix(Self.maxEvictions) { connection.abort() }
   }
@@ -182,7 +183,7 @@ package final class HTTPServer: @unchecked Sendable {
   /// Charges `count` bytes to the memory budget for buffered request bodies and WebSocket messages. A negative `count`
   /// releases bytes. Throws 503 if the budget would be exceeded.
   func reserveMemory(_ count: Int) throws(HTTPError) {
-    guard bufferedBytes + count <= limits.bufferedBytes else {
+    guard bufferedBytes + count <= limits.maxBufferedBytes else {
       throw HTTPError(status: 503, reason: "\(bufferedBytes) bytes of other requests are being read; try again soon.")
     }
     bufferedBytes += count

@@ -22,14 +22,14 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   /// The WebSocket that this connection was upgraded to. No further requests are parsed once it is set.
   private var webSocket: WebSocketConnection?
   /// The bytes received but not yet parsed.
-  private var pending: [UInt8] = []
+  private var unparsedInput: [UInt8] = []
   /// Whether the parser loop is running. The handler is called from that loop and may call back into this object, which
   /// must not start the loop again.
-  private var isAdvancing = false
+  private var isParsing = false
   /// Whether the client has half-closed the connection: it sends nothing more, but is still reading.
   private var peerHalfClosed = false
   /// The number of body bytes of the current request that were discarded because its response was already complete.
-  private var discarded = 0
+  private var discardedBodyBytes = 0
   /// The number of body bytes received since the body deadline was last set.
   private var bodyBytes = 0
   /// Whether `deadline` is the request head timeout. That timeout starts at the head's first byte, and further bytes do
@@ -41,7 +41,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   /// The time at which `deadlineTimer` fires, which may be earlier than `deadline`.
   private var timerDue = Instant.distantFuture
   /// The value of the connection's `sentBytes` when the deadline was set, used to detect a stalled write.
-  private var sentAtDeadline = 0
+  private var sentBytesWhenDeadlineSet = 0
 
   init(_ connection: TCPConnection, server: HTTPServer) {
     self.connection = connection
@@ -59,12 +59,12 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   /// The time at which this idle connection times out. Nil if it is not idle: a response is pending, a request is
   /// partly received, or the client has just connected and is about to send its first request.
-  var idleUntil: Instant? {
-    guard exchange == nil, parser.isIdle, pending.isEmpty, queuedBytes == 0 else { return nil }
+  var idleDeadline: Instant? {
+    guard exchange == nil, parser.isIdle, unparsedInput.isEmpty, queuedBytes == 0 else { return nil }
     return hasReceivedRequest || loop.now - startedAt >= server.limits.acceptTimeout ? deadline : nil
   }
 
-  var isEvictable: Bool { idleUntil != nil }
+  var isEvictable: Bool { idleDeadline != nil }
 
   func start() {
     connection.startReading()
@@ -83,8 +83,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   func reject(exceedsAddressLimit: Bool) {
     let cause =
       exceedsAddressLimit
-      ? "This server already has \(server.limits.connectionsPerAddress) connections from your address"
-      : "This server already has \(server.limits.connections) connections\(server.limits.fileLimitHint)"
+      ? "This server already has \(server.limits.maxConnectionsPerAddress) connections from your address"
+      : "This server already has \(server.limits.maxConnections) connections\(server.limits.fileLimitHint)"
     let problem = Problem(
       status: 503, code: "too_many_connections", title: "Too many connections",
       detail: "\(cause); reuse one, or try again soon.", retryAfter: 1)
@@ -105,34 +105,34 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   // MARK: Reading
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
-    if pending.isEmpty {
-      let consumed = advance(bytes)
+    if unparsedInput.isEmpty {
+      let consumed = parse(bytes)
       if consumed < bytes.count, connection.isOpen { bufferInput(bytes.extracting(consumed..<bytes.count)) }
     } else {
       bufferInput(bytes)
     }
-    advancePending()
+    parseBufferedInput()
   }
 
   private func bufferInput(_ bytes: Span<UInt8>) {
-    bytes.withUnsafeBufferPointer { pending.append(contentsOf: $0) }  // Guarded by: copied within the call.
+    bytes.withUnsafeBufferPointer { unparsedInput.append(contentsOf: $0) }  // Guarded by: copied within the call.
   }
 
   /// Parses buffered input while it has a consumer, then pauses or resumes reading from the socket. The parser runs
   /// even if the buffer is empty, because it may still have to emit the end of a body.
-  func advancePending() {
-    if !isAdvancing, wantsInput {
-      let input = pending
-      let consumed = advance(input.span)
-      pending = consumed == input.count ? [] : Array(input[consumed...])
+  func parseBufferedInput() {
+    if !isParsing, wantsInput {
+      let input = unparsedInput
+      let consumed = parse(input.span)
+      unparsedInput = consumed == input.count ? [] : Array(input[consumed...])
     }
-    if !isAdvancing, let webSocket { return handOver(to: webSocket) }
+    if !isParsing, let webSocket { return handOver(to: webSocket) }
     guard connection.isOpen else { return }
     if peerHalfClosed {
       if exchange == nil { closeAfterFlush() }
       return
     }
-    if !wantsInput, pending.count >= server.limits.pipelinedBytes {
+    if !wantsInput, unparsedInput.count >= server.limits.maxPipelinedBytes {
       connection.pauseReading()
     } else {
       connection.startReading()
@@ -143,9 +143,9 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   private var wantsInput: Bool { connection.isOpen && webSocket == nil && (exchange?.wantsBody ?? true) }
 
   /// Runs the parser over `bytes` while its events have a consumer. Returns the number of bytes consumed.
-  private func advance(_ bytes: Span<UInt8>) -> Int {
-    isAdvancing = true
-    defer { isAdvancing = false }
+  private func parse(_ bytes: Span<UInt8>) -> Int {
+    isParsing = true
+    defer { isParsing = false }
     var offset = 0
     do throws(HTTPError) {
       while wantsInput, let event = try parser.next(in: bytes, at: &offset) {
@@ -153,7 +153,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
           // A request without a body is complete after its head, so consume its `end` event before calling the handler.
           let isComplete = head.framing == .none
           if isComplete { _ = try parser.next(in: bytes, at: &offset) }
-          begin(head, isComplete: isComplete)
+          startExchange(head, isComplete: isComplete)
         } else {
           handleParserEvent(event, in: bytes)
         }
@@ -186,11 +186,11 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     }
   }
 
-  private func begin(_ head: HTTPRequestHead, isComplete: Bool) {
+  private func startExchange(_ head: HTTPRequestHead, isComplete: Bool) {
     clearReadDeadline()
     isHeadTimeoutSet = false
     hasReceivedRequest = true
-    discarded = 0
+    discardedBodyBytes = 0
     let exchange = HTTPExchange(head, isComplete: isComplete, connection: self)
     self.exchange = exchange
     // The `Host` and `Origin` headers are checked here so that no handler can omit the check. A cross-origin page must
@@ -210,12 +210,12 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   /// Returns whether an unread request body is too long to read and discard. The connection then closes after the
   /// response, so the response must not advertise keep-alive: a further request from the client would be lost.
   func isTooLongToDiscard(_ framing: HTTPFraming) -> Bool {
-    if case .length(let count) = framing { count > server.limits.discardedBytes } else { false }
+    if case .length(let count) = framing { count > server.limits.maxDiscardedBytes } else { false }
   }
 
   private func discard(_ count: Int) {
-    discarded += count
-    if discarded > server.limits.discardedBytes { closeAfterFlush() }
+    discardedBodyBytes += count
+    if discardedBodyBytes > server.limits.maxDiscardedBytes { closeAfterFlush() }
   }
 
   // MARK: Interface for the exchange
@@ -235,7 +235,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   }
 
   var date: [UInt8] { server.date }
-  func recordResponse(route: Int?, status: Int) { server.requests.record(route: route, status: status) }
+  func recordResponse(route: Int?, status: Int) { server.requestCounts.record(route: route, status: status) }
 
   /// Returns whether the connection may stay open after the response to `request`.
   func keepsAlive(_ request: HTTPRequestHead) -> Bool {
@@ -245,7 +245,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   /// Starts the body timeout and resumes parsing. Called when the handler starts or resumes reading the body.
   func resumeReadingBody() {
     resetBodyTimeout()
-    advancePending()
+    parseBufferedInput()
   }
 
   private func resetBodyTimeout() {
@@ -264,7 +264,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   /// parsing need not be resumed, because that loop is still running.
   func responseCompleted() {
     finishExchangeIfDone()
-    if !isAdvancing { advancePending() }
+    if !isParsing { parseBufferedInput() }
   }
 
   private func finishExchangeIfDone() {
@@ -293,12 +293,12 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     exchange = nil
     cancelDeadline()
     server.replace(self, by: socket)
-    advancePending()
+    parseBufferedInput()
   }
 
   private func handOver(to webSocket: WebSocketConnection) {
-    webSocket.startReading(initialBytes: pending)
-    pending = []
+    webSocket.startReading(initialBytes: unparsedInput)
+    unparsedInput = []
   }
 
   // MARK: Closing
@@ -378,7 +378,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   private func setDeadline(_ duration: Duration) {
     let due = loop.now + duration
     deadline = due
-    sentAtDeadline = connection.sentBytes
+    sentBytesWhenDeadlineSet = connection.sentBytes
     if let deadlineTimer, deadlineTimer.isPending, timerDue <= due { return }
     armTimer(due)
   }
@@ -393,14 +393,14 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     guard let deadline, connection.isOpen else { return }
     if deadline > loop.now { return armTimer(deadline) }
     self.deadline = nil
-    expire()
+    handleTimeout()
   }
 
   /// Handles an expired deadline. The state of the connection determines which timeout it was.
-  private func expire() {
+  private func handleTimeout() {
     if connection.queuedBytes > 0 {
       // A slow reader is allowed. Only one that has made no progress is disconnected.
-      if connection.sentBytes == sentAtDeadline { abort() } else { setDeadline(server.limits.writeTimeout) }
+      if connection.sentBytes == sentBytesWhenDeadlineSet { abort() } else { setDeadline(server.limits.writeTimeout) }
     } else if let exchange {
       if exchange.isResponseComplete {
         closeAfterFlush()

@@ -9,19 +9,19 @@ package struct HTTPServerLimits: Sendable {
   /// The maximum number of concurrent connections, including closing ones that are still sending their last response.
   /// Further connections wait or get 503. The default is at most half of the file descriptor limit, so that descriptors
   /// remain for gossip and outgoing connections.
-  package var connections = min(Self.maxConnections, ProcessSetup.openFileLimit / 2)
-  /// The default for `connections` if the file descriptor limit is high enough.
-  static let maxConnections = 20_000
+  package var maxConnections = min(Self.defaultMaxConnections, ProcessSetup.openFileLimit / 2)
+  /// The default for `maxConnections` if the file descriptor limit is high enough.
+  static let defaultMaxConnections = 20_000
   /// How long a new connection waits for a slot when all connections are busy, before it gets 503. It is also the time
   /// that a new connection has to send its first request before it can be evicted as idle.
   package var acceptTimeout: Duration = .seconds(2)
   /// The maximum number of connections per client address: half of the total, so that one client cannot lock out the
   /// others (503). It applies only if authentication is enabled, and loopback addresses are exempt.
-  package var connectionsPerAddress: Int { max(1, connections / 2) }
+  package var maxConnectionsPerAddress: Int { max(1, maxConnections / 2) }
   /// The maximum number of connections in lingering close, which wait for the client to read the last response and
-  /// close its side. They include rejected connections, and do not count toward `connections`. Further ones are closed
-  /// immediately, which can cause the client to lose the last response.
-  package var lingering = min(2_500, ProcessSetup.openFileLimit / 16)
+  /// close its side. They include rejected connections, and do not count toward `maxConnections`. Further ones are
+  /// closed immediately, which can cause the client to lose the last response.
+  package var maxLingeringConnections = min(2_500, ProcessSetup.openFileLimit / 16)
   /// The maximum time from the first byte of a request to the end of its head (408).
   package var headTimeout: Duration = .seconds(10)
   /// The time within which `bodyBytesPerTimeout` bytes or the end of the body must arrive while the handler is reading
@@ -34,27 +34,30 @@ package struct HTTPServerLimits: Sendable {
   /// How long a client may read none of its response before the connection is closed.
   package var writeTimeout: Duration = .seconds(60)
   /// The number of bytes of pipelined requests buffered while an earlier request is handled. Beyond it, reading pauses.
-  package var pipelinedBytes = 65_536
+  package var maxPipelinedBytes = 65_536
   /// The memory budget, across all connections, for request bodies and WebSocket messages that are buffered until they
   /// are complete or processed (503, or close code 1013 for a WebSocket).
-  package var bufferedBytes = 268_435_456
+  package var maxBufferedBytes = 268_435_456
   /// The maximum number of unread body bytes discarded to keep a connection alive after the handler has responded.
   /// Beyond it, the connection is closed.
-  package var discardedBytes = 262_144
+  package var maxDiscardedBytes = 262_144
   /// The limits for connections upgraded to WebSocket. They replace the timeouts above.
   package var webSocket = WebSocketConnectionLimits()
 
   package init() {}
 
-  /// Creates the default limits, with `bufferedBytes` capped at a quarter of `memory`. The cap is at least 64 MiB, so
-  /// that one request body of the maximum size always fits.
+  /// Creates the default limits, with `maxBufferedBytes` capped at a quarter of `memory`. The cap is at least 64 MiB,
+  /// so that one request body of the maximum size always fits.
   ///
   /// - Parameter memory: the process's memory budget in bytes.
-  package init(memory: Int) { bufferedBytes = min(bufferedBytes, max(64 << 20, memory / 4)) }
+  package init(memory: Int) { maxBufferedBytes = min(maxBufferedBytes, max(64 << 20, memory / 4)) }
 
-  /// A hint for the "too many connections" response if the open file limit is what caps `connections`; otherwise empty.
+  /// A hint for the "too many connections" response if the open file limit is what caps `maxConnections`; otherwise
+  /// empty.
   var fileLimitHint: String {
-    guard connections < Self.maxConnections, connections == ProcessSetup.openFileLimit / 2 else { return "" }
+    guard maxConnections < Self.defaultMaxConnections, maxConnections == ProcessSetup.openFileLimit / 2 else {
+      return ""
+    }
     return " (its open file limit is \(ProcessSetup.openFileLimit); run `ulimit -n 65536` before starting it)"
   }
 }

@@ -1,7 +1,7 @@
 /// Response counters by route and status class. They are preallocated, so that counting a request is only an increment.
 struct RequestCounts {
   /// The status classes 1xx to 5xx.
-  private static let classes = 1...5
+  private static let statusClasses = 1...5
 
   private let routes: [String]
   /// One counter per route and status class, grouped by route. The last group is for requests that matched no route.
@@ -9,14 +9,14 @@ struct RequestCounts {
 
   init(routes: [String]) {
     self.routes = routes
-    counts = Array(repeating: 0, count: (routes.count + 1) * Self.classes.count)
+    counts = Array(repeating: 0, count: (routes.count + 1) * Self.statusClasses.count)
   }
 
   /// Counts one response.
   ///
   /// - Parameter route: an index into `routes`, or nil if no route matched.
   mutating func record(route: Int?, status: Int) {
-    let index = (route ?? routes.count) * Self.classes.count + status / 100 - 1
+    let index = (route ?? routes.count) * Self.statusClasses.count + status / 100 - 1
     if counts.indices.contains(index) { counts[index] += 1 }
   }
 
@@ -24,8 +24,8 @@ struct RequestCounts {
   /// miss the first responses of a series that first appears with a nonzero value.
   func write(into samples: inout MetricsWriter.Samples) {
     for (index, count) in counts.enumerated() {
-      let route = index / Self.classes.count
-      let status = index % Self.classes.count + 1
+      let route = index / Self.statusClasses.count
+      let status = index % Self.statusClasses.count + 1
       guard count > 0 || status == 2 || status >= 4 else { continue }
       samples.sample(count, ["route": route < routes.count ? routes[route] : "other", "status": "\(status)xx"])
     }

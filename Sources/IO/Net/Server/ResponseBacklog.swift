@@ -11,7 +11,7 @@ struct ResponseBacklog {
 
   private var parts = FIFO<ArraySlice<UInt8>>()
   /// The number of bytes of the first part that have already been dequeued.
-  private var start = 0
+  private var firstPartOffset = 0
   /// The number of bytes in the backlog.
   private(set) var bytes = 0
 
@@ -25,12 +25,12 @@ struct ResponseBacklog {
   /// Removes and returns the next chunk, or nil if the backlog is empty.
   mutating func next() -> ArraySlice<UInt8>? {
     guard let first = parts.first else { return nil }
-    let chunk = first.dropFirst(start).prefix(Self.maxChunkBytes)
-    start += chunk.count
+    let chunk = first.dropFirst(firstPartOffset).prefix(Self.maxChunkBytes)
+    firstPartOffset += chunk.count
     bytes -= chunk.count
-    if start == first.count {
+    if firstPartOffset == first.count {
       _ = parts.popFirst()
-      start = 0
+      firstPartOffset = 0
     }
     return chunk
   }

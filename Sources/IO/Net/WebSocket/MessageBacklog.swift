@@ -15,7 +15,7 @@ struct MessageBacklog {
     /// The payload, in non-empty parts. Bytes are removed as they are sent.
     var parts: [ArraySlice<UInt8>]
     // The index of the first part that still has unsent bytes.
-    var next = 0
+    var partIndex = 0
     var hasBegun = false
   }
 
@@ -37,10 +37,10 @@ struct MessageBacklog {
   /// Appends the frame for the next fragment to `output`.
   mutating func writeNext(to output: inout [UInt8]) {
     guard var message = current.take() ?? messages.popFirst() else { return }
-    let fragment = message.parts[message.next].prefix(Self.maxFragmentBytes)
-    message.parts[message.next].removeFirst(fragment.count)
-    if message.parts[message.next].isEmpty { message.next += 1 }
-    let isLast = message.next == message.parts.count
+    let fragment = message.parts[message.partIndex].prefix(Self.maxFragmentBytes)
+    message.parts[message.partIndex].removeFirst(fragment.count)
+    if message.parts[message.partIndex].isEmpty { message.partIndex += 1 }
+    let isLast = message.partIndex == message.parts.count
     WebSocketWire.appendFragment(
       fragment, isText: message.isText, isFirst: !message.hasBegun, isLast: isLast, to: &output)
     bytes -= fragment.count

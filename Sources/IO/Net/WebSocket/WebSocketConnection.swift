@@ -38,18 +38,18 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   private var isPaused = false
   /// Whether the parser loop is running. The delegate is called from that loop and may call back into this object,
   /// which must not start the loop again.
-  private var isAdvancing = false
+  private var isParsing = false
   private var keepAlive: KeepAlive
   private var timer: LoopTimer?
   /// The number of bytes of incomplete or unprocessed messages that are charged to the server's memory budget.
   private var reservedBytes = 0
   /// The size of the message that the delegate was handling when it called `pause()`. It stays charged to the memory
   /// budget until `resume()`.
-  private var pausedBytes = 0
+  private var pausedMessageBytes = 0
   /// The deadline for the rest of a partly received message.
   private var messageDeadline: Instant?
   /// The connection's `sentBytes` at the last check of the close timeout, which is extended while writes make progress.
-  private var sentAtLastCheck = 0
+  private var sentBytesAtLastCheck = 0
 
   init(
     _ connection: TCPConnection, server: HTTPServer, of caller: Caller? = nil,
@@ -135,7 +135,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
       pendingClose = WebSocketClose(code: code, reason: reason)
       sendBacklog()
       state = .closing(delegate)
-      sentAtLastCheck = connection.sentBytes
+      sentBytesAtLastCheck = connection.sentBytes
       armTimer(loop.now + limits.closeTimeout)
       resume()
     case .closing, .closed: break
@@ -153,13 +153,13 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   package func resume() {
     loop.assertCurrent()
     isPaused = false
-    pausedBytes = 0
+    pausedMessageBytes = 0
     processBufferedInput()
   }
 
   package func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
     keepAlive.received(at: loop.now)
-    let consumed = input.isEmpty ? advance(bytes) : 0
+    let consumed = input.isEmpty ? parse(bytes) : 0
     if case .closed = state { return }
     input.append(bytes.extracting(consumed..<bytes.count))
     processBufferedInput()
@@ -192,10 +192,10 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   }
 
   private func processBufferedInput() {
-    guard !isAdvancing else { return }
+    guard !isParsing else { return }
     let buffered = input.bytes
     let range = input.range
-    let consumed = range.isEmpty ? 0 : advance(buffered.span.extracting(range))
+    let consumed = range.isEmpty ? 0 : parse(buffered.span.extracting(range))
     if case .closed = state { return }
     input.drop(consumed)
     if wantsInput || shouldReadPings { connection.startReading() } else { connection.pauseReading() }
@@ -216,7 +216,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   /// budget is exceeded.
   private func updateReservedMemory() {
     if case .closed = state { return }
-    let buffered = input.range.count + pausedBytes + (machine.partialMessageBytes ?? 0)
+    let buffered = input.range.count + pausedMessageBytes + (machine.partialMessageBytes ?? 0)
     guard buffered != reservedBytes else { return }
     do throws(HTTPError) {
       try server.reserveMemory(buffered - reservedBytes)
@@ -227,9 +227,9 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   }
 
   /// Parses frames and delivers messages while the delegate can take them. Returns the number of bytes consumed.
-  private func advance(_ bytes: Span<UInt8>) -> Int {
-    isAdvancing = true
-    defer { isAdvancing = false }
+  private func parse(_ bytes: Span<UInt8>) -> Int {
+    isParsing = true
+    defer { isParsing = false }
     var offset = 0
     while wantsInput {
       var output: [UInt8] = []
@@ -261,7 +261,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     messageDeadline = nil
     guard case .open(let delegate) = state else { return }
     delegate.socket(self, received: message)
-    pausedBytes = isPaused ? message.bytes.count : 0
+    pausedMessageBytes = isPaused ? message.bytes.count : 0
   }
 
   // MARK: Interface for the server
@@ -320,10 +320,10 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     case .opening, .closed: break
     case .open: checkLiveness()
     case .closing:
-      if connection.sentBytes == sentAtLastCheck {
+      if connection.sentBytes == sentBytesAtLastCheck {
         return end(.abnormal, reason: "the peer did not respond to the Close frame in time", flushing: false)
       }
-      sentAtLastCheck = connection.sentBytes
+      sentBytesAtLastCheck = connection.sentBytes
       armTimer(loop.now + limits.closeTimeout)
     }
   }

@@ -3,25 +3,25 @@
 /// arrive together.
 struct WebSocketInputBuffer {
   private(set) var bytes: [UInt8] = []
-  private var start = 0
+  private var readerIndex = 0
 
-  var isEmpty: Bool { start == bytes.count }
+  var isEmpty: Bool { readerIndex == bytes.count }
 
   /// The range of the unconsumed bytes in `bytes`.
-  var range: Range<Int> { start..<bytes.count }
+  var range: Range<Int> { readerIndex..<bytes.count }
 
   mutating func append(_ more: Span<UInt8>) {
     more.withUnsafeBufferPointer { bytes.append(contentsOf: $0) }  // Guarded by: copied within the call.
   }
 
   mutating func drop(_ count: Int) {
-    start += count
-    if start == bytes.count {
+    readerIndex += count
+    if readerIndex == bytes.count {
       bytes = []
-      start = 0
-    } else if start > bytes.count / 2 {
-      bytes.removeFirst(start)
-      start = 0
+      readerIndex = 0
+    } else if readerIndex > bytes.count / 2 {
+      bytes.removeFirst(readerIndex)
+      readerIndex = 0
     }
   }
 }

@@ -152,7 +152,7 @@ final class ShardExchange: @unchecked Sendable {
     switch result {
     case .success where sawEnd: return .whole
     case .success: return .broken(why: "its response ended before its last line", isRefused: false)
-    case .failure(let error) where error.surelyNoEffect && status == 0:
+    case .failure(let error) where error.isKnownUnprocessed && status == 0:
       return .unsent(why: error.message, isRefused: error.isRefused)
     case .failure(let error): return .broken(why: error.message, isRefused: error.isRefused)
     }

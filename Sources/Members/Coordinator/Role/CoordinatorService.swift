@@ -82,7 +82,7 @@ final class CoordinatorService: @unchecked Sendable {
   func listen(
     _ address: SocketAddress, names: [String] = [], lockedBy locks: MemberCredentials? = nil
   ) throws(LoopError) -> SocketAddress {
-    let server = try HTTPServer(loop: loop, address: address, names: names, limits: serverLimits, handler: api)
+    let server = try HTTPServer(loop: loop, address: address, hostNames: names, limits: serverLimits, handler: api)
     self.server = server
     // An embedded coordinator has one node, and shares its loop with the job.
     if !isEmbedded { server.makeUrgent() }

@@ -130,7 +130,7 @@ final class GroupMember: @unchecked Sendable {
 
   @discardableResult private func listen(_ address: SocketAddress) throws(LoopError) -> SocketAddress {
     let server = try HTTPServer(
-      loop: loop, address: address, names: configuration.cluster.hostNames,
+      loop: loop, address: address, hostNames: configuration.cluster.hostNames,
       limits: HTTPServerLimits(memory: configuration.cluster.memory), handler: api)
     self.server = server
     server.makeUrgent()

@@ -40,7 +40,7 @@ package final class MemberRequestBuilder: @unchecked Sendable {
     guard let tlsCredentials else { return request }
     request.caBundle = tlsCredentials.caBundle
     request.clientCertificate = tlsCredentials.certificate
-    request.member = member
+    request.memberName = member
     return request
   }
 }

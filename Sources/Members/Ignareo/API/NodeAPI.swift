@@ -64,7 +64,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     let request = exchange.request
     guard let route = NodeRoute(request.pathSegments) else { return exchange.respond(.notFound(request.path)) }
     let methods = route.template.methods
-    exchange.route = route.template.rawValue
+    exchange.routeIndex = route.template.rawValue
     guard methods.contains(request.method) else {
       let allow = methods.joined(separator: ", ")
       return exchange.respond(.methodNotAllowed(request.method, request.path, allow: allow))

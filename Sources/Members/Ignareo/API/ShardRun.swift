@@ -246,7 +246,7 @@ final class ShardRun: @unchecked Sendable {
     starts.begin(acknowledges: true)
   }
 
-  private func countUnsent() { share?.hold(writer.bytesUnderWay + outlet.unsentBytes) }
+  private func countUnsent() { share?.resize(writer.bytesUnderWay + outlet.unsentBytes) }
 
   private func note(_ event: ShardOutlet.Event) {
     if case .over = phase { return }
@@ -281,7 +281,7 @@ final class ShardRun: @unchecked Sendable {
       self?.letGo(isDone: false)
     }
     // The shelf's budget covers its results now, so they do not hold up the requests of other tasks.
-    share?.hold(0)
+    share?.resize(0)
     shelf?.rest(self)
   }
 
@@ -354,7 +354,7 @@ final class ShardRun: @unchecked Sendable {
     writer.close()
     starts.stop()
     beginTimer?.cancel()
-    share?.hold(0)
+    share?.resize(0)
     let left = cancel(nil)
     if wasRunning || wasUnread {
       pool.log.info("shard_broken", ["shard": id.text, "coordinator": sender.name, "cancelled": "\(left)"])

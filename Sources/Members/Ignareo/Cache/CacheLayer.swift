@@ -75,7 +75,7 @@ struct CacheLayer: FetchLayer {
     fetch.didReceive(response, keeping: recorder.storedBody(of: response), sha256: sha256, choice: choice?.text)
     if mayLackCookies, fetch.isUnfamiliar { throw MissingCookies() }
     if fetch.needsComparison { try await fetch.acquireSlot() }
-    return try cut(response, to: model.expected.contains(response.status) ? recorder.wantedUse : .sampled)
+    return try cut(response, to: model.expected.contains(response.status) ? recorder.wantedUse : .prefixOnly)
   }
 
   // MARK: From the cache
@@ -86,12 +86,12 @@ struct CacheLayer: FetchLayer {
     return switch use(of: HTTPClientResponse(stored, to: model, body: []), by: sink) {
     case .kept, .truncated: stored.hasWholeBody || stored.storedBytes >= model.maxBodyBytes
     case .counted: stored.sha256 != nil
-    case .dropped, .sampled: true
+    case .dropped, .prefixOnly: true
     }
   }
 
   private func use(of response: HTTPClientResponse, by sink: any ReplaySink) -> HTTPClientRequest.BodyUse {
-    model.expected.contains(response.status) ? sink.use(of: response.head) : .sampled
+    model.expected.contains(response.status) ? sink.use(of: response.head) : .prefixOnly
   }
 
   /// Nil if the body has to be requested.
@@ -107,7 +107,7 @@ struct CacheLayer: FetchLayer {
     if let confirmation { response.update(by: confirmation) }
     fetch.didReplay(body, after: confirmation)
     if let choice = stored.choice.flatMap(ChoiceMark.init(text:)) { cookies?.restore(choice) }
-    guard model.expected.contains(response.status) else { return try cut(response, to: .sampled) }
+    guard model.expected.contains(response.status) else { return try cut(response, to: .prefixOnly) }
     guard try await sink.replay(response, isWhole: stored.hasWholeBody) else { return nil }
     return try cut(response, to: sink.use(of: response.head))
   }
@@ -125,7 +125,7 @@ struct CacheLayer: FetchLayer {
     guard use != .kept || response.bodyBytes <= model.maxBodyBytes else {
       throw HTTPClientError(
         .tooLarge, host: model.host, "\(model.host): its body is larger than \(model.maxBodyBytes) bytes",
-        surelyNoEffect: false, response: HTTPClientError.Response(status: response.status, url: response.url))
+        isKnownUnprocessed: false, response: HTTPClientError.Response(status: response.status, url: response.url))
     }
     response.keepBody(for: use, limit: model.maxBodyBytes)
     return response

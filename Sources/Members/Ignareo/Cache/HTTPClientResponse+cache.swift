@@ -31,7 +31,7 @@ extension HTTPClientResponse {
     let kept =
       switch use {
       case .kept, .truncated: limit
-      case .sampled: ClientLimits.sampledBytes
+      case .prefixOnly: ClientLimits.bodyPrefixBytes
       case .counted, .dropped: 0
       }
     if body.count > kept { body = Array(body.prefix(kept)) }

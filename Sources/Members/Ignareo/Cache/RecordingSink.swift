@@ -22,11 +22,11 @@ final class RecordingSink: BodySink {
   private static let textSubtypes = ["json", "javascript"]
 
   /// The use that the wrapped sink has chosen.
-  private(set) var wantedUse = HTTPClientRequest.BodyUse.sampled
+  private(set) var wantedUse = HTTPClientRequest.BodyUse.prefixOnly
   private let sink: any BodySink
   private let readsBody: Bool
   private let decompressesAll: Bool
-  private var use = HTTPClientRequest.BodyUse.sampled
+  private var use = HTTPClientRequest.BodyUse.prefixOnly
   /// The bytes keep their `Content-Encoding`, which a replay would not remove.
   private var isCompressed = false
   /// Set for a body that is read to its end, but may not fit in memory.
@@ -38,9 +38,9 @@ final class RecordingSink: BodySink {
     decompressesAll = request.headers.acceptCompression
   }
 
-  func route(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyRoute {
-    guard head.status != 304 else { return BodyRoute(.dropped) }
-    var route = sink.route(head, of: transfer)
+  func bodyDestination(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyDestination {
+    guard head.status != 304 else { return BodyDestination(.dropped) }
+    var route = sink.bodyDestination(head, of: transfer)
     wantedUse = route.use
     isCompressed = ResponseCoding(head.headers) != .identity && !route.decompresses && !decompressesAll
     digest = nil
@@ -52,7 +52,7 @@ final class RecordingSink: BodySink {
     return route
   }
 
-  private func hash(_ route: inout BodyRoute) {
+  private func hash(_ route: inout BodyDestination) {
     let (digest, tee) = (Digest(), route.tee)
     self.digest = digest
     route.tee = {

@@ -110,7 +110,7 @@ public final class Session: @unchecked Sendable {
       if RetryAdvice.mayHaveExecuted(status: response.status) || response.wasRedirected { noteEffect(of: method) }
       return response
     } catch {
-      if !error.surelyNoEffect { noteEffect(of: method) }
+      if !error.isKnownUnprocessed { noteEffect(of: method) }
       guard let failure = TaskFailure(error) else { throw CancellationError() }
       throw failure
     }

@@ -52,11 +52,11 @@ extension TaskFailure {
     let code: Code? =
       switch error.code {
       // A server's answer may have led there.
-      case .badURL, .badRequest: error.surelyNoEffect ? .badArguments : .httpStatus
+      case .badURL, .badRequest: error.isKnownUnprocessed ? .badArguments : .httpStatus
       case .dns: .dns
       case .connect: .connect
       // `connect` promises that nothing was sent: a connection that broke later has its own word.
-      case .closed, .protocolError: error.surelyNoEffect ? .connect : .lost
+      case .closed, .protocolError: error.isKnownUnprocessed ? .connect : .lost
       case .tls: .tls
       case .timeout: .timeout
       case .tooLarge, .headTooLarge: .tooLarge
@@ -65,7 +65,7 @@ extension TaskFailure {
       case .cancelled: nil
       }
     guard let code else { return nil }
-    self.init(code, error.message, mayHaveTakenEffect: !error.surelyNoEffect)
+    self.init(code, error.message, mayHaveTakenEffect: !error.isKnownUnprocessed)
     answer = error.response.map { Answer(url: $0.url, status: $0.status) }
     guard error.code == .forbidden else { return }
     (isForbiddenTarget, isRetryable) = (true, false)

@@ -114,7 +114,7 @@ struct LoginWitness {
   {
     var probe = request.sideRequest(for: page.url)
     (probe.followsRedirects, probe.maxRedirects) = (true, Self.redirects)
-    (probe.maxBodyBytes, probe.hasStrictScope) = (PasswordField.searchedBytes, true)
+    (probe.maxBodyBytes, probe.hasStrictCredentialScope) = (PasswordField.searchedBytes, true)
     if asGuest { probe.cookies = CookieJar() }
     let text = ([page.url] + probe.headers.all.flatMap { [$0.name, $0.value] }).joined(separator: "\n")
     let key = LoginProbes.Key(login: login.identity, request: OnceKey(text.utf8), isGuest: asGuest)

@@ -25,8 +25,8 @@ struct BufferSink: ReplaySink {
   /// Also keeps a page that nothing else reads, because it may be a login form.
   var isLoggedIn = false
 
-  func route(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyRoute {
-    var route = BodyRoute(use(of: head))
+  func bodyDestination(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyDestination {
+    var route = BodyDestination(use(of: head))
     // With a tee, a body is counted to its end although only its start is kept.
     if isLoggedIn, route.use == .truncated, wantedUse == .counted, reading != .pages { route.tee = { _ in } }
     return route
@@ -39,7 +39,7 @@ struct BufferSink: ReplaySink {
     case .markup where head.mediaType == "text/html" || head.mediaType?.hasSuffix("xml") == true: .kept
     case .markup where head.mayBeMarkup && !wants.hasContent: .truncated
     case .pages where head.isPage, .successes where head.status / 100 == 2: .truncated
-    case .errors where wantedUse == .dropped && head.mediaType?.hasSuffix("json") == true: .sampled
+    case .errors where wantedUse == .dropped && head.mediaType?.hasSuffix("json") == true: .prefixOnly
     case _ where isLoggedIn && !wants.hasContent && head.mayBeLoginForm: .truncated
     default: wantedUse
     }

@@ -18,10 +18,10 @@ enum FetchFailure {
     guard hasTimedOut else { return CancellationError() }
     let host = error.host.isEmpty ? request.host : error.host
     let cause =
-      error.surelyNoEffect
+      error.isKnownUnprocessed
       ? "no request had been sent to \(host) when the attempt's timeout_s expired: no connection was made"
       : "\(host) had not sent a complete response when the attempt's timeout_s expired"
-    var failure = TaskFailure(.timeout, "\(cause) (\(request.summary))", mayHaveTakenEffect: !error.surelyNoEffect)
+    var failure = TaskFailure(.timeout, "\(cause) (\(request.summary))", mayHaveTakenEffect: !error.isKnownUnprocessed)
     failure.hadResponse = error.response != nil
     return failure
   }
@@ -53,7 +53,7 @@ enum FetchFailure {
     case .tls where error.certificate == .client: "set client_cert"
     case .tooLarge: "raise max_body_bytes"
     case .tooManyRedirects: "raise max_redirects"
-    case .badURL where !error.surelyNoEffect: "with follow_redirects false, the redirect response is the result"
+    case .badURL where !error.isKnownUnprocessed: "with follow_redirects false, the redirect response is the result"
     default: nil
     }
   }

@@ -181,7 +181,7 @@ final class FetchPipeline {
 
   private func retaining(_ fetched: Fetched) -> JSONValue {
     if let share = fetched.response.reservation {
-      share.hold(fetched.value.bytes.count)
+      share.resize(fetched.value.bytes.count)
       context.run.shared.share = share
     }
     return fetched.value

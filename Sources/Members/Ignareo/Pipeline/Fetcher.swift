@@ -118,17 +118,17 @@ extension HTTPClientRequest {
     if let bytes = request.body { body = .bytes(bytes) }
     (timeout, idleTimeout, maxBodyBytes) = (request.timeout, request.idleTimeout, request.maxBodyBytes)
     (followsRedirects, maxRedirects) = (request.followsRedirects, request.maxRedirects)
-    (proxy, verifiesTLS, hasStrictScope) = (request.proxy, request.verifiesTLS, request.hasStrictScope)
+    (proxy, verifiesTLS, hasStrictCredentialScope) = (request.proxy, request.verifiesTLS, request.hasStrictScope)
     forbidsPrivateAddresses = request.forbidsPrivateAddresses
     staysPublic = request.staysPublic
     (caBundle, clientCertificate) = (request.authorities, request.clientCertificate)
     if let wanted = request.version { version = wanted == .http1 ? .http1 : .http2 }
     let scheme = request.authorization
     if case .digest(let user, let password) = scheme {
-      digest = Credentials(user: user, password: password)
+      digestCredentials = Credentials(user: user, password: password)
     }
     let expected = request.expected
-    isError = { !expected.contains($0) }
+    isErrorStatus = { !expected.contains($0) }
   }
 }
 

@@ -101,7 +101,7 @@ package final class NodeService: @unchecked Sendable {
   package func listen(
     _ address: SocketAddress, names: [String] = [], lockedBy locks: MemberCredentials? = nil
   ) throws(LoopError) -> SocketAddress {
-    let server = try HTTPServer(loop: loop, address: address, names: names, limits: serverLimits, handler: api)
+    let server = try HTTPServer(loop: loop, address: address, hostNames: names, limits: serverLimits, handler: api)
     self.server = server
     locks?.secure(server)
     workers.start(on: loop)

@@ -245,8 +245,8 @@ final class StoreSink: ReplaySink {
 
   // MARK: Receiving
 
-  func route(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyRoute {
-    var route = BodyRoute(buffer.use(of: head))
+  func bodyDestination(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyDestination {
+    var route = BodyDestination(buffer.use(of: head))
     if head.status / 100 != 2 {
       verdict = isResuming && Self.rejectsRange(head.status) ? .mismatched : .skipped
       route.decompresses = true
@@ -272,7 +272,7 @@ final class StoreSink: ReplaySink {
     return route
   }
 
-  private func begin(_ head: HTTPClientResponse.Head, _ route: inout BodyRoute) -> Verdict {
+  private func begin(_ head: HTTPClientResponse.Head, _ route: inout BodyDestination) -> Verdict {
     let isPartial = head.status == 206 && mayUseRanges
     if isPartial, ContentRange(head.headers)?.first != 0 {
       return .failed(TaskFailure.badResponse("\(request.host) sent a range that was not requested"))
@@ -301,7 +301,7 @@ final class StoreSink: ReplaySink {
     return .saving
   }
 
-  private func convert(_ head: HTTPClientResponse.Head, _ route: inout BodyRoute) -> Verdict {
+  private func convert(_ head: HTTPClientResponse.Head, _ route: inout BodyDestination) -> Verdict {
     route.decompresses = true
     return head.status == 206 && isResuming || cannotDecompress(head) && acceptCompression() ? .mismatched : .converting
   }

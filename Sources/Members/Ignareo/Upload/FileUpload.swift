@@ -61,7 +61,7 @@ final class FileUpload: UploadSource {
   /// Nil unless a failed read has caused the error.
   func cause(of error: HTTPClientError) -> TaskFailure? {
     guard error.code == .badRequest, let failure else { return nil }
-    return TaskFailure(.internal, failure.message, mayHaveTakenEffect: !error.surelyNoEffect)
+    return TaskFailure(.internal, failure.message, mayHaveTakenEffect: !error.isKnownUnprocessed)
   }
 
   /// - Returns: the number of active uploads.

@@ -54,11 +54,11 @@ struct Failover {
           hasConnected = hasConnected || !error.isRefused
           if !error.isRefused { resends.recordLostResponse(from: url, journal: client.group.journals[url]) }
           if error.code == .timeout || error.code == .closed {
-            mayHaveArrived = mayHaveArrived || !error.surelyNoEffect
+            mayHaveArrived = mayHaveArrived || !error.isKnownUnprocessed
             if mayHaveArrived, request.method != "GET" { isWorthWaiting = true }
           }
           try record(error, at: url)
-          if sendsOnce, !error.surelyNoEffect { throw responseLost }
+          if sendsOnce, !error.isKnownUnprocessed { throw responseLost }
         }
         if sendsOnce, mayHaveArrived { throw responseLost }
         guard !Task.isCancelled else { throw Failure("interrupted", status: .interrupted) }

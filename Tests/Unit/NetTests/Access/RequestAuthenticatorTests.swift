@@ -125,17 +125,17 @@ import Testing
       defer { client.close() }
       let port = server.localAddress.port
       var request = HTTPClientRequest("https://127.0.0.1:\(port)/")
-      (request.caBundle, request.member) = (authority.certificate, "node-7")
+      (request.caBundle, request.memberName) = (authority.certificate, "node-7")
       #expect(try await client.fetch(request).status == 401)
       request.clientCertificate = boss.certificate + boss.key
       for _ in 0..<2 {
         let answer = try await client.fetch(request)
         #expect(answer.status == 200 && answer.body == Array("boss".utf8))
       }
-      request.member = "other"
+      request.memberName = "other"
       let refused = try await failure(of: request, on: client)
       #expect(refused.code == .tls && refused.message.contains("not for the member other"), "\(refused)")
-      request.member = "node-7"
+      request.memberName = "node-7"
       let stranger = try CertificateAuthority(named: "theirs").issue(to: "boss", hosts: [])
       request.clientCertificate = stranger.certificate + stranger.key
       #expect(try await failure(of: request, on: client).code == .tls)

@@ -15,10 +15,10 @@ import Testing
     func handle(_ exchange: HTTPExchange) {
       let path = exchange.request.path.dropFirst()
       if path == "metrics" {
-        exchange.route = 0
+        exchange.routeIndex = 0
         return exchange.respondMetrics { server.write(into: &$0) }
       }
-      if Int(path) != nil { exchange.route = 1 }
+      if Int(path) != nil { exchange.routeIndex = 1 }
       exchange.respond(status: Int(path) ?? 404)
     }
   }
@@ -75,7 +75,7 @@ import Testing
   @Test("opened and refused connections are counted")
   func connections() async throws {
     var limits = HTTPServerLimits()
-    limits.connections = 2
+    limits.maxConnections = 2
     limits.acceptTimeout = .zero
     try await withSite(limits: limits) { site, client in
       let second = try await RawClient.connect(site.server.localAddress, site.server.loop)

@@ -122,7 +122,7 @@ import Testing
   @Test("buffered bodies share one memory limit across connections, and one over it gets 503 with Retry-After")
   func collectedBytes() async throws {
     var limits = HTTPServerLimits()
-    limits.bufferedBytes = 1000
+    limits.maxBufferedBytes = 1000
     try await withServer(limits: limits, echo) { server, loop in
       let first = try await RawClient.connect(server.localAddress, loop)
       first.send("POST /1 HTTP/1.1\r\nHost: a\r\nContent-Length: 900\r\n\r\n" + String(repeating: "x", count: 800))
@@ -163,7 +163,7 @@ import Testing
   @Test("the number of lingering closed connections is limited, and every response still arrives")
   func lingering() async throws {
     var limits = HTTPServerLimits()
-    limits.lingering = 2
+    limits.maxLingeringConnections = 2
     try await withServer(limits: limits, echo) { server, loop in
       var clients: [RawClient] = []
       for number in 0..<5 {
@@ -181,7 +181,7 @@ import Testing
   @Test("a closing connection with an unsent response still counts toward the connection limit")
   func closingCounts() async throws {
     var limits = HTTPServerLimits()
-    limits.connections = 1
+    limits.maxConnections = 1
     limits.acceptTimeout = .zero
     let body = Array(repeating: UInt8(98), count: 32_000_000)
     try await withServer(limits: limits, { $0.respond(status: 200, body: body) }) { server, loop in
@@ -238,7 +238,7 @@ import Testing
   @Test("memory reserved for a request counts toward the limit until the response is sent or the client leaves")
   func heldBytes() async throws {
     var limits = HTTPServerLimits()
-    limits.bufferedBytes = 1_000
+    limits.maxBufferedBytes = 1_000
     let notes = Notes()
     try await withServer(limits: limits, { notes.exchanges.append($0) }) { server, loop in
       let clients = [

@@ -220,7 +220,7 @@ import Testing
   @Test("a connection over the limit gets 503, and connections with a request in progress stay open")
   func connectionLimit() async throws {
     var limits = HTTPServerLimits()
-    limits.connections = 1
+    limits.maxConnections = 1
     limits.acceptTimeout = .zero
     try await withServer(limits: limits, echo) { server, loop in
       let first = try await RawClient.connect(server.localAddress, loop)
@@ -237,7 +237,7 @@ import Testing
   @Test("a new connection waits while all connections are busy, and is then served")
   func patience() async throws {
     var limits = HTTPServerLimits()
-    limits.connections = 2
+    limits.maxConnections = 2
     limits.acceptTimeout = .seconds(30)
     let notes = Notes()
     try await withServer(limits: limits, { notes.exchanges.append($0) }) { server, loop in
@@ -259,7 +259,7 @@ import Testing
   @Test("at the connection limit, idle connections are closed for a new one, least recently used first")
   func roomForTheNext() async throws {
     var limits = HTTPServerLimits()
-    limits.connections = 20
+    limits.maxConnections = 20
     try await withServer(limits: limits, echo) { server, loop in
       var kept: [RawClient] = []
       for number in 0..<20 {

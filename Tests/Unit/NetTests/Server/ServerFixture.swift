@@ -29,7 +29,7 @@ func withServer(
   try await loop.spawn { () async throws in
     let address = SocketAddress(ip: "127.0.0.1", port: 0)!
     let server = try HTTPServer(
-      loop: loop, address: address, names: names, limits: limits, tls: security, handler: Closure(handler))
+      loop: loop, address: address, hostNames: names, limits: limits, tls: security, handler: Closure(handler))
     defer { server.close() }
     try await body(server, loop)
   }.value

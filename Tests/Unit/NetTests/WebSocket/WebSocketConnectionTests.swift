@@ -84,7 +84,7 @@ struct WebSocketConnectionTests {
   @Test("WebSockets count toward the server's connection limit")
   func counted() async throws {
     var limits = HTTPServerLimits()
-    limits.connections = 1
+    limits.maxConnections = 1
     limits.acceptTimeout = .zero
     try await withEchoes(limits: limits) { server, loop, _ in
       let client = try await WebSocketClient.open(server.localAddress, loop)

@@ -10,7 +10,7 @@ struct WebSocketPressureTests {
   func longBeforeEnd() async throws {
     let text = String(repeating: "0123456789", count: 300_000)
     var limits = HTTPServerLimits()
-    limits.bufferedBytes = 10_000
+    limits.maxBufferedBytes = 10_000
     try await withEchoes(limits: limits, { $0.whenReceived = { socket, _ in socket.send(text: text.utf8) } }) {
       server, loop, _ in
       let client = try await WebSocketClient.open(server.localAddress, loop)
@@ -157,7 +157,7 @@ struct WebSocketPressureTests {
   @Test("incomplete messages share one memory limit, and only the socket that exceeds it is closed with 1013")
   func unfinishedMessages() async throws {
     var limits = HTTPServerLimits()
-    limits.bufferedBytes = 3 << 20
+    limits.maxBufferedBytes = 3 << 20
     try await withEchoes(limits: limits) { server, loop, echoes in
       let begun = frame(.text, Self.large, isFinal: false)
       var clients: [WebSocketClient] = []
@@ -196,7 +196,7 @@ struct WebSocketPressureTests {
   @Test("a message counts toward the memory limit until its paused socket is resumed")
   func heldMessage() async throws {
     var limits = HTTPServerLimits()
-    limits.bufferedBytes = 3 << 20
+    limits.maxBufferedBytes = 3 << 20
     let pause: @Sendable (WebSocketEcho) -> Void = { echo in echo.whenReceived = { socket, _ in socket.pause() } }
     try await withEchoes(limits: limits, pause) { server, loop, echoes in
       for number in 0..<3 {

@@ -13,50 +13,50 @@ package final class BodyBudget: Sendable {
   private static let overdraftDivisor = 8
 
   private let limit: Int
-  private let held = Atomic<Int>(0)
+  private let reserved = Atomic<Int>(0)
   /// The bytes that stalled downloads hold beyond the limit.
   private let overdraft = Atomic<Int>(0)
   /// Whether one `BodyReservation` currently has the permission to exceed the limit.
-  fileprivate let hasExcess = Atomic<Bool>(false)
+  fileprivate let hasOverLimitReservation = Atomic<Bool>(false)
 
   package init(limit: Int) { self.limit = limit }
 
   /// Creates a budget whose limit and overdraft together stay within `total`.
   package convenience init(total: Int) { self.init(limit: total / (Self.overdraftDivisor + 1) * Self.overdraftDivisor) }
 
-  var heldBytes: Int { held.load(ordering: .relaxed) }
-  var isFull: Bool { heldBytes >= limit }
+  var reservedBytes: Int { reserved.load(ordering: .relaxed) }
+  var isFull: Bool { reservedBytes >= limit }
 
   /// Whether the overdraft has reached its cap, so that no further download may continue in place of a stalled one.
   var isOverdrawn: Bool { overdraft.load(ordering: .relaxed) >= limit / Self.overdraftDivisor }
   func changeOverdraft(by bytes: Int) { overdraft.wrappingAdd(bytes, ordering: .relaxed) }
 
   /// Whether a `BodyReservation` has already been allowed to exceed the limit.
-  var isExceeded: Bool { hasExcess.load(ordering: .relaxed) }
+  var isExceeded: Bool { hasOverLimitReservation.load(ordering: .relaxed) }
 
-  fileprivate func hasCapacity(for bytes: Int) -> Bool { heldBytes + bytes <= limit }
+  fileprivate func hasCapacity(for bytes: Int) -> Bool { reservedBytes + bytes <= limit }
 
-  func charge(_ bytes: Int) { held.wrappingAdd(bytes, ordering: .relaxed) }
-  func release(_ bytes: Int) { held.wrappingSubtract(bytes, ordering: .relaxed) }
+  func charge(_ bytes: Int) { reserved.wrappingAdd(bytes, ordering: .relaxed) }
+  func release(_ bytes: Int) { reserved.wrappingSubtract(bytes, ordering: .relaxed) }
 }
 
 /// A reservation of bytes in a `BodyBudget`. The bytes return to the budget when this object is deallocated.
 package final class BodyReservation: Sendable {
   private let budget: BodyBudget
-  private let held = Atomic<Int>(0)
+  private let reserved = Atomic<Int>(0)
   /// Whether this is the one reservation that may exceed the budget's limit.
-  private let isExcess = Atomic<Bool>(false)
+  private let mayExceedLimit = Atomic<Bool>(false)
 
   package init(of budget: BodyBudget) { self.budget = budget }
 
   deinit {
-    hold(0)
-    if isExcess.load(ordering: .relaxed) { budget.hasExcess.store(false, ordering: .relaxed) }
+    resize(0)
+    if mayExceedLimit.load(ordering: .relaxed) { budget.hasOverLimitReservation.store(false, ordering: .relaxed) }
   }
 
   /// Sets the total number of reserved bytes, regardless of the limit.
-  package func hold(_ bytes: Int) {
-    let before = held.exchange(bytes, ordering: .relaxed)
+  package func resize(_ bytes: Int) {
+    let before = reserved.exchange(bytes, ordering: .relaxed)
     if bytes != before { budget.charge(bytes - before) }
   }
 
@@ -64,13 +64,13 @@ package final class BodyReservation: Sendable {
   /// it.
   ///
   /// - Returns: false if the caller has to wait.
-  package func tryHold(_ bytes: Int) -> Bool {
-    let additional = bytes - held.load(ordering: .relaxed)
-    if !budget.hasCapacity(for: additional), !isExcess.load(ordering: .relaxed) {
-      guard !budget.hasExcess.exchange(true, ordering: .relaxed) else { return false }
-      isExcess.store(true, ordering: .relaxed)
+  package func tryResize(_ bytes: Int) -> Bool {
+    let additional = bytes - reserved.load(ordering: .relaxed)
+    if !budget.hasCapacity(for: additional), !mayExceedLimit.load(ordering: .relaxed) {
+      guard !budget.hasOverLimitReservation.exchange(true, ordering: .relaxed) else { return false }
+      mayExceedLimit.store(true, ordering: .relaxed)
     }
-    hold(bytes)
+    resize(bytes)
     return true
   }
 }

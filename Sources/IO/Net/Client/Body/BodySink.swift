@@ -2,13 +2,13 @@
 /// not consulted for redirects that are followed.
 package protocol BodySink {
   /// Returns the destinations of the body. It may pause or cancel the transfer. It is not called for a status that
-  /// matches `HTTPClientRequest.isError`.
-  func route(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyRoute
+  /// matches `HTTPClientRequest.isErrorStatus`.
+  func bodyDestination(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyDestination
 }
 
 /// The destinations of one response body: the response's own buffer, and optionally the `tee` callback. Both are fed
 /// from the same stream, so pausing the transfer for one pauses the other too.
-package struct BodyRoute {
+package struct BodyDestination {
   /// How much of the body the response keeps in memory.
   package var use: HTTPClientRequest.BodyUse
   /// A callback that receives every chunk, regardless of what `use` keeps. It may pause or cancel the transfer.

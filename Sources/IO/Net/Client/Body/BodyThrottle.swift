@@ -34,8 +34,8 @@ final class BodyThrottle {
     }
     if exempt?.transfer === transfer { exempt = nil }
     paused.append(transfer)
-    transfer.block()
-    poll(after: ClientLimits.budgetPoll)
+    transfer.recordBlocked()
+    poll(after: ClientLimits.budgetPollInterval)
   }
 
   func remove(_ transfer: HTTPTransfer) {
@@ -50,7 +50,7 @@ final class BodyThrottle {
     timer = loop.schedule(after: delay) { [self] in
       timer = nil
       if budget.isFull { passExemption() } else { resumeBatch() }
-      poll(after: budget.isFull ? ClientLimits.budgetPoll : .zero)
+      poll(after: budget.isFull ? ClientLimits.budgetPollInterval : .zero)
     }
   }
 
@@ -60,8 +60,9 @@ final class BodyThrottle {
 
   /// Makes the first paused transfer exempt and resumes it, if no transfer is exempt or the exempt one has stalled.
   private func passExemption() {
-    let isVacant = exempt.map { loop.now - $0.grewAt >= ClientLimits.bodyStall && !budget.isOverdrawn } ?? true
-    guard isVacant, !budget.isExceeded, let next = paused.popFirst() else { return }
+    let canReassign =
+      exempt.map { loop.now - $0.grewAt >= ClientLimits.bodyStallTimeout && !budget.isOverdrawn } ?? true
+    guard canReassign, !budget.isExceeded, let next = paused.popFirst() else { return }
     if let stalled = exchange(&exempt, with: (next, loop.now, 0)) {
       overdrafts[ObjectIdentifier(stalled.transfer), default: 0] += stalled.bytes
       budget.changeOverdraft(by: stalled.bytes)

@@ -17,8 +17,8 @@ final class ResponseBody {
   private let decompresses: Bool
   @exclusivity(unchecked) private var collected: [UInt8] = []
   /// The body's reservation in the memory budget; nil until the body is large enough to be charged.
-  @exclusivity(unchecked) private var share: BodyReservation?
-  /// The size of the body when `share` was last updated.
+  @exclusivity(unchecked) private var reservation: BodyReservation?
+  /// The size of the body when `reservation` was last updated.
   private var chargedBytes = 0
   @exclusivity(unchecked) private var decoder: ContentDecoder?
   /// Whether the decoder has undelivered output, because the consumer paused or the output was too much for one
@@ -28,23 +28,25 @@ final class ResponseBody {
   /// The number of bytes received, after decompression.
   @exclusivity(unchecked) private(set) var byteCount = 0
   /// Whether the rest of the body is not worth reading. If so, the response ends here and its connection is closed.
-  @exclusivity(unchecked) private(set) var isSatisfied = false
+  @exclusivity(unchecked) private(set) var needsNoMoreBytes = false
 
   /// - Parameter stream: the callback that receives the chunks of a kept body. If nil, they are collected in memory.
-  init(of transfer: HTTPTransfer, route: consuming BodyRoute, stream: (([UInt8]) -> Void)?) {
+  init(of transfer: HTTPTransfer, destination: consuming BodyDestination, stream: (([UInt8]) -> Void)?) {
     self.transfer = transfer
     self.stream = stream
-    tee = route.tee
-    use = route.tee != nil && route.use == .dropped ? .counted : route.use
-    decompresses = route.decompresses || transfer.request.acceptsCompression
+    tee = destination.tee
+    use = destination.tee != nil && destination.use == .dropped ? .counted : destination.use
+    decompresses = destination.decompresses || transfer.request.acceptsCompression
   }
 
-  var wantsMore: Bool { transfer.isActive && !isSatisfied }
+  var wantsMore: Bool { transfer.isActive && !needsNoMoreBytes }
   /// Whether the caller needs at most the start of the body, so that nothing is lost if the connection breaks in the
   /// middle of it.
-  var isDropped: Bool { use == .dropped || use == .sampled }
+  var isDropped: Bool { use == .dropped || use == .prefixOnly }
 
-  private var limit: Int { transfer.request.maxBodyBytes ?? (stream == nil ? ClientLimits.collectedBytes : .max) }
+  private var maxBytes: Int {
+    transfer.request.maxBodyBytes ?? (stream == nil ? ClientLimits.defaultMaxBodyBytes : .max)
+  }
 
   /// Prepares to receive the body once the response head has arrived.
   ///
@@ -53,17 +55,18 @@ final class ResponseBody {
     guard use != .dropped else {
       // An unwanted body is still read if it is short, because that keeps the connection reusable, which is cheaper
       // than opening a new one.
-      isSatisfied = length ?? 0 > ClientLimits.drainedBytes
+      needsNoMoreBytes = length ?? 0 > ClientLimits.maxDrainedBytes
       return
     }
     isPartialContent = head.status == 206
     if decompresses, !isDecoded { chooseDecoder(ResponseCoding(head.headers)) }
     // The `Content-Length` of a 304 response describes a body that is not sent.
     guard let length, use == .kept || use == .truncated, head.status != 304 else { return }
-    if use == .kept, decoder == nil, length > limit { return failAsTooLarge() }
+    if use == .kept, decoder == nil, length > maxBytes { return failAsTooLarge() }
     // The server may never send the declared length, so the allocation is capped.
-    let expected = decoder == nil ? length : min(length, ClientLimits.reservedBytes) * ClientLimits.compressionRatio
-    if stream == nil { collected.reserveCapacity(min(expected, ClientLimits.reservedBytes)) }
+    let expected =
+      decoder == nil ? length : min(length, ClientLimits.maxPreallocatedBytes) * ClientLimits.compressionRatio
+    if stream == nil { collected.reserveCapacity(min(expected, ClientLimits.maxPreallocatedBytes)) }
   }
 
   private func chooseDecoder(_ coding: ResponseCoding) {
@@ -108,12 +111,12 @@ final class ResponseBody {
   /// ended.
   func close() {
     if let decoder = decoder.take() { transfer.client.decoders.release(decoder) }
-    if share != nil { transfer.client.throttle?.remove(transfer) }
+    if reservation != nil { transfer.client.throttle?.remove(transfer) }
   }
 
   func response(_ head: HTTPClientResponse.Head, _ timing: HTTPClientTiming, redirects: Int) -> HTTPClientResponse {
     HTTPClientResponse(
-      head: head, body: collected, bodyBytes: byteCount, timing: timing, reservation: share,
+      head: head, body: collected, bodyBytes: byteCount, timing: timing, reservation: reservation,
       redirects: UInt8(clamping: redirects))
   }
 
@@ -142,24 +145,24 @@ final class ResponseBody {
     }
   }
 
-  /// Fails the transfer. The exception is a body of which only the start is kept (`sampled`), as for an error response:
-  /// it just ends here, because the status of such a response matters more than its body.
-  private func failToDecode(_ cause: String) {
-    if use == .sampled { isSatisfied = true } else { transfer.fail(.protocolError, cause) }
+  /// Fails the transfer. The exception is a body of which only the start is kept (`prefixOnly`), as for an error
+  /// response: it just ends here, because the status of such a response matters more than its body.
+  private func failToDecode(_ message: String) {
+    if use == .prefixOnly { needsNoMoreBytes = true } else { transfer.fail(.protocolError, message) }
   }
 
   private func deliver(_ bytes: UnsafeRawBufferPointer) -> Bool {
     byteCount += bytes.count
     switch use {
-    case .dropped: isSatisfied = byteCount > ClientLimits.drainedBytes
-    case .sampled:
-      collected += bytes.prefix(ClientLimits.sampledBytes - collected.count)
-      isSatisfied = byteCount > ClientLimits.drainedBytes
+    case .dropped: needsNoMoreBytes = byteCount > ClientLimits.maxDrainedBytes
+    case .prefixOnly:
+      collected += bytes.prefix(ClientLimits.bodyPrefixBytes - collected.count)
+      needsNoMoreBytes = byteCount > ClientLimits.maxDrainedBytes
     case .truncated:
-      collect(UnsafeRawBufferPointer(rebasing: bytes.prefix(limit - collected.count)))
-      isSatisfied = byteCount > limit && tee == nil
+      collect(UnsafeRawBufferPointer(rebasing: bytes.prefix(maxBytes - collected.count)))
+      needsNoMoreBytes = byteCount > maxBytes && tee == nil
     case .counted: break
-    case .kept where byteCount > limit: failAsTooLarge()
+    case .kept where byteCount > maxBytes: failAsTooLarge()
     case .kept: if let stream { stream(Array(bytes)) } else { collect(bytes) }
     }
     if let tee, transfer.isActive { tee(Array(bytes)) }
@@ -169,12 +172,12 @@ final class ResponseBody {
   private func collect(_ bytes: UnsafeRawBufferPointer) {
     collected.append(contentsOf: bytes)
     let size = collected.count
-    guard size - chargedBytes >= ClientLimits.chargedBytes, let throttle = transfer.client.throttle else { return }
+    guard size - chargedBytes >= ClientLimits.budgetStepBytes, let throttle = transfer.client.throttle else { return }
     let growth = size - exchange(&chargedBytes, with: size)
-    share = share ?? BodyReservation(of: throttle.budget)
-    share?.hold(size)
+    reservation = reservation ?? BodyReservation(of: throttle.budget)
+    reservation?.resize(size)
     throttle.bodyDidGrow(in: transfer, by: growth)
   }
 
-  private func failAsTooLarge() { transfer.fail(.tooLarge, "its body is larger than \(limit) bytes") }
+  private func failAsTooLarge() { transfer.fail(.tooLarge, "its body is larger than \(maxBytes) bytes") }
 }

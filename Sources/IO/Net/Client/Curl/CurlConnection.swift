@@ -32,7 +32,7 @@ final class CurlConnection {
   private var isMultiplexed = false
   private(set) var responseCount = 0
   /// The number of transfers that libcurl has assigned to this connection.
-  private var activeTransfers = 0
+  private var activeTransferCount = 0
   private var idleSince = Instant.distantFuture
   /// The time of the last socket event, or the time at which the idle connection got a request, whichever is later.
   private var lastActivity = Instant.distantFuture
@@ -56,22 +56,22 @@ final class CurlConnection {
   func isUsable(_ request: HTTPClientRequest) -> Bool {
     guard isIdle else { return !isUnresponsive }
     guard checkAlive() else { return false }
-    return request.isRetryable || origin.keepAlive.isSafe(after: loop.now - idleSince)
+    return request.isRetryable || origin.keepAlive.isSafeToReuse(after: loop.now - idleSince)
   }
 
   /// Records that a transfer has started using the connection.
-  func begin(_ request: HTTPClientRequest) {
+  func transferDidStart(_ request: HTTPClientRequest) {
     endTrial()
-    if activeTransfers == 0 { lastActivity = loop.now }
+    if activeTransferCount == 0 { lastActivity = loop.now }
     silenceTimeout = request.connectTimeout
-    activeTransfers += 1
+    activeTransferCount += 1
   }
 
   func recordActivity() { lastActivity = loop.now }
 
   /// Whether responses are outstanding and the server has been silent for so long that it may be gone. With HTTP/2, a
   /// transfer that times out leaves the connection open for others, so a dead one must be detected here.
-  private var isUnresponsive: Bool { activeTransfers > 0 && loop.now - lastActivity >= silenceTimeout }
+  private var isUnresponsive: Bool { activeTransferCount > 0 && loop.now - lastActivity >= silenceTimeout }
 
   /// Records that a response head has arrived.
   func recordResponse(isMultiplexed: Bool) {
@@ -81,13 +81,13 @@ final class CurlConnection {
 
   /// Records that a transfer has stopped using the connection. An unresponsive connection is shut down when its last
   /// transfer ends, so that libcurl does not reuse it.
-  func end() {
-    if isUnresponsive, activeTransfers == 1, isOpen { shutdown(descriptor, Int32(SHUT_RDWR)) }
-    activeTransfers -= 1
+  func transferDidEnd() {
+    if isUnresponsive, activeTransferCount == 1, isOpen { shutdown(descriptor, Int32(SHUT_RDWR)) }
+    activeTransferCount -= 1
     idleSince = loop.now
     // Non-idempotent requests reuse a connection only once the origin is known to keep idle connections open. If all
     // requests to the origin are non-idempotent, no reuse would ever show that, so a keep-alive trial tests it.
-    guard isIdle, !origin.keepAlive.isSafe(after: .zero), sockets.beginTrial(at: origin) else { return }
+    guard isIdle, !origin.keepAlive.isSafeToReuse(after: .zero), sockets.beginTrial(at: origin) else { return }
     trial = loop.schedule(after: Self.trial) { [unowned self] in
       endTrial()
       _ = checkAlive()
@@ -112,7 +112,7 @@ final class CurlConnection {
   var speaksHTTP1: Bool { responseCount > 0 && !isMultiplexed }
 
   /// Whether this is an idle HTTP/1.x connection, on which any input is either unsolicited data or EOF.
-  var isIdle: Bool { isOpen && activeTransfers == 0 && speaksHTTP1 }
+  var isIdle: Bool { isOpen && activeTransferCount == 0 && speaksHTTP1 }
 
   /// Returns whether the idle connection is still open and has no pending input, which libcurl would mistake for the
   /// next response. If so, records the idle time in the origin's keep-alive history.

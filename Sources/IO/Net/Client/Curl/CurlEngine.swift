@@ -6,27 +6,27 @@ import Loop
 ///
 /// Guarded by: the event loop of its client.
 final class CurlEngine {
-  var names = CurlDNSCache()
+  var dnsCache = CurlDNSCache()
 
   private let loop: EventLoop
-  private let nesting: ReentrancyGuard
+  private let reentrancy: ReentrancyGuard
   /// The number of connections that libcurl may keep open in addition to one per active transfer.
-  private let idleLimit: Int
+  private let maxIdleConnections: Int
   private let reclaimSockets: () -> Bool
   private var startedMulti: CurlMulti?
   private var pooledHandles: [EasyHandle] = []
-  private var activeHandles = 0
+  private var activeHandleCount = 0
 
   /// - Parameter reclaimSockets: called when the process is out of file descriptors. It frees some if it can, and
   ///   returns whether it did.
   init(
-    _ configuration: HTTPClientConfiguration, nesting: ReentrancyGuard, on loop: EventLoop,
+    _ configuration: HTTPClientConfiguration, reentrancy: ReentrancyGuard, on loop: EventLoop,
     reclaimSockets: @escaping () -> Bool
   ) {
     self.loop = loop
-    self.nesting = nesting
+    self.reentrancy = reentrancy
     self.reclaimSockets = reclaimSockets
-    idleLimit = max(1, configuration.maxConnections / ClientLimits.curlIdleDivisor)
+    maxIdleConnections = max(1, configuration.maxConnections / ClientLimits.curlIdleDivisor)
   }
 
   /// Returns whether libcurl must decompress the response, because it may have a content coding that the client's own
@@ -41,13 +41,13 @@ final class CurlEngine {
 
   var connections: HTTPClientStatistics.Connections {
     guard let sockets = startedMulti?.sockets else { return HTTPClientStatistics.Connections() }
-    return HTTPClientStatistics.Connections(open: sockets.connections, opened: sockets.opened)
+    return HTTPClientStatistics.Connections(open: sockets.openCount, opened: sockets.totalOpened)
   }
 
   /// The libcurl multi handle, which runs all transfers. It is created on first use.
   var multi: CurlMulti {
     if let startedMulti { return startedMulti }
-    let multi = CurlMulti(loop: loop, nesting: nesting)
+    let multi = CurlMulti(loop: loop, reentrancy: reentrancy)
     multi.sockets.reclaimDescriptors = reclaimSockets
     multi.sockets.onWatchFailure = { handle, error in handle.exchange?.transfer.fail(.connect, "\(error)") }
     startedMulti = multi
@@ -55,20 +55,20 @@ final class CurlEngine {
   }
 
   func acquireHandle() -> EasyHandle {
-    activeHandles += 1
-    multi.limitConnections(to: activeHandles + idleLimit)
+    activeHandleCount += 1
+    multi.limitConnections(to: activeHandleCount + maxIdleConnections)
     return pooledHandles.popLast() ?? EasyHandle(sockets: multi.sockets)
   }
 
   /// Stops the handle's transfer, and returns the handle to the pool.
   func release(_ handle: EasyHandle) {
     // A handle that is still queued never reached libcurl, so its DNS cache updates must go with a later transfer.
-    if handle.isQueued { names.restore(handle.resolveEntries) }
+    if handle.isQueued { dnsCache.restore(handle.resolveEntries) }
     multi.remove(handle)
     handle.releaseTransferState()
-    activeHandles -= 1
-    multi.limitConnections(to: activeHandles + idleLimit)
-    if pooledHandles.count < ClientLimits.pooledHandles { pooledHandles.append(handle) }
+    activeHandleCount -= 1
+    multi.limitConnections(to: activeHandleCount + maxIdleConnections)
+    if pooledHandles.count < ClientLimits.maxPooledHandles { pooledHandles.append(handle) }
   }
 
   /// Shuts the engine down. Every handle must have been released.

@@ -21,16 +21,17 @@ final class CurlExchange {
   private var startedAt: Instant
   /// Whether libcurl has chosen a connection and begun to send the request. Any bytes sent before that belong to a
   /// proxy handshake.
-  private var isWritten = false
+  private var hasStartedSending = false
   /// The number of request body bytes that libcurl has read.
-  private var bodyOffset = 0
-  /// Whether the response counts only if the whole request body was sent. See `HTTPClientRequest.requiresWholeBody`.
-  private var mustFinishBody = false
+  private var requestBodyOffset = 0
+  /// Whether the response counts only if the whole request body was sent. See
+  /// `HTTPClientRequest.requiresCompleteUpload`.
+  private var mustFinishRequestBody = false
   private var isReceivingPaused = false
   private var isSendingPaused = false
   /// The final timing, held while the response has ended but the decoder still has output to deliver.
   private var endTiming: HTTPClientTiming?
-  private var dialProblem: CurlFailure.DialError?
+  private var dialError: CurlFailure.DialError?
 
   init(_ transfer: HTTPTransfer, _ hop: Hop, relay: CurlRelay? = nil) {
     self.transfer = transfer
@@ -42,7 +43,7 @@ final class CurlExchange {
   private var engine: CurlEngine { transfer.client.curl }
 
   /// Whether any bytes of the request have been sent.
-  var hasSent: Bool { isWritten && handle?.sentBytes ?? 0 > 0 }
+  var hasSent: Bool { hasStartedSending && handle?.sentBytes ?? 0 > 0 }
   var cookies: [UInt8]? { transfer.hop?.cookies }
 
   var options: EasyOptions {
@@ -60,7 +61,7 @@ final class CurlExchange {
   func send() {
     let handle = engine.acquireHandle()
     self.handle = handle
-    handle.load(self, resolveEntries: relay == nil ? engine.names.takeEntries(for: route.dialed) : [])
+    handle.load(self, resolveEntries: relay == nil ? engine.dnsCache.takeEntries(for: route.dialed) : [])
     if let relay { handle.relay(through: relay.address) }
     engine.multi.add(handle)
   }
@@ -71,7 +72,7 @@ final class CurlExchange {
   }
 
   func resumeReceiving() {
-    if let timing = endTiming.take() { return finishBody(timing) }
+    if let timing = endTiming.take() { return finishResponseBody(timing) }
     // The standard library's `exchange` sets the flag and returns its old value.
     if exchange(&isReceivingPaused, with: false) { updatePause() }
   }
@@ -98,11 +99,11 @@ final class CurlExchange {
     guard let dialed = SocketAddress(sockaddrBytes: bytes),
       let denial = transfer.client.denial(of: route.dialed.host, at: dialed, for: transfer)
     else { return true }
-    dialProblem = .denied(denial)
+    dialError = .denied(denial)
     return false
   }
 
-  func couldNotOpenSocket(_ errno: Int32) { dialProblem = dialProblem ?? .noSocket(errno, isRelay: relay != nil) }
+  func couldNotOpenSocket(_ errno: Int32) { dialError = dialError ?? .noSocket(errno, isRelay: relay != nil) }
 
   /// Returns whether to restart the request with HTTP/2, and if so records that the origin requires it. That is the
   /// case if `options` restricted ALPN to HTTP/1.1 and the server rejected that protocol.
@@ -122,12 +123,12 @@ final class CurlExchange {
     transfer.recordActivity()
     // libcurl is about to resend the request after a 417 (Expectation Failed). This attempt is aborted, so that the
     // request is restarted on a new connection without its `Expect` header.
-    if handle.heldHead != nil {
+    if handle.withheldHead != nil {
       handle.resetSentBytes()
-      handle.heldHead = nil
+      handle.withheldHead = nil
       handle.remainingBodyBytes = nil
       handle.headReader = ResponseHeadReader()
-      isWritten = false
+      hasStartedSending = false
       handle.wantsFreshConnection = removeExpectHeader()
       return false
     }
@@ -136,7 +137,7 @@ final class CurlExchange {
       handle.wantsFreshConnection = true
       return false
     }
-    isWritten = true
+    hasStartedSending = true
     return true
   }
 
@@ -146,7 +147,7 @@ final class CurlExchange {
   private var mustNotResend: Bool { hasSent && !transfer.request.isRetryable }
 
   /// Records that the server refused the request without processing it, so the next transmission counts as the first.
-  func requestWasRefused() { isWritten = false }
+  func requestWasRefused() { hasStartedSending = false }
 
   /// Removes the `Expect` header after a 417 response (RFC 9110, section 15.5.18), because libcurl would otherwise
   /// resend the request with that header forever. Returns whether the request can be sent again.
@@ -161,23 +162,23 @@ final class CurlExchange {
   func willRestart() {
     if hasSent { transfer.recordTransmission() }
     startedAt = MonotonicClock.now
-    isWritten = false
+    hasStartedSending = false
     isReceivingPaused = false
     isSendingPaused = false
   }
 
   /// Fills `buffer` with the next bytes of the request body; returns 0 at its end.
-  func nextBodyBytes(_ buffer: UnsafeMutableRawBufferPointer) -> Int {
+  func readRequestBody(_ buffer: UnsafeMutableRawBufferPointer) -> Int {
     guard transfer.isActive else { return Int(CURL_READFUNC_ABORT) }
     transfer.recordActivity()
     switch transfer.request.body {
     case .none: return 0
     case .bytes(let bytes):
-      let count = min(buffer.count, bytes.count - bodyOffset)
+      let count = min(buffer.count, bytes.count - requestBodyOffset)
       bytes.withUnsafeBytes {
-        buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[bodyOffset..<bodyOffset + count]))
+        buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[requestBodyOffset..<requestBodyOffset + count]))
       }
-      bodyOffset += count
+      requestBodyOffset += count
       return count
     case .upload(let upload): return nextBytes(of: upload, into: buffer)
     }
@@ -186,12 +187,12 @@ final class CurlExchange {
   private func nextBytes(of upload: HTTPUpload, into buffer: UnsafeMutableRawBufferPointer) -> Int {
     switch upload.read(into: buffer) {
     case .bytes(let count):
-      bodyOffset += count
-      if upload.drainIsDue { transfer.client.reentrancy.runOrDefer { upload.onDrain?() } }
+      requestBodyOffset += count
+      if upload.shouldNotifyDrain { transfer.client.reentrancy.runOrDefer { upload.onDrain?() } }
       return count
     case .end:
-      guard let byteCount = upload.byteCount, bodyOffset < byteCount else { return 0 }
-      transfer.fail(.badRequest, "the upload ended after \(bodyOffset) of \(byteCount) bytes")
+      guard let byteCount = upload.byteCount, requestBodyOffset < byteCount else { return 0 }
+      transfer.fail(.badRequest, "the upload ended after \(requestBodyOffset) of \(byteCount) bytes")
       return Int(CURL_READFUNC_ABORT)
     case .wouldBlock:
       isSendingPaused = true
@@ -202,13 +203,13 @@ final class CurlExchange {
   /// Seeks to `offset` in the request body. Returns false if that is impossible, as for an upload without a source,
   /// whose bytes are discarded once sent.
   func rewindBody(to offset: Int) -> Bool {
-    guard offset != bodyOffset else { return true }
+    guard offset != requestBodyOffset else { return true }
     switch transfer.request.body {
     case .none: return false
     case .bytes(let bytes): guard offset >= 0, offset <= bytes.count else { return false }
     case .upload(let upload): guard offset == 0, upload.rewind() else { return false }
     }
-    bodyOffset = offset
+    requestBodyOffset = offset
     return true
   }
 
@@ -218,12 +219,12 @@ final class CurlExchange {
   func receive(_ event: ResponseHeadReader.Event) -> Bool {
     guard let handle else { return false }
     switch event {
-    case .nothing: return transfer.isActive
+    case .notFinalHead: return transfer.isActive
     case .malformed: return transfer.fail(.protocolError, "its status line cannot be read")
     case .head(let status, let version, let headers):
       handle.connection?.recordResponse(isMultiplexed: version == "2")
       if let reason = framingError(headers, status, version) { return transfer.fail(.protocolError, reason) }
-      mustFinishBody = transfer.request.mustFinishBody(after: status, headers)
+      mustFinishRequestBody = transfer.request.mustFinishBody(after: status, headers)
       if status >= 300 {
         // After an error or a redirect, libcurl sends no more of the request body, but it would not finish while the
         // upload is paused. This call unpauses the upload.
@@ -236,7 +237,7 @@ final class CurlExchange {
         status: status, url: transfer.request.url, httpVersion: version, headers: headers)
       // libcurl may react to a 417 by resending the request, in which case this head is not the final response.
       guard status == 417, transfer.request.headers.contains("Expect") else { return receive(head) }
-      handle.heldHead = head
+      handle.withheldHead = head
       return true
     }
   }
@@ -291,14 +292,16 @@ final class CurlExchange {
 
   /// Handles libcurl's result for the handle. Does nothing if the transfer has already detached from this exchange.
   func didEnd(_ result: CURLcode) {
-    let nesting = transfer.client.reentrancy
-    if let handle, handle.heldHead != nil { _ = nesting.withEngineOnStack { handle.deliverHeldHead() } }
+    let reentrancy = transfer.client.reentrancy
+    if let handle, handle.withheldHead != nil { _ = reentrancy.withEngineOnStack { handle.deliverWithheldHead() } }
     guard let handle, transfer.isActive else { return }
     guard let body = transfer.body,
-      result == CURLE_OK || body.isSatisfied || body.isDropped && CurlFailure.isConnectionLoss(result)
+      result == CURLE_OK || body.needsNoMoreBytes || body.isDropped && CurlFailure.isConnectionLoss(result)
     else { return fail(result, handle) }
-    if mustFinishBody, hasUnsentBody(handle) { return _ = transfer.fail(.closed, TransferFailure.bodyNotDelivered) }
-    finishBody(timing(handle))
+    if mustFinishRequestBody, hasUnsentBody(handle) {
+      return _ = transfer.fail(.closed, TransferFailure.bodyNotDelivered)
+    }
+    finishResponseBody(timing(handle))
   }
 
   private func hasUnsentBody(_ handle: EasyHandle) -> Bool {
@@ -311,7 +314,7 @@ final class CurlExchange {
 
   /// Delivers the rest of the response body and ends the response. If the consumer has paused, or the decompressed
   /// output is too much for one iteration of the event loop, `resumeReceiving` continues later.
-  private func finishBody(_ timing: HTTPClientTiming) {
+  private func finishResponseBody(_ timing: HTTPClientTiming) {
     guard handle != nil, transfer.isActive, let body = transfer.body else { return }
     if transfer.client.reentrancy.withEngineOnStack({ body.finish() }) { return transfer.responseDidEnd(timing) }
     endTiming = timing
@@ -323,12 +326,14 @@ final class CurlExchange {
   }
 
   private func fail(_ result: CURLcode, _ handle: EasyHandle) {
-    if let refusal = handle.certificateRefusal(handle.errorMessage) { return transfer.certificateWasRejected(refusal) }
-    if !isWritten, handle.lostHandshake(result) { transfer.hop?.didCloseDuringHandshake() }
+    if let refusal = handle.clientCertificateErrorMessage(handle.errorMessage) {
+      return transfer.certificateWasRejected(refusal)
+    }
+    if !hasStartedSending, handle.wasClosedDuringHandshake(result) { transfer.hop?.didCloseDuringHandshake() }
     let failure = CurlFailure(
-      result, handle, transfer.request, bodyBytes: transfer.body?.byteCount, isWritten: isWritten,
-      mustNotResend: mustNotResend, dialProblem: dialProblem)
-    transfer.fail(failure.code, failure.cause, certificate: failure.certificate)
+      result, handle, transfer.request, bodyBytes: transfer.body?.byteCount, hasStartedSending: hasStartedSending,
+      mustNotResend: mustNotResend, dialError: dialError)
+    transfer.fail(failure.code, failure.message, certificate: failure.certificate)
   }
 
   private func timing(_ handle: EasyHandle) -> HTTPClientTiming {
@@ -338,13 +343,13 @@ final class CurlExchange {
       return timing
     }
     // libcurl measures from the start of this attempt, so the time that the transfer spent before it is added.
-    let before = startedAt - transfer.startedAt
-    func stage(_ info: CURLINFO) -> Duration {
+    let attemptOffset = startedAt - transfer.startedAt
+    func elapsedTime(_ info: CURLINFO) -> Duration {
       let microseconds = shim_get_offset(handle.easy, info)
-      return microseconds > 0 ? before + .microseconds(microseconds) : .zero
+      return microseconds > 0 ? attemptOffset + .microseconds(microseconds) : .zero
     }
     return HTTPClientTiming(
-      dns: max(before, stage(CURLINFO_NAMELOOKUP_TIME_T)), connect: stage(CURLINFO_CONNECT_TIME_T),
-      tls: stage(CURLINFO_APPCONNECT_TIME_T), firstByte: stage(CURLINFO_STARTTRANSFER_TIME_T), total: total)
+      dns: max(attemptOffset, elapsedTime(CURLINFO_NAMELOOKUP_TIME_T)), connect: elapsedTime(CURLINFO_CONNECT_TIME_T),
+      tls: elapsedTime(CURLINFO_APPCONNECT_TIME_T), firstByte: elapsedTime(CURLINFO_STARTTRANSFER_TIME_T), total: total)
   }
 }

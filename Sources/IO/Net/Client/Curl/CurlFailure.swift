@@ -14,7 +14,7 @@ struct CurlFailure {
   }
 
   let code: HTTPClientError.Code
-  let cause: String
+  let message: String
   /// Which side's certificate was rejected; nil for other failures.
   private(set) var certificate: HTTPClientError.Certificate?
 
@@ -26,27 +26,27 @@ struct CurlFailure {
     }
   }
 
-  private init(_ code: HTTPClientError.Code, _ cause: String) {
+  private init(_ code: HTTPClientError.Code, _ message: String) {
     self.code = code
-    self.cause = cause
+    self.message = message
   }
 
   /// - Parameters:
   ///   - bodyBytes: the number of body bytes received, or nil if no response head has arrived.
-  ///   - isWritten: whether libcurl had a connection, with all proxy and TLS handshakes done, and began to send the
-  ///     request.
+  ///   - hasStartedSending: whether libcurl had a connection, with all proxy and TLS handshakes done, and began to send
+  ///     the request.
   ///   - mustNotResend: whether the request has been sent and is not safe to send again.
-  ///   - dialProblem: the reason why libcurl was refused a socket, if it was.
+  ///   - dialError: the reason why libcurl was refused a socket, if it was.
   init(
-    _ result: CURLcode, _ handle: EasyHandle, _ request: HTTPClientRequest, bodyBytes: Int?, isWritten: Bool,
-    mustNotResend: Bool, dialProblem: DialError?
+    _ result: CURLcode, _ handle: EasyHandle, _ request: HTTPClientRequest, bodyBytes: Int?, hasStartedSending: Bool,
+    mustNotResend: Bool, dialError: DialError?
   ) {
     let detail = handle.errorMessage
     let text = detail.isEmpty ? String(cString: curl_easy_strerror(result)) : detail
     let errno = Int32(shim_get_long(handle.easy, CURLINFO_OS_ERRNO))
-    let isTunneling = !isWritten && request.proxy != nil && request.url.hasPrefix("https:")
+    let isTunneling = !hasStartedSending && request.proxy != nil && request.url.hasPrefix("https:")
     let reason = errno == 0 ? text : LoopError.text(of: errno)
-    let closed =
+    let closedMessage =
       bodyBytes.map { TransferFailure.closedInBody(after: $0, reason) } ?? TransferFailure.closedBeforeResponse(reason)
     switch result {
     // libcurl reports success for a truncated response head.
@@ -64,7 +64,7 @@ struct CurlFailure {
         // The connect timeout is the only timeout that libcurl enforces.
         self.init(.connect, "not connected within \(request.connectTimeout.inSeconds) s")
       } else {
-        self = dialProblem.map(Self.init) ?? Self(.connect, errno == 0 ? text : "connect: \(reason)")
+        self = dialError.map(Self.init) ?? Self(.connect, errno == 0 ? text : "connect: \(reason)")
       }
     case CURLE_SSL_CONNECT_ERROR, CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CERTPROBLEM, CURLE_SSL_CIPHER,
       CURLE_SSL_ISSUER_ERROR, CURLE_SSL_CACERT_BADFILE, CURLE_SSL_ENGINE_INITFAILED, CURLE_SSL_INVALIDCERTSTATUS,
@@ -72,13 +72,13 @@ struct CurlFailure {
       if let pemError = EasyHandle.pemError(checking: request) {
         self.init(.badRequest, pemError)
       } else {
-        self.init(isWritten ? .protocolError : .tls, handle.tlsFailure(result, text))
+        self.init(hasStartedSending ? .protocolError : .tls, handle.tlsErrorMessage(result, text))
         if handle.isCertificateRejected(result) { certificate = .server }
       }
     case CURLE_GOT_NOTHING where isTunneling, CURLE_RECV_ERROR where isTunneling, CURLE_SEND_ERROR where isTunneling:
       self.init(.connect, text)
     case CURLE_GOT_NOTHING: self.init(.closed, TransferFailure.closedBeforeResponse(nil))
-    case CURLE_PARTIAL_FILE, CURLE_SEND_ERROR, CURLE_SEND_FAIL_REWIND, CURLE_HTTP2: self.init(.closed, closed)
+    case CURLE_PARTIAL_FILE, CURLE_SEND_ERROR, CURLE_SEND_FAIL_REWIND, CURLE_HTTP2: self.init(.closed, closedMessage)
     // libcurl 7.88 loses a response that arrives together with the reset of a stream on which it is still sending.
     case CURLE_HTTP2_STREAM where detail.isEmpty:
       self.init(
@@ -86,17 +86,18 @@ struct CurlFailure {
     // libcurl returns `CURLE_RECV_ERROR` both for a broken connection and for invalid chunked encoding. It is a broken
     // connection if there is an errno, or if the transfer used HTTP/2 (it has a stream ID), which has no chunked
     // encoding.
-    case CURLE_RECV_ERROR where errno != 0 || handle.streamID > 0: self.init(.closed, closed)
+    case CURLE_RECV_ERROR where errno != 0 || handle.streamID > 0: self.init(.closed, closedMessage)
     default: self.init(.protocolError, text)
     }
   }
 
-  private init(_ problem: DialError) {
-    switch problem {
+  private init(_ error: DialError) {
+    switch error {
     case .denied(let denial): self.init(.forbidden, denial)
     case .noSocket(let errno, let isRelay):
-      let cause = "no socket can be opened: \(LoopError.text(of: errno))"
-      self.init(isRelay ? .closed : .connect, isRelay ? "its response cannot be passed to libcurl: \(cause)" : cause)
+      let message = "no socket can be opened: \(LoopError.text(of: errno))"
+      self.init(
+        isRelay ? .closed : .connect, isRelay ? "its response cannot be passed to libcurl: \(message)" : message)
     }
   }
 }

@@ -44,7 +44,7 @@ enum Curl {
 /// `curl_multi_socket_action` call for the whole batch. The requests also go out together, so their responses tend to
 /// arrive together instead of waking the loop one at a time.
 ///
-/// libcurl must never be reentered from one of its callbacks; `nesting` tracks whether one is running.
+/// libcurl must never be reentered from one of its callbacks; `reentrancy` tracks whether one is running.
 final class CurlMulti: @unchecked Sendable {
   // Guarded by: the loop's thread; the client asserts it at each entry.
   private let loop: EventLoop
@@ -56,7 +56,7 @@ final class CurlMulti: @unchecked Sendable {
   private var timerDeadline = Instant.distantFuture
   /// The time at which libcurl has asked to be called next.
   private var deadline = Instant.distantFuture
-  private let nesting: ReentrancyGuard
+  private let reentrancy: ReentrancyGuard
   private var queued: [EasyHandle] = []
   /// The timer that adds the `queued` handles to libcurl.
   private var addTimer: LoopTimer?
@@ -65,14 +65,14 @@ final class CurlMulti: @unchecked Sendable {
   /// each connection in this list.
   private var brokenConnections: [CurlConnection] = []
 
-  init(loop: EventLoop, nesting: ReentrancyGuard) {
+  init(loop: EventLoop, reentrancy: ReentrancyGuard) {
     Curl.start()
     guard let multi = curl_multi_init() else { fatalError("libcurl has no memory for a multi handle") }
     self.loop = loop
-    self.nesting = nesting
+    self.reentrancy = reentrancy
     rawHandle = multi
     sockets = CurlSockets(loop: loop)
-    sockets.onReady = { [unowned self] descriptor, readiness in act(on: descriptor, readiness) }
+    sockets.onReady = { [unowned self] descriptor, readiness in handleEvent(on: descriptor, readiness) }
     // Both context objects outlive the multi handle, because `close()` frees it before they are released.
     shim_multi_on_socket(multi, socketCallback, Unmanaged.passUnretained(sockets).toOpaque())
     shim_multi_on_timer(multi, timerCallback, Unmanaged.passUnretained(self).toOpaque())
@@ -103,11 +103,11 @@ final class CurlMulti: @unchecked Sendable {
     // A handle that was removed after being queued is still in the array, and appears twice if it was added again.
     for handle in due where handle.isQueued {
       handle.isQueued = false
-      let result = nesting.withEngineOnStack { curl_multi_add_handle(multi, handle.easy) }
+      let result = reentrancy.withEngineOnStack { curl_multi_add_handle(multi, handle.easy) }
       if result != CURLM_OK { handle.exchange?.didEnd(CURLE_FAILED_INIT) }
     }
     guard !isClosed else { return }
-    act(on: CURL_SOCKET_TIMEOUT, 0)
+    handleEvent(on: CURL_SOCKET_TIMEOUT, 0)
   }
 
   /// Removes a transfer. If it is still in progress, its connection is closed or its HTTP/2 stream is reset.
@@ -116,13 +116,13 @@ final class CurlMulti: @unchecked Sendable {
       handle.isQueued = false
       return
     }
-    _ = nesting.withEngineOnStack { curl_multi_remove_handle(multi, handle.easy) }
+    _ = reentrancy.withEngineOnStack { curl_multi_remove_handle(multi, handle.easy) }
   }
 
   /// Resumes a transfer that its callbacks paused, except for the directions in `paused` (`CURLPAUSE_*` bits). If the
   /// transfer fails during this call, the error is returned, and the caller must pass it to `CurlExchange.didEnd`.
   func unpause(_ handle: EasyHandle, keeping paused: Int32) -> CURLcode {
-    let result = nesting.withEngineOnStack { curl_easy_pause(handle.easy, paused) }
+    let result = reentrancy.withEngineOnStack { curl_easy_pause(handle.easy, paused) }
     // If `remainingBodyBytes` is zero, the body callback aborted the transfer on purpose after the last byte, which is
     // not a failure.
     return handle.remainingBodyBytes == 0 ? CURLE_OK : result
@@ -134,25 +134,25 @@ final class CurlMulti: @unchecked Sendable {
     rawHandle = nil
     timer?.cancel()
     addTimer?.cancel()
-    _ = nesting.withEngineOnStack { curl_multi_cleanup(closing) }
+    _ = reentrancy.withEngineOnStack { curl_multi_cleanup(closing) }
     sockets.close()
   }
 
   /// Passes a socket event, or the timeout (`CURL_SOCKET_TIMEOUT`), to libcurl, and then fails the remaining transfers
   /// of any broken HTTP/2 connection.
-  private func act(on descriptor: Int32, _ readiness: Int32) {
-    enter(descriptor, readiness)
+  private func handleEvent(on descriptor: Int32, _ readiness: Int32) {
+    performSocketAction(descriptor, readiness)
     // Each transfer that fails here appends its connection to `brokenConnections` again, so this repeats until all have
     // ended.
     while !isClosed, let connection = brokenConnections.popLast() {
-      if connection.isOpen { enter(connection.descriptor, Int32(CURL_CSELECT_IN)) }
+      if connection.isOpen { performSocketAction(connection.descriptor, Int32(CURL_CSELECT_IN)) }
     }
   }
 
   /// Calls `curl_multi_socket_action` once, and handles the transfers that it finished.
-  private func enter(_ descriptor: Int32, _ readiness: Int32) {
+  private func performSocketAction(_ descriptor: Int32, _ readiness: Int32) {
     var running: Int32 = 0
-    _ = nesting.withEngineOnStack { curl_multi_socket_action(multi, descriptor, readiness, &running) }
+    _ = reentrancy.withEngineOnStack { curl_multi_socket_action(multi, descriptor, readiness, &running) }
     sockets.uncorkAll()
     processMessages()
   }
@@ -192,24 +192,24 @@ final class CurlMulti: @unchecked Sendable {
     case 0: deadline = loop.now
     default: deadline = MonotonicClock.now + .milliseconds(milliseconds)
     }
-    arm()
+    armTimer()
   }
 
   /// Schedules the timer for `deadline`. A timer that fires no later is kept, and rechecks the deadline when it fires,
   /// because libcurl moves its timeout with every request, usually to a later time.
-  private func arm() {
+  private func armTimer() {
     guard !isClosed, deadline < timerDeadline else { return }
     timer?.cancel()
     timerDeadline = deadline
-    timer = loop.schedule(at: deadline) { [unowned self] in fire() }
+    timer = loop.schedule(at: deadline) { [unowned self] in timerDidFire() }
   }
 
-  private func fire() {
+  private func timerDidFire() {
     timer = nil
     timerDeadline = .distantFuture
-    guard deadline <= loop.now else { return arm() }
+    guard deadline <= loop.now else { return armTimer() }
     deadline = .distantFuture
-    act(on: CURL_SOCKET_TIMEOUT, 0)
+    handleEvent(on: CURL_SOCKET_TIMEOUT, 0)
   }
 }
 

@@ -16,12 +16,12 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     /// The built-in parser rejects the response head, which libcurl's more lenient parser may accept.
     case malformed
     /// The response is an unsolicited 101 (Switching Protocols).
-    case switching
+    case switchingProtocols
 
     /// Returns nil for a response that needs no relay.
     init?(_ head: HTTPResponseHead, for transfer: HTTPTransfer) {
       if head.status == 101 {
-        self = .switching
+        self = .switchingProtocols
       } else if transfer.request.acceptsCompression, ResponseCoding(head.headers) == .unsupported {
         self = .encoding
       } else {
@@ -39,15 +39,15 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   /// The connection to the server; nil once the whole response has been received.
-  private var source: HTTP1Connection?
+  private var upstream: HTTP1Connection?
   /// The timing of the request up to the handover, as measured by the built-in engine.
   let timing: HTTPClientTiming
   /// Whether the response began before the server had the whole request body. The rest of that body is not sent.
   var isEarlyResponse = false
   private var state = State.closed
 
-  init(from source: HTTP1Connection, timing: HTTPClientTiming, on loop: EventLoop) throws(LoopError) {
-    self.source = source
+  init(from upstream: HTTP1Connection, timing: HTTPClientTiming, on loop: EventLoop) throws(LoopError) {
+    self.upstream = upstream
     self.timing = timing
     let listener = try InProcessListener(on: loop) { [unowned self] in didAccept($0) }
     state = .waiting(listener, bytes: [], closesAfterFlush: false)
@@ -67,11 +67,11 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
       // Guarded by: the call's scope; the bytes are copied before it returns.
       bytes.withUnsafeBufferPointer { buffered.append(contentsOf: $0) }
       state = .waiting(listener, bytes: buffered, closesAfterFlush: closesAfterFlush)
-      source?.pauseForRelay()
+      upstream?.pauseForRelay()
     case .open(let connection):
       // Guarded by: the call's scope; the bytes are copied before it returns.
       connection.write { output in bytes.withUnsafeBufferPointer { output.append(contentsOf: $0) } }
-      if connection.isCongested { source?.pauseForRelay() }
+      if connection.isCongested { upstream?.pauseForRelay() }
     case .closed: break
     }
   }
@@ -87,16 +87,16 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     connection.delegate = self
     connection.startReading()
     connection.write(buffered)
-    if closesAfterFlush { connection.closeAfterFlush() } else { source?.resumeForRelay() }
+    if closesAfterFlush { connection.closeAfterFlush() } else { upstream?.resumeForRelay() }
   }
 
   /// Handles the end of the server's response.
   ///
-  /// - Parameter withConnection: whether the response ended because the server closed the connection. If so, libcurl's
-  ///   connection is closed too, after the buffered bytes.
-  func responseDidEnd(withConnection: Bool) {
-    source = nil
-    guard withConnection else { return }
+  /// - Parameter byClosingConnection: whether the response ended because the server closed the connection. If so,
+  ///   libcurl's connection is closed too, after the buffered bytes.
+  func responseDidEnd(byClosingConnection: Bool) {
+    upstream = nil
+    guard byClosingConnection else { return }
     switch state {
     case .waiting(let listener, let buffered, _): state = .waiting(listener, bytes: buffered, closesAfterFlush: true)
     case .open(let connection): connection.closeAfterFlush()
@@ -112,15 +112,15 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     case .closed: break
     }
     state = .closed
-    let source = self.source
-    self.source = nil
-    source?.release(self)
+    let upstream = self.upstream
+    self.upstream = nil
+    upstream?.release(self)
   }
 
   /// Discards libcurl's request, which the server has already received from the built-in engine.
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {}
 
-  func connectionDrained(_ connection: TCPConnection) { source?.resumeForRelay() }
+  func connectionDrained(_ connection: TCPConnection) { upstream?.resumeForRelay() }
 
   /// Closes this side after libcurl has closed its socket. libcurl reports the transfer's result itself.
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) { connection.close() }

@@ -19,7 +19,7 @@ final class CurlSockets: @unchecked Sendable {
   private struct Socket {
     var watch: Watch?
     /// The events that libcurl is interested in: `CURL_POLL_IN`, `CURL_POLL_OUT` or `CURL_POLL_INOUT`; 0 for none.
-    var wanted: Int32 = 0
+    var interest: Int32 = 0
     /// The events that are registered with the event loop, in the same encoding.
     var registered: Int32 = 0
     var kind = Kind.foreign
@@ -46,9 +46,9 @@ final class CurlSockets: @unchecked Sendable {
   /// The file descriptors that are corked (`TCP_CORK`) until libcurl returns.
   private var corked: [Int32] = []
   /// The number of open connections, idle ones included.
-  private(set) var connections = 0
+  private(set) var openCount = 0
   /// The total number of connections ever opened.
-  private(set) var opened = 0
+  private(set) var totalOpened = 0
   /// The callback for a ready socket. It receives the file descriptor and the `CURL_CSELECT_*` bits; if no bit is set,
   /// libcurl polls the socket itself.
   var onReady: (Int32, Int32) -> Void = { _, _ in }
@@ -68,20 +68,20 @@ final class CurlSockets: @unchecked Sendable {
       descriptor = socket(address.family, address.socktype | flags, address.`protocol`)
     }
     guard descriptor >= 0 else { return descriptor }
-    reserve(descriptor)
+    growTable(descriptor)
     // The previous socket with this descriptor number is closed, whether or not libcurl reported it.
-    if sockets[Int(descriptor)].kind == .connection { connections -= 1 }
+    if sockets[Int(descriptor)].kind == .connection { openCount -= 1 }
     unregister(descriptor)
     sockets[Int(descriptor)].kind = .connection
-    connections += 1
-    opened += 1
+    openCount += 1
+    totalOpened += 1
     return descriptor
   }
 
   /// Returns the connection that libcurl has chosen for a transfer, or nil for a relay. A connection that has not been
   /// used yet is searched for in `fresh`, the file descriptors opened for this transfer.
   func connection(_ endpoints: CurlConnection.Endpoints, among fresh: [Int32], to origin: Origin) -> CurlConnection? {
-    if let known = byEndpoints[endpoints] { return known }
+    if let existing = byEndpoints[endpoints] { return existing }
     for descriptor in fresh where sockets[Int(descriptor)].kind == .connection {
       guard sockets[Int(descriptor)].connection == nil, Self.localPort(of: descriptor) == endpoints.localPort else {
         continue
@@ -99,8 +99,8 @@ final class CurlSockets: @unchecked Sendable {
   func endTrial(at origin: Origin) { originsOnTrial.remove(ObjectIdentifier(origin)) }
   /// Returns whether a keep-alive trial is in progress and it is still unknown whether the origin keeps idle
   /// connections open. Non-idempotent requests must avoid its idle connections until that is known.
-  func isOnTrial(_ origin: Origin) -> Bool {
-    originsOnTrial.contains(ObjectIdentifier(origin)) && !origin.keepAlive.isSafe(after: .zero)
+  func isAwaitingKeepAliveTrial(_ origin: Origin) -> Bool {
+    originsOnTrial.contains(ObjectIdentifier(origin)) && !origin.keepAlive.isSafeToReuse(after: .zero)
   }
 
   /// Corks the socket (`TCP_CORK`) until `uncorkAll`, so that a request's head is sent together with its body.
@@ -137,14 +137,14 @@ final class CurlSockets: @unchecked Sendable {
   }
 
   /// Records a socket that was opened elsewhere as libcurl's end of a `CurlRelay`.
-  func adopt(_ descriptor: Int32) {
-    reserve(descriptor)
+  func adoptRelaySocket(_ descriptor: Int32) {
+    growTable(descriptor)
     sockets[Int(descriptor)] = Socket(kind: .relay)
   }
 
   func close(_ descriptor: Int32) -> Int32 {
     if Int(descriptor) < sockets.count {
-      if sockets[Int(descriptor)].kind == .connection { connections -= 1 }
+      if sockets[Int(descriptor)].kind == .connection { openCount -= 1 }
       unregister(descriptor)
     }
     return Glibc.close(descriptor)
@@ -161,17 +161,17 @@ final class CurlSockets: @unchecked Sendable {
 
   /// Updates libcurl's interest in a socket (`CURLMOPT_SOCKETFUNCTION`). `what` is one of the `CURL_POLL_*` values.
   func updateInterest(_ descriptor: Int32, _ what: Int32, for easy: UnsafeMutableRawPointer) {
-    reserve(descriptor)
+    growTable(descriptor)
     let index = Int(descriptor)
     guard what != CURL_POLL_REMOVE, what != CURL_POLL_NONE else {
       if wasClosedWhileConnecting(descriptor) {
-        connections -= 1
+        openCount -= 1
         return unregister(descriptor)
       }
-      if sockets[index].kind != .foreign { sockets[index].wanted = 0 } else { unregister(descriptor) }
+      if sockets[index].kind != .foreign { sockets[index].interest = 0 } else { unregister(descriptor) }
       return
     }
-    sockets[index].wanted = what
+    sockets[index].interest = what
     guard sockets[index].registered != what else { return }
     sockets[index].registered = what
     var readiness: Readiness = []
@@ -188,7 +188,7 @@ final class CurlSockets: @unchecked Sendable {
   /// callback.
   private func wasClosedWhileConnecting(_ descriptor: Int32) -> Bool {
     let socket = sockets[Int(descriptor)]
-    return socket.kind == .connection && socket.wanted & CURL_POLL_OUT != 0 && fcntl(descriptor, F_GETFD) < 0
+    return socket.kind == .connection && socket.interest & CURL_POLL_OUT != 0 && fcntl(descriptor, F_GETFD) < 0
   }
 
   private func register(_ descriptor: Int32, _ readiness: Readiness, _ easy: UnsafeMutableRawPointer) {
@@ -205,7 +205,7 @@ final class CurlSockets: @unchecked Sendable {
   private func handleEvent(_ descriptor: Int32, _ readiness: Readiness) {
     let index = Int(descriptor)
     let raw = readiness.rawValue
-    guard sockets[index].wanted != 0 else {
+    guard sockets[index].interest != 0 else {
       // libcurl has no interest in this socket. If it is merely writable, it stays registered for reading only, to
       // detect a close by the peer.
       if raw == Readiness.write.rawValue {
@@ -246,7 +246,7 @@ final class CurlSockets: @unchecked Sendable {
   }
 
   /// Grows `sockets` until it has an entry for the file descriptor.
-  private func reserve(_ descriptor: Int32) {
+  private func growTable(_ descriptor: Int32) {
     while sockets.count <= Int(descriptor) { sockets.append(Socket()) }
   }
 }

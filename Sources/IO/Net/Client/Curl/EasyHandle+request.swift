@@ -15,7 +15,7 @@ extension EasyHandle {
     // keeps them open.
     forceFreshConnection(
       wantsFreshConnection || options?.wantsFreshConnections == true
-        || !exchange.transfer.request.isRetryable && sockets.isOnTrial(exchange.route.dialed))
+        || !exchange.transfer.request.isRetryable && sockets.isAwaitingKeepAliveTrial(exchange.route.dialed))
     self.exchange = exchange
     self.resolveEntries = resolveEntries
     if !resolveEntries.isEmpty {
@@ -26,9 +26,9 @@ extension EasyHandle {
 
   private func loadRequest(of exchange: CurlExchange) {
     let request = exchange.transfer.request
-    let wanted = exchange.options
-    if options != wanted {
-      wanted.apply(to: self, exchange.transfer.client.configuration)
+    let newOptions = exchange.options
+    if options != newOptions {
+      newOptions.apply(to: self, exchange.transfer.client.configuration)
       headerLines = []
       url = ""
       curl_slist_free_all(headerList)
@@ -40,7 +40,7 @@ extension EasyHandle {
       url = request.url
       shim_set_string(easy, CURLOPT_URL, url)
     }
-    let lines = wireHeaders(of: request, cookies: exchange.cookies, wanted)
+    let lines = wireHeaders(of: request, cookies: exchange.cookies, newOptions)
     if lines != headerLines {
       shim_set_list(easy, CURLOPT_HTTPHEADER, nil)
       curl_slist_free_all(headerList)
@@ -48,11 +48,11 @@ extension EasyHandle {
       headerLines = lines
       shim_set_list(easy, CURLOPT_HTTPHEADER, headerList)
     }
-    if wanted.proxy != nil, let credentials = request.headers.firstValue("Proxy-Authorization") {
+    if newOptions.proxy != nil, let credentials = request.headers.firstValue("Proxy-Authorization") {
       proxyHeaderList = Self.list([Array("Proxy-Authorization: ".utf8) + credentials])
       shim_set_list(easy, CURLOPT_PROXYHEADER, proxyHeaderList)
     }
-    if wanted.hasBody { loadBody(request.body) }
+    if newOptions.hasBody { loadBody(request.body) }
   }
 
   /// Releases all per-transfer state. Call it after removing the handle from the multi handle.
@@ -74,7 +74,7 @@ extension EasyHandle {
     // stream was refused, which would make libcurl resend a later, unrelated request.
     if streamID > 0, hasFailed { recreate() }
     resetConnectionState()
-    restarts = 0
+    restartCount = 0
     wantsFreshConnection = false
     hasFailed = false
     exchange = nil
@@ -86,7 +86,7 @@ extension EasyHandle {
     let bytes: [UInt8]
     switch body {
     case .none: bytes = []
-    case .bytes(let given): bytes = given
+    case .bytes(let bodyBytes): bytes = bodyBytes
     case .upload(let upload):
       upload.rewind()
       shim_set_offset(easy, CURLOPT_POSTFIELDSIZE_LARGE, upload.byteCount ?? -1)
@@ -96,7 +96,7 @@ extension EasyHandle {
     shim_set_offset(easy, CURLOPT_POSTFIELDSIZE_LARGE, bytes.count)
     if bytes.isEmpty {
       shim_set_string(easy, CURLOPT_COPYPOSTFIELDS, "")
-    } else if bytes.count <= ClientLimits.copiedBodyBytes {
+    } else if bytes.count <= ClientLimits.maxCopiedBodyBytes {
       _ = bytes.withUnsafeBytes {
         shim_set_pointer(easy, CURLOPT_COPYPOSTFIELDS, UnsafeMutableRawPointer(mutating: $0.baseAddress))
       }

@@ -27,14 +27,14 @@ extension EasyHandle {
     let transfer = exchange.transfer
     // After a 417 (Expectation Failed), the request is resent without its `Expect` header. libcurl does not do that
     // itself if the 417 arrives after the whole request body was sent.
-    if heldHead?.status == 417 {
+    if withheldHead?.status == 417 {
       resetSentBytes()
       return exchange.removeExpectHeader()
     }
     guard headReader.isEmpty else { return false }
     // `CurlExchange.maySendNow` aborted the attempt before anything was sent, because it needs another connection.
     if wantsFreshConnection, result == CURLE_ABORTED_BY_CALLBACK {
-      return restarts < Self.maxRestarts
+      return restartCount < Self.maxRestarts
         || transfer.fail(.closed, "every connection to it closed before the request could be sent")
     }
     if exchange.switchesToHTTP2(after: result) { return true }
@@ -52,14 +52,14 @@ extension EasyHandle {
   /// Returns whether to restart a request that the server refused without processing it. If not, fails the transfer.
   private func mayRestart(refused exchange: CurlExchange) -> Bool {
     resetSentBytes()
-    guard restarts < Self.maxRestarts, exchange.rewindBody(to: 0) else {
+    guard restartCount < Self.maxRestarts, exchange.rewindBody(to: 0) else {
       return exchange.transfer.fail(
-        .closed, "the server refused the request \(restarts + 1) times without processing it")
+        .closed, "the server refused the request \(restartCount + 1) times without processing it")
     }
     // From the second restart on, the request gets a new connection, where it is the first stream and so within the
     // server's limit on concurrent streams. On a shared connection, many simultaneous retries could exceed that limit
     // again.
-    wantsFreshConnection = restarts > 0
+    wantsFreshConnection = restartCount > 0
     return true
   }
 
@@ -74,18 +74,18 @@ extension EasyHandle {
     // With HTTP/1.1, the restart uses a new connection, because the other idle ones may be dead too. With HTTP/2 it
     // does not, because every request that was in flight on the lost connection would then open its own.
     wantsFreshConnection = connection.speaksHTTP1
-    return restarts < Self.maxRestarts && exchange.rewindBody(to: 0)
+    return restartCount < Self.maxRestarts && exchange.rewindBody(to: 0)
   }
 
   /// Resets the handle for another attempt. Call it after removing the handle from the multi handle, and before adding
   /// it again.
   func restart() {
     guard let exchange else { preconditionFailure("a handle without a transfer begins anew") }
-    let count = restarts + 1
+    let count = restartCount + 1
     let isFresh = wantsFreshConnection
     exchange.willRestart()
     releaseTransferState()
-    restarts = count
+    restartCount = count
     wantsFreshConnection = isFresh
     load(exchange, resolveEntries: [])
   }

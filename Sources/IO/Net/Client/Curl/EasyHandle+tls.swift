@@ -4,15 +4,15 @@ import TLS
 /// Translates libcurl's TLS errors into the messages that the built-in HTTP/1.1 engine uses.
 extension EasyHandle {
   /// Returns the error message for a failed TLS handshake. `text` is libcurl's own message.
-  func tlsFailure(_ result: CURLcode, _ text: String) -> String {
+  func tlsErrorMessage(_ result: CURLcode, _ text: String) -> String {
     // The result is an OpenSSL `X509_V_ERR_*` code. 0 means no verification error, and 1 means that there was no
     // certificate to verify.
     let verifyResult = shim_get_long(easy, CURLINFO_SSL_VERIFYRESULT)
-    if verifyResult > 1 { return TLSCause.certificate(verifyResult, or: text) }
+    if verifyResult > 1 { return CertificateErrorMessage.text(verifyResult, or: text) }
     // A host name mismatch has no such code, because libcurl checks the name itself after OpenSSL has accepted the
     // chain. It is recognized by libcurl's message, and reported as `X509_V_ERR_HOSTNAME_MISMATCH` (62).
     if result == CURLE_PEER_FAILED_VERIFICATION, text.contains(" match") {
-      return TLSCause.certificate(62, names: certificateNames, or: text)
+      return CertificateErrorMessage.text(62, names: certificateNames, or: text)
     }
     return Self.failure(in: text)?.text ?? text
   }
@@ -24,7 +24,7 @@ extension EasyHandle {
 
   /// Returns whether the server closed or reset the connection during the TLS handshake. libcurl has no dedicated error
   /// code for that.
-  func lostHandshake(_ result: CURLcode) -> Bool {
+  func wasClosedDuringHandshake(_ result: CURLcode) -> Bool {
     let markers = ["SSL_ERROR_SYSCALL", "Connection reset", "Broken pipe", "unexpected eof"]
     return result == CURLE_SSL_CONNECT_ERROR && markers.contains { errorMessage.contains($0) }
   }
@@ -39,7 +39,7 @@ extension EasyHandle {
   }
 
   /// Returns the error message if libcurl's error `text` shows that the server rejected the client certificate.
-  func certificateRefusal(_ text: String) -> String? {
+  func clientCertificateErrorMessage(_ text: String) -> String? {
     guard let failure = Self.failure(in: text), failure.isLocalCertificateRejected else { return nil }
     return failure.text
   }
@@ -50,8 +50,10 @@ extension EasyHandle {
   /// Extracts the OpenSSL error code from a message such as `… error:0A00010B:SSL routines::…`.
   private static func failure(in text: String) -> TLSFailure? {
     let parts = text.split(separator: ":")
-    guard let mark = parts.firstIndex(where: { $0.hasSuffix("error") }), mark + 1 < parts.count else { return nil }
-    return UInt(parts[mark + 1], radix: 16).map { TLSFailure.of($0, isHandshakeComplete: false) }
+    guard let errorIndex = parts.firstIndex(where: { $0.hasSuffix("error") }), errorIndex + 1 < parts.count else {
+      return nil
+    }
+    return UInt(parts[errorIndex + 1], radix: 16).map { TLSFailure.of($0, isHandshakeComplete: false) }
   }
 
   /// The subject alternative names of the server's certificate, parsed from a list such as `DNS:a.example, IP

@@ -45,7 +45,7 @@ final class EasyHandle: @unchecked Sendable {
   var headReader = ResponseHeadReader()
   /// The head of a 417 (Expectation Failed) response. It is withheld from the caller, because the request may be resent
   /// without its `Expect` header and get another response.
-  var heldHead: HTTPClientResponse.Head?
+  var withheldHead: HTTPClientResponse.Head?
   private(set) var relayAddress = RelayAddress.none
   private var forcesFreshConnection = false
   private var forbidsReuse = false
@@ -59,7 +59,7 @@ final class EasyHandle: @unchecked Sendable {
   /// The number of bytes sent in attempts that the server is known not to have processed.
   private var unprocessedBytes = 0
   /// The number of times that the transfer has been restarted.
-  var restarts = 0
+  var restartCount = 0
   /// Whether the next attempt must use a new connection, because the one that libcurl chose was unsuitable.
   var wantsFreshConnection = false
   /// The number of response body bytes still to come, set only if libcurl would keep waiting after the last one. When
@@ -146,11 +146,11 @@ final class EasyHandle: @unchecked Sendable {
     remainingBodyBytes == 0 || result == CURLE_HTTP2_STREAM && headReader.isComplete && errorMessage.isEmpty
   }
 
-  /// Delivers `heldHead` as the final response, since libcurl did not resend the request. Returns whether the transfer
-  /// should continue.
-  func deliverHeldHead() -> Bool {
-    guard let head = heldHead else { return true }
-    heldHead = nil
+  /// Delivers `withheldHead` as the final response, since libcurl did not resend the request. Returns whether the
+  /// transfer should continue.
+  func deliverWithheldHead() -> Bool {
+    guard let head = withheldHead else { return true }
+    withheldHead = nil
     return exchange?.receive(head) ?? false
   }
 
@@ -167,7 +167,7 @@ final class EasyHandle: @unchecked Sendable {
     // If this is a resend, the handle still counts as a user of its previous connection. That is released only now,
     // because libcurl may have chosen the same connection again.
     leaveConnection()
-    connection?.begin(exchange.transfer.request)
+    connection?.transferDidStart(exchange.transfer.request)
     // With HTTP/2, the head and the body must go out together; see `CurlSockets.cork`.
     if isVerbose, options?.hasBody == true, let connection { sockets.cork(connection.descriptor) }
     self.connection = connection
@@ -177,7 +177,7 @@ final class EasyHandle: @unchecked Sendable {
 
   /// Records that this transfer no longer uses its connection.
   func leaveConnection() {
-    connection?.end()
+    connection?.transferDidEnd()
     connection = nil
   }
 
@@ -211,7 +211,7 @@ final class EasyHandle: @unchecked Sendable {
     streamID = 0
     openedDescriptors = []
     unprocessedBytes = 0
-    heldHead = nil
+    withheldHead = nil
     remainingBodyBytes = nil
   }
 
@@ -256,7 +256,7 @@ final class EasyHandle: @unchecked Sendable {
       relayAddress = .dialed
       // Guarded by: libcurl, which keeps `address` valid until this callback returns.
       local.withUnsafeBytes { shim_set_local_address(address, $0.baseAddress, UInt32($0.count)) }
-      sockets.adopt(descriptor)
+      sockets.adoptRelaySocket(descriptor)
       return descriptor
     }
   }
@@ -271,7 +271,7 @@ private let headerCallback: shim_bytes_callback = { bytes, size, count, context 
   // The bytes are valid only during this call.
   let line = UnsafeRawBufferPointer(start: bytes, count: size * count)
   let handle = handle(context)
-  guard ResponseHeadReader.isBlank(line) else {
+  guard ResponseHeadReader.isEmptyLine(line) else {
     if handle.headReader.append(line) { return size * count }
     handle.exchange?.transfer.fail(.headTooLarge, TransferFailure.headTooLarge)
     return 0
@@ -283,7 +283,7 @@ private let headerCallback: shim_bytes_callback = { bytes, size, count, context 
 
 private let bodyCallback: shim_bytes_callback = { bytes, size, count, context in
   let handle = handle(context)
-  guard handle.deliverHeldHead() else { return 0 }
+  guard handle.deliverWithheldHead() else { return 0 }
   // The bytes are valid only during this call.
   let body = UnsafeRawBufferPointer(start: bytes, count: min(size * count, handle.remainingBodyBytes ?? .max))
   switch handle.exchange?.receive(body: body) {
@@ -298,7 +298,7 @@ private let bodyCallback: shim_bytes_callback = { bytes, size, count, context in
 private let readCallback: shim_bytes_callback = { bytes, size, count, context in
   // The buffer is valid only during this call.
   let buffer = UnsafeMutableRawBufferPointer(start: bytes, count: size * count)
-  return handle(context).exchange?.nextBodyBytes(buffer) ?? Int(CURL_READFUNC_ABORT)
+  return handle(context).exchange?.readRequestBody(buffer) ?? Int(CURL_READFUNC_ABORT)
 }
 
 private let seekCallback: shim_seek_callback = { context, offset, origin in

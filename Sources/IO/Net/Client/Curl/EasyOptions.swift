@@ -13,7 +13,7 @@ struct EasyOptions: Equatable {
   var method: Method
   var proxy: String?
   var version: HTTPClientRequest.VersionPolicy
-  var connectMilliseconds: Int
+  var connectTimeoutMilliseconds: Int
   var verifiesTLS: Bool
   /// Whether libcurl decompresses response bodies. Otherwise the client does.
   var decompresses: Bool
@@ -42,7 +42,7 @@ struct EasyOptions: Equatable {
       default: .other(request.method, hasBody: hasBody)
       }
     self.proxy = proxy
-    connectMilliseconds = max(1, Int(clamping: request.connectTimeout.inNanoseconds / 1_000_000))
+    connectTimeoutMilliseconds = max(1, Int(clamping: request.connectTimeout.inNanoseconds / 1_000_000))
     verifiesTLS = request.verifiesTLS
     self.decompresses = decompresses
     caBundle = request.caBundle
@@ -75,8 +75,8 @@ struct EasyOptions: Equatable {
     shim_set_long(easy, CURLOPT_DNS_CACHE_TIMEOUT, -1)
     // TCP keepalive detects a dead peer during a long-lived response.
     shim_set_long(easy, CURLOPT_TCP_KEEPALIVE, 1)
-    shim_set_long(easy, CURLOPT_MAXLIFETIME_CONN, ClientLimits.curlConnectionSeconds)
-    shim_set_long(easy, CURLOPT_CONNECTTIMEOUT_MS, connectMilliseconds)
+    shim_set_long(easy, CURLOPT_MAXLIFETIME_CONN, ClientLimits.curlMaxConnectionAgeSeconds)
+    shim_set_long(easy, CURLOPT_CONNECTTIMEOUT_MS, connectTimeoutMilliseconds)
     // Setting both options keeps libcurl from reading the proxy and `no_proxy` environment variables.
     shim_set_string(easy, CURLOPT_NOPROXY, proxy == nil ? "*" : "")
     shim_set_string(easy, CURLOPT_PROXY, proxy)
@@ -101,19 +101,19 @@ struct EasyOptions: Equatable {
       shim_set_long(easy, CURLOPT_CA_CACHE_TIMEOUT, Self.caCacheSeconds)
     }
     if let file = configuration.caFile {
-      CAFileCache.prepareSystem()
+      CAFileCache.prepareSystemBundle()
       shim_set_string(easy, CURLOPT_CAINFO, file)
       shim_set_string(easy, CURLOPT_PROXY_CAINFO, file)
     }
     if let caBundle {
-      Self.set(caBundle, CURLOPT_CAINFO_BLOB, easy)
+      Self.setBlob(caBundle, CURLOPT_CAINFO_BLOB, easy)
       // The custom CAs are also used to verify an HTTPS proxy, whose certificate may be signed by one of them or by one
       // of the system's CAs.
-      Self.set(caBundle, CURLOPT_PROXY_CAINFO_BLOB, easy)
+      Self.setBlob(caBundle, CURLOPT_PROXY_CAINFO_BLOB, easy)
     }
     if let clientCertificate {
-      Self.set(clientCertificate, CURLOPT_SSLCERT_BLOB, easy)
-      Self.set(clientCertificate, CURLOPT_SSLKEY_BLOB, easy)
+      Self.setBlob(clientCertificate, CURLOPT_SSLCERT_BLOB, easy)
+      Self.setBlob(clientCertificate, CURLOPT_SSLKEY_BLOB, easy)
     }
     shim_set_long(easy, CURLOPT_CERTINFO, 1)
     if !verifiesTLS {
@@ -128,7 +128,7 @@ struct EasyOptions: Equatable {
   /// How long libcurl caches the CA bundle, in seconds. Changes to the file may go unnoticed for that long.
   private static let caCacheSeconds = 600
 
-  private static func set(_ text: String, _ option: CURLoption, _ easy: UnsafeMutableRawPointer) {
+  private static func setBlob(_ text: String, _ option: CURLoption, _ easy: UnsafeMutableRawPointer) {
     var text = text
     _ = text.withUTF8 { shim_set_blob(easy, option, $0.baseAddress, $0.count) }
   }

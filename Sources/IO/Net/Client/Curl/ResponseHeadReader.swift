@@ -5,7 +5,7 @@ struct ResponseHeadReader {
   /// The result of parsing one header block, which is a run of lines ended by an empty line.
   enum Event {
     /// The block was an interim (1xx) response or the trailer section of a chunked body, not the final head.
-    case nothing
+    case notFinalHead
     case head(status: Int, version: String, HTTPHeaders)
     /// The status line is invalid.
     case malformed
@@ -13,44 +13,46 @@ struct ResponseHeadReader {
 
   private var bytes: [UInt8] = []
   /// The total size of all header blocks so far. Limiting it keeps a peer from sending interim responses forever.
-  private var total = 0
+  private var totalBytes = 0
   /// Whether the head of the final response has been parsed.
   private(set) var isComplete = false
 
-  var isEmpty: Bool { total == 0 }
+  var isEmpty: Bool { totalBytes == 0 }
 
   /// Appends a line, including its line terminator. Returns false if the head has become too large.
   mutating func append(_ line: UnsafeRawBufferPointer) -> Bool {
-    total += line.count
-    if isComplete { return total <= ClientLimits.headBytes }
+    totalBytes += line.count
+    if isComplete { return totalBytes <= ClientLimits.maxHeadBytes }
     if bytes.isEmpty { bytes.reserveCapacity(512) }
     bytes.append(contentsOf: line)
-    return total <= ClientLimits.headBytes
+    return totalBytes <= ClientLimits.maxHeadBytes
   }
 
-  static func isBlank(_ line: UnsafeRawBufferPointer) -> Bool {
+  static func isEmptyLine(_ line: UnsafeRawBufferPointer) -> Bool {
     line.isEmpty || line[0] == UInt8(ascii: "\r") || line[0] == UInt8(ascii: "\n")
   }
 
   /// Parses the buffered header block when the empty line that ends it arrives.
   mutating func finishBlock() -> Event {
-    guard !isComplete else { return .nothing }
+    guard !isComplete else { return .notFinalHead }
     defer { bytes = [] }
     var fields: [HTTPHeaders.Field] = []
     fields.reserveCapacity(12)
-    let start = bytes.withUnsafeMutableBufferPointer { Self.statusLine($0, Self.read($0, &fields)) }
-    guard let (version, status) = start else { return .malformed }
+    let parsedStatusLine = bytes.withUnsafeMutableBufferPointer {
+      Self.parseStatusLine($0, Self.parseFields($0, &fields))
+    }
+    guard let (version, status) = parsedStatusLine else { return .malformed }
     // A 1xx response other than 101 is interim, so the final response is still to come.
-    guard status >= 200 || status == 101 else { return .nothing }
+    guard status >= 200 || status == 101 else { return .notFinalHead }
     isComplete = true
     return .head(status: status, version: version, HTTPHeaders(bytes: bytes, fields: fields))
   }
 
   /// Parses the lines after the status line into `fields`. Returns the range of the status line.
-  private static func read(
+  private static func parseFields(
     _ text: UnsafeMutableBufferPointer<UInt8>, _ fields: inout [HTTPHeaders.Field]
   ) -> Range<Int> {
-    var first = 0..<0
+    var statusLineRange = 0..<0
     var start = 0
     var index = 0
     var colon = -1
@@ -62,7 +64,7 @@ struct ResponseHeadReader {
         // Trailing whitespace, including the CR, is trimmed. 0x20 is the space, and lower values are control
         // characters.
         while end > start, text[end - 1] <= 0x20 { end -= 1 }
-        if start == 0 { first = 0..<end } else { add(start..<end, colon, text, &fields) }
+        if start == 0 { statusLineRange = 0..<end } else { add(start..<end, colon, text, &fields) }
         start = index + 1
         colon = -1
       } else if byte < 0x20, byte != UInt8(ascii: "\t") || index == start {
@@ -72,7 +74,7 @@ struct ResponseHeadReader {
       }
       index += 1
     }
-    return first
+    return statusLineRange
   }
 
   /// Adds one header line to `fields`. A line without a valid field name is skipped, as in the built-in HTTP/1.1
@@ -96,19 +98,19 @@ struct ResponseHeadReader {
   }
 
   /// Parses a status line such as `HTTP/1.1 200 OK` or `HTTP/2 200`. Returns nil if it is invalid.
-  private static func statusLine(
+  private static func parseStatusLine(
     _ text: UnsafeMutableBufferPointer<UInt8>, _ line: Range<Int>
   ) -> (version: String, status: Int)? {
     let space = line.first { text[$0] == UInt8(ascii: " ") } ?? line.upperBound
     var index = space
     while index < line.upperBound, text[index] == UInt8(ascii: " ") { index += 1 }
-    let digits = index
+    let digitsStart = index
     var status = 0
-    while index < line.upperBound, text[index] &- UInt8(ascii: "0") < 10, index - digits < 4 {
+    while index < line.upperBound, text[index] &- UInt8(ascii: "0") < 10, index - digitsStart < 4 {
       status = status * 10 + Int(text[index] - UInt8(ascii: "0"))
       index += 1
     }
-    guard space >= 3, index == digits + 3, index == line.upperBound || text[index] == UInt8(ascii: " ") else {
+    guard space >= 3, index == digitsStart + 3, index == line.upperBound || text[index] == UInt8(ascii: " ") else {
       return nil
     }
     // `space` is the length of the protocol token, which is normally "HTTP/" (5 bytes) and a version. SHOUTcast radio

@@ -15,7 +15,7 @@ final class Backpressure {
   private var lastPoll: Instant?
   /// The number of requests allowed per poll interval. It is 0 during congestion, and grows by one with each poll after
   /// that.
-  private var burst = 0
+  private var requestsPerPoll = 0
   /// The number of requests that may still start before the next poll.
   private var allowance = Int.max
 
@@ -35,7 +35,7 @@ final class Backpressure {
       allowance -= 1
       return true
     }
-    if timer == nil { poll() }
+    if timer == nil { schedulePoll() }
     return false
   }
 
@@ -44,18 +44,18 @@ final class Backpressure {
     pools.removeAll()
   }
 
-  private func poll() {
+  private func schedulePoll() {
     lastPoll = loop.now
-    timer = loop.schedule(after: ClientLimits.congestionPoll) { [self] in
-      burst = isCongested() ? 0 : min(burst + 1, ClientLimits.startsPerPoll)
-      allowance = burst
-      for _ in 0..<burst where allowance > 0 { pools.serveNext() }
+    timer = loop.schedule(after: ClientLimits.congestionPollInterval) { [self] in
+      requestsPerPoll = isCongested() ? 0 : min(requestsPerPoll + 1, ClientLimits.maxStartsPerPoll)
+      allowance = requestsPerPoll
+      for _ in 0..<requestsPerPoll where allowance > 0 { pools.serveNext() }
       timer = nil
       if pools.isEmpty {
-        burst = 0
+        requestsPerPoll = 0
         allowance = .max
       } else {
-        poll()
+        schedulePoll()
       }
     }
   }

@@ -29,7 +29,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   private enum Progress {
     case needsMore, paused, ended, failed
     /// The rest of the body is not needed.
-    case satisfied
+    case restOfBodyUnneeded
     // The response must be handed over to libcurl, starting with the bytes of `head`.
     case relayed(CurlRelay.Reason, head: [UInt8])
   }
@@ -40,12 +40,12 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   private let tcp: TCPConnection
   private let context: TLSContext?
-  private let dialed: Origin
+  private let peerOrigin: Origin
   private let pool: HTTP1ConnectionPool
   private let openedAt: Instant
   @exclusivity(unchecked) private var state = State.idle
   // Exclusivity checks are unnecessary because the parser makes no callbacks.
-  @exclusivity(unchecked) private var parser = HTTPResponseParser(limits: ClientLimits.message)
+  @exclusivity(unchecked) private var parser = HTTPResponseParser(limits: ClientLimits.parserLimits)
   @exclusivity(unchecked) private var responseState = ResponseState.awaitingHead
   /// The bytes that arrived while the response body was paused; nil if it is not paused.
   @exclusivity(unchecked) private var backlog: [UInt8]?
@@ -64,13 +64,14 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   private var requestedAt = Instant.zero
   private var firstByteAt = Instant.zero
 
-  /// - Parameter dialed: the origin that `tcp` is connected to: the server or its proxy.
+  /// - Parameter peerOrigin: the origin that `tcp` is connected to: the server or its proxy.
   init(
-    _ tcp: TCPConnection, context: TLSContext?, to dialed: Origin, connectedAt: Instant, in pool: HTTP1ConnectionPool
+    _ tcp: TCPConnection, context: TLSContext?, to peerOrigin: Origin, connectedAt: Instant,
+    in pool: HTTP1ConnectionPool
   ) {
     self.tcp = tcp
     self.context = context
-    self.dialed = dialed
+    self.peerOrigin = peerOrigin
     self.pool = pool
     openedAt = connectedAt
     handshakeTimes = (connectedAt, context == nil ? nil : MonotonicClock.now)
@@ -99,8 +100,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     // changes.
     if context !== pool.tickets.context { return true }
     // Generation 1 is the first DNS result, so a higher one means that the addresses have changed.
-    return dialed.addresses.generation > 1 && now - openedAt >= ClientLimits.addressGrace
-      && !dialed.addresses.all.contains(tcp.peer)
+    return peerOrigin.addresses.generation > 1 && now - openedAt >= ClientLimits.addressGracePeriod
+      && !peerOrigin.addresses.all.contains(tcp.peer)
   }
 
   // MARK: Sending the request
@@ -109,7 +110,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     state = .reserved(transfer)
     sentBytesAtRequestStart = nil
     responseState = .awaitingHead
-    transfer.didReceive(self)
+    transfer.didAcquire(self)
   }
 
   func send(_ transfer: HTTPTransfer, _ hop: Hop) {
@@ -137,7 +138,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   func sendUpload(of transfer: HTTPTransfer) {
     guard isRunning(transfer), let progress = upload?.send(on: tcp) else { return }
     transfer.recordActivity()
-    if case .upload(let source) = transfer.request.body, source.drainIsDue { source.onDrain?() }
+    if case .upload(let source) = transfer.request.body, source.shouldNotifyDrain { source.onDrain?() }
     if case .tooShort(let sent, let expected) = progress, isRunning(transfer) {
       transfer.fail(.badRequest, "the upload ended after \(sent) of \(expected) bytes")
     }
@@ -223,7 +224,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       // monopolize the event loop. Reading then resumes in a later job.
       if !transfer.isPaused { tcp.loop.execute { [self] in resume(transfer) } }
     case .ended: finish(transfer, isReusable: offset == bytes.count)
-    case .satisfied: finish(transfer, isReusable: false)
+    case .restOfBodyUnneeded: finish(transfer, isReusable: false)
     case .relayed(let reason, let head): relay(transfer, reason, head, bytes, from: offset)
     }
   }
@@ -239,7 +240,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       while transfer.isActive {
         let body = transfer.body
         if let body {
-          guard !body.isSatisfied else { return .satisfied }
+          guard !body.needsNoMoreBytes else { return .restOfBodyUnneeded }
           guard !transfer.isPaused, body.drain() else { return .paused }
           if responseState == .complete { return body.finish() ? .ended : .paused }
         }
@@ -247,7 +248,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
         case nil: return .needsMore
         case .informational(let head):
           interimBytes += head.headers.byteCount
-          if interimBytes > ClientLimits.headBytes { transfer.fail(.headTooLarge, TransferFailure.headTooLarge) }
+          if interimBytes > ClientLimits.maxHeadBytes { transfer.fail(.headTooLarge, TransferFailure.headTooLarge) }
         case .head(let head):
           if let reason = CurlRelay.Reason(head, for: transfer) { return .relayed(reason, head: head.bytes) }
           deliver(head, to: transfer)
@@ -297,7 +298,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       isEarlyResponse = false
       // Reading may have been paused, and a server that is blocked on writing may stop reading the request body.
       tcp.startReading()
-      return awaitDelivery(of: transfer, pollingAfter: ClientLimits.deliveryPolls.lowerBound)
+      return awaitDelivery(of: transfer, pollingAfter: ClientLimits.deliveryPollIntervals.lowerBound)
     }
     let timing = timing(of: transfer)
     pool.responseDidEnd(of: transfer, latency: tcp.loop.now - requestedAt, keepsAlive: keepsAlive && isReusable)
@@ -313,7 +314,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     if isRequestDelivered { return finish(transfer, isReusable: true) }
     guard tcp.isOpen else { return _ = transfer.fail(.closed, TransferFailure.bodyNotDelivered) }
     tcp.loop.schedule(after: delay) { [self] in
-      awaitDelivery(of: transfer, pollingAfter: min(delay * 2, ClientLimits.deliveryPolls.upperBound))
+      awaitDelivery(of: transfer, pollingAfter: min(delay * 2, ClientLimits.deliveryPollIntervals.upperBound))
     }
   }
 
@@ -366,7 +367,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     }
     relay.write(bytes.extracting(start..<offset))
     guard hasEnded else { return }
-    relay.responseDidEnd(withConnection: false)
+    relay.responseDidEnd(byClosingConnection: false)
     if parser.isIdle, !parser.isClosed, offset == bytes.count { recycle() } else { close() }
     pool.serve()
   }
@@ -400,7 +401,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
         handleCloseDuringResponse(transfer, error)
       }
     case .relaying(let relay, _):
-      relay.responseDidEnd(withConnection: true)
+      relay.responseDidEnd(byClosingConnection: true)
       close()
     case .closed: break
     }
@@ -408,8 +409,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   private func handleCloseBeforeResponse(_ transfer: HTTPTransfer, _ error: LoopError?) {
     close()
-    if let refusal = error?.tls, refusal.isLocalCertificateRejected {
-      return transfer.certificateWasRejected(refusal.text)
+    if let tlsFailure = error?.tls, tlsFailure.isLocalCertificateRejected {
+      return transfer.certificateWasRejected(tlsFailure.text)
     }
     transfer.connectionWasLost(wasReused: handshakeTimes == nil, reason: error.map(Self.reason))
   }

@@ -32,7 +32,7 @@ final class HTTP1ConnectionPool {
   @exclusivity(unchecked) private var claimedDials = LinkedList<HTTP1Dial>()
   /// The unclaimed dials: those still in progress after their transfer got an idle connection instead. Their
   /// connections go to the next queued transfers.
-  @exclusivity(unchecked) private var spareDials = LinkedList<HTTP1Dial>()
+  @exclusivity(unchecked) private var unclaimedDials = LinkedList<HTTP1Dial>()
   /// The number of additional dials that may start now. Each dial uses one credit. As in TCP slow start, a dial that
   /// succeeds gives two back; one that fails or is canceled gives one back.
   @exclusivity(unchecked) private var dialCredit: Int
@@ -51,7 +51,7 @@ final class HTTP1ConnectionPool {
     growth = PoolGrowth(isTLS: key != .plain)
   }
 
-  var isEmpty: Bool { openCount == 0 && queue.isEmpty && claimedDials.isEmpty && spareDials.isEmpty }
+  var isEmpty: Bool { openCount == 0 && queue.isEmpty && claimedDials.isEmpty && unclaimedDials.isEmpty }
 
   // MARK: Transfers
 
@@ -67,7 +67,7 @@ final class HTTP1ConnectionPool {
 
   func cancel(_ transfer: HTTPTransfer) {
     queue.remove(transfer)
-    retireIfEmpty()
+    notifyOriginIfEmpty()
   }
 
   /// Assigns idle connections to the waiting transfers, and dials new ones as far as the limits allow.
@@ -91,18 +91,18 @@ final class HTTP1ConnectionPool {
     while let dial = claimedDials.first, let transfer = dial.transfer, transfer.isActive,
       hasIdleConnection(for: transfer)
     {
-      makeSpare(dial)
+      unclaim(dial)
       takeIdle().assign(to: transfer)
     }
   }
 
   func close() {
     growthTimer.take()?.handle.cancel()
-    while let dial = spareDials.first { cancel(dial) }
+    while let dial = unclaimedDials.first { cancel(dial) }
     while let connection = idle.last { connection.close() }
   }
 
-  private func retireIfEmpty() { if isEmpty { origin.poolDidEmpty(self) } }
+  private func notifyOriginIfEmpty() { if isEmpty { origin.poolDidEmpty(self) } }
 
   // MARK: Connections
 
@@ -130,7 +130,7 @@ final class HTTP1ConnectionPool {
     // Serving is deferred until the rate limiter (`RequestGate`) has been notified of why the connection closed,
     // because that outcome may delay the next request.
     if !queue.isEmpty { engine.loop.schedule(after: .zero) { self.serve() } }
-    retireIfEmpty()
+    notifyOriginIfEmpty()
   }
 
   /// Returns whether `transfer` can use the most recently used idle connection. Obsolete connections at the end of
@@ -142,7 +142,7 @@ final class HTTP1ConnectionPool {
     guard let newest = idle.last, transfer.mayReuseConnection else { return false }
     guard !transfer.isRetryable else { return true }
     origin.keepAlive.recordStillOpen(now - idle[0].idleSince)
-    return origin.keepAlive.isSafe(after: now - newest.idleSince)
+    return origin.keepAlive.isSafeToReuse(after: now - newest.idleSince)
   }
 
   private func takeIdle() -> HTTP1Connection {
@@ -156,7 +156,7 @@ final class HTTP1ConnectionPool {
   /// Returns whether to dial a new connection for `transfer` now. If the transfer should first wait for a busy
   /// connection, this also sets `growthTimer`.
   private func mayDial(for transfer: HTTPTransfer) -> Bool {
-    guard dialCredit > 0, queue.count > spareDials.count else { return false }
+    guard dialCredit > 0, queue.count > unclaimedDials.count else { return false }
     guard let maxWait = engine.maxReuseWait(of: transfer, isTLS: key != .plain) else { return true }
     guard openCount > 0 else {
       // This pool has no connection yet. If its first TLS handshake is in progress and the CPU is busy with handshakes,
@@ -165,15 +165,15 @@ final class HTTP1ConnectionPool {
       return !(awaitsFirstHandshake && engine.handshakes.isBusy)
     }
     guard serverKeepsAlive, transfer.mayReuseConnection,
-      transfer.request.isRetryable || origin.keepAlive.isSafe(after: .zero)
+      transfer.request.isRetryable || origin.keepAlive.isSafeToReuse(after: .zero)
     else { return true }
-    let connections = openCount + claimedDials.count + spareDials.count
+    let connections = openCount + claimedDials.count + unclaimedDials.count
     let due = growth.nextDial(
       queued: queue.count, connections: connections, maxWait: maxWait, load: engine.load)
     guard due > engine.loop.now else { return true }
     // `due` depends on `engine.load`, which changes without notice, so the timer may be set earlier than `due` to check
     // again.
-    let recheckAt = min(due, engine.loop.now + ClientLimits.slowDial)
+    let recheckAt = min(due, engine.loop.now + ClientLimits.slowDialThreshold)
     if recheckAt < growthTimer?.due ?? .distantFuture {
       growthTimer?.handle.cancel()
       let handle = engine.loop.schedule(at: recheckAt) { [self] in
@@ -194,50 +194,50 @@ final class HTTP1ConnectionPool {
     dial.start()
   }
 
-  private func makeSpare(_ dial: HTTP1Dial) {
+  private func unclaim(_ dial: HTTP1Dial) {
     claimedDials.remove(dial)
     dial.detachTransfer()
-    spareDials.append(dial)
+    unclaimedDials.append(dial)
   }
 
   private func unlink(_ dial: HTTP1Dial) {
-    if dial.transfer == nil { spareDials.remove(dial) } else { claimedDials.remove(dial) }
+    if dial.transfer == nil { unclaimedDials.remove(dial) } else { claimedDials.remove(dial) }
   }
 
   /// Cancels a dial that is no longer needed, because its transfer has ended or the pool is closing.
   func cancel(_ dial: HTTP1Dial) {
     unlink(dial)
     dial.cancel()
-    returnCredit(of: dial, growing: false)
-    retireIfEmpty()
+    returnCredit(of: dial, doubled: false)
+    notifyOriginIfEmpty()
   }
 
   /// Handles a dial that is taking long by returning its credit early, doubled as on success. Otherwise only a few
   /// requests to a dead host could fail per connect timeout, and the rest would wait in the queue.
-  func dialIsSlow(_ dial: HTTP1Dial) { returnCredit(of: dial, growing: true) }
+  func dialIsSlow(_ dial: HTTP1Dial) { returnCredit(of: dial, doubled: true) }
 
   func dial(_ dial: HTTP1Dial, didConnect connection: HTTP1Connection) {
     unlink(dial)
     openCount += 1
     engine.connectionDidOpen()
-    if let transfer = dial.transfer ?? nextTransferForSpare() {
+    if let transfer = dial.transfer ?? nextTransferForUnclaimedDial() {
       connection.assign(to: transfer)
     } else {
       connection.becomeIdle()
     }
-    returnCredit(of: dial, growing: true)
+    returnCredit(of: dial, doubled: true)
   }
 
   func dial(_ dial: HTTP1Dial, didFail failure: HTTP1Dial.Failure) {
     unlink(dial)
     dial.report(failure)
-    returnCredit(of: dial, growing: false)
-    retireIfEmpty()
+    returnCredit(of: dial, doubled: false)
+    notifyOriginIfEmpty()
   }
 
   /// Dequeues the transfer that gets the connection of an unclaimed dial. A new connection is safe for any transfer,
   /// even one that must not be resent.
-  private func nextTransferForSpare() -> HTTPTransfer? {
+  private func nextTransferForUnclaimedDial() -> HTTPTransfer? {
     while let transfer = queue.popFirst() {
       if transfer.mayStart() { return transfer }
     }
@@ -246,10 +246,10 @@ final class HTTP1ConnectionPool {
 
   /// Returns the dial's credit and handshake slot, unless that has already happened, and serves the queue.
   ///
-  /// - Parameter growing: whether to return two credits instead of one.
-  private func returnCredit(of dial: HTTP1Dial, growing: Bool) {
+  /// - Parameter doubled: whether to return two credits instead of one.
+  private func returnCredit(of dial: HTTP1Dial, doubled: Bool) {
     if let permit = dial.takePermit() {
-      dialCredit += growing ? 2 : 1
+      dialCredit += doubled ? 2 : 1
       permit.handshakes?.release()
     }
     serve()

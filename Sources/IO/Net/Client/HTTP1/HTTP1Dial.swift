@@ -40,7 +40,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   var link = ListLink<HTTP1Dial>()
 
   /// The origin to connect to: the proxy if there is one, otherwise the server.
-  private let dialed: Origin
+  private let peerOrigin: Origin
   private let addresses: [SocketAddress]
   private let timeout: Duration
   private let deadline: Instant
@@ -58,8 +58,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     self.transfer = transfer
     self.pool = pool
     permit = Permit(handshakes: handshakes)
-    dialed = transfer.hop?.route.dialed ?? pool.origin
-    addresses = pool.engine.addresses(of: dialed, for: transfer)
+    peerOrigin = transfer.hop?.route.dialed ?? pool.origin
+    addresses = pool.engine.addresses(of: peerOrigin, for: transfer)
     timeout = transfer.request.connectTimeout
     deadline = MonotonicClock.now + timeout
   }
@@ -71,9 +71,9 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     // `addresses` omits the addresses that the SSRF protection denies. The request passed that check earlier, but the
     // DNS records may have changed since, so that none is left.
     guard !addresses.isEmpty else { return timer = loop.schedule(after: .zero) { self.fail(.forbidden) } }
-    slowTimer = loop.schedule(after: ClientLimits.slowDial) { self.pool.dialIsSlow(self) }
+    slowTimer = loop.schedule(after: ClientLimits.slowDialThreshold) { self.pool.dialIsSlow(self) }
     guard case .tls(let settings, _, _) = pool.key else { return connect() }
-    pool.engine.contexts.get(settings) { [self] result in
+    pool.engine.tlsContexts.get(settings) { [self] result in
       guard case .loadingContext = state else { return }
       switch result {
       case .success(let context):
@@ -115,8 +115,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   private func waitForSocket() {
     guard !pool.engine.reclaimSockets() else { return connect() }
     state = .awaitingSocket
-    transfer?.block()
-    timer = loop.schedule(after: ClientLimits.socketRetry) { [self] in
+    transfer?.recordBlocked()
+    timer = loop.schedule(after: ClientLimits.socketRetryDelay) { [self] in
       transfer?.didStart(self)
       connect()
     }
@@ -147,7 +147,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
 
   private func succeed(_ tcp: TCPConnection) {
     _ = finish()
-    let connection = HTTP1Connection(tcp, context: context, to: dialed, connectedAt: connectedAt, in: pool)
+    let connection = HTTP1Connection(tcp, context: context, to: peerOrigin, connectedAt: connectedAt, in: pool)
     pool.dial(self, didConnect: connection)
   }
 
@@ -189,12 +189,12 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     transfer.dialDidFail()
     switch failure {
     case .forbidden: transfer.fail(.forbidden, "its name now resolves only to denied addresses")
-    case .connect(let error): transfer.fail(.connect, cause(of: error))
+    case .connect(let error): transfer.fail(.connect, errorMessage(of: error))
     case .tunnel(let reason): transfer.fail(.connect, reason)
     // An ALPN mismatch usually means that the server speaks only HTTP/2, so the transfer falls back to libcurl. A
     // request to a cluster member cannot, because libcurl cannot verify the member name in a certificate.
-    case .tls(let failure) where failure.isALPNMismatch && transfer.request.member == nil:
-      transfer.protocolWasRefused()
+    case .tls(let failure) where failure.isALPNMismatch && transfer.request.memberName == nil:
+      transfer.http1WasRefused()
     case .tls(let failure):
       let code: HTTPClientError.Code = failure.cause == .localCertificate ? .badRequest : .tls
       transfer.fail(code, failure.userMessage, certificate: failure.certificate)
@@ -207,7 +207,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     }
   }
 
-  private func cause(of error: LoopError) -> String {
+  private func errorMessage(of error: LoopError) -> String {
     switch error.code {
     case .exhausted: "no socket can be opened: \(LoopError.text(of: error.errno))"
     case .timeout where error.errno == 0: "not connected within \(timeout.inSeconds) s"

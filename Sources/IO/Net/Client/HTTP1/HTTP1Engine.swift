@@ -8,10 +8,10 @@ import Loop
 /// Guarded by: the client's event loop.
 final class HTTP1Engine {
   let loop: EventLoop
-  let contexts: TLSContextCache
+  let tlsContexts: TLSContextCache
   /// The serialized `User-Agent` header line.
   let userAgent: [UInt8]?
-  let handshakes = HandshakeQueue(limit: ClientLimits.handshakes)
+  let handshakes = HandshakeQueue(limit: ClientLimits.maxConcurrentHandshakes)
   let backpressure: Backpressure?
   private(set) var connections = HTTPClientStatistics.Connections()
 
@@ -27,7 +27,7 @@ final class HTTP1Engine {
     self.configuration = configuration
     self.slots = slots
     self.loop = loop
-    contexts = TLSContextCache(loop: loop)
+    tlsContexts = TLSContextCache(loop: loop)
     userAgent = configuration.userAgent.map { Array("User-Agent: \($0)\r\n".utf8) }
     backpressure = configuration.isCongested.map { Backpressure(on: loop, isCongested: $0) }
   }
@@ -49,7 +49,8 @@ final class HTTP1Engine {
     let tunnel = route.proxy.map {
       PoolKey.Tunnel(proxy: $0.origin.name, authorization: $0.authorization(for: transfer.request.headers))
     }
-    let key = PoolKey.tls(TLSClientSettings(transfer.request, configuration), member: transfer.request.member, tunnel)
+    let key = PoolKey.tls(
+      TLSClientSettings(transfer.request, configuration), member: transfer.request.memberName, tunnel)
     return route.target.pool(for: key, in: self)
   }
 

@@ -73,7 +73,8 @@ enum HTTP1RequestHead {
       bytes += cookies
       append("\r\n", to: &bytes)
     }
-    append(headers, decodes: transfer.request.acceptsCompression, isProxied: hop.route.proxy != nil, to: &bytes)
+    append(
+      headers, acceptsCompression: transfer.request.acceptsCompression, isProxied: hop.route.proxy != nil, to: &bytes)
     switch Framing(transfer) {
     case .none: break
     case .chunked: append("Transfer-Encoding: chunked\r\n", to: &bytes)
@@ -112,22 +113,23 @@ enum HTTP1RequestHead {
     var url = url
     url.withUTF8 { text in
       // Guarded by: `url`, which owns the bytes until this closure returns.
-      let rest = UnsafeRawBufferPointer(text).dropFirst(start)
-      if rest.first != UInt8(ascii: "/") { bytes.append(UInt8(ascii: "/")) }
-      bytes += rest.prefix(bytesBeforeFragment(UnsafeRawBufferPointer(rebasing: rest)))
+      let target = UnsafeRawBufferPointer(text).dropFirst(start)
+      if target.first != UInt8(ascii: "/") { bytes.append(UInt8(ascii: "/")) }
+      bytes += target.prefix(bytesBeforeFragment(UnsafeRawBufferPointer(rebasing: target)))
     }
   }
 
   /// Returns the number of bytes before the URL's fragment, which is never sent to the server.
-  private static func bytesBeforeFragment(_ rest: UnsafeRawBufferPointer) -> Int {
-    guard let start = rest.baseAddress, let hash = memchr(start, Int32(UInt8(ascii: "#")), rest.count) else {
-      return rest.count
+  private static func bytesBeforeFragment(_ target: UnsafeRawBufferPointer) -> Int {
+    guard let start = target.baseAddress, let hash = memchr(start, Int32(UInt8(ascii: "#")), target.count) else {
+      return target.count
     }
     return start.distance(to: UnsafeRawPointer(hash))
   }
 
   /// Appends the caller's headers, except those that `appendFields` writes itself or that must not be sent.
-  private static func append(_ headers: HTTPHeaders, decodes: Bool, isProxied: Bool, to bytes: inout [UInt8]) {
+  private static func append(_ headers: HTTPHeaders, acceptsCompression: Bool, isProxied: Bool, to bytes: inout [UInt8])
+  {
     headers.forEach { name, value in
       // Switching on the length of the name avoids most string comparisons.
       switch name.count {
@@ -139,7 +141,7 @@ enum HTTP1RequestHead {
       case 6 where name.elementsEqual("cookie".utf8, by: equalsIgnoringCase): return
       // The client sets the framing fields itself.
       case 14 where name.elementsEqual("content-length".utf8, by: equalsIgnoringCase): return
-      case 15 where decodes && name.elementsEqual("accept-encoding".utf8, by: equalsIgnoringCase): return
+      case 15 where acceptsCompression && name.elementsEqual("accept-encoding".utf8, by: equalsIgnoringCase): return
       case 17 where name.elementsEqual("transfer-encoding".utf8, by: equalsIgnoringCase): return
       // This field is meant only for the proxy. It has already been written by `appendFields` or, for a tunnel, in the
       // `CONNECT` request; the origin server at the end of a tunnel must not receive it.

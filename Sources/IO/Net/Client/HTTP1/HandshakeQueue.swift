@@ -4,7 +4,7 @@
 final class HandshakeQueue {
   private let limit: Int
   private let pools = PoolQueue()
-  private var active = 0
+  private var activeCount = 0
   /// Whether `release()` is serving the queue. A pool that is being served may call `release()` again, which must not
   /// recurse.
   private var isServing = false
@@ -12,20 +12,20 @@ final class HandshakeQueue {
   init(limit: Int) { self.limit = limit }
 
   /// Whether enough handshakes are in progress to saturate a CPU. This threshold is far below `limit`.
-  var isBusy: Bool { active >= ClientLimits.busyHandshakes }
+  var isBusy: Bool { activeCount >= ClientLimits.busyHandshakeThreshold }
 
   /// Acquires a handshake slot for `pool`. If this returns false, the pool is queued, and its `serve()` is called when
   /// its turn comes.
   func acquire(for pool: HTTP1ConnectionPool) -> Bool {
-    guard pools.admits(pool, isAvailable: active < limit) else { return false }
-    active += 1
+    guard pools.admits(pool, isAvailable: activeCount < limit) else { return false }
+    activeCount += 1
     return true
   }
 
   func release() {
-    active -= 1
+    activeCount -= 1
     guard !exchange(&isServing, with: true) else { return }
-    while active < limit, !pools.isEmpty { pools.serveNext() }
+    while activeCount < limit, !pools.isEmpty { pools.serveNext() }
     isServing = false
   }
 }

@@ -19,7 +19,7 @@ struct PoolGrowth {
 
   /// The number of responses per connection after which another dial is considered worth its cost.
   private let responsesPerDial: Int
-  private var responses = 0
+  private var responseCount = 0
   /// The host's estimated latency, which is the minimum sample. Larger samples may only reflect a busy event loop, and
   /// dialing because of them would make the loop busier still. For a forwarding proxy, whose responses come from both
   /// fast and slow hosts, the estimate is a moving average instead.
@@ -40,7 +40,7 @@ struct PoolGrowth {
   mutating func responseDidEnd(latency sample: Duration, isForwarded: Bool = false, at now: Instant) {
     let previous = latency ?? sample
     latency = isForwarded ? previous + (sample - previous) / 16 : min(previous, sample)
-    responses += 1
+    responseCount += 1
     lastProgress = now
   }
 
@@ -51,7 +51,7 @@ struct PoolGrowth {
   ///   - connections: the number of connections in the pool, including dials in progress; at least one.
   ///   - maxWait: the maximum time that a transfer should wait for a busy connection.
   func nextDial(queued: Int, connections: Int, maxWait: Duration, load: Load = .light) -> Instant {
-    guard responses < connections * responsesPerDial else { return .zero }
+    guard responseCount < connections * responsesPerDial else { return .zero }
     // At this latency, the last transfer in the queue would wait for exactly `maxWait`.
     let maxLatency = queued > connections ? maxWait * connections / queued : maxWait
     if load != .handshaking, latency ?? .zero > maxLatency { return .zero }

@@ -7,7 +7,7 @@ import Loop
 final class PoolQueue {
   @exclusivity(unchecked) private var waiting = FIFO<HTTP1ConnectionPool>()
   /// The identities of the pools in `waiting`, so that no pool is queued twice.
-  private var members: Set<ObjectIdentifier> = []
+  private var waitingIDs: Set<ObjectIdentifier> = []
   /// The pool whose turn it is; nil once it has used that turn.
   private var current: HTTP1ConnectionPool?
 
@@ -19,7 +19,7 @@ final class PoolQueue {
       current = nil
       return true
     }
-    if members.insert(ObjectIdentifier(pool)).inserted { waiting.append(pool) }
+    if waitingIDs.insert(ObjectIdentifier(pool)).inserted { waiting.append(pool) }
     return false
   }
 
@@ -27,7 +27,7 @@ final class PoolQueue {
   /// once.
   func serveNext() {
     guard let pool = waiting.popFirst() else { return }
-    members.remove(ObjectIdentifier(pool))
+    waitingIDs.remove(ObjectIdentifier(pool))
     current = pool
     pool.serve()
     current = nil
@@ -35,6 +35,6 @@ final class PoolQueue {
 
   func removeAll() {
     waiting = FIFO()
-    members = []
+    waitingIDs = []
   }
 }

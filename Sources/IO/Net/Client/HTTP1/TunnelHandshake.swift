@@ -7,7 +7,7 @@ struct TunnelHandshake {
     case failed(String)
   }
 
-  private var parser = HTTPResponseParser(limits: ClientLimits.message)
+  private var parser = HTTPResponseParser(limits: ClientLimits.parserLimits)
   private var receivedBytes = 0
 
   /// Configures the parser as if the request were `HEAD`, so that it expects no response body, even if the proxy sends
@@ -25,7 +25,7 @@ struct TunnelHandshake {
 
   mutating func receive(_ bytes: Span<UInt8>) -> Progress {
     receivedBytes += bytes.count
-    guard receivedBytes <= ClientLimits.headBytes else { return .failed("the response to CONNECT is too large") }
+    guard receivedBytes <= ClientLimits.maxHeadBytes else { return .failed("the response to CONNECT is too large") }
     var offset = 0
     do throws(HTTPError) {
       while let event = try parser.next(in: bytes, at: &offset) {

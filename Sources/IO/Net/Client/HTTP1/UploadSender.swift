@@ -40,21 +40,21 @@ struct UploadSender {
         connection.requestDrainCallback()
         break
       }
-      var piece = HTTPUpload.ReadResult.wouldBlock
+      var readResult = HTTPUpload.ReadResult.wouldBlock
       let count = min(remaining, upload.queuedBytes, upload.source == nil ? ClientLimits.uploadChunkBytes : .max)
       connection.write { output in
         if count > 0, upload.byteCount == nil {
           output += String(count, radix: 16).utf8
           output += "\r\n".utf8
         }
-        piece = upload.read(count, into: &output)
-        switch piece {
+        readResult = upload.read(count, into: &output)
+        switch readResult {
         case .bytes: if upload.byteCount == nil { output += "\r\n".utf8 }
         case .end: if upload.byteCount == nil { output += "0\r\n\r\n".utf8 }
         case .wouldBlock: break
         }
       }
-      switch piece {
+      switch readResult {
       case .bytes(let count): sent += count
       case .end:
         if let byteCount = upload.byteCount { return .tooShort(sent: sent, of: byteCount) }

@@ -40,5 +40,5 @@ struct AddressCache {
     usableUntil = now + ttl + ClientLimits.staleAddressLifetime
   }
 
-  mutating func refreshDidFail(at now: Instant) { refreshAt = now + ClientLimits.refreshRetry }
+  mutating func refreshDidFail(at now: Instant) { refreshAt = now + ClientLimits.refreshRetryDelay }
 }

@@ -27,16 +27,16 @@ final class ConnectionSlots: @unchecked Sendable {
   }
 
   private let loop: EventLoop
-  private let perHost: Int
-  private let total: Int
+  private let maxPerHost: Int
+  private let maxTotal: Int
   private let shared: SharedSlots?
   /// The hosts that are below their per-host limit, but are blocked by the total limit.
   @exclusivity(unchecked) private var starved = FIFO<Host>()
   @exclusivity(unchecked) private(set) var inUse = 0
 
   init(_ configuration: HTTPClientConfiguration, on loop: EventLoop) {
-    perHost = configuration.maxConnectionsPerHost
-    total = configuration.maxConnections
+    maxPerHost = configuration.maxConnectionsPerHost
+    maxTotal = configuration.maxConnections
     shared = configuration.sharedSlots
     self.loop = loop
   }
@@ -44,12 +44,12 @@ final class ConnectionSlots: @unchecked Sendable {
   /// Acquires a slot for `transfer`. If this returns false, the transfer is queued, and its `slotWasGranted()` is
   /// called later.
   func acquire(_ host: Host, for transfer: HTTPTransfer) -> Bool {
-    if host.queue.isEmpty, hasFreeSlot(host), inUse < total {
+    if host.queue.isEmpty, hasFreeSlot(host), inUse < maxTotal {
       occupy(host)
       return true
     }
     host.queue.append(transfer)
-    wait(host)
+    enqueue(host)
     return false
   }
 
@@ -60,14 +60,14 @@ final class ConnectionSlots: @unchecked Sendable {
     inUse -= 1
     returnBorrowed(host)
     guard !starved.isEmpty else { return serve(host) }
-    wait(host)
-    while inUse < total, let next = starved.popFirst() {
+    enqueue(host)
+    while inUse < maxTotal, let next = starved.popFirst() {
       next.isStarved = false
       serve(next, atMost: 1)
     }
   }
 
-  private func hasFreeSlot(_ host: Host) -> Bool { host.inUse < perHost + host.borrowed }
+  private func hasFreeSlot(_ host: Host) -> Bool { host.inUse < maxPerHost + host.borrowed }
 
   private func occupy(_ host: Host) {
     host.inUse += 1
@@ -77,17 +77,17 @@ final class ConnectionSlots: @unchecked Sendable {
   /// Grants slots to the host's queued transfers, as far as the limits allow.
   private func serve(_ host: Host, atMost limit: Int = .max) {
     var served = 0
-    while served < limit, hasFreeSlot(host), inUse < total, let transfer = host.queue.popFirst() {
+    while served < limit, hasFreeSlot(host), inUse < maxTotal, let transfer = host.queue.popFirst() {
       occupy(host)
       served += 1
       transfer.slotWasGranted()
     }
-    wait(host)
+    enqueue(host)
   }
 
   /// Arranges for a host with queued transfers to be served later. If the per-host limit blocks it, it requests a
   /// shared slot. If the total limit blocks it, it joins `starved`.
-  private func wait(_ host: Host) {
+  private func enqueue(_ host: Host) {
     guard !host.queue.isEmpty else { return }
     guard hasFreeSlot(host) else { return borrow(for: host) }
     if !exchange(&host.isStarved, with: true) { starved.append(host) }
@@ -101,7 +101,7 @@ final class ConnectionSlots: @unchecked Sendable {
       serve(host)
       returnBorrowed(host)
       // A host that is blocked by the total limit could not use another borrowed slot either.
-      if !host.isStarved { wait(host) }
+      if !host.isStarved { enqueue(host) }
     }
   }
 

@@ -15,7 +15,7 @@ final class HostLookup {
   private let deadline: Instant
   private let completion: (_ failure: String?) -> Void
   private var lookup: Resolver.Lookup?
-  private var retry: LoopTimer?
+  private var retryTimer: LoopTimer?
 
   /// Returns whether the origin's cached addresses can be used immediately. Starts a background refresh if they are
   /// stale.
@@ -44,18 +44,18 @@ final class HostLookup {
 
   func cancel() {
     lookup.take()?.cancel()
-    retry.take()?.cancel()
+    retryTimer.take()?.cancel()
   }
 
   private func start() {
     lookup = client.loop.resolver.lookUp(origin.host, group: group) { [self] result in
       switch result {
-      case .success(let answer):
-        origin.addresses.store(answer.addresses(port: origin.port), ttl: answer.ttl, at: client.loop.now)
+      case .success(let lookup):
+        origin.addresses.store(lookup.addresses(port: origin.port), ttl: lookup.ttl, at: client.loop.now)
         completion(nil)
       case .failure(let error) where error.code == .exhausted && client.loop.now < deadline:
         client.http1.reclaimSockets()
-        retry = client.loop.schedule(after: ClientLimits.socketRetry) { self.start() }
+        retryTimer = client.loop.schedule(after: ClientLimits.socketRetryDelay) { self.start() }
       case .failure(let error): completion(error.context)
       }
     }

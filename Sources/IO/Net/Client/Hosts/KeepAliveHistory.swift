@@ -27,7 +27,7 @@ struct KeepAliveHistory {
 
   /// Returns whether a connection that has been idle for the given time is safe to reuse for a request that must not be
   /// resent.
-  func isSafe(after idleTime: Duration) -> Bool {
+  func isSafeToReuse(after idleTime: Duration) -> Bool {
     longestIdleTime >= Self.minConclusiveIdleTime && idleTime < estimatedTimeout / 2
   }
 }

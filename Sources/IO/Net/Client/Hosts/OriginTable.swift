@@ -10,11 +10,11 @@ import Loop
 final class OriginTable {
   private var origins: [String: Origin] = [:]
   /// The origins in eviction order, oldest first. A recently used origin gets a second chance (the CLOCK algorithm).
-  private var ring = FIFO<Origin>()
+  private var evictionQueue = FIFO<Origin>()
   /// The endpoints by normalized URL prefix. A dictionary lookup is cheaper than parsing the URL.
   private var endpoints: [String: Endpoint] = [:]
   /// The most recently looked-up endpoint. Most requests go to the same endpoint as the previous one.
-  private var latest: (prefix: [UInt8], endpoint: Endpoint)?
+  private var latestEndpoint: (prefix: [UInt8], endpoint: Endpoint)?
   private var latestProxy: (text: String, proxy: Proxy)?
   private let onEviction: (Origin) -> Void
 
@@ -27,24 +27,24 @@ final class OriginTable {
   func route(for request: inout HTTPClientRequest) throws(URLParseError) -> Route {
     // Eviction runs first. If it ran afterward, it could evict the origins of the new route before the caller has
     // retained them.
-    if origins.count >= ClientLimits.origins { evict() }
+    if origins.count >= ClientLimits.maxCachedOrigins { evict() }
     let endpoint = if let cached = cachedEndpoint(of: request.url) { cached } else { try parse(&request) }
     guard let text = request.proxy else { return Route(endpoint: endpoint, proxy: nil) }
     return Route(endpoint: endpoint, proxy: try proxy(text))
   }
 
   func close() {
-    while let origin = ring.popFirst() { origin.close() }
+    while let origin = evictionQueue.popFirst() { origin.close() }
     origins = [:]
     endpoints = [:]
-    latest = nil
+    latestEndpoint = nil
     latestProxy = nil
   }
 
   private func cachedEndpoint(of url: String) -> Endpoint? {
-    if let latest, Self.isNormalized(url, after: latest.prefix) { return latest.endpoint }
+    if let latestEndpoint, Self.isNormalized(url, after: latestEndpoint.prefix) { return latestEndpoint.endpoint }
     guard let prefix = Self.prefix(of: url), let endpoint = endpoints[prefix] else { return nil }
-    latest = (Array(prefix.utf8), endpoint)
+    latestEndpoint = (Array(prefix.utf8), endpoint)
     return endpoint
   }
 
@@ -75,22 +75,22 @@ final class OriginTable {
     if let origin = origins[name] { return origin }
     let origin = Origin(parts, name: name)
     origins[name] = origin
-    ring.append(origin)
+    evictionQueue.append(origin)
     return origin
   }
 
   /// Evicts unused origins. Each call examines more origins than one request can add (two: the target and the proxy),
   /// so the table shrinks again after a burst.
   private func evict() {
-    for _ in 0..<ClientLimits.originsSwept {
-      guard origins.count >= ClientLimits.origins, let origin = ring.popFirst() else { return }
+    for _ in 0..<ClientLimits.maxOriginsPerSweep {
+      guard origins.count >= ClientLimits.maxCachedOrigins, let origin = evictionQueue.popFirst() else { return }
       guard origin.sweep() else {
-        ring.append(origin)
+        evictionQueue.append(origin)
         continue
       }
       origins[origin.name] = nil
       for prefix in origin.prefixes { endpoints[prefix] = nil }
-      if latest?.endpoint.origin === origin { latest = nil }
+      if latestEndpoint?.endpoint.origin === origin { latestEndpoint = nil }
       if latestProxy?.proxy.origin === origin { latestProxy = nil }
       origin.close()
       onEviction(origin)

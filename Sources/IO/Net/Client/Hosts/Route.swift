@@ -16,7 +16,7 @@ struct Route: CustomStringConvertible {
   var description: String { proxy.map { "\(target.name) through the proxy \($0.origin.name)" } ?? target.name }
 
   /// Returns the URL, host and scheme that cookies are matched against for a request to `url`.
-  func cookiePlace(_ url: String) -> CookieOrigin { CookieOrigin(url: url, host: target.host, isTLS: endpoint.isTLS) }
+  func cookieOrigin(_ url: String) -> CookieOrigin { CookieOrigin(url: url, host: target.host, isTLS: endpoint.isTLS) }
 
   /// Prevents the route's origins from being evicted from the `OriginTable` until `release` is called.
   func retain() {

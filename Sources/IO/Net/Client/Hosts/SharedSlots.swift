@@ -18,7 +18,7 @@ package final class SharedSlots: @unchecked Sendable {
   }
 
   private let loop: EventLoop
-  private let perHost: Int
+  private let slotsPerHost: Int
   /// The state of each host that currently has a slot on loan.
   private var hosts: [String: Host] = [:]
 
@@ -31,8 +31,8 @@ package final class SharedSlots: @unchecked Sendable {
     return (limit / clients, remainder == 0 ? nil : SharedSlots(remainder, on: loop))
   }
 
-  init(_ perHost: Int, on loop: EventLoop) {
-    self.perHost = perHost
+  init(_ slotsPerHost: Int, on loop: EventLoop) {
+    self.slotsPerHost = slotsPerHost
     self.loop = loop
   }
 
@@ -40,7 +40,7 @@ package final class SharedSlots: @unchecked Sendable {
   /// the slot with `release`.
   func acquire(for host: String, by borrower: EventLoop, granted: @escaping @Sendable () -> Void) {
     loop.execute { [self] in
-      if hosts[host, default: Host()].lent < perHost {
+      if hosts[host, default: Host()].lent < slotsPerHost {
         hosts[host, default: Host()].lent += 1
         borrower.execute(granted)
       } else {

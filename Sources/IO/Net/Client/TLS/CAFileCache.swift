@@ -8,7 +8,7 @@ import TLS
 /// Parsing the system bundle takes 30 to 60 ms, so it runs off the event loop.
 enum CAFileCache {
   private struct File {
-    var authorities: TLSTrustStore?
+    var trustStore: TLSTrustStore?
     var fileStatus: FileStatus?
     var waiters: [@Sendable (Result<TLSTrustStore, TLSFailure>) -> Void] = []
   }
@@ -36,15 +36,15 @@ enum CAFileCache {
   private static func readNow(_ path: String) {
     if let merged, path == merged.path { merged.refresh() }
     let fileStatus = try? FileStatus(at: path)
-    let cached = files.withLock { files in files[path].flatMap { $0.fileStatus == fileStatus ? $0.authorities : nil } }
+    let cached = files.withLock { files in files[path].flatMap { $0.fileStatus == fileStatus ? $0.trustStore : nil } }
     if let cached { return finish(path, .success(cached)) }
     do throws(TLSFailure) {
-      let authorities = try TLSTrustStore(file: path)
+      let trustStore = try TLSTrustStore(file: path)
       files.withLock { files in
-        files[path]?.authorities = authorities
+        files[path]?.trustStore = trustStore
         files[path]?.fileStatus = fileStatus
       }
-      finish(path, .success(authorities))
+      finish(path, .success(trustStore))
     } catch { finish(path, .failure(error)) }
   }
 
@@ -61,23 +61,23 @@ enum CAFileCache {
 
   /// The path of the PEM bundle that is trusted by default, which includes the certificates in `SSL_CERT_DIR`; nil if
   /// there is none.
-  static let system: String? = merged?.path ?? bundle
+  static let systemBundlePath: String? = merged?.path ?? baseBundlePath
 
   /// Writes the contents of `merged`, if it exists; its file may be empty until then. Call this before opening the path
-  /// `system` by any means other than `read`. The first call may block for a few milliseconds.
-  static func prepareSystem() { _ = firstMerge }
+  /// `systemBundlePath` by any means other than `read`. The first call may block for a few milliseconds.
+  static func prepareSystemBundle() { _ = firstMerge }
 
   /// A lazy static, whose initializer fills `merged` and starts its periodic refresh exactly once.
   private static let firstMerge: Void? = merged?.startRefreshing()
-  /// The in-memory file that combines `bundle` with the certificates in `SSL_CERT_DIR`; nil if that variable is not set
-  /// or the file cannot be created.
+  /// The in-memory file that combines `systemBundlePath` with the certificates in `SSL_CERT_DIR`; nil if that variable
+  /// is not set or the file cannot be created.
   private static let merged = getenv("SSL_CERT_DIR").flatMap {
-    MergedCABundle(bundle: bundle, directories: String(cString: $0))
+    MergedCABundle(systemBundlePath: baseBundlePath, directories: String(cString: $0))
   }
 
   /// The path of the system CA bundle: `SSL_CERT_FILE`, as in OpenSSL, or else the first readable default location; nil
   /// if there is none.
-  private static let bundle: String? = {
+  private static let baseBundlePath: String? = {
     // This is the default CA bundle path that the system's libcurl was built with.
     let curlDefault = curl_version_info(CURLVERSION_SEVENTH)?.pointee.cainfo.map { String(cString: $0) }
     let candidates = [

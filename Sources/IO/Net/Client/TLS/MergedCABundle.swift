@@ -13,7 +13,7 @@ final class MergedCABundle: Sendable {
   private static let refreshSeconds: UInt32 = 60
 
   /// The path of the system CA bundle, if there is one.
-  private let bundle: String?
+  private let systemBundlePath: String?
   private let directories: [String]
   /// The file descriptor of the merged bundle, open for the life of the process. A refresh atomically points it at a
   /// new file.
@@ -26,14 +26,14 @@ final class MergedCABundle: Sendable {
   /// Returns nil if `directories` is empty, if there are no certificates, or if the file cannot be created.
   ///
   /// - Parameter directories: a colon-separated list, as in OpenSSL.
-  init?(bundle: String?, directories: String) {
-    self.bundle = bundle
+  init?(systemBundlePath: String?, directories: String) {
+    self.systemBundlePath = systemBundlePath
     self.directories = directories.split(separator: ":").map(String.init)
     guard !self.directories.isEmpty else { return nil }
     descriptor = shim_memory_file("ca-bundle")
     guard descriptor >= 0 else { return nil }
-    if bundle == nil { refresh() }
-    guard access(path, R_OK) == 0, bundle != nil || contents.withLock({ !$0.isEmpty }) else {
+    if systemBundlePath == nil { refresh() }
+    guard access(path, R_OK) == 0, systemBundlePath != nil || contents.withLock({ !$0.isEmpty }) else {
       close(descriptor)
       return nil
     }
@@ -68,7 +68,7 @@ final class MergedCABundle: Sendable {
   }
 
   private func merge() -> [UInt8] {
-    var merged = bundle.flatMap(Self.read) ?? []
+    var merged = systemBundlePath.flatMap(Self.read) ?? []
     var seen = Set(Self.certificates(in: merged))
     for directory in directories {
       for name in ((try? Directory.names(in: directory)) ?? []).sorted() {

@@ -22,6 +22,8 @@ struct SessionTickets {
   mutating func store(_ new: [TLSTicket], for context: TLSContext) {
     guard context === self.context else { return }
     tickets += new
-    if tickets.count > ClientLimits.tickets { tickets.removeFirst(tickets.count - ClientLimits.tickets) }
+    if tickets.count > ClientLimits.maxSessionTickets {
+      tickets.removeFirst(tickets.count - ClientLimits.maxSessionTickets)
+    }
   }
 }

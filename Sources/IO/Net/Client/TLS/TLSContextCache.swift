@@ -11,7 +11,7 @@ final class TLSContextCache: @unchecked Sendable {
 
   private struct Entry {
     var context: TLSContext?
-    var authorities: TLSTrustStore?
+    var trustStore: TLSTrustStore?
     /// The time at which the CA file was last checked for changes.
     var checkedAt = Instant.zero
     var lastUsed = Instant.zero
@@ -42,7 +42,7 @@ final class TLSContextCache: @unchecked Sendable {
   /// Gets the context for a new connection, creating it or rechecking its CA file as needed. Calls `completion` once;
   /// the call is synchronous if the context is cached.
   func get(_ settings: TLSClientSettings, _ completion: @escaping Completion) {
-    if entries[settings] == nil, entries.count >= ClientLimits.tlsContexts { evictLeastRecentlyUsed() }
+    if entries[settings] == nil, entries.count >= ClientLimits.maxTLSContexts { evictLeastRecentlyUsed() }
     var entry = entries[settings] ?? Entry()
     entry.lastUsed = loop.now
     if entry.context == nil { entry.waiting.append(completion) }
@@ -64,28 +64,28 @@ final class TLSContextCache: @unchecked Sendable {
     case .file(let path):
       CAFileCache.read(path, on: loop) { [self] result in
         switch result {
-        case .success(let authorities): make(settings, trusting: authorities)
+        case .success(let trustStore): make(settings, trusting: trustStore)
         case .failure(let failure): finish(settings, .failure(failure), nil)
         }
       }
     case .text(let text):
-      offLoop(settings) { () throws(TLSFailure) in
-        let authorities = try TLSTrustStore(pem: text)
-        return (try Self.context(settings, authorities), authorities)
+      createOffLoop(settings) { () throws(TLSFailure) in
+        let trustStore = try TLSTrustStore(pem: text)
+        return (try Self.context(settings, trustStore), trustStore)
       }
     }
   }
 
   /// Creates the context for `settings`, unless the cached one already uses the same trust store.
-  private func make(_ settings: TLSClientSettings, trusting authorities: TLSTrustStore?) {
-    if let entry = entries[settings], entry.context != nil, entry.authorities === authorities {
-      return finish(settings, .success(entry.context!), authorities)
+  private func make(_ settings: TLSClientSettings, trusting trustStore: TLSTrustStore?) {
+    if let entry = entries[settings], entry.context != nil, entry.trustStore === trustStore {
+      return finish(settings, .success(entry.context!), trustStore)
     }
-    offLoop(settings) { () throws(TLSFailure) in (try Self.context(settings, authorities), authorities) }
+    createOffLoop(settings) { () throws(TLSFailure) in (try Self.context(settings, trustStore), trustStore) }
   }
 
   /// Creates a context off the event loop, because the time to parse PEM certificates and keys grows with their size.
-  private func offLoop(
+  private func createOffLoop(
     _ settings: TLSClientSettings, _ make: @escaping @Sendable () throws(TLSFailure) -> (TLSContext, TLSTrustStore?)
   ) {
     loop.spawn { [self] in
@@ -96,21 +96,21 @@ final class TLSContextCache: @unchecked Sendable {
         }
       } catch { result = .failure(TLSFailure(.other, "TLS cannot be set up: \(error)")) }
       switch result {
-      case .success(let (context, authorities)): finish(settings, .success(context), authorities)
+      case .success(let (context, trustStore)): finish(settings, .success(context), trustStore)
       case .failure(let failure): finish(settings, .failure(failure), nil)
       }
     }
   }
 
   private static func context(
-    _ settings: TLSClientSettings, _ authorities: TLSTrustStore?
+    _ settings: TLSClientSettings, _ trustStore: TLSTrustStore?
   ) throws(TLSFailure) -> TLSContext {
     let identity = try settings.certificate.map { text throws(TLSFailure) in try TLSIdentity(pem: text) }
-    return try TLSContext.client(trusting: authorities, as: identity)
+    return try TLSContext.client(trusting: trustStore, as: identity)
   }
 
   private func finish(
-    _ settings: TLSClientSettings, _ result: Result<TLSContext, TLSFailure>, _ authorities: TLSTrustStore?
+    _ settings: TLSClientSettings, _ result: Result<TLSContext, TLSFailure>, _ trustStore: TLSTrustStore?
   ) {
     guard var entry = entries[settings] else { return }
     let waiting = entry.waiting
@@ -119,7 +119,7 @@ final class TLSContextCache: @unchecked Sendable {
     entry.checkedAt = loop.now
     if case .success(let context) = result {
       entry.context = context
-      entry.authorities = authorities
+      entry.trustStore = trustStore
       latest = nil
     }
     // If a reload fails, the previous context stays in use. If the first load fails, the next request tries again.

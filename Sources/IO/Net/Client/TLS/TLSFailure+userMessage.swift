@@ -13,6 +13,6 @@ extension TLSFailure {
     // Code 62 is `X509_V_ERR_HOSTNAME_MISMATCH`. It keeps `text`, which already has both the expected and the actual
     // names.
     guard case .certificate(let code) = cause, code != 62 else { return text }
-    return TLSCause.certificate(Int(code), or: text)
+    return CertificateErrorMessage.text(Int(code), or: text)
   }
 }

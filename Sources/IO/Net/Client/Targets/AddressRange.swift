@@ -4,33 +4,33 @@ package import Loop
 package struct AddressRange: Sendable, Equatable, CustomStringConvertible {
   /// The network address: 4 bytes for IPv4, or 16 for IPv6.
   private let bytes: [UInt8]
-  private let bits: Int
+  private let prefixLength: Int
 
   /// Parses a range. Returns nil if the address is invalid or the prefix length is out of range for it.
   package init?(_ text: String) {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false)
     guard parts.count <= 2, let address = SocketAddress(ip: String(parts[0]), port: 0) else { return nil }
     bytes = address.ipBytes
-    let maxBits = bytes.count * 8
+    let maxPrefixLength = bytes.count * 8
     guard parts.count == 2 else {
-      bits = maxBits
+      prefixLength = maxPrefixLength
       return
     }
-    guard let bits = Int(parts[1]), 0...maxBits ~= bits else { return nil }
-    self.bits = bits
+    guard let prefixLength = Int(parts[1]), 0...maxPrefixLength ~= prefixLength else { return nil }
+    self.prefixLength = prefixLength
   }
 
   package func contains(_ address: SocketAddress) -> Bool {
     guard address.ipBytes.count == bytes.count else { return false }
-    let wholeBytes = bits / 8
+    let wholeBytes = prefixLength / 8
     guard address.ipBytes[..<wholeBytes].elementsEqual(bytes[..<wholeBytes]) else { return false }
-    let remainingBits = bits % 8
+    let remainingBits = prefixLength % 8
     // If the prefix ends within a byte, only the leading `remainingBits` bits of that byte must match.
     return remainingBits == 0 || (address.ipBytes[wholeBytes] ^ bytes[wholeBytes]) >> (8 - remainingBits) == 0
   }
 
   package var description: String {
     let ip = SocketAddress(ipBytes: bytes, port: 0)!.ip
-    return bits == bytes.count * 8 ? ip : "\(ip)/\(bits)"
+    return prefixLength == bytes.count * 8 ? ip : "\(ip)/\(prefixLength)"
   }
 }

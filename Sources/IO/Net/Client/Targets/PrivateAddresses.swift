@@ -6,7 +6,7 @@ enum PrivateAddresses {
   enum AddressScope { case `public`, mixed, `private` }
 
   /// The error message for a request that is refused because its address is private.
-  static let denial = "a public site may not send requests to a private address"
+  static let denialMessage = "a public site may not send requests to a private address"
 
   /// The private ranges of RFC 1918, RFC 6598 and RFC 4193. Loopback, link-local and cloud metadata addresses count as
   /// private too, but are listed in `TargetRules`.

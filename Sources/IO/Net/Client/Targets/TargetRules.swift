@@ -57,7 +57,7 @@ package struct TargetRules: Sendable, Equatable {
     if allowed.contains(where: { $0.matches(address) }) { return nil }
     if !allowed.contains(where: { $0.matches(host) }) {
       let rule = denied.first { $0.matches(address) || $0.matches(original) || $0.matches(host) }
-      if let rule { return Self.text(rule) }
+      if let rule { return Self.denialMessage(rule) }
     }
     guard deniesLocalTargets else { return nil }
     if let (_, what) = Self.localRanges.first(where: { $0.range.contains(address) }) {
@@ -74,14 +74,14 @@ package struct TargetRules: Sendable, Equatable {
   func denial(ofUnresolved host: String) -> String? {
     let host = host.withoutTrailingDot
     if allowed.contains(where: { $0.matches(host) }) { return nil }
-    if let rule = denied.first(where: { $0.matches(host) }) { return Self.text(rule) }
+    if let rule = denied.first(where: { $0.matches(host) }) { return Self.denialMessage(rule) }
     guard deniesLocalTargets, Self.isLocal(host: host) else { return nil }
     return
       "tasks may not reach \(host), which is local to the proxy: start the member with --allow-target \(host) "
       + "to allow it"
   }
 
-  private static func text(_ rule: Pattern) -> String {
+  private static func denialMessage(_ rule: Pattern) -> String {
     "tasks may not reach this target: the member was started with --deny-target \(rule)"
   }
 }

@@ -7,7 +7,7 @@ import Messages
 struct FollowUps {
   struct Failure: Error {
     let code: HTTPClientError.Code
-    let cause: String
+    let message: String
   }
 
   private indirect enum Pending {
@@ -16,9 +16,9 @@ struct FollowUps {
   }
 
   private var pending: Pending?
-  private(set) var redirects = 0
+  private(set) var redirectCount = 0
   /// The number of Digest challenges replied to since the last redirect.
-  private var challenges = 0
+  private var challengeCount = 0
 
   /// Whether the current response leads to a follow-up request. Such a response is not delivered to the caller.
   var isPending: Bool { pending != nil }
@@ -28,32 +28,32 @@ struct FollowUps {
   mutating func inspect(_ head: HTTPClientResponse.Head, of request: HTTPClientRequest) {
     if request.followsRedirects, let redirect = Redirect.Response(head) {
       pending = .redirect(redirect)
-    } else if head.status == 401, request.digest != nil, let challenge = DigestChallenge(head.headers) {
+    } else if head.status == 401, request.digestCredentials != nil, let challenge = DigestChallenge(head.headers) {
       // A second challenge means that the credentials were rejected, so its 401 response is final. The exception is a
       // challenge with `stale=true`: only the nonce had expired, so the request is retried a limited number of times.
-      let isFirst = challenges == 0 || challenge.isStale && challenges < ClientLimits.maxDigestChallenges
-      pending = isFirst ? .challenge(challenge) : nil
+      let shouldReply = challengeCount == 0 || challenge.isStale && challengeCount < ClientLimits.maxDigestChallenges
+      pending = shouldReply ? .challenge(challenge) : nil
     }
   }
 
   /// Returns the follow-up request, or nil if the current response is final.
   ///
-  /// - Parameter masks: the secrets that a redirect must not carry to another origin.
-  mutating func next(after request: HTTPClientRequest, masks: [SecretMask]) throws(Failure) -> HTTPClientRequest? {
+  /// - Parameter secrets: the secrets that a redirect must not carry to another origin.
+  mutating func next(after request: HTTPClientRequest, secrets: [SecretMask]) throws(Failure) -> HTTPClientRequest? {
     switch pending.take() {
     case nil: nil
-    case .redirect(let redirect): try follow(redirect, request, masks)
+    case .redirect(let redirect): try follow(redirect, request, secrets)
     case .challenge(let challenge): try reply(to: challenge, request)
     }
   }
 
   private mutating func follow(
-    _ redirect: Redirect.Response, _ request: HTTPClientRequest, _ masks: [SecretMask]
+    _ redirect: Redirect.Response, _ request: HTTPClientRequest, _ secrets: [SecretMask]
   ) throws(Failure) -> HTTPClientRequest {
-    guard redirects < request.maxRedirects else {
+    guard redirectCount < request.maxRedirects else {
       throw Failure(
         code: .tooManyRedirects,
-        cause: "more than \(request.maxRedirects) redirects, the last to \"\(redirect.redactedLocation)\""
+        message: "more than \(request.maxRedirects) redirects, the last to \"\(redirect.redactedLocation)\""
       )
     }
     let url: WebURL
@@ -62,23 +62,23 @@ struct FollowUps {
     } catch {
       throw Failure(
         code: .badURL,
-        cause: "the server redirects to \"\(redirect.redactedLocation)\", which is not a valid URL: \(error.text)")
+        message: "the server redirects to \"\(redirect.redactedLocation)\", which is not a valid URL: \(error.text)")
     }
-    switch Redirect.follow(request, status: redirect.status, to: url, masks: masks) {
-    case .methodChangeRefused(let cause): throw Failure(code: .badRequest, cause: cause)
+    switch Redirect.follow(request, status: redirect.status, to: url, secrets: secrets) {
+    case .methodChangeRefused(let message): throw Failure(code: .badRequest, message: message)
     case .bodyNotReplayable:
       throw Failure(
         code: .protocolError,
-        cause: "the server redirects with status \(redirect.status), and the uploaded body cannot be sent again")
+        message: "the server redirects with status \(redirect.status), and the uploaded body cannot be sent again")
     case .bodyContainsCredentials:
       throw Failure(
         code: .badRequest,
-        cause: "the server redirects with status \(redirect.status) to another origin, which must not receive the "
+        message: "the server redirects with status \(redirect.status) to another origin, which must not receive the "
           + "credentials in the body; if you trust \"\(redirect.redactedLocation)\", use that URL")
     case .request(var next):
       if next.cookies != nil { CookieField.removeOverriddenCookies(&next.headers, setBy: redirect.headers) }
-      redirects += 1
-      challenges = 0
+      redirectCount += 1
+      challengeCount = 0
       return next
     }
   }
@@ -86,16 +86,18 @@ struct FollowUps {
   private mutating func reply(
     to challenge: DigestChallenge, _ request: HTTPClientRequest
   ) throws(Failure) -> HTTPClientRequest {
-    guard let credentials = request.digest else { preconditionFailure("a digest challenge without credentials") }
+    guard let credentials = request.digestCredentials else {
+      preconditionFailure("a digest challenge without credentials")
+    }
     if !request.body.isReplayable {
       throw Failure(
-        code: .protocolError, cause: "the server requires authentication, and the uploaded body cannot be sent again")
+        code: .protocolError, message: "the server requires authentication, and the uploaded body cannot be sent again")
     }
     var next = request
     next.headers["Authorization"] = challenge.authorization(
       user: credentials.user, password: credentials.password, method: next.method, target: Self.target(of: next.url),
       clientNonce: String(UInt64.random(in: .min ... .max), radix: 36), digest: Self.digest)
-    challenges += 1
+    challengeCount += 1
     return next
   }
 
@@ -106,7 +108,7 @@ struct FollowUps {
   }
 
   private static func digest(_ hash: DigestChallenge.Hash, of bytes: [UInt8]) -> [UInt8] {
-    let kind =
+    let algorithm =
       switch hash {
       case .md5: EVP_md5()
       case .sha256: EVP_sha256()
@@ -115,7 +117,7 @@ struct FollowUps {
     var digest = [UInt8](repeating: 0, count: Int(EVP_MAX_MD_SIZE))
     var count: UInt32 = 0
     // If OpenSSL's policy forbids MD5, the digest is empty and the server rejects the credentials.
-    guard EVP_Digest(bytes, bytes.count, &digest, &count, kind, nil) == 1 else { return [] }
+    guard EVP_Digest(bytes, bytes.count, &digest, &count, algorithm, nil) == 1 else { return [] }
     return Array(digest[..<Int(count)])
   }
 }

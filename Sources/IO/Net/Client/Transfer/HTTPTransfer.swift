@@ -41,7 +41,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     machine = TransferStateMachine(clock: clock)
     // For a request with an observer or a gate (such as a rate limiter), time spent in the client's queues does not
     // count toward the timeouts.
-    if observer != nil || request.gate != nil { machine.excludeWaits() }
+    if observer != nil || request.gate != nil { machine.excludeQueueTimeFromTimeouts() }
     self.client = client
     self.observer = observer
     self.request = consume request
@@ -58,7 +58,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   @exclusivity(unchecked) package private(set) var lateness: Duration?
 
   /// Whether a redirect was followed. If so, a server may have acted on the request, whatever the final status is.
-  package var wasRedirected: Bool { followUps.redirects > 0 }
+  package var wasRedirected: Bool { followUps.redirectCount > 0 }
 
   /// Cancels the transfer, which closes its connection or resets its HTTP/2 stream. The owner's `onEnd` callback is
   /// called with the code `cancelled` before this returns or, if this is called from within the owner's `onHead` or
@@ -90,7 +90,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     guard case .notified(let outcome) = owner else { preconditionFailure("the transfer has not ended") }
     let timing = try outcome.get()
     guard let head, let body = body.take() else { preconditionFailure("the transfer has no response to take") }
-    return body.response(head, timing, redirects: followUps.redirects)
+    return body.response(head, timing, redirects: followUps.redirectCount)
   }
 
   // MARK: Called by the client and its queues
@@ -120,7 +120,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   /// Continues once the hop has a slot in `ConnectionSlots`, which limits the requests in flight.
   func slotWasGranted() {
-    currentHop.holder = .none
+    currentHop.stage = .none
     currentHop.hasSlot = true
     handle(.slotGranted)
   }
@@ -133,17 +133,17 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   }
 
   func didStart(_ dial: HTTP1Dial) {
-    hop?.holder = .dial(dial)
+    hop?.stage = .dial(dial)
     handle(.dialStarted)
   }
 
-  func didReceive(_ connection: HTTP1Connection) {
-    hop?.holder = .connection(connection)
+  func didAcquire(_ connection: HTTP1Connection) {
+    hop?.stage = .connection(connection)
     handle(.connectionAssigned)
   }
 
   /// Records that the transfer is waiting for a file descriptor, a local port or memory.
-  func block() { handle(.blocked) }
+  func recordBlocked() { handle(.blocked) }
 
   /// Resumes a response body that the memory budget had paused.
   func unblockBody() {
@@ -154,8 +154,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   func uploadDataAvailable() {
     client.loop.assertCurrent()
     client.reentrancy.runOrDefer { [self] in
-      if case .connection(let connection) = hop?.holder { connection.sendUpload(of: self) }
-      if case .curl(let exchange) = hop?.holder { exchange.resumeSending() }
+      if case .connection(let connection) = hop?.stage { connection.sendUpload(of: self) }
+      if case .curl(let exchange) = hop?.stage { exchange.resumeSending() }
     }
   }
 
@@ -178,11 +178,11 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     recordActivity()
     hop.didReceive(head)
     // Cookies are stored from redirect responses too, which is how login pages usually set them.
-    request.cookies?.storeCookies(head.headers, from: hop.route.cookiePlace(request.url))
+    request.cookies?.storeCookies(head.headers, from: hop.route.cookieOrigin(request.url))
     if head.status >= 300 { followUps.inspect(head, of: request) }
     let callbacks: TransferOwner.Callbacks? = if case .streaming(let callbacks) = owner { callbacks } else { nil }
     if !followUps.isPending { self.head = head }
-    let body = ResponseBody(of: self, route: route(head), stream: callbacks?.onBody)
+    let body = ResponseBody(of: self, destination: bodyDestination(head), stream: callbacks?.onBody)
     self.body = body
     body.begin(head, length: length, isDecoded: isDecoded)
     if machine.isActive, !followUps.isPending { callbacks?.onHead(head) }
@@ -191,10 +191,10 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   /// Returns the destination of the response body. The body of a redirect or Digest challenge is discarded, and only
   /// the first bytes of an error response's body are kept.
-  private func route(_ head: HTTPClientResponse.Head) -> BodyRoute {
-    if followUps.isPending { return BodyRoute(.dropped) }
-    if request.isError?(head.status) == true { return BodyRoute(.sampled) }
-    return sink?.route(head, of: self) ?? BodyRoute(request.bodyUse)
+  private func bodyDestination(_ head: HTTPClientResponse.Head) -> BodyDestination {
+    if followUps.isPending { return BodyDestination(.dropped) }
+    if request.isErrorStatus?(head.status) == true { return BodyDestination(.prefixOnly) }
+    return sink?.bodyDestination(head, of: self) ?? BodyDestination(request.bodyUse)
   }
 
   /// Ends the transfer or starts its next hop. Called when the response is complete, or the rest of it is not needed.
@@ -203,17 +203,17 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     guard followUps.isPending else { return end(.success(timing)) }
     let isRedirect = followUps.isRedirect
     do throws(FollowUps.Failure) {
-      request = try followUps.next(after: request, masks: observer?.masks ?? []) ?? request
+      request = try followUps.next(after: request, secrets: observer?.masks ?? []) ?? request
     } catch {
       machine.recordTransmission()
-      fail(error.code, error.cause)
+      fail(error.code, error.message)
       return
     }
     hop.detach(self)
     self.hop = nil
     body = nil
     hop.release(in: client)
-    handle(.nextHop(mayHaveActed: isRedirect))
+    handle(.nextHop(mayHaveBeenProcessed: isRedirect))
   }
 
   /// Handles a connection that closed before any of the response arrived.
@@ -221,7 +221,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// - Parameter reason: the error message, or nil if the connection closed cleanly.
   func connectionWasLost(wasReused: Bool, reason: String?) {
     let wasSent = hop?.isSent == true
-    hop?.holder = .none
+    hop?.stage = .none
     let input = TransferStateMachine.Input.connectionLost(
       wasReused: wasReused, wasSent: wasSent, isIdempotent: request.isRetryable)
     handle(input, lossReason: reason)
@@ -229,25 +229,25 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   /// Fails the transfer because the server rejected the client certificate, which means that it did not process the
   /// request.
-  func certificateWasRejected(_ cause: String) {
+  func certificateWasRejected(_ message: String) {
     hop?.detach(self)
-    fail(.tls, cause, certificate: .client)
+    fail(.tls, message, certificate: .client)
   }
 
-  func dialDidFail() { hop?.holder = .none }
+  func dialDidFail() { hop?.stage = .none }
 
   /// Hands the response over to libcurl after the HTTP/1.1 engine has sent the request.
   func relayResponse(through relay: CurlRelay) {
     machine.recordTransmission()
     let exchange = CurlExchange(self, currentHop, relay: relay)
-    currentHop.holder = .curl(exchange)
+    currentHop.stage = .curl(exchange)
     exchange.send()
   }
 
   /// Handles a server that supports only HTTP/2. This request and later ones to the origin go through libcurl.
-  func protocolWasRefused() {
+  func http1WasRefused() {
     hop?.route.target.requiresHTTP2 = true
-    handle(.protocolRefused)
+    handle(.http1Refused)
   }
 
   // MARK: State machine actions
@@ -262,7 +262,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     case .requestAdmission: requestAdmission(currentHop)
     case .requestSlot: requestSlot(currentHop)
     case .requestConnection: requestConnection(currentHop)
-    case .requestStart: requestStart(currentHop)
+    case .requestPermissionToSend: requestPermissionToSend(currentHop)
     case .send: send(currentHop)
     case .fail(.notIdempotent): fail(.closed, TransferFailure.notResent(request.method))
     case .fail(.newConnectionClosed): fail(.closed, TransferFailure.closedBeforeResponse(lossReason))
@@ -287,16 +287,16 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     do throws(URLParseError) { route = try client.origins.route(for: &request) } catch {
       return failSoon(.badURL, error.text)
     }
-    let hop = Hop(route, at: followUps.redirects == 0 ? startedAt : MonotonicClock.now)
+    let hop = Hop(route, at: followUps.redirectCount == 0 ? startedAt : MonotonicClock.now)
     self.hop = hop
     if HostLookup.canUseCachedAddresses(for: route.dialed, group: request.lookupGroup, in: client) {
       return handle(.resolved)
     }
     let lookup = HostLookup(route.dialed, group: request.lookupGroup, in: client) { [self] failure in
-      hop.holder = .none
+      hop.stage = .none
       if let failure { fail(.dns, failure) } else { handle(.resolved) }
     }
-    hop.holder = .lookup(lookup)
+    hop.stage = .lookup(lookup)
     handle(.blocked)
   }
 
@@ -310,7 +310,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   private func requestSlot(_ hop: Hop) {
     guard !client.slots.acquire(hop.route.target.slots, for: self) else { return slotWasGranted() }
-    hop.holder = .slotQueue
+    hop.stage = .slotQueue
     handle(.blocked)
   }
 
@@ -319,33 +319,33 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     guard client.configuration.engines == .both, HTTP1Engine.canHandle(self, on: hop.route) else {
       guard mayStart() else { return }
       client.http1.closeSurplusIdleConnections()
-      hop.holder = .curl(CurlExchange(self, hop))
+      hop.stage = .curl(CurlExchange(self, hop))
       return handle(.connectionAssigned)
     }
     let pool = client.http1.pool(for: self, on: hop.route)
-    hop.holder = .poolQueue(pool)
+    hop.stage = .poolQueue(pool)
     pool.acquire(for: self)
     if machine.phase == .awaitingConnection { handle(.blocked) }
   }
 
   /// Waits until the request may be written: its `notBefore` time has come, and its gate allows it.
-  private func requestStart(_ hop: Hop) {
+  private func requestPermissionToSend(_ hop: Hop) {
     if let time = request.notBefore, time > MonotonicClock.now {
-      hop.startTimer = client.loop.schedule(at: time) { self.requestStart(hop) }
+      hop.startTimer = client.loop.schedule(at: time) { self.requestPermissionToSend(hop) }
       return handle(.blocked)
     }
-    handle(!hop.isGated || hop.clearToSend { self.handle(.startGranted) } ? .startGranted : .blocked)
+    handle(!hop.isGated || hop.clearToSend { self.handle(.sendPermitted) } ? .sendPermitted : .blocked)
   }
 
   private func send(_ hop: Hop) {
-    if let authorization = request.authorization {
+    if let authorization = request.authorizationProvider {
       guard let header = authorization() else { return failSoon(.cancelled, "cancelled") }
       request.headers["Authorization"] = header
     }
     if let time = request.notBefore.take() { lateness = MonotonicClock.now - time }
     hop.loadCookies(from: request.cookies, for: request.url, adding: request.headers)
     hop.didSend()
-    switch hop.holder {
+    switch hop.stage {
     case .connection(let connection): connection.send(self, hop)
     case .curl(let exchange): exchange.send()
     case .none, .lookup, .slotQueue, .poolQueue, .dial: preconditionFailure("a hop is sent without a connection")
@@ -355,8 +355,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   private func resumeBody() {
     client.reentrancy.runOrDefer { [self] in
       guard !isPaused else { return }
-      if case .connection(let connection) = hop?.holder { connection.resume(self) }
-      if case .curl(let exchange) = hop?.holder { exchange.resumeReceiving() }
+      if case .connection(let connection) = hop?.stage { connection.resume(self) }
+      if case .curl(let exchange) = hop?.stage { exchange.resumeReceiving() }
     }
   }
 
@@ -378,7 +378,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     let progress = TransferFailure.Progress(
       phase: machine.phase, isSent: hop?.isSent == true, awaitsDelivery: hop?.awaitsDelivery == true,
       status: head?.status, bodyBytes: body?.byteCount ?? 0,
-      redirect: followUps.isPending ? followUps.redirects + 1 : nil)
+      redirectNumber: followUps.isPending ? followUps.redirectCount + 1 : nil)
     fail(.timeout, TransferFailure.timedOut(expiry, progress))
   }
 
@@ -389,31 +389,31 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   ///
   /// - Returns: false, for engine callbacks that return whether to continue.
   @discardableResult
-  func fail(_ code: HTTPClientError.Code, _ cause: String, certificate: HTTPClientError.Certificate? = nil) -> Bool {
-    if let error = abort(code, cause, certificate) { client.reentrancy.runOrDefer { self.end(.failure(error)) } }
+  func fail(_ code: HTTPClientError.Code, _ message: String, certificate: HTTPClientError.Certificate? = nil) -> Bool {
+    if let error = abort(code, message, certificate) { client.reentrancy.runOrDefer { self.end(.failure(error)) } }
     return false
   }
 
   /// Fails the transfer now, but notifies the owner in a later event loop job. Use this where the owner's callbacks
   /// must not run: inside `start(for:)`, or while a queue is serving its waiters.
-  func failSoon(_ code: HTTPClientError.Code, _ cause: String) {
+  func failSoon(_ code: HTTPClientError.Code, _ message: String) {
     // The request may already be in a write buffer, which the event loop may flush before the transfer ends, so it
     // counts as sent.
     if machine.phase == .exchanging { machine.recordTransmission() }
-    guard let error = abort(code, cause, nil) else { return }
+    guard let error = abort(code, message, nil) else { return }
     client.loop.execute { self.end(.failure(error)) }
   }
 
   /// Records the first failure, and returns the error to end the transfer with. Returns nil if the transfer has already
   /// ended, or if it has not started, in which case `start(for:)` ends it.
   private func abort(
-    _ code: HTTPClientError.Code, _ cause: String, _ certificate: HTTPClientError.Certificate?
+    _ code: HTTPClientError.Code, _ message: String, _ certificate: HTTPClientError.Certificate?
   ) -> HTTPClientError? {
     if machine.isActive {
       let host = hop?.route.description ?? ""
       failure = HTTPClientError(
-        code, host: host, "\(host.isEmpty ? request.redactedSummary : host): \(cause)",
-        surelyNoEffect: !machine.mayHaveActed && hop?.isSent != true, certificate: certificate,
+        code, host: host, "\(host.isEmpty ? request.redactedSummary : host): \(message)",
+        isKnownUnprocessed: !machine.mayHaveBeenProcessed && hop?.isSent != true, certificate: certificate,
         response: head.map { HTTPClientError.Response(status: $0.status, url: $0.url) })
       handle(.abort)
     }

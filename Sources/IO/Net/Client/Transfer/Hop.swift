@@ -9,7 +9,7 @@ import Loop
 final class Hop {
   /// The stage that the hop is in, with the object that it must be detached from if it ends there: a DNS lookup, a
   /// queue, a dial, a connection or a libcurl request.
-  enum Holder {
+  enum Stage {
     case none
     case lookup(HostLookup)
     // The hop is waiting for a slot, because too many requests are in flight to its host or in total.
@@ -26,7 +26,7 @@ final class Hop {
   /// The time at which the hop left the last queue before getting its connection.
   var startedAt: Instant
   /// The hop's current stage. Outside this type, only its `HTTPTransfer` sets this.
-  @exclusivity(unchecked) var holder = Holder.none
+  @exclusivity(unchecked) var stage = Stage.none
   /// Whether the hop holds a slot in `ConnectionSlots`, which limits the requests in flight.
   @exclusivity(unchecked) var hasSlot = false
   @exclusivity(unchecked) private var permit: (any RequestPermit)?
@@ -44,7 +44,7 @@ final class Hop {
 
   /// Whether any bytes of the request have been sent.
   var isSent: Bool {
-    switch holder {
+    switch stage {
     case .connection(let connection): connection.hasSent
     case .curl(let exchange): exchange.hasSent
     case .none, .lookup, .slotQueue, .poolQueue, .dial: false
@@ -52,11 +52,11 @@ final class Hop {
   }
 
   /// Whether the response is complete, but the server has not yet received the whole request body.
-  var awaitsDelivery: Bool { if case .connection(let connection) = holder { connection.awaitsDelivery } else { false } }
+  var awaitsDelivery: Bool { if case .connection(let connection) = stage { connection.awaitsDelivery } else { false } }
 
   /// Builds the `Cookie` header. Called after all queueing, so that the cookie jar is read as late as possible.
   func loadCookies(from jar: (any CookieSource)?, for url: String, adding headers: HTTPHeaders) {
-    let stored = jar?.cookieHeader(for: route.cookiePlace(url))
+    let stored = jar?.cookieHeader(for: route.cookieOrigin(url))
     cookies = stored == nil && headers.isEmpty ? nil : CookieField.value(headers, jar: stored)
   }
 
@@ -90,9 +90,9 @@ final class Hop {
 
   // MARK: Ending
 
-  /// Detaches the hop from its `holder`. If a response is unfinished, its connection is closed.
+  /// Detaches the hop from its `stage`. If a response is unfinished, its connection is closed.
   func detach(_ transfer: HTTPTransfer) {
-    switch exchange(&holder, with: .none) {
+    switch exchange(&stage, with: .none) {
     case .none: break
     case .lookup(let lookup): lookup.cancel()
     case .slotQueue: transfer.client.slots.cancel(transfer, at: route.target.slots)

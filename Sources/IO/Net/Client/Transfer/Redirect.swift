@@ -51,13 +51,13 @@ enum Redirect {
 
   /// Builds the request that follows a redirect of `request` to `url`.
   ///
-  /// - Parameter masks: the secrets that must not be sent to another origin.
-  static func follow(_ request: HTTPClientRequest, status: Int, to url: WebURL, masks: [SecretMask]) -> Outcome {
+  /// - Parameter secrets: the secrets that must not be sent to another origin.
+  static func follow(_ request: HTTPClientRequest, status: Int, to url: WebURL, secrets: [SecretMask]) -> Outcome {
     var next = request
     let becomesGet = (status == 303 && request.method != "HEAD") || (status <= 302 && request.method == "POST")
     if becomesGet {
-      if let cause = next.redirectToGetVeto.take()?(status, request.url, url.textWithoutCredentials) {
-        return .methodChangeRefused(cause)
+      if let message = next.redirectToGetVeto.take()?(status, request.url, url.textWithoutCredentials) {
+        return .methodChangeRefused(message)
       }
       next.method = "GET"
       next.body = .none
@@ -68,14 +68,14 @@ enum Redirect {
       return .bodyNotReplayable
     }
     // A Digest `Authorization` header is valid only for the previous URL.
-    if next.digest != nil { next.headers.remove("Authorization") }
+    if next.digestCredentials != nil { next.headers.remove("Authorization") }
     if !keepsCredentials(from: request.url, to: url.textWithoutCredentials) {
-      let scope = CredentialScope(masks: masks, isStrict: request.hasStrictScope)
+      let scope = CredentialScope(masks: secrets, isStrict: request.hasStrictCredentialScope)
       if let body = next.body.inlineBytes, scope.confines(body: body) { return .bodyContainsCredentials }
       scope.removeCredentials(from: &next.headers, hasProxy: next.proxy != nil)
-      next.digest = nil
+      next.digestCredentials = nil
       next.clientCertificate = nil
-      next.authorization = nil
+      next.authorizationProvider = nil
     }
     if next.hasAutomaticReferrer, let source = next.headers[Referrer.field].flatMap({ ParsedURL($0) }) {
       next.headers[Referrer.field] = ParsedURL(url.textWithoutCredentials).flatMap {

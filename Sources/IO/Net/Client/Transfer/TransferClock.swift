@@ -11,7 +11,7 @@ struct TransferClock {
   private let timeout: Duration?
   private let idleTimeout: Duration?
   /// The start of the total timeout, shifted forward by the time that the clock has been stopped.
-  private var origin: Instant
+  private var startedAt: Instant
   /// The start of the idle timeout; nil while the caller has paused the response body, because the server is not the
   /// cause of that inactivity.
   private var lastActivity: Instant?
@@ -20,14 +20,14 @@ struct TransferClock {
   init(timeout: Duration?, idleTimeout: Duration?, at now: Instant) {
     self.timeout = timeout
     self.idleTimeout = idleTimeout
-    origin = now
+    startedAt = now
     lastActivity = now
   }
 
   /// The earliest time at which a timeout can expire; nil if none is running.
   var deadline: Instant? {
     guard stoppedAt == nil else { return nil }
-    let total = timeout.map { origin + $0 }
+    let total = timeout.map { startedAt + $0 }
     guard let idleTimeout, let lastActivity else { return total }
     return min(total ?? .distantFuture, lastActivity + idleTimeout)
   }
@@ -35,7 +35,7 @@ struct TransferClock {
   /// Returns the timeout that has expired by `now`, if any.
   func expiry(at now: Instant) -> Expiry? {
     guard let deadline, deadline <= now else { return nil }
-    if let timeout, origin + timeout <= now { return .total(timeout) }
+    if let timeout, startedAt + timeout <= now { return .total(timeout) }
     return idleTimeout.map { .idle($0) }
   }
 
@@ -43,7 +43,7 @@ struct TransferClock {
 
   mutating func resume(at now: Instant) {
     guard let stoppedAt = stoppedAt.take() else { return }
-    origin += now - stoppedAt
+    startedAt += now - stoppedAt
     recordActivity(at: now)
   }
 

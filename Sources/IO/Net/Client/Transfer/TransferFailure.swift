@@ -12,14 +12,14 @@ enum TransferFailure {
     let status: Int?
     let bodyBytes: Int
     /// The 1-based number of the redirect whose response is being read, if any.
-    let redirect: Int?
+    let redirectNumber: Int?
 
     var description: String {
       if phase == .resolving { return "its name is still being resolved" }
       if phase == .awaitingSlot { return "all connections are in use" }
       if awaitsDelivery { return bodyNotDelivered }
       if let status { return "received status \(status) and \(bodyBytes) bytes of the body" }
-      if let redirect { return "redirect \(redirect) is in progress" }
+      if let redirectNumber { return "redirect \(redirectNumber) is in progress" }
       return isSent ? "the request was sent, but no response arrived" : "the connection is not established"
     }
   }
@@ -47,5 +47,5 @@ enum TransferFailure {
   static let bodyNotDelivered =
     "the server responded before it had the whole request body, and did not receive the rest"
   static let closedInHead = "the server closed the connection in the middle of the response headers"
-  static let headTooLarge = "its response headers are larger than \(ClientLimits.headBytes) bytes"
+  static let headTooLarge = "its response headers are larger than \(ClientLimits.maxHeadBytes) bytes"
 }

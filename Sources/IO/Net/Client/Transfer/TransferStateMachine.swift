@@ -8,17 +8,18 @@ import Clockwork
 ///     resolving → awaitingAdmission → awaitingSlot → awaitingConnection → [connecting] → awaitingStart → exchanging
 ///
 /// The request's `RequestGate`, such as a rate limiter, is consulted twice: in `awaitingAdmission` for permission to
-/// proceed, and in `awaitingStart` for permission to send. In `awaitingSlot`, the hop waits until the limits on
-/// requests in flight allow it. In `exchanging`, the request is sent and the response is read.
+/// proceed, and in `awaitingSendPermission` for permission to send. In `awaitingSlot`, the hop waits until the limits
+/// on requests in flight allow it. In `exchanging`, the request is sent and the response is read.
 ///
 /// Each input names the step that has completed, and the returned action names the next one. `HTTPTransfer` reports
 /// `blocked` only when a step cannot complete immediately, so a request that never waits never stops or resumes its
 /// clock.
 struct TransferStateMachine {
   enum Phase {
-    case created, resolving, awaitingAdmission, awaitingSlot, awaitingConnection, connecting, awaitingStart, exchanging
+    case created, resolving, awaitingAdmission, awaitingSlot, awaitingConnection, connecting, awaitingSendPermission,
+      exchanging
     /// The connection closed while the transfer was waiting for permission to send.
-    case awaitingStartUnconnected
+    case awaitingSendPermissionDisconnected
     /// The transfer has failed, but cannot notify its owner yet, because libcurl, the HTTP/1.1 parser or the code that
     /// started the transfer is still on the call stack.
     case aborting
@@ -26,7 +27,7 @@ struct TransferStateMachine {
   }
 
   enum Input {
-    case start, resolved, admitted, slotGranted, dialStarted, connectionAssigned, startGranted
+    case start, resolved, admitted, slotGranted, dialStarted, connectionAssigned, sendPermitted
     /// The current step has to wait in one of the client's queues.
     case blocked
     /// The memory budget allows the response body to resume.
@@ -34,15 +35,15 @@ struct TransferStateMachine {
     /// The connection closed before any of the response arrived.
     case connectionLost(wasReused: Bool, wasSent: Bool, isIdempotent: Bool)
     /// The server refused HTTP/1.1 during the TLS handshake (ALPN), so the hop must fall back to libcurl.
-    case protocolRefused
-    /// The response requires a follow-up request. `mayHaveActed` is whether the server may have processed the request:
-    /// true after a redirect, and false after a Digest challenge.
-    case nextHop(mayHaveActed: Bool)
+    case http1Refused
+    /// The response requires a follow-up request. `mayHaveBeenProcessed` is whether the server may have processed the
+    /// request: true after a redirect, and false after a Digest challenge.
+    case nextHop(mayHaveBeenProcessed: Bool)
     case abort, end
   }
 
   enum Action: Equatable {
-    case none, resolve, requestAdmission, requestSlot, requestConnection, requestStart, send
+    case none, resolve, requestAdmission, requestSlot, requestConnection, requestPermissionToSend, send
     case fail(ConnectionLoss)
   }
 
@@ -53,13 +54,13 @@ struct TransferStateMachine {
   /// The queue that the transfer is waiting in, if any.
   private(set) var wait: RequestWait?
   /// Whether a server may have processed the request when it was sent earlier, in this hop or a previous one.
-  private(set) var mayHaveActed = false
+  private(set) var mayHaveBeenProcessed = false
   /// Whether the next attempt must use a new connection. Set after a reused connection is lost, so that a request that
   /// crashes its server is resent only once.
   private(set) var needsNewConnection = false
   /// Whether the `RequestGate` has granted permission to send, and that permission is still unused.
   private var isClearedToSend = false
-  private var excludesWaits = false
+  private var excludesQueueTime = false
   var clock: TransferClock
 
   init(clock: TransferClock) { self.clock = clock }
@@ -68,11 +69,11 @@ struct TransferStateMachine {
 
   /// Excludes the time spent in any queue from the timeouts. By default, the clock stops only while the memory budget
   /// pauses the response body.
-  mutating func excludeWaits() { excludesWaits = true }
+  mutating func excludeQueueTimeFromTimeouts() { excludesQueueTime = true }
 
   /// Records that a server may have processed the request. Used, for example, when libcurl resends the request on its
   /// own, or when the HTTP/1.1 engine hands the response over to libcurl.
-  mutating func recordTransmission() { mayHaveActed = true }
+  mutating func recordTransmission() { mayHaveBeenProcessed = true }
 
   mutating func handle(_ input: Input, at now: Instant) -> Action {
     switch (phase, input) {
@@ -84,32 +85,33 @@ struct TransferStateMachine {
     case (.created, .start): return enter(.resolving, .resolve, at: now)
     case (.resolving, .resolved): return enter(.awaitingAdmission, .requestAdmission, at: now)
     case (.awaitingAdmission, .admitted): return enter(.awaitingSlot, .requestSlot, at: now)
-    case (.awaitingSlot, .slotGranted), (.connecting, .protocolRefused):
+    case (.awaitingSlot, .slotGranted), (.connecting, .http1Refused):
       return enter(.awaitingConnection, .requestConnection, at: now)
     case (.awaitingConnection, .dialStarted), (.connecting, .dialStarted): return enter(.connecting, .none, at: now)
     case (.awaitingConnection, .connectionAssigned), (.connecting, .connectionAssigned):
-      return isClearedToSend ? enter(.exchanging, .send, at: now) : enter(.awaitingStart, .requestStart, at: now)
-    case (.awaitingStart, .startGranted):
+      return isClearedToSend
+        ? enter(.exchanging, .send, at: now) : enter(.awaitingSendPermission, .requestPermissionToSend, at: now)
+    case (.awaitingSendPermission, .sendPermitted):
       isClearedToSend = true
       return enter(.exchanging, .send, at: now)
     // Servers routinely close a connection on which no request arrives. The transfer reconnects only once it may send.
     // If it reconnected now, the new connection would be idle and closed too, and this could repeat forever.
-    case (.awaitingStart, .connectionLost):
-      phase = .awaitingStartUnconnected
+    case (.awaitingSendPermission, .connectionLost):
+      phase = .awaitingSendPermissionDisconnected
       return .none
-    case (.awaitingStartUnconnected, .startGranted):
+    case (.awaitingSendPermissionDisconnected, .sendPermitted):
       isClearedToSend = true
       return enter(.awaitingConnection, .requestConnection, at: now)
     case (.exchanging, .unblocked): return enter(.exchanging, .none, at: now)
     case (.exchanging, .connectionLost(let wasReused, let wasSent, let isIdempotent)):
-      mayHaveActed = mayHaveActed || wasSent
+      mayHaveBeenProcessed = mayHaveBeenProcessed || wasSent
       guard wasReused else { return .fail(.newConnectionClosed) }
       guard isIdempotent || !wasSent else { return .fail(.notIdempotent) }
       needsNewConnection = true
       isClearedToSend = !wasSent
       return enter(.awaitingConnection, .requestConnection, at: now)
-    case (.exchanging, .nextHop(let hopMayHaveActed)):
-      mayHaveActed = mayHaveActed || hopMayHaveActed
+    case (.exchanging, .nextHop(let hopMayHaveBeenProcessed)):
+      mayHaveBeenProcessed = mayHaveBeenProcessed || hopMayHaveBeenProcessed
       needsNewConnection = false
       isClearedToSend = false
       return enter(.resolving, .resolve, at: now)
@@ -126,12 +128,12 @@ struct TransferStateMachine {
   private mutating func block(at now: Instant) -> Action {
     switch phase {
     case .resolving: wait = .dns
-    case .awaitingAdmission, .awaitingStart, .awaitingStartUnconnected: wait = .gate
+    case .awaitingAdmission, .awaitingSendPermission, .awaitingSendPermissionDisconnected: wait = .gate
     case .awaitingSlot, .awaitingConnection, .connecting: wait = .connection
     case .exchanging: wait = .memory
     case .created, .aborting, .ended: preconditionFailure("a transfer in the phase \(phase) is blocked")
     }
-    if excludesWaits || wait == .memory { clock.stop(at: now) }
+    if excludesQueueTime || wait == .memory { clock.stop(at: now) }
     return .none
   }
 }

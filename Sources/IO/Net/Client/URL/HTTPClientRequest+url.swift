@@ -9,7 +9,7 @@ extension HTTPClientRequest {
   ///   header takes precedence.
   mutating func setURL(for url: WebURL, isRedirect: Bool = false) {
     self.url = url.textWithoutCredentials
-    guard let authorization = url.authorization, digest == nil else { return }
+    guard let authorization = url.authorization, digestCredentials == nil else { return }
     guard isRedirect || !headers.contains("authorization") else { return }
     headers["Authorization"] = authorization
   }

@@ -11,13 +11,13 @@ package struct ProxyURL: Sendable, Equatable {
 
   package init(_ text: String) throws(URLParseError) {
     let absolute = text.contains("://") ? text : "http://\(text)"
-    let url = try ParsedURL(request: Array(absolute.utf8), schemes: URLParts.Schemes.proxy.names)
+    let url = try ParsedURL(request: Array(absolute.utf8), schemes: URLParts.Kind.proxy.allowedSchemes)
     // An `@` after the authority means that an unescaped `/`, `?` or `#` in the password ended the authority early.
     // Such a URL is rejected, or part of the credentials would be looked up as the host name.
     guard !url.pathQueryAndFragment.contains(UInt8(ascii: "@")) else {
       throw URLParseError(text: "its password has /, ? or #; percent-encode them as %2F, %3F and %23")
     }
-    parts = try URLParts(url, schemes: .proxy)
+    parts = try URLParts(url, kind: .proxy)
     authorization = url.userInfo.map { BasicCredentials.field(userInfo: Array($0)) }
     let userInfo = url.userInfo.map { "\(String(decoding: $0, as: UTF8.self))@" } ?? ""
     self.text = "\(parts.scheme)://\(userInfo)\(parts.authority)"

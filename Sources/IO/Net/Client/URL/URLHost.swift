@@ -16,7 +16,7 @@ enum URLHost {
     }
     if isPlain(host) { return url.host }
     // IDNA may map full-width characters to digits or to delimiters, so its result is parsed again.
-    let ascii = try asciiByLibcurl(host)
+    let ascii = try asciiHostUsingLibcurl(host)
     let mapped = try ParsedURL(request: Array("http://\(ascii)/".utf8))
     guard mapped.text == "http://\(mapped.host)/", mapped.hostBytes.allSatisfy(isNameByte) else { throw .host(host) }
     return mapped.host
@@ -38,7 +38,7 @@ enum URLHost {
     byte &- 0x61 < 26 || byte &- 0x30 < 10 || ".-_~".utf8.contains(byte)
   }
 
-  private static func asciiByLibcurl(_ host: ArraySlice<UInt8>) throws(URLParseError) -> String {
+  private static func asciiHostUsingLibcurl(_ host: ArraySlice<UInt8>) throws(URLParseError) -> String {
     // libcurl converts internationalized names using the process's locale, which `Curl.start()` sets.
     if host.contains(where: { $0 >= 0x80 }) { Curl.start() }
     guard let url = curl_url() else { fatalError("libcurl has no memory for a URL") }

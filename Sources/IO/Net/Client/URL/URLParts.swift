@@ -4,10 +4,10 @@ import Loop
 /// The scheme, host and port of a URL, normalized for connecting.
 struct URLParts: Sendable, Equatable {
   /// The kind of URL, which determines the allowed schemes and the default port.
-  enum Schemes {
+  enum Kind {
     case web, proxy
 
-    var names: [String] {
+    var allowedSchemes: [String] {
       switch self {
       case .web: ["http", "https"]
       // `socks4` and `socks5` are excluded, because with those libcurl would resolve the target's name itself, starting
@@ -31,10 +31,10 @@ struct URLParts: Sendable, Equatable {
   let host: String
   let port: UInt16
 
-  init(_ url: ParsedURL, schemes: Schemes = .web) throws(URLParseError) {
+  init(_ url: ParsedURL, kind: Kind = .web) throws(URLParseError) {
     scheme = url.scheme
     host = try URLHost.normalized(for: url)
-    port = url.port ?? schemes.defaultPort(scheme)
+    port = url.port ?? kind.defaultPort(scheme)
   }
 
   init(_ text: String) throws(URLParseError) { self = try WebURL(text).parts }
@@ -47,7 +47,7 @@ struct URLParts: Sendable, Equatable {
 
   /// The value of the `Host` header.
   var hostHeader: String {
-    port == Schemes.web.defaultPort(scheme) ? bracketedHost : authority
+    port == Kind.web.defaultPort(scheme) ? bracketedHost : authority
   }
 
   private var bracketedHost: String { host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]" : host }

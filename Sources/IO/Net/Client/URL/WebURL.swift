@@ -20,14 +20,14 @@ package struct WebURL: Sendable, Equatable {
 
   private init(_ url: ParsedURL) throws(URLParseError) {
     parts = try URLParts(url)
-    let rest = String(decoding: url.pathQueryAndFragment, as: UTF8.self)
-    textWithoutCredentials = parts.serializedOrigin + rest
+    let pathQueryAndFragment = String(decoding: url.pathQueryAndFragment, as: UTF8.self)
+    textWithoutCredentials = parts.serializedOrigin + pathQueryAndFragment
     guard let userInfo = url.userInfo else {
       text = textWithoutCredentials
       authorization = nil
       return
     }
-    text = "\(parts.scheme)://\(String(decoding: userInfo, as: UTF8.self))@\(parts.hostHeader)\(rest)"
+    text = "\(parts.scheme)://\(String(decoding: userInfo, as: UTF8.self))@\(parts.hostHeader)\(pathQueryAndFragment)"
     authorization = BasicCredentials.field(userInfo: Array(userInfo))
   }
 

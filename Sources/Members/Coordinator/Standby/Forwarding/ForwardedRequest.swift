@@ -100,7 +100,7 @@ final class ForwardedRequest {
     if let bodyError { return exchange.respond(bodyError) }
     if case .failure(let error) = result {
       // Any response would claim to know whether the tasks were added.
-      guard error.surelyNoEffect || !hasWholeBody else { return exchange.abort() }
+      guard error.isKnownUnprocessed || !hasWholeBody else { return exchange.abort() }
       return refuse(error.message)
     }
     // A released coordinator redirects after it has stepped down.

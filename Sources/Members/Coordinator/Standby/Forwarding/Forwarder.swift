@@ -97,7 +97,7 @@ final class Forwarder: @unchecked Sendable {
     client.start(request) { _ in
     } onEnd: { [self] result in
       var failure: String?
-      if case .failure(let error) = result, error.surelyNoEffect { failure = error.message }
+      if case .failure(let error) = result, error.isKnownUnprocessed { failure = error.message }
       finishProbe(of: active, since: start, failure: failure)
     }
   }

@@ -38,7 +38,7 @@ extension HTTPClientRequest {
   func sideRequest(for url: String) -> HTTPClientRequest {
     var side = self
     (side.method, side.url, side.body) = ("GET", url, .none)
-    (side.redirectToGetVeto, side.isError) = (nil, nil)
+    (side.redirectToGetVeto, side.isErrorStatus) = (nil, nil)
     for name in Self.headersOfOneRequest { side.headers.remove(name) }
     if exchange(&side.hasAutomaticReferrer, with: false) { side.headers.remove(Referrer.field) }
     return side

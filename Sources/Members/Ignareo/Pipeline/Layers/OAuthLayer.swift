@@ -32,7 +32,7 @@ struct OAuthLayer: FetchLayer {
     var (request, withdrawn) = (model, 0)
     while true {
       let use = TokenUse(try await source.token(like: model, context), mayWithdraw: withdrawn < Self.withdrawals)
-      request.authorization = {
+      request.authorizationProvider = {
         guard use.proceeds(with: source.current(renewingLike: model, on: runner)) else { return nil }
         if !shared.masks.contains(use.token.mask) { shared.masks.append(use.token.mask) }
         return use.token.header

@@ -16,7 +16,7 @@ struct Transport: FetchLayer {
     request.acceptsCompression = request.headers.acceptCompression
     (request.gate, request.lookupGroup) = (attempt.pass, attempt.pass?.group ?? 0)
     request.isIdempotent = attempt.saysRepeatable
-    if case .none = request.body {} else { request.requiresWholeBody = true }
+    if case .none = request.body {} else { request.requiresCompleteUpload = true }
     return attempt.runner.client.transfer(for: request, observer: attempt)
   }
 
