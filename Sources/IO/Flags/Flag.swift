@@ -1,9 +1,9 @@
 /// The declaration of a command-line flag: its name, the kind of value it takes, and its help text.
 package struct Flag: Sendable {
   /// The kind of value that a flag takes. The associated string is the value's name in help text, such as `NAME`.
-  package enum Form: Sendable, Equatable {
+  package enum ValueKind: Sendable, Equatable {
     /// A boolean flag such as `--json`, which is true when present.
-    case toggle
+    case boolean
     /// A flag with one value, such as `--name NAME`. If it is repeated, the last value wins.
     case value(String)
     /// A repeatable flag whose values are split at commas: `--join A,B --join C`.
@@ -15,7 +15,7 @@ package struct Flag: Sendable {
 
   /// The long name without the leading dashes, such as `drain-timeout`.
   package let name: String
-  package let form: Form
+  package let valueKind: ValueKind
   /// The description in help text.
   package let summary: String
   /// Whether the flag can also be set by its environment variable. All commands share the variables, so set this to
@@ -25,34 +25,34 @@ package struct Flag: Sendable {
   /// The short option, such as `o` for `-o`. Only flags that take a value may have one.
   package let short: Character?
 
-  /// The name of a `KEY=VALUE` flag for which this flag is a shorthand. If `--url` has the `pairFlag` `arg`, then
+  /// The name of a `KEY=VALUE` flag for which this flag is a shorthand. If `--url` has the `keyValueFlag` `arg`, then
   /// `--url V` also acts like `--arg url=V` at the same position on the command line.
-  let pairFlag: String?
+  let keyValueFlag: String?
 
   package init(
-    _ name: String, _ form: Form, _ summary: String, short: Character? = nil, readsEnvironment: Bool = true,
-    pairOf pairFlag: String? = nil
+    _ name: String, _ valueKind: ValueKind, _ summary: String, short: Character? = nil, readsEnvironment: Bool = true,
+    shorthandFor keyValueFlag: String? = nil
   ) {
-    self.pairFlag = pairFlag
+    self.keyValueFlag = keyValueFlag
     self.name = name
-    self.form = form
+    self.valueKind = valueKind
     self.summary = summary
     self.short = short
     self.readsEnvironment = readsEnvironment
   }
 
   /// The name of the flag's environment variable, such as `IGNAREO_DRAIN_TIMEOUT`.
-  package var variable: String {
+  package var environmentVariable: String {
     "IGNAREO_" + String(name.map { $0 == "-" ? "_" : Character($0.uppercased()) })
   }
 
   /// The flag's syntax for help text, such as `--name NAME`, `--json` or `--tag K=V...`.
   package var usage: String {
     let names = (short.map { "-\($0), " } ?? "") + "--\(name)"
-    return switch form {
-    case .toggle: names
-    case .value(let operand): "\(names) \(operand)"
-    case .list(let operand), .repeated(let operand): "\(names) \(operand)..."
+    return switch valueKind {
+    case .boolean: names
+    case .value(let valueName): "\(names) \(valueName)"
+    case .list(let valueName), .repeated(let valueName): "\(names) \(valueName)..."
     }
   }
 

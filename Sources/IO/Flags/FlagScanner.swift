@@ -33,7 +33,7 @@ package struct FlagScanner {
       try parseFlag(longForm(of: argument), &rest, into: &result)
     }
     for flag in flags.values where !result.has(flag.name) {
-      guard flag.readsEnvironment, let text = environment(flag.variable), !text.isEmpty else { continue }
+      guard flag.readsEnvironment, let text = environment(flag.environmentVariable), !text.isEmpty else { continue }
       try addValue(text, of: flag, from: .environment, into: &result)
     }
     return result
@@ -60,8 +60,8 @@ package struct FlagScanner {
     guard argument.hasPrefix("--"), let flag = flags[String(parts[0].dropFirst(2))] else {
       throw unknownFlagError(String(parts[0]))
     }
-    switch flag.form {
-    case .toggle:
+    switch flag.valueKind {
+    case .boolean:
       guard parts.count == 1 else { throw UsageError(origin: "flag --\(flag.name)", reason: "takes no value") }
       result.add("true", of: flag, from: .commandLine)
     case .value, .list, .repeated:
@@ -79,16 +79,16 @@ package struct FlagScanner {
   private func addValue(
     _ text: String, of flag: Flag, from origin: ScannedFlags.Origin, into result: inout ScannedFlags
   ) throws(UsageError) {
-    switch flag.form {
-    case .toggle:
+    switch flag.valueKind {
+    case .boolean:
       switch text.lowercased() {
       case "1", "true", "yes", "on": result.add("true", of: flag, from: origin)
       case "0", "false", "no", "off": break
-      default: throw UsageError(origin: flag.variable, reason: "'\(text)' is neither true nor false")
+      default: throw UsageError(origin: flag.environmentVariable, reason: "'\(text)' is neither true nor false")
       }
     case .value:
       result.add(text, of: flag, from: origin)
-      if let pairs = flag.pairFlag.flatMap({ flags[$0] }) {
+      if let pairs = flag.keyValueFlag.flatMap({ flags[$0] }) {
         result.add("\(flag.name)=\(text)", of: pairs, from: origin)
       }
     case .list:

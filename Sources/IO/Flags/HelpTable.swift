@@ -45,7 +45,7 @@ package struct HelpTable {
   /// align with the description instead.
   ///
   /// - Parameter width: the available width in terminal columns; `.max` selects `helpColumns`.
-  package static func folded(_ text: String, to width: Int) -> String {
+  package static func wrappingLongLines(_ text: String, to width: Int) -> String {
     let width = width == .max ? helpColumns : width
     return text.split(separator: "\n", omittingEmptySubsequences: false).flatMap { line -> [String] in
       guard TextWidth.of(String(line)) > width else { return [String(line)] }
@@ -55,10 +55,10 @@ package struct HelpTable {
         start = line.distance(
           from: line.startIndex, to: line[space.lowerBound...].firstIndex { $0 != " " } ?? space.upperBound)
       }
-      let hanging = start <= width / 2 ? start : leadingSpaces
-      let lines = wrapped(String(line.dropFirst(hanging)), to: width - hanging)
-      let padding = String(repeating: " ", count: hanging)
-      return [line.prefix(hanging) + lines[0]] + lines.dropFirst().map { padding + $0 }
+      let hangingIndent = start <= width / 2 ? start : leadingSpaces
+      let lines = wrapped(String(line.dropFirst(hangingIndent)), to: width - hangingIndent)
+      let padding = String(repeating: " ", count: hangingIndent)
+      return [line.prefix(hangingIndent) + lines[0]] + lines.dropFirst().map { padding + $0 }
     }.joined(separator: "\n")
   }
 

@@ -24,7 +24,7 @@ package enum ListeningAddress {
       throw StartError(flag: flag, authority: authority, because: error)
     }
     let first = addresses[0]
-    guard LoopbackName.isUnexpected(authority.host, first) else { return first }
+    guard LoopbackName.isUnexpectedLoopback(authority.host, first) else { return first }
     let cause = "\(authority.host) resolves to the loopback address \(first.ip) here; see /etc/hosts"
     guard isSecured, LoopbackName.isOwnHostName(authority.host, addresses) else {
       log.warning(

@@ -4,7 +4,7 @@ package import Loop
 /// /etc/hosts, while other machines resolve that name to a network address.
 package enum LoopbackName {
   /// Returns whether `host` resolved to loopback although it is neither an IP literal nor a name like `localhost`.
-  package static func isUnexpected(_ host: String, _ address: SocketAddress) -> Bool {
+  package static func isUnexpectedLoopback(_ host: String, _ address: SocketAddress) -> Bool {
     guard address.isLoopback, !host.allSatisfy({ $0.isNumber || $0 == "." }), !host.contains(":") else { return false }
     return !host.lowercased().split { $0 == "." || $0 == "-" }.contains {
       $0.hasPrefix("localhost") || $0 == "loopback"
@@ -17,7 +17,7 @@ package enum LoopbackName {
   ///
   /// - Parameter addresses: the addresses of `host`, in the resolver's order.
   package static func isOwnHostName(_ host: String, _ addresses: [SocketAddress]) -> Bool {
-    guard let first = addresses.first, isUnexpected(host, first) else { return false }
+    guard let first = addresses.first, isUnexpectedLoopback(host, first) else { return false }
     return addresses.contains { $0.ipBytes == [127, 0, 1, 1] } || HostName.current.map(firstLabel) == firstLabel(host)
   }
 

@@ -52,7 +52,7 @@ package struct ScannedFlags {
   /// Returns an error of the form `flag --x: REASON`, or `IGNAREO_X: REASON` if the value came from the environment.
   package func error(_ name: String, _ reason: String) -> UsageError {
     let isFromEnvironment = entries[name]?.origin == .environment
-    let origin = isFromEnvironment ? declared[name]?.variable : nil
+    let origin = isFromEnvironment ? declared[name]?.environmentVariable : nil
     return UsageError(origin: origin ?? "flag --\(name)", reason: reason)
   }
 
@@ -87,7 +87,7 @@ package struct ScannedFlags {
     return .nanoseconds(Int64(number * unit.seconds * 1e9))
   }
 
-  private static let units = [
+  private static let sizeUnits = [
     "MB": 1_000_000, "GB": 1_000_000_000, "MiB": 1 << 20, "GiB": 1 << 30, "M": 1 << 20, "G": 1 << 30,
   ]
 
@@ -95,7 +95,7 @@ package struct ScannedFlags {
   package func bytes(_ name: String) throws(UsageError) -> Int? {
     guard let text = text(name) else { return nil }
     let number = text.prefix { $0.isNumber || $0 == "." }
-    guard let value = Double(number), let unit = Self.units[String(text[number.endIndex...])],
+    guard let value = Double(number), let unit = Self.sizeUnits[String(text[number.endIndex...])],
       case let bytes = value * Double(unit), (1e6...1e15).contains(bytes)
     else { throw error(name, "'\(text)' is not a size, such as 512MiB or 4GiB") }
     return Int(bytes)

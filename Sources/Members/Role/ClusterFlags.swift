@@ -26,7 +26,7 @@ package enum ClusterFlags {
       Flag("profile", .value("lan|wan|local"), "gossip timing profile (default lan)"),
       Flag("gossip-key-file", .value("FILE"), "base64 keys, one per line: the first encrypts, all decrypt"),
       Flag("gossip-label", .value("LABEL"), "isolates clusters: gossip with another label is ignored"),
-      Flag("gossip-compression", .toggle, "compress outgoing gossip; all members accept both forms"),
+      Flag("gossip-compression", .boolean, "compress outgoing gossip; all members accept both forms"),
       Flag("allow-host", .list("NAME"), "extra Host name that browsers may use, such as a proxy's"),
       Flag("secure", .value("DIR"), "enable mTLS and tokens with a directory from `ignareo certs issue`"),
       Flag("tls-cert", .value("FILE"), "TLS certificate chain (PEM)"),

@@ -73,7 +73,7 @@ struct Command: Sendable {
       sections.append("\(heading):\n" + String(Flag.table(flags, width: width).dropLast()))
     }
     if !details.isEmpty { sections.append(details) }
-    return HelpTable.folded(sections.joined(separator: "\n\n"), to: width) + "\n"
+    return HelpTable.wrappingLongLines(sections.joined(separator: "\n\n"), to: width) + "\n"
   }
 }
 

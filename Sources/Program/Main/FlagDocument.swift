@@ -45,10 +45,10 @@ struct FlagDocument {
   private static func arguments(for value: JSONValue, of flag: Flag, named name: String) throws(UsageError) -> [String]
   {
     let texts: [String]
-    switch (flag.form, value.kind) {
+    switch (flag.valueKind, value.kind) {
     case (_, .null): return []
-    case (.toggle, .bool): return value.bool == true ? ["--" + flag.name] : []
-    case (.toggle, _): throw error(name, "takes true or false: \(flag.summary)")
+    case (.boolean, .bool): return value.bool == true ? ["--" + flag.name] : []
+    case (.boolean, _): throw error(name, "takes true or false: \(flag.summary)")
     case (_, .string), (_, .number): texts = [text(value)]
     case (.value(let operand), .object) where operand.hasPrefix("JSON"): texts = [value.text]
     case (.list, .array), (.repeated, .array): texts = (value.elements ?? []).map(text)
@@ -65,9 +65,9 @@ struct FlagDocument {
   }
 
   private static func isRepeatable(_ flag: Flag) -> Bool {
-    switch flag.form {
+    switch flag.valueKind {
     case .list, .repeated: true
-    case .toggle, .value: false
+    case .boolean, .value: false
     }
   }
 

@@ -3,7 +3,7 @@ import JSON
 
 /// No value of a document becomes another flag or an operand.
 func fuzzFlagDocuments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
-  let forms: [Flag.Form] = [.toggle, .value("JSON"), .list("NAME"), .repeated("K=V"), .repeated("K: V")]
+  let forms: [Flag.ValueKind] = [.boolean, .value("JSON"), .list("NAME"), .repeated("K=V"), .repeated("K: V")]
   let declared = zip("abcde", forms).map { Flag(String($0), $1, "", readsEnvironment: false) }
   let bytes = Array(input(start, count))
   guard let document = try? FlagDocument(bytes, declared: declared) else { return 0 }

@@ -64,10 +64,10 @@ import Testing
 
   @Test("a paragraph's long lines are broken between words, and what is lined up stays so")
   func folded() {
-    #expect(HelpTable.folded("a  b\n\none two three", to: 9) == "a  b\n\none two\nthree")
-    #expect(HelpTable.folded("unbreakable as it is", to: 5) == "unbreakable\nas it\nis")
-    #expect(HelpTable.folded("  name  one two three", to: 16) == "  name  one two\n        three")
-    #expect(HelpTable.folded("  one two", to: .max) == "  one two")
+    #expect(HelpTable.wrappingLongLines("a  b\n\none two three", to: 9) == "a  b\n\none two\nthree")
+    #expect(HelpTable.wrappingLongLines("unbreakable as it is", to: 5) == "unbreakable\nas it\nis")
+    #expect(HelpTable.wrappingLongLines("  name  one two three", to: 16) == "  name  one two\n        three")
+    #expect(HelpTable.wrappingLongLines("  one two", to: .max) == "  one two")
   }
 
   @Test("a cell cannot break its row or move the cursor")

@@ -7,7 +7,7 @@ import Testing
 @Suite("Cluster flags") struct ClusterFlagTests {
   private func scan(_ arguments: [String], environment: [String: String] = [:]) throws(UsageError) -> ScannedFlags {
     let flags =
-      ClusterFlags.declarations(for: .node) + [Flag("json", .toggle, "for machines")]
+      ClusterFlags.declarations(for: .node) + [Flag("json", .boolean, "for machines")]
     return try FlagScanner(flags).scan(arguments) { environment[$0] }
   }
 

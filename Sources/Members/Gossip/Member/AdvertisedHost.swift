@@ -62,7 +62,7 @@ struct AdvertisedHost {
     _ name: String, _ addresses: [SocketAddress], flag: String, _ listening: SocketAddress, _ log: Log
   ) {
     guard let first = addresses.first, first.isLoopback, SocketAddress(ip: name, port: 0) == nil,
-      !listening.isLoopback || LoopbackName.isUnexpected(name, first)
+      !listening.isLoopback || LoopbackName.isUnexpectedLoopback(name, first)
     else { return }
     log.warning(
       "advertising_loopback",

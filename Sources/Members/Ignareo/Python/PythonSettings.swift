@@ -12,7 +12,7 @@ package struct PythonSettings: Sendable {
   private static let coroutinesPerProcess = 5_000
 
   static let declarations =
-    [Flag("python", .toggle, "run Python code that is sent by clients with the submit role; needs --secure")]
+    [Flag("python", .boolean, "run Python code that is sent by clients with the submit role; needs --secure")]
     + tuningDeclarations
 
   package static let tuningDeclarations = [

@@ -12,7 +12,7 @@ struct CacheFlags: Sendable {
       "cache", .value("DIR"), "keep responses here, revalidate them in later runs, and report value.change",
       readsEnvironment: false),
     Flag(
-      "offline", .toggle, "with --cache: send nothing, and read the stored responses, as when trying selectors",
+      "offline", .boolean, "with --cache: send nothing, and read the stored responses, as when trying selectors",
       readsEnvironment: false),
   ]
 

@@ -32,7 +32,7 @@ struct ClusterClient: Sendable {
   static let flags =
     [
       Flag("coordinator", .value("URL,…"), "the coordinator and its standbys (default http://127.0.0.1:55555)"),
-      Flag("json", .toggle, "print the output as JSON"),
+      Flag("json", .boolean, "print the output as JSON"),
     ] + ClusterAccess.flags
 
   /// Runs a client command on a loop of its own.

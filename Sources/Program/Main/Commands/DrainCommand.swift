@@ -15,7 +15,7 @@ extension Command {
       The node's --drain-timeout limits --wait. Exit status 1 means that the node died, or that tasks were lost with \
       it. A task that runs again on another node is not lost.
       """,
-    flags: ClusterClient.flags + [Flag("wait", .toggle, "return when the node has left", readsEnvironment: false)]
+    flags: ClusterClient.flags + [Flag("wait", .boolean, "return when the node has left", readsEnvironment: false)]
   ) { flags in
     let name = try flags.operand("NODE")
     let (wantsJSON, waits) = (flags.has("json"), flags.has("wait"))

@@ -56,7 +56,7 @@ enum ErrorsCommand {
     let problems = nodes.map { WhyCommand.problems($0, of: Set((final + failing).flatMap(\.nodes))) } ?? []
     let notes = advice.prefix(mostAdvice) + problems
     if !notes.isEmpty {
-      sections.append(notes.map { HelpTable.folded(Table.printable($0), to: width) + "\n" }.joined())
+      sections.append(notes.map { HelpTable.wrappingLongLines(Table.printable($0), to: width) + "\n" }.joined())
     }
     let warnings = WarningCounts(in: response).entries
     if !warnings.isEmpty { sections.append(SummaryReport.text(of: warnings, width: width)) }
@@ -79,7 +79,7 @@ enum ErrorsCommand {
     return causes.map {
       let suffix = showsExamples ? ", such as \(examples($0))" : ""
       let paragraph = "\(Table.printable($0.text))\(suffix)\n  \(Table.printable($0.message))"
-      return HelpTable.folded(paragraph, to: width) + "\n"
+      return HelpTable.wrappingLongLines(paragraph, to: width) + "\n"
     }.joined()
   }
 }

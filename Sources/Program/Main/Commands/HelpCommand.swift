@@ -52,6 +52,6 @@ enum HelpCommand {
       batch (the batch keeps running).
 
       """
-    return HelpTable.folded(text, to: width)
+    return HelpTable.wrappingLongLines(text, to: width)
   }
 }

@@ -15,7 +15,7 @@ extension Command {
       """,
     flags: [
       Flag("journal", .value("URL"), "the database: postgres://USER@HOST/NAME; the password comes from PGPASSWORD")
-    ] + DatabaseOptions.declarations + [Flag("json", .toggle, "print what was imported as JSON")]
+    ] + DatabaseOptions.declarations + [Flag("json", .boolean, "print what was imported as JSON")]
   ) { flags in
     let directory = try flags.operand("DIR")
     guard let url = flags.text("journal") else {

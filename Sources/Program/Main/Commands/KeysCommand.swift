@@ -25,7 +25,7 @@ extension Command {
       """,
     flags: ClusterClient.flags + [
       Flag("gossip-key-file", .value("FILE"), "a current key of the cluster; required for changes"),
-      Flag("force", .toggle, "proceed even if members are dead or do not report keys; they may be excluded"),
+      Flag("force", .boolean, "proceed even if members are dead or do not report keys; they may be excluded"),
     ],
     run: runKeys)
 }

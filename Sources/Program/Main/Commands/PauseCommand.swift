@@ -30,7 +30,7 @@ extension Command {
 
 enum PauseCommand {
   static let resendFlag = Flag(
-    "resend", .toggle, "for a batch from a backup: send its unfinished non-repeatable tasks, which may have run",
+    "resend", .boolean, "for a batch from a backup: send its unfinished non-repeatable tasks, which may have run",
     readsEnvironment: false)
 
   /// The body of a `PATCH`.

@@ -21,10 +21,10 @@ extension Command {
       """,
     flags: ClusterClient.flags + OutputChoice.flags + [
       Flag("after", .value("N"), "only results whose seq is above N (default 0)"),
-      Flag("follow", .toggle, "stream results until the batch finishes"),
+      Flag("follow", .boolean, "stream results until the batch finishes"),
       Flag("status", .list("S"), "only results with this status: ok, error, cancelled, unknown"),
-      Flag("items", .toggle, "one row for each item of a batch with --each", readsEnvironment: false),
-      Flag("in-order", .toggle, "in input order instead of completion order"),
+      Flag("items", .boolean, "one row for each item of a batch with --each", readsEnvironment: false),
+      Flag("in-order", .boolean, "in input order instead of completion order"),
     ] + FailConditions.flags + [
       // A coordinator's IGNAREO_DATA does not say that none is to be asked.
       Flag(

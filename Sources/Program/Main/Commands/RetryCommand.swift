@@ -25,10 +25,10 @@ extension Command {
       Flag("status", .list("S"), "statuses to retry: error (default), cancelled (also with --code deadline), unknown"),
       Flag("code", .list("C"), "only tasks whose error has this code, such as timeout"),
       Flag("host", .list("H"), "only tasks that failed at this host, as `ignareo errors ID` names it"),
-      Flag("again", .toggle, "include tasks that were already retried"),
-      Flag("yes", .toggle, "do not ask before retrying tasks that may have taken effect", readsEnvironment: false),
+      Flag("again", .boolean, "include tasks that were already retried"),
+      Flag("yes", .boolean, "do not ask before retrying tasks that may have taken effect", readsEnvironment: false),
       Flag("name", .value("S"), "the new batch's name (default: the old one's)"),
-      Flag("detach", .toggle, "print the new batch's id and exit"), SecretFlag.flag,
+      Flag("detach", .boolean, "print the new batch's id and exit"), SecretFlag.flag,
     ] + OutputChoice.flags + FailConditions.flags
   ) { flags in
     let plan = try RetryPlan(flags)

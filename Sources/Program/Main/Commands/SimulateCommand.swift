@@ -40,7 +40,7 @@ extension Command {
       Flag("scenario", .value("NAME"), "scenario to run (default chaos, drawn from the seed)"),
       Flag("lifeguard", .value("PART"), "membership: Lifeguard mode for slow members: off, paper, stalls or on"),
       Flag("trace", .value("FILE"), "write every event to FILE, one per line"),
-      Flag("json", .toggle, "print the statistics and failures as one line of JSON"),
+      Flag("json", .boolean, "print the statistics and failures as one line of JSON"),
     ]
   ) { flags in
     try flags.expectOperands(atMost: 1)

@@ -3,7 +3,7 @@ import JSON
 
 extension Command {
   private static let reuseItems = Flag(
-    "reuse-items", .toggle, "let new batches take from its pools, whose items may have been used",
+    "reuse-items", .boolean, "let new batches take from its pools, whose items may have been used",
     readsEnvironment: false)
 
   static let takeover = Command(

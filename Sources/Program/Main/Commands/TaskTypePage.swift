@@ -47,7 +47,7 @@ struct TaskTypePage {
       "", "As a task:  {\"task\":\"\(name)\",\"args\":\(sample(schema, required))}",
       "`ignareo help submit` describes a task's other fields: attempts, timeout_s, key and limit, and more.",
     ]
-    return lines.map { HelpTable.folded($0, to: width) + "\n" }.joined()
+    return lines.map { HelpTable.wrappingLongLines($0, to: width) + "\n" }.joined()
   }
 
   private static func words(_ argument: JSONValue, isRequired: Bool) -> String {

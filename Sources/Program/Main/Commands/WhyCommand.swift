@@ -40,7 +40,7 @@ extension Command {
         text.insert(contentsOf: storage?.sentences ?? [], at: 0)
         // The explanation of the batch stands even if the nodes cannot be listed.
         if let nodes = try? await client.poll("/nodes?role=node") { text += WhyCommand.problems(nodes) }
-        let lines = text.map { HelpTable.folded(Table.printable($0), to: Terminal.outputColumns) + "\n" }
+        let lines = text.map { HelpTable.wrappingLongLines(Table.printable($0), to: Terminal.outputColumns) + "\n" }
         Terminal.write(lines.joined() + WhyCommand.diagnostics(answer))
       }
       return .well

@@ -34,8 +34,8 @@ extension Completion {
 extension Flag {
   /// nil for a toggle.
   var completion: Completion? {
-    switch form {
-    case .toggle: nil
+    switch valueKind {
+    case .boolean: nil
     case .value(let operand), .list(let operand), .repeated(let operand): Completion(operand)
     }
   }

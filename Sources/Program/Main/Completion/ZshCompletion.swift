@@ -42,7 +42,7 @@ enum ZshCompletion {
   private static func specification(_ flag: Flag) -> String {
     let summary = escaped(flag.summary, "[]:\\")
     guard let completion = flag.completion else { return "--\(flag.name)[\(summary)]" }
-    let isRepeated = if case .value = flag.form { false } else { true }
+    let isRepeated = if case .value = flag.valueKind { false } else { true }
     return "\(isRepeated ? "*" : "")--\(flag.name)=[\(summary)]:\(flag.name):\(action(completion))"
   }
 

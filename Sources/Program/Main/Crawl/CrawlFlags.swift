@@ -24,15 +24,15 @@ enum CrawlFlags {
     Flag("depth", .value("N"), "follow at most N links from a start URL"),
     Flag("max-pages", .value("N"), "request at most N URLs (default \(Quantity.count(CrawlLimits.defaultPages)))"),
     Flag("max-pages-per-site", .value("N"), "request at most N URLs of each site; --max-pages then has no default"),
-    Flag("sitemap", .toggle, "also crawl the pages of the sitemaps that robots.txt names, or else of /sitemap.xml"),
-    Flag("check-external", .toggle, "request each link that leaves the scope once, with its redirects"),
-    Flag("ignore-robots", .toggle, "for your own site: ignore robots.txt, Crawl-delay and nofollow"),
+    Flag("sitemap", .boolean, "also crawl the pages of the sitemaps that robots.txt names, or else of /sitemap.xml"),
+    Flag("check-external", .boolean, "request each link that leaves the scope once, with its redirects"),
+    Flag("ignore-robots", .boolean, "for your own site: ignore robots.txt, Crawl-delay and nofollow"),
     Flag(
-      "follow-actions", .toggle, "with credentials: also follow links that may log out or DELETE DATA",
+      "follow-actions", .boolean, "with credentials: also follow links that may log out or DELETE DATA",
       readsEnvironment: false),
     Flag("arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false"),
     SourcePlan.urlFlag("with a FILE: each site's start URL, such as '{{Website}}'"),
-    Flag("keep-columns", .toggle, "with a FILE: put the cells of each page's row first", readsEnvironment: false),
+    Flag("keep-columns", .boolean, "with a FILE: put the cells of each page's row first", readsEnvironment: false),
   ]
 
   /// The flags of `run` that concern templates, or requests other than a page's.

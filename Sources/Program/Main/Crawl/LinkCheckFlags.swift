@@ -5,9 +5,9 @@ import Job
 enum LinkCheckFlags {
   static let flags = [
     Flag(
-      "check-links", .toggle, "check all links, images, scripts, style sheets and anchors; exit with 1 if one is dead",
+      "check-links", .boolean, "check all links, images, scripts, style sheets and anchors; exit with 1 if one is dead",
       readsEnvironment: false),
-    Flag("internal-only", .toggle, "with --check-links: check no link to another origin", readsEnvironment: false),
+    Flag("internal-only", .boolean, "with --check-links: check no link to another origin", readsEnvironment: false),
     Flag(
       "report", .value("FILE"), "with --check-links: list each page's dead and unchecked links, as .csv or .ndjson",
       readsEnvironment: false),

@@ -10,8 +10,8 @@ extension OutputChoice {
       short: "o"),
     Flag("columns", .list("FIELD"), "only these fields of each result, such as id,value.status,error.code"),
     Flag("rows", .value("POINTER"), "one row for each element at /data in each response; / is the whole body"),
-    Flag("csv", .toggle, "write the results as CSV, regardless of the file name"),
-    Flag("semicolons", .toggle, "CSV for a spreadsheet that writes 1,5: semicolons between cells, decimal commas"),
+    Flag("csv", .boolean, "write the results as CSV, regardless of the file name"),
+    Flag("semicolons", .boolean, "CSV for a spreadsheet that writes 1,5: semicolons between cells, decimal commas"),
   ]
 
   static var names: [String] { flags.map(\.name) }

@@ -17,7 +17,7 @@ struct RequestFlags: Sendable {
       Flag("method", .value("METHOD"), "the request method (default GET)", short: "X"),
       Flag("attempts", .value("N"), "maximum attempts per task, with backoff between retries"),
       Flag(
-        "repeatable", .toggle,
+        "repeatable", .boolean,
         "the POSTs change nothing, as in a search: retry them like GETs; a finished `run` then starts over",
         readsEnvironment: false),
       Flag("timeout", .value("SECONDS"), "timeout per attempt (default 60)"),
@@ -38,7 +38,8 @@ struct RequestFlags: Sendable {
         "each", .value("SELECTOR"), "one row for each matching element, with the fields of --extract relative to it",
         readsEnvironment: false),
       Flag(
-        "markdown", .toggle, "each page's main content as Markdown; with --save DIR/, as .md files instead of the HTML",
+        "markdown", .boolean,
+        "each page's main content as Markdown; with --save DIR/, as .md files instead of the HTML",
         readsEnvironment: false),
       Flag(
         "markdown-from", .value("SELECTOR"), "like --markdown, but this CSS selector chooses the content",

@@ -20,10 +20,10 @@ struct SourcePlan: Sendable {
   static let fileFlags = [
     Flag("format", .value("F"), "input format: auto (default), tasks, urls, csv, tsv or rows (JSON)"),
     Flag(
-      "no-headings", .toggle, "the table has no header row; its columns are {{1}}, {{2}} and so on"),
+      "no-headings", .boolean, "the table has no header row; its columns are {{1}}, {{2}} and so on"),
     Flag("sheet", .value("NAME"), "the worksheet of an .xlsx file (default: the first visible one)"),
     Flag("encoding", .value("E"), "character encoding of FILE, such as windows-1250 (default: auto-detect)"),
-    Flag("dry-run", .toggle, "print the first tasks and the plan, and send nothing"),
+    Flag("dry-run", .boolean, "print the first tasks and the plan, and send nothing"),
   ]
 
   static let flags =
@@ -39,7 +39,7 @@ struct SourcePlan: Sendable {
 
   /// `IGNAREO_URL` is a likely name for the address of a cluster.
   static func urlFlag(_ summary: String) -> Flag {
-    Flag("url", .value("TEMPLATE"), summary, readsEnvironment: false, pairOf: "arg")
+    Flag("url", .value("TEMPLATE"), summary, readsEnvironment: false, shorthandFor: "arg")
   }
 
   /// - Parameters:

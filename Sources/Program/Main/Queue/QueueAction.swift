@@ -23,7 +23,7 @@ enum QueueAction: Sendable {
   /// Each flag with the subcommands that take it.
   private static let scopes: [(flag: Flag, subcommands: [String])] =
     [
-      (Flag("hold", .toggle, "keep results until they are acknowledged, and slow producers down"), ["create"]),
+      (Flag("hold", .boolean, "keep results until they are acknowledged, and slow producers down"), ["create"]),
       (Flag("defaults", .value("JSON"), "fields for all tasks, such as {\"attempts\":3}"), ["create", "change"]),
       (Flag("producer", .repeated("NAME"), "a token that may add tasks", readsEnvironment: false), ["change"]),
       (Flag("consumer", .repeated("NAME"), "a token that may acknowledge", readsEnvironment: false), ["change"]),
@@ -36,13 +36,13 @@ enum QueueAction: Sendable {
       (LimitText.outageFlag, ["create", "change"]), (ChangeCommand.priorityFlag, ["create", "change"]),
       (SecretFlag.flag, ["create", "change", "resume"]), (PauseCommand.resendFlag, ["resume"]),
       (Flag("cursor", .value("FILE"), "continue from the position in FILE, save it, and acknowledge"), ["results"]),
-      (Flag("follow", .toggle, "wait for more results until interrupted"), ["results"]),
-      (Flag("yes", .toggle, "do not ask first", readsEnvironment: false), ["retry", "discard", "purge"]),
+      (Flag("follow", .boolean, "wait for more results until interrupted"), ["results"]),
+      (Flag("yes", .boolean, "do not ask first", readsEnvironment: false), ["retry", "discard", "purge"]),
     ] + AddPlan.flags.map { ($0, ["add"]) } + DeadLetterPlan.flags.map { ($0, ["retry", "discard"]) }
 
   static let flags = scopes.map { flag, subcommands in
     let summary = "\(subcommands.joined(separator: ", ")): \(flag.summary)"
-    return Flag(flag.name, flag.form, summary, readsEnvironment: flag.readsEnvironment)
+    return Flag(flag.name, flag.valueKind, summary, readsEnvironment: flag.readsEnvironment)
   }
 
   init(on name: String, _ flags: ScannedFlags) throws(UsageError) {

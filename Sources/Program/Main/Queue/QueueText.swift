@@ -68,7 +68,7 @@ enum QueueText {
       notes.append("\(Quantity.count(unknown)) ended unknown and may have taken effect: they need --status unknown")
     }
     let table = ErrorsCommand.text(response, showsExamples: false, width: width)
-    return table + "\n" + notes.map { HelpTable.folded($0, to: width) + "\n" }.joined()
+    return table + "\n" + notes.map { HelpTable.wrappingLongLines($0, to: width) + "\n" }.joined()
   }
 
   /// Unfinished ones are all shown, because they are the ones to ask `why` about.

@@ -10,13 +10,13 @@ enum RerunFlags {
   static let flags = [
     Flag("first", .value("N"), "run only the first N rows; a later run sends the rest", readsEnvironment: false),
     Flag(
-      "only-new", .toggle, "skip rows that have succeeded, also if they changed or are repeatable",
+      "only-new", .boolean, "skip rows that have succeeded, also if they changed or are repeatable",
       readsEnvironment: false),
     Flag(
       "id-column", .value("NAME"), "the column that identifies a row (default: all its cells)", readsEnvironment: false
     ),
     Flag(
-      "retry-failed", .toggle, "rerun the failed tasks that are safe to resend, and merge their results",
+      "retry-failed", .boolean, "rerun the failed tasks that are safe to resend, and merge their results",
       readsEnvironment: false),
     Flag(
       "resend", .repeated("unknown|failed|changed|@FILE"),
@@ -25,7 +25,7 @@ enum RerunFlags {
     Flag(
       "idempotency-header", .value("NAME"),
       "send a key for each row, and retry after a crash or a 5xx for up to 23 hours", readsEnvironment: false),
-    Flag("fresh", .toggle, "discard the state of an earlier run, and send everything again", readsEnvironment: false),
+    Flag("fresh", .boolean, "discard the state of an earlier run, and send everything again", readsEnvironment: false),
   ]
 
   static func read(_ flags: ScannedFlags, into job: inout JobDescription) throws(UsageError) {

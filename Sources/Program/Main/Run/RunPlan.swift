@@ -13,7 +13,7 @@ struct RunPlan: Sendable {
   static let flags =
     ClusterClient.flags + SubmitPlan.flags + RerunFlags.flags + CacheFlags.flags + NodeConfiguration.tuningDeclarations
     + [
-      Flag("events", .toggle, "write results, warnings and messages as JSON lines", readsEnvironment: false),
+      Flag("events", .boolean, "write results, warnings and messages as JSON lines", readsEnvironment: false),
       Flag(
         "resume", .value("DIR"), "the directory that remembers a job with --events; implies --only-new",
         readsEnvironment: false),

@@ -25,19 +25,19 @@ struct SubmitPlan: Sendable {
 
   static let flags =
     SourcePlan.flags + RequestFlags.flags + [
-      Flag("keep-columns", .toggle, "put the input's columns first in the output, and its rows in input order"),
-      Flag("skip-invalid", .toggle, "give each invalid line an error result instead of refusing the input"),
+      Flag("keep-columns", .boolean, "put the input's columns first in the output, and its rows in input order"),
+      Flag("skip-invalid", .boolean, "give each invalid line an error result instead of refusing the input"),
       SecretFlag.flag,
       Flag("stop-after", .value("N"), "pause after N consecutive 401, 402 or 403 responses of one host; 0 is off"),
       Flag("name", .value("S"), "a display name for the batch"),
       Flag("idempotency-key", .value("K"), "resubmitting the same key and file returns the same batch"),
-      Flag("open", .toggle, "accept more tasks from `ignareo add`, until `ignareo close`; FILE may be empty"),
+      Flag("open", .boolean, "accept more tasks from `ignareo add`, until `ignareo close`; FILE may be empty"),
       Flag(
         "limit", .value("LIMIT"),
         "for each host of the tasks' URLs (or each key, if they have one), across all nodes: \(LimitText.forms)"),
       LimitText.outageFlag,
       Flag("results-to", .value("POOL"), "put the value of each successful task into a pool, for another batch"),
-      Flag("detach", .toggle, "print the batch's id and exit"),
+      Flag("detach", .boolean, "print the batch's id and exit"),
       Flag("summary-by", .value("FIELD"), "count the results by a field, such as value.status"),
     ] + OutputChoice.flags + FailConditions.flags
 
