@@ -26,9 +26,9 @@ extension CharsetReader {
         // swallow a delimiter, such as the closing quote of an HTML attribute or a JSON string.
         length = trail < 0x80 ? 1 : 2
         switch charset {
-        case .gb18030: readGB18030Remainder(lead, trail, &character, &length)
+        case .gb18030: readGB18030OneOrFourBytes(lead, trail, &character, &length)
         case .shiftJIS: Self.readShiftJISSingleByte(lead, &character, &length)
-        case .eucJP: readEUC(lead, trail, table, &character, &length)
+        case .eucJP: readEUCJP(lead, trail, table, &character, &length)
         case .big5, .eucKR, .iso2022JP: break
         }
       }
@@ -38,7 +38,7 @@ extension CharsetReader {
   }
 
   /// Returns the half-width katakana (U+FF61 to U+FF9F) for a byte from 0xA1 to 0xDF.
-  private static func halfwidth(_ byte: UInt8) -> UInt32 { 0xff61 + UInt32(byte - 0xa1) }
+  private static func halfwidthKatakana(_ byte: UInt8) -> UInt32 { 0xff61 + UInt32(byte - 0xa1) }
 
   /// Decodes the non-ASCII single-byte characters of Shift_JIS: 0x80 and half-width katakana.
   private static func readShiftJISSingleByte(_ byte: UInt8, _ character: inout UInt32, _ length: inout Int) {
@@ -47,7 +47,7 @@ extension CharsetReader {
       character = 0x80
       length = 1
     case 0xa1...0xdf:
-      character = halfwidth(byte)
+      character = halfwidthKatakana(byte)
       length = 1
     default: break
     }
@@ -55,11 +55,11 @@ extension CharsetReader {
 
   /// Decodes an EUC-JP sequence. The lead byte 0x8E introduces a half-width katakana, 0x8F a three-byte JIS X 0212
   /// character, and 0xA1 to 0xFE a JIS X 0208 character.
-  private func readEUC(
+  private func readEUCJP(
     _ lead: UInt8, _ trail: UInt8, _ table: DoubleByteTable, _ character: inout UInt32, _ length: inout Int
   ) {
     switch lead {
-    case 0x8e where (0xa1...0xdf).contains(trail): character = Self.halfwidth(trail)
+    case 0x8e where (0xa1...0xdf).contains(trail): character = Self.halfwidthKatakana(trail)
     case 0x8f where offset + 2 < bytes.count && trail >= 0xa1 && bytes[offset + 2] >= 0xa1:
       character = DoubleByteTable.jis0212?.character(trail, bytes[offset + 2]) ?? 0
       length = 3
@@ -78,7 +78,9 @@ extension CharsetReader {
   }
 
   /// Decodes the one-byte (euro sign) and four-byte sequences of gb18030.
-  private func readGB18030Remainder(_ first: UInt8, _ second: UInt8, _ character: inout UInt32, _ length: inout Int) {
+  private func readGB18030OneOrFourBytes(
+    _ first: UInt8, _ second: UInt8, _ character: inout UInt32, _ length: inout Int
+  ) {
     if first == 0x80 {
       character = 0x20ac
       length = 1
@@ -108,7 +110,7 @@ extension CharsetReader {
   mutating func readISO2022JP(to end: Int, _ table: DoubleByteTable, into output: inout UTF8Output) {
     while offset < end {
       let byte = bytes[offset]
-      if byte == 0x1b, let mode = escape() {
+      if byte == 0x1b, let mode = stateAfterEscapeSequence() {
         iso2022JPState = mode
         offset += 3
         continue
@@ -120,7 +122,7 @@ extension CharsetReader {
       case .ascii: break
       // JIS X 0201 Roman is ASCII with a yen sign in place of the backslash and an overline in place of the tilde.
       case .roman: character = byte == 0x5c ? 0xa5 : byte == 0x7e ? 0x203e : character
-      case .katakana where byte > 0x20: character = byte < 0x60 ? Self.halfwidth(byte + 0x80) : 0
+      case .katakana where byte > 0x20: character = byte < 0x60 ? Self.halfwidthKatakana(byte + 0x80) : 0
       case .doubleByte where byte > 0x20 && byte < 0x7f:
         let cell = offset + 1 < bytes.count ? bytes[offset + 1] : 0
         character = (0x21...0x7e).contains(cell) ? Self.jis0208(row: byte - 0x21, cell: cell - 0x21, table) : 0
@@ -133,7 +135,7 @@ extension CharsetReader {
   }
 
   /// Returns the state that the three-byte escape sequence at `offset` selects, or nil if it is unknown or truncated.
-  private func escape() -> ISO2022JPState? {
+  private func stateAfterEscapeSequence() -> ISO2022JPState? {
     guard offset + 2 < bytes.count else { return nil }
     return switch (bytes[offset + 1], bytes[offset + 2]) {
     case (UInt8(ascii: "("), UInt8(ascii: "B")): .ascii

@@ -31,9 +31,9 @@ package struct CharsetStream {
     var bytes = pending + chunk
     pending = []
     if case .multiByte = charset, !chunk.isEmpty {
-      let line = bytes.lastIndex(of: 0x0a).map { $0 + 1 } ?? 0
-      if bytes.count - line < Self.maxLineBytes {
-        pending = Array(bytes[line...])
+      let lastLineStart = bytes.lastIndex(of: 0x0a).map { $0 + 1 } ?? 0
+      if bytes.count - lastLineStart < Self.maxLineBytes {
+        pending = Array(bytes[lastLineStart...])
         bytes.removeLast(pending.count)
       }
     }

@@ -118,7 +118,7 @@ private final class IconvDecoder {
     var output = (UInt32(0), UInt32(0), UInt32(0), UInt32(0))
     var inputLeft = count
     var outputLeft = 16
-    let isRead = withUnsafeMutableBytes(of: &input) { input in
+    let didConvert = withUnsafeMutableBytes(of: &input) { input in
       withUnsafeMutableBytes(of: &output) { output in
         var from = input.bindMemory(to: CChar.self).baseAddress
         var to = output.bindMemory(to: CChar.self).baseAddress
@@ -128,6 +128,6 @@ private final class IconvDecoder {
         return result != -1
       }
     }
-    return isRead && inputLeft == 0 ? output.0 | output.1 << 21 : 0
+    return didConvert && inputLeft == 0 ? output.0 | output.1 << 21 : 0
   }
 }
