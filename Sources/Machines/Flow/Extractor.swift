@@ -84,7 +84,7 @@ struct Extractor {
       trees = xml.map { PageTrees(xml: $0, source: text) } ?? PageTrees(html: HTMLDocument(text))
     }
     defer { parsed = (text, isXML, trees) }
-    let base = url.map { BaseURL(page: String(decoding: $0, as: UTF8.self), declared: trees.primary.baseReference) }
+    let base = url.map { BaseURL(page: String(decoding: $0, as: UTF8.self), baseHref: trees.primary.baseReference) }
     let found = trees.values(of: selector, limit: limit, work: &variables.workLeft) {
       base?.resolve($0, under: $1) ?? $0
     }

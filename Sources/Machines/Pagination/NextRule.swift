@@ -58,7 +58,7 @@ package enum NextRule: Equatable, Sendable {
   private static func source(_ text: Substring) throws(PagingError) -> Source {
     if text.hasPrefix("/") { return .body(try PagePointer(text)) }
     guard text.hasPrefix(headerPrefix), case let name = String(text.dropFirst(headerPrefix.count)),
-      HTTPHeaders.isName(name)
+      HTTPHeaders.isValidName(name)
     else {
       throw PagingError(
         "'\(text)' is not a valid rule; use link, /paging/next (a URL at a JSON pointer), cursor=/meta/cursor, "

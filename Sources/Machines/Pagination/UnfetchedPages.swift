@@ -35,7 +35,7 @@ package struct UnfetchedPages {
   private func signOfMore(_ headers: JSONValue, _ document: JSONValue, _ rows: PagePointer) -> String? {
     guard let argument else { return nil }
     var fields = HTTPHeaders()
-    if let link = headers["link"]?.string, HTTPHeaders.isValue(link) { fields.add("link", link) }
+    if let link = headers["link"]?.string, HTTPHeaders.isValidValue(link) { fields.add("link", link) }
     let response = PageResponse(status: 200, url: "", headers: fields, body: [], document: document)
     let claims = PageClaims(response, rows: rows, argument)
     if let more = claims.more { return more.value ? more.source : nil }

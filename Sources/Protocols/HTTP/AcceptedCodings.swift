@@ -2,23 +2,24 @@
 /// and `deflate`.
 package struct AcceptedCodings {
   /// The field value with the unsupported codings removed; empty if none remain.
-  package let supported: String
+  package let supportedFieldValue: String
   /// Whether the request accepts `br` or `zstd` but neither `gzip` nor `deflate`.
-  package let requiresOtherCoding: Bool
+  package let requiresUnsupportedCoding: Bool
 
   /// Returns nil if the request has no `Accept-Encoding` field.
   package init?(_ headers: HTTPHeaders) {
     guard let field = headers["accept-encoding"] else { return nil }
     var kept: [Substring] = []
-    var names: Set<String> = []
+    var acceptableCodings: Set<String> = []
     for member in field.split(separator: ",") {
       let trimmed = member.drop { $0 == " " || $0 == "\t" }
       let name = trimmed.prefix { $0 != ";" && $0 != " " && $0 != "\t" }.lowercased()
       if Self.isSupported(name) || name == "identity" { kept.append(trimmed) }
-      if !Self.hasZeroWeight(trimmed) { names.insert(name) }
+      if !Self.hasZeroWeight(trimmed) { acceptableCodings.insert(name) }
     }
-    supported = kept.joined(separator: ", ")
-    requiresOtherCoding = !names.isDisjoint(with: ["br", "zstd"]) && !names.contains(where: Self.isSupported)
+    supportedFieldValue = kept.joined(separator: ", ")
+    requiresUnsupportedCoding =
+      !acceptableCodings.isDisjoint(with: ["br", "zstd"]) && !acceptableCodings.contains(where: Self.isSupported)
   }
 
   private static func isSupported(_ name: String) -> Bool { ["gzip", "x-gzip", "deflate"].contains(name) }
@@ -33,7 +34,7 @@ package struct AcceptedCodings {
   /// copies its headers from a browser lists codings that are not supported here, such as `br`. They are removed so
   /// that the server does not choose one of them.
   package static func fieldValue(from headers: HTTPHeaders) -> String {
-    guard let accepted = AcceptedCodings(headers), !accepted.supported.isEmpty else { return "gzip, deflate" }
-    return accepted.supported
+    guard let accepted = AcceptedCodings(headers), !accepted.supportedFieldValue.isEmpty else { return "gzip, deflate" }
+    return accepted.supportedFieldValue
   }
 }

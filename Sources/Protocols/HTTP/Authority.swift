@@ -62,7 +62,7 @@ package struct Authority: Hashable, Sendable, CustomStringConvertible {
 
   /// Whether the host is an IP address. IPv4 is recognized only in dotted-decimal notation, the only form that browsers
   /// send.
-  package var hostIsAddress: Bool { host.utf8.contains(Octet.colon) || Self.isIPv4(Array(host.utf8)[...]) }
+  package var hostIsIPAddress: Bool { host.utf8.contains(Octet.colon) || Self.isIPv4(Array(host.utf8)[...]) }
 
   private static func isNameByte(_ byte: UInt8) -> Bool {
     Octet.isLetter(byte) || Octet.isDigit(byte) || "-._~".utf8.contains(byte)

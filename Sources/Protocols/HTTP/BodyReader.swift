@@ -22,17 +22,17 @@ struct BodyReader: Sendable {
 
   private var state: State
   /// The size so far of a chunked or close-delimited body, which is checked against the body size limit.
-  private var total = 0
+  private var totalBytes = 0
 
   /// The line reader, field parser and limits that the request or response parser owns and shares with the body reader.
   struct ParsingContext: Sendable {
     var lines = LineReader()
-    var block: FieldBlock
+    var fieldParser: FieldSectionParser
     let limits: HTTPLimits
 
     init(limits: HTTPLimits, isLenient: Bool) {
       self.limits = limits
-      block = FieldBlock(isLenient: isLenient)
+      fieldParser = FieldSectionParser(isLenient: isLenient)
     }
   }
 
@@ -41,7 +41,7 @@ struct BodyReader: Sendable {
     switch framing {
     case .none: state = .length(remaining: 0)
     case .length(let length):
-      guard length <= limits.bodyBytes else { throw .bodyTooLarge }
+      guard length <= limits.maxBodyBytes else { throw .bodyTooLarge }
       state = .length(remaining: length)
     case .chunked: state = .chunkLine
     case .untilClose: state = .untilClose
@@ -78,11 +78,11 @@ struct BodyReader: Sendable {
         let rest = remaining - range.count
         state = rest == 0 ? .chunkEnd(sawCR: false) : .chunkData(remaining: rest)
         return .bytes(range)
-      case .chunkEnd(let sawCR): try readChunkEnd(span, &offset, sawCR, context.block.isLenient)
+      case .chunkEnd(let sawCR): try readChunkEnd(span, &offset, sawCR, context.fieldParser.isLenient)
       case .trailers:
         let limits = context.limits.trailerSection
-        if try context.block.read(&context.lines, span, &offset, within: limits) {
-          return .end(context.block.takeHeaders(&context.lines))
+        if try context.fieldParser.read(&context.lines, span, &offset, within: limits) {
+          return .end(context.fieldParser.takeHeaders(&context.lines))
         }
       }
     }
@@ -96,20 +96,20 @@ struct BodyReader: Sendable {
   }
 
   private mutating func addToTotal(_ bytes: Int, _ limits: HTTPLimits) throws(HTTPError) {
-    guard bytes <= limits.bodyBytes - total else { throw .bodyTooLarge }
-    total += bytes
+    guard bytes <= limits.maxBodyBytes - totalBytes else { throw .bodyTooLarge }
+    totalBytes += bytes
   }
 
   private mutating func readChunkLine(
     _ span: Span<UInt8>, _ offset: inout Int, _ context: inout ParsingContext
   ) throws(HTTPError) {
-    switch context.lines.next(span, &offset, maxLength: context.limits.chunkLineBytes) {
+    switch context.lines.next(span, &offset, maxLength: context.limits.maxChunkLineBytes) {
     case .needsMore: break
     case .tooLong:
-      throw .malformed("a chunk's size and extensions are longer than \(context.limits.chunkLineBytes) bytes")
+      throw .malformed("a chunk's size and extensions are longer than \(context.limits.maxChunkLineBytes) bytes")
     case .complete(let line, let endsInBareLF):
-      if endsInBareLF && !context.block.isLenient { throw .bareLineFeed }
-      let size = try Self.chunkSize(context.lines.bytes.span, line, context.block.isLenient)
+      if endsInBareLF && !context.fieldParser.isLenient { throw .bareLineFeed }
+      let size = try Self.chunkSize(context.lines.bytes.span, line, context.fieldParser.isLenient)
       context.lines.reset()
       try addToTotal(size, context.limits)
       state = size == 0 ? .trailers : .chunkData(remaining: size)

@@ -9,9 +9,9 @@ struct FramingFields {
   private(set) var host: HTTPHeaders.Field?
   private(set) var hostCount = 0
   /// Whether `Connection` lists `close`.
-  private(set) var closes = false
+  private(set) var hasConnectionClose = false
   /// Whether `Connection` lists `keep-alive`.
-  private(set) var keepsAlive = false
+  private(set) var hasConnectionKeepAlive = false
   /// The last `Expect` field.
   private(set) var expectation: HTTPHeaders.Field?
 
@@ -46,15 +46,15 @@ struct FramingFields {
   }
 
   private mutating func addConnection(_ span: Span<UInt8>, _ value: Range<Int>) {
-    var members = ListMembers(value)
+    var members = ListMemberIterator(value)
     while let option = members.next(in: span) {
-      if span.equals("close", in: option) { closes = true }
-      if span.equals("keep-alive", in: option) { keepsAlive = true }
+      if span.equals("close", in: option) { hasConnectionClose = true }
+      if span.equals("keep-alive", in: option) { hasConnectionKeepAlive = true }
     }
   }
 
   private mutating func addLength(_ span: Span<UInt8>, _ value: Range<Int>) throws(HTTPError) {
-    var members = ListMembers(value)
+    var members = ListMemberIterator(value)
     while let member = members.next(in: span) {
       if isResponse, member.isEmpty { continue }
       let length = try Self.length(span, member)
@@ -80,7 +80,7 @@ struct FramingFields {
 
   private mutating func addCodings(_ span: Span<UInt8>, _ value: Range<Int>) throws(HTTPError) {
     hasTransferEncoding = true
-    var members = ListMembers(value)
+    var members = ListMemberIterator(value)
     while let coding = members.next(in: span) {
       if isResponse, coding.isEmpty || span.equals("identity", in: coding) { continue }
       guard !coding.isEmpty else { throw .malformed("Transfer-Encoding has an empty element") }
@@ -96,7 +96,7 @@ struct FramingFields {
 
 /// An iterator over the members of a comma-separated field value. It trims the whitespace around each member and does
 /// not skip empty ones.
-struct ListMembers {
+struct ListMemberIterator {
   /// The start of the next member, or nil after the last one.
   private var offset: Int?
   private let end: Int

@@ -86,7 +86,7 @@ package struct HTTPHeaders: Sendable {
     var token = token
     return token.withUTF8 { token in
       for field in fields where matches(field, name) {
-        var members = ListMembers(field.value)
+        var members = ListMemberIterator(field.value)
         while let member = members.next(in: bytes.span) {
           if bytes.span.equals(token, in: member) { return true }
         }
@@ -96,23 +96,23 @@ package struct HTTPHeaders: Sendable {
   }
 
   /// Appends a field. To prevent header injection, each invalid byte (such as a line break) is replaced with a space in
-  /// the value and with a hyphen in the name. To reject untrusted input instead, check it first with `isName` and
-  /// `isValue`.
+  /// the value and with a hyphen in the name. To reject untrusted input instead, check it first with `isValidName` and
+  /// `isValidValue`.
   package mutating func add(_ name: String, _ value: String) {
     let start = bytes.count
     if bytes.capacity == 0 { bytes.reserveCapacity(256) }
-    if Self.isName(name) {
+    if Self.isValidName(name) {
       bytes.append(contentsOf: name.utf8)
     } else {
       for byte in name.utf8 { bytes.append(Octet.isToken(byte) ? byte : Octet.hyphen) }
     }
-    let middle = bytes.count
-    if Self.isValue(value) {
+    let valueStart = bytes.count
+    if Self.isValidValue(value) {
       bytes.append(contentsOf: value.utf8)
     } else {
       for byte in value.utf8 { bytes.append(Octet.isFieldText(byte) ? byte : Octet.space) }
     }
-    fields.append(Field(name: start..<middle, value: middle..<bytes.count))
+    fields.append(Field(name: start..<valueStart, value: valueStart..<bytes.count))
   }
 
   /// Appends a field whose value need not be valid UTF-8. Invalid bytes are replaced as in `add(_:_:)`.
@@ -144,17 +144,17 @@ package struct HTTPHeaders: Sendable {
   // them, and the unspecialized calls would cost a tenth of a request's processing time.
 
   /// Returns whether `text` is a valid field name (a token).
-  package static func isName(_ text: String) -> Bool {
+  package static func isValidName(_ text: String) -> Bool {
     var text = text
-    return text.withUTF8 { isName($0) }
+    return text.withUTF8 { isValidName($0) }
   }
 
-  package static func isName(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
+  package static func isValidName(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
     !bytes.isEmpty && bytes.allSatisfy(Octet.isToken)
   }
 
   /// Returns whether `text` is a valid field value, which has no control characters other than tab.
-  package static func isValue(_ text: String) -> Bool {
+  package static func isValidValue(_ text: String) -> Bool {
     var text = text
     return text.withUTF8 { $0.allSatisfy(Octet.isFieldText) }
   }

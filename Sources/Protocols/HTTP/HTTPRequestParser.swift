@@ -32,7 +32,7 @@ package struct HTTPRequestParser: Sendable {
   private var state = State.requestLine
   private var context: BodyReader.ParsingContext
   /// The number of empty lines skipped before the next request line.
-  private var blankLines = 0
+  private var emptyLineCount = 0
 
   package init(limits: HTTPLimits = .standard) {
     context = BodyReader.ParsingContext(limits: limits, isLenient: false)
@@ -42,7 +42,7 @@ package struct HTTPRequestParser: Sendable {
   /// closed without a response.
   package var isIdle: Bool {
     switch state {
-    case .requestLine: context.lines.pending == 0
+    case .requestLine: context.lines.pendingByteCount == 0
     case .closed: true
     default: false
     }
@@ -63,10 +63,10 @@ package struct HTTPRequestParser: Sendable {
     switch state {
     case .requestLine: return nil
     case .fields(let line):
-      guard try context.block.read(&context.lines, span, &offset, within: context.limits.headerSection) else {
+      guard try context.fieldParser.read(&context.lines, span, &offset, within: context.limits.headerSection) else {
         return nil
       }
-      let head = try RequestHeadRules.head(line, context.block.takeHeaders(&context.lines), context.limits)
+      let head = try RequestHeadRules.head(line, context.fieldParser.takeHeaders(&context.lines), context.limits)
       state = .body(try BodyReader(head.framing, limits: context.limits), keepsAlive: head.keepsAlive)
       return .head(head)
     case .body(var reader, let keepsAlive):
@@ -79,7 +79,7 @@ package struct HTTPRequestParser: Sendable {
         return .body(range)
       case .end(let trailers):
         state = keepsAlive ? .requestLine : .closed
-        blankLines = 0
+        emptyLineCount = 0
         return .end(trailers: trailers)
       }
     case .closed:
@@ -91,15 +91,16 @@ package struct HTTPRequestParser: Sendable {
 
   private mutating func readRequestLine(_ span: Span<UInt8>, _ offset: inout Int) throws(HTTPError) {
     while offset < span.count {
-      if context.lines.pending == 0 { try checkFirstByte(span[offset]) }
-      switch context.lines.next(span, &offset, maxLength: context.limits.startLineBytes) {
+      if context.lines.pendingByteCount == 0 { try checkFirstByte(span[offset]) }
+      switch context.lines.next(span, &offset, maxLength: context.limits.maxStartLineBytes) {
       case .needsMore: return
       case .tooLong:
-        throw HTTPError(status: 414, reason: "the request line is longer than \(context.limits.startLineBytes) bytes")
+        throw HTTPError(
+          status: 414, reason: "the request line is longer than \(context.limits.maxStartLineBytes) bytes")
       case .complete(_, endsInBareLF: true): throw .bareLineFeed
       case .complete(let line, _) where line.isEmpty:
-        blankLines += 1
-        guard blankLines <= context.limits.blankLines else {
+        emptyLineCount += 1
+        guard emptyLineCount <= context.limits.maxEmptyLines else {
           throw .malformed("there are only empty lines, and no request")
         }
         context.lines.reset()

@@ -60,7 +60,7 @@ struct StatusLine: Sendable {
   func head(_ headers: HTTPHeaders, requestMethod: String, isRepaired: Bool) throws(HTTPError) -> HTTPResponseHead {
     let fields = try FramingFields(headers, isResponse: true)
     let framing = try framing(fields, requestMethod)
-    let isPersistent = !fields.closes && (version == .http11 || fields.keepsAlive)
+    let isPersistent = !fields.hasConnectionClose && (version == .http11 || fields.hasConnectionKeepAlive)
     return HTTPResponseHead(
       status: status, reason: String(decoding: headers.bytes[reason], as: UTF8.self), version: version,
       headers: headers, framing: framing,

@@ -25,7 +25,7 @@ package struct HTTPResponseParser: Sendable {
   private var state = State.statusLine
   private var context: BodyReader.ParsingContext
   /// The number of CR and LF bytes skipped before the next status line.
-  private var blankBytes = 0
+  private var emptyLineBytes = 0
   /// The method of the request that the next response belongs to.
   package var requestMethod = "GET"
 
@@ -36,7 +36,7 @@ package struct HTTPResponseParser: Sendable {
   /// Whether the parser is between responses and has received no byte of the next one.
   package var isIdle: Bool {
     switch state {
-    case .statusLine: context.lines.pending == 0
+    case .statusLine: context.lines.pendingByteCount == 0
     case .closed: true
     default: false
     }
@@ -81,12 +81,13 @@ package struct HTTPResponseParser: Sendable {
     switch state {
     case .statusLine: return nil
     case .fields(let line):
-      guard try context.block.read(&context.lines, span, &offset, within: context.limits.headerSection) else {
+      guard try context.fieldParser.read(&context.lines, span, &offset, within: context.limits.headerSection) else {
         return nil
       }
-      let isRepaired = context.block.isRepaired
+      let isRepaired = context.fieldParser.isRepaired
       return try begin(
-        try line.head(context.block.takeHeaders(&context.lines), requestMethod: requestMethod, isRepaired: isRepaired))
+        try line.head(
+          context.fieldParser.takeHeaders(&context.lines), requestMethod: requestMethod, isRepaired: isRepaired))
     case .body(var reader, let keepsAlive):
       let step = try reader.next(span, &offset, with: &context)
       if case .end(let trailers) = step {
@@ -113,26 +114,26 @@ package struct HTTPResponseParser: Sendable {
   }
 
   private mutating func readStatusLine(_ span: Span<UInt8>, _ offset: inout Int) throws(HTTPError) {
-    if context.lines.pending == 0 { try skipBlankLines(span, &offset) }
+    if context.lines.pendingByteCount == 0 { try skipEmptyLines(span, &offset) }
     guard offset < span.count else { return }
-    switch context.lines.next(span, &offset, maxLength: context.limits.startLineBytes) {
+    switch context.lines.next(span, &offset, maxLength: context.limits.maxStartLineBytes) {
     case .needsMore: break
-    case .tooLong: throw .malformed("the status line is longer than \(context.limits.startLineBytes) bytes")
+    case .tooLong: throw .malformed("the status line is longer than \(context.limits.maxStartLineBytes) bytes")
     case .complete(let line, _): state = .fields(try StatusLine(context.lines.bytes.span, line))
     }
   }
 
   /// Skips the CR and LF bytes that some servers send after a body or before a head.
-  private mutating func skipBlankLines(_ span: Span<UInt8>, _ offset: inout Int) throws(HTTPError) {
+  private mutating func skipEmptyLines(_ span: Span<UInt8>, _ offset: inout Int) throws(HTTPError) {
     while offset < span.count, span[offset] == Octet.lineFeed || span[offset] == Octet.carriageReturn {
-      blankBytes += 1
-      guard blankBytes <= 2 * context.limits.blankLines else {
+      emptyLineBytes += 1
+      guard emptyLineBytes <= 2 * context.limits.maxEmptyLines else {
         throw .malformed("there are only empty lines, and no response")
       }
       offset += 1
     }
     guard offset < span.count else { return }
-    blankBytes = 0
+    emptyLineBytes = 0
     // A status line starts with "HTTP/" or, from a SHOUTcast server, "ICY".
     guard span[offset] == UInt8(ascii: "H") || span[offset] == UInt8(ascii: "I") else {
       throw .malformed("the response does not start with HTTP/")

@@ -14,20 +14,20 @@ struct LineReader: Sendable {
   private var lineStart = 0
 
   /// The number of bytes buffered for the incomplete line.
-  var pending: Int { bytes.count - lineStart }
+  var pendingByteCount: Int { bytes.count - lineStart }
 
   /// Consumes the rest of the current line, starting at `offset`, and advances `offset` past the consumed bytes.
   /// `maxLength` is the maximum line length, excluding the line terminator.
   mutating func next(_ span: Span<UInt8>, _ offset: inout Int, maxLength: Int) -> Line {
     // The 2 allows for the CRLF.
-    let remaining = max(0, maxLength + 2 - pending)
+    let remaining = max(0, maxLength + 2 - pendingByteCount)
     let window = min(span.count - offset, remaining)
     if let lineFeed = Self.lineFeed(span, offset..<offset + window) {
       append(span, offset..<lineFeed + 1)
       offset = lineFeed + 1
-      let content = bytes.count - 1
-      let hasCR = content > lineStart && bytes[content - 1] == Octet.carriageReturn
-      let line = lineStart..<(hasCR ? content - 1 : content)
+      let lineFeedIndex = bytes.count - 1
+      let hasCR = lineFeedIndex > lineStart && bytes[lineFeedIndex - 1] == Octet.carriageReturn
+      let line = lineStart..<(hasCR ? lineFeedIndex - 1 : lineFeedIndex)
       lineStart = bytes.count
       return line.count > maxLength ? .tooLong : .complete(line, endsInBareLF: !hasCR)
     }

@@ -35,9 +35,9 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
 
   package var description: String {
     parameters.reduce(essence) { text, parameter in
-      let isToken = HTTPHeaders.isName(parameter.value)
-      let quoted = parameter.value.reduce("") { $0 + ($1 == "\"" || $1 == "\\" ? "\\\($1)" : String($1)) }
-      return text + "; \(parameter.name)=" + (isToken ? quoted : "\"\(quoted)\"")
+      let isToken = HTTPHeaders.isValidName(parameter.value)
+      let escaped = parameter.value.reduce("") { $0 + ($1 == "\"" || $1 == "\\" ? "\\\($1)" : String($1)) }
+      return text + "; \(parameter.name)=" + (isToken ? escaped : "\"\(escaped)\"")
     }
   }
 

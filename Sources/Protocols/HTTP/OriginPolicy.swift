@@ -72,7 +72,7 @@ package enum OriginPolicy {
     if allowedHosts.contains(host) { return true }
     // A trailing dot does not change a domain name (RFC 1034, section 3.1).
     if host.hasSuffix(".") { host.removeLast() }
-    return target.hostIsAddress || host == "localhost" || host.hasSuffix(".localhost") || allowedHosts.contains(host)
+    return target.hostIsIPAddress || host == "localhost" || host.hasSuffix(".localhost") || allowedHosts.contains(host)
   }
 
   private static func isFromBrowser(_ headers: HTTPHeaders) -> Bool {

@@ -1,6 +1,6 @@
 /// The `Referer` header under browsers' default policy, `strict-origin-when-cross-origin` (W3C Referrer Policy).
 package enum Referrer {
-  package static let field = "Referer"
+  package static let fieldName = "Referer"
   /// The maximum length of the value in bytes. A longer URL is reduced to its origin, as the policy specifies.
   private static let maxLength = 4_096
 

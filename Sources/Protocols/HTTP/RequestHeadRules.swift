@@ -7,10 +7,10 @@ enum RequestHeadRules {
     let fields = try FramingFields(headers, isResponse: false)
     try checkHost(fields, headers, line.version)
     let framing = try framing(fields, line.version)
-    if case .length(let length) = framing, length > limits.bodyBytes { throw .bodyTooLarge }
+    if case .length(let length) = framing, length > limits.maxBodyBytes { throw .bodyTooLarge }
     return HTTPRequestHead(
       headers: headers, version: line.version, framing: framing,
-      keepsAlive: !fields.closes && (line.version == .http11 || fields.keepsAlive),
+      keepsAlive: !fields.hasConnectionClose && (line.version == .http11 || fields.hasConnectionKeepAlive),
       expectsContinue: try expectsContinue(fields, headers, line.version, framing),
       methodRange: line.method, targetRange: line.target, pathRange: line.path, queryRange: line.query,
       authorityRange: line.authority ?? fields.host.map { ByteRange($0.value) })

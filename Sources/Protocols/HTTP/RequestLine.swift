@@ -62,9 +62,9 @@ struct RequestLine: Sendable {
   }
 
   private static func pathAndQuery(_ span: Span<UInt8>, _ range: Range<Int>) -> (Range<Int>, Range<Int>) {
-    var mark = range.lowerBound
-    while mark < range.upperBound, span[mark] != Octet.question { mark += 1 }
-    return (range.lowerBound..<mark, min(mark + 1, range.upperBound)..<range.upperBound)
+    var questionMark = range.lowerBound
+    while questionMark < range.upperBound, span[questionMark] != Octet.question { questionMark += 1 }
+    return (range.lowerBound..<questionMark, min(questionMark + 1, range.upperBound)..<range.upperBound)
   }
 
   /// Returns the offset after a leading `http://` or `https://`, or nil if the target has neither.

@@ -17,7 +17,7 @@ func fuzzCacheEntries(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     require(version.body.count <= version.response.bodyBytes, "a body is longer than its response")
     var request = HTTPHeaders()
     version.response.validators?.add(to: &request)
-    require(request.all.allSatisfy { HTTPHeaders.isValue($0.value) }, "a validator forges a header")
+    require(request.all.allSatisfy { HTTPHeaders.isValidValue($0.value) }, "a validator forges a header")
     let change = PageChange(of: version.response, since: entry.current.response, hasSameContent: nil)
     require(change != .removed || version.response.kind == .missing, "a removal without a 404 or 410")
     require(version.sources.ids.count <= SourceList.capacity, "a version has too many sources")

@@ -43,7 +43,7 @@ private func said(_ bytes: [UInt8], _ cut: Cut, _ decoder: ContentDecoder, pause
     }
     while try !decoder.end(take) {}
   } catch {
-    require(error.count == said.count, "the error counts other bytes")
+    require(error.outputByteCount == said.count, "the error counts other bytes")
     require(error.underlying.offset <= max(said.count, bytes.count) + 64 << 10, "an error behind the end")
     said.error = error
   }

@@ -4,9 +4,9 @@ import HTTP
 func fuzzHTTPRequests(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   var tight = HTTPLimits()
-  (tight.startLineBytes, tight.headerBlockBytes, tight.headerFields) = (40, 100, 4)
-  (tight.chunkLineBytes, tight.trailerBlockBytes, tight.trailerFields) = (8, 20, 2)
-  (tight.bodyBytes, tight.blankLines) = (16, 2)
+  (tight.maxStartLineBytes, tight.maxHeaderBlockBytes, tight.maxHeaderFields) = (40, 100, 4)
+  (tight.maxChunkLineBytes, tight.maxTrailerBlockBytes, tight.maxTrailerFields) = (8, 20, 2)
+  (tight.maxBodyBytes, tight.maxEmptyLines) = (16, 2)
   for limits in [HTTPLimits.standard, tight] {
     let whole = said(bytes, .whole, limits)
     require(said(bytes, .single, limits) == whole, "single bytes say something else")

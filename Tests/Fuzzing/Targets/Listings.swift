@@ -12,7 +12,7 @@ func fuzzListings(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let body = Array(line.prefix { $0 != 0x09 })
     let range = String(decoding: line.dropFirst(body.count + 1), as: UTF8.self)
     var headers = HTTPHeaders()
-    if HTTPHeaders.isValue(range) { headers.add("Content-Range", range) }
+    if HTTPHeaders.isValidValue(range) { headers.add("Content-Range", range) }
     guard let paginator = try? Paginator(NextArgument(next), first: PageRequest(url: "http://a/")) else { break }
     let response = PageResponse(
       status: 200, url: paginator.request.url, headers: headers, body: body, document: try? JSONValue.parse(body))

@@ -12,7 +12,7 @@ func fuzzQuotas(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     var headers = HTTPHeaders()
     for line in response.split(separator: "\n") {
       let field = line.split(separator: ":", maxSplits: 1).map(String.init)
-      if field.count == 2, HTTPHeaders.isName(field[0]), HTTPHeaders.isValue(field[1]) {
+      if field.count == 2, HTTPHeaders.isValidName(field[0]), HTTPHeaders.isValidValue(field[1]) {
         headers.add(field[0], field[1])
       }
     }

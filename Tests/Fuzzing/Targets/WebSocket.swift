@@ -6,7 +6,7 @@ import HTTP
 func fuzzWebSocket(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   var tight = WebSocketLimits()
-  (tight.frameBytes, tight.messageBytes, tight.messageFragments) = (8, 12, 3)
+  (tight.maxFrameBytes, tight.maxMessageBytes, tight.maxMessageFragments) = (8, 12, 3)
   for role in [WebSocketRole.server, client] {
     for limits in [WebSocketLimits.standard, tight] {
       let whole = heard(bytes, .whole, role, limits)
@@ -50,9 +50,9 @@ private func heard(_ bytes: [UInt8], _ cut: Cut, _ role: WebSocketRole, _ limits
 private func check(_ said: Heard, _ limits: WebSocketLimits) {
   switch said {
   case .event(.text(let bytes)):
-    require(bytes.count <= limits.messageBytes, "a message beyond the limit")
+    require(bytes.count <= limits.maxMessageBytes, "a message beyond the limit")
     require(String(validating: bytes, as: UTF8.self) != nil, "a text that is not UTF-8")
-  case .event(.binary(let bytes)): require(bytes.count <= limits.messageBytes, "a message beyond the limit")
+  case .event(.binary(let bytes)): require(bytes.count <= limits.maxMessageBytes, "a message beyond the limit")
   case .event(.ping(let bytes)), .event(.pong(let bytes)): require(bytes.count <= 125, "a long control frame")
   case .event(.close(let close)): require(close.code?.mayBeSent != false, "a close code that may not be sent")
   case .failed(let error):

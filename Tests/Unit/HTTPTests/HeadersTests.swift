@@ -36,10 +36,10 @@ struct HeadersTests {
 
   @Test("isName and isValue reject text that is not a valid field name or value")
   func checks() {
-    #expect(HTTPHeaders.isName("X-a_1!") && !HTTPHeaders.isName("") && !HTTPHeaders.isName("a b"))
-    #expect(!HTTPHeaders.isName("a:") && !HTTPHeaders.isName("é"))
-    #expect(HTTPHeaders.isValue("") && HTTPHeaders.isValue("a\tb é") && !HTTPHeaders.isValue("a\r\nb"))
-    #expect(!HTTPHeaders.isValue("\0"))
+    #expect(HTTPHeaders.isValidName("X-a_1!") && !HTTPHeaders.isValidName("") && !HTTPHeaders.isValidName("a b"))
+    #expect(!HTTPHeaders.isValidName("a:") && !HTTPHeaders.isValidName("é"))
+    #expect(HTTPHeaders.isValidValue("") && HTTPHeaders.isValidValue("a\tb é") && !HTTPHeaders.isValidValue("a\r\nb"))
+    #expect(!HTTPHeaders.isValidValue("\0"))
   }
 
   @Test("a field name may contain exactly the token characters")
@@ -47,7 +47,7 @@ struct HeadersTests {
     let letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
     for code in UInt8(0)..<128 {
       let text = String(UnicodeScalar(code))
-      #expect(HTTPHeaders.isName(text) == ("!#$%&'*+-.^_`|~" + letters).contains(text))
+      #expect(HTTPHeaders.isValidName(text) == ("!#$%&'*+-.^_`|~" + letters).contains(text))
     }
   }
 

@@ -110,10 +110,10 @@ struct MalformedRequestTests {
   @Test("each size limit is enforced, with status 413, 414 or 431")
   func limits() {
     var limits = HTTPLimits()
-    limits.startLineBytes = 20
-    limits.headerBlockBytes = 30
-    limits.headerFields = 3
-    limits.bodyBytes = 10
+    limits.maxStartLineBytes = 20
+    limits.maxHeaderBlockBytes = 30
+    limits.maxHeaderFields = 3
+    limits.maxBodyBytes = 10
     func last(_ text: String) -> Said? {
       let said = readRequests(text, limits: limits)
       #expect(said == readRequests(text, .single, limits: limits))
@@ -129,7 +129,7 @@ struct MalformedRequestTests {
     #expect(last("GET / HTTP/1.1\r\nHost: h\r\nA:\r\nB:\r\nC:\r\n\r\n") == .failed(431))
     #expect(last("PUT / HTTP/1.0\r\nContent-Length: 10\r\n\r\n0123456789") == .end(""))
     #expect(last("PUT / HTTP/1.0\r\nContent-Length: 11\r\n\r\n") == .failed(413))
-    limits.headerBlockBytes = 60
+    limits.maxHeaderBlockBytes = 60
     let chunked = "PUT / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n"
     #expect(last(chunked + "5\r\nhello\r\n5\r\nhello\r\n0\r\n\r\n") == .end(""))
     #expect(last(chunked + "5\r\nhello\r\n6\r\nhello!\r\n0\r\n\r\n") == .failed(413))

@@ -101,7 +101,7 @@ struct RequestURLTests {
     ]
     for (written, field) in pairs {
       let userInfo = try #require(try ParsedURL(request: Array("http://\(written)@h/".utf8)).userInfo)
-      #expect(BasicCredentials.field(userInfo: Array(userInfo)) == "Basic \(field)")
+      #expect(BasicCredentials.fieldValue(userInfo: Array(userInfo)) == "Basic \(field)")
     }
   }
 }

@@ -127,7 +127,7 @@ struct WebSocketReaderTests {
   @Test("frame, message and fragment limits are exact, and sizes are checked before the payload arrives")
   func limits() {
     var limits = WebSocketLimits()
-    (limits.frameBytes, limits.messageBytes, limits.messageFragments) = (10, 15, 4)
+    (limits.maxFrameBytes, limits.maxMessageBytes, limits.maxMessageFragments) = (10, 15, 4)
     func said(_ bytes: [UInt8]) -> [Heard] { readFrames(bytes, limits: limits) }
     #expect(said(frame(.text, "0123456789")) == [text("0123456789")])
     #expect(said([0x81, 0x80 | 11]) == [.failed(.messageTooBig)])

@@ -36,14 +36,14 @@ let clientRole = WebSocketRole.client(maskingKeys: SplitMix64(seed: 7))
 
 /// Returns a serialized frame, by default masked like a client's.
 func frame(
-  _ opcode: WebSocketFrame.Opcode, _ payload: [UInt8] = [], isFinal: Bool = true, key: UInt32? = 0x3706_fa21
+  _ opcode: WebSocketFrameHeader.Opcode, _ payload: [UInt8] = [], isFinal: Bool = true, key: UInt32? = 0x3706_fa21
 ) -> [UInt8] {
   var bytes: [UInt8] = []
   WebSocketWire.append(opcode, isFinal: isFinal, payload, maskingKey: key, to: &bytes)
   return bytes
 }
 
-func frame(_ opcode: WebSocketFrame.Opcode, _ text: String, isFinal: Bool = true) -> [UInt8] {
+func frame(_ opcode: WebSocketFrameHeader.Opcode, _ text: String, isFinal: Bool = true) -> [UInt8] {
   frame(opcode, Array(text.utf8), isFinal: isFinal)
 }
 

@@ -126,7 +126,7 @@ extension WebSocketLimits {
   /// For results of any size.
   fileprivate static var generous: WebSocketLimits {
     var limits = WebSocketLimits()
-    (limits.frameBytes, limits.messageBytes) = (1 << 30, 1 << 30)
+    (limits.maxFrameBytes, limits.maxMessageBytes) = (1 << 30, 1 << 30)
     return limits
   }
 }

@@ -105,7 +105,7 @@ struct SocketInputTests {
   func tooBig() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
-      client.say(String(repeating: " ", count: WebSocketLimits.standard.messageBytes + 1))
+      client.say(String(repeating: " ", count: WebSocketLimits.standard.maxMessageBytes + 1))
       try await eventually(node.loop, "the end") { client.isEnded }
       #expect(client.close?.code == .messageTooBig)
     }

@@ -10,8 +10,8 @@ package enum ClientLimits {
   /// parser.
   static let parserLimits: HTTPLimits = {
     var limits = HTTPLimits()
-    limits.headerBlockBytes = maxHeadBytes
-    limits.headerFields = 1024
+    limits.maxHeaderBlockBytes = maxHeadBytes
+    limits.maxHeaderFields = 1024
     return limits
   }()
   /// The maximum number of Digest authentication challenges that one request replies to if the server keeps reporting a

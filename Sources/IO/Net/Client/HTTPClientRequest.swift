@@ -189,7 +189,7 @@ package struct HTTPClientRequest: Sendable {
   /// The reason why the request cannot be sent, or nil if it is valid. Headers are validated when they are added.
   var validationError: String? {
     if method == "GET" || method == "POST" { return nil }
-    guard HTTPHeaders.isName(method) else { return "the method \"\(method)\" is not a valid HTTP token" }
+    guard HTTPHeaders.isValidName(method) else { return "the method \"\(method)\" is not a valid HTTP token" }
     if method == "HEAD", case .none = body { return nil }
     return method == "HEAD" ? "HEAD has no body" : nil
   }

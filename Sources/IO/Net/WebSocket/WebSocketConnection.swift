@@ -250,7 +250,9 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   /// Processes the pings and pongs at `offset` while message delivery is paused. Stops at any other frame.
   private func respondToPings(in bytes: Span<UInt8>, _ offset: inout Int) {
     if case .closed = state { return }
-    while connection.queuedBytes < 2 * LoopLimits.highWatermark, let end = machine.endOfPing(in: bytes, at: offset) {
+    while connection.queuedBytes < 2 * LoopLimits.highWatermark,
+      let end = machine.endOfPingOrPong(in: bytes, at: offset)
+    {
       var output: [UInt8] = []
       _ = machine.next(in: bytes.extracting(..<end), at: &offset, output: &output)
       if !output.isEmpty { connection.write(output) }

@@ -33,7 +33,7 @@ package struct LinkJudge {
 
   /// One for each different link of the page that is not fine.
   package func findings(in page: LinkEvidence) -> [Finding] {
-    let base = BaseURL(page: page.base ?? "", declared: nil)
+    let base = BaseURL(page: page.base ?? "", baseHref: nil)
     let skipReasons = page.skipReasons
     var reported: Set<OnceKey> = []
     var findings: [Finding] = []

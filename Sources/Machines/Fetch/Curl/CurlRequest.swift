@@ -82,7 +82,7 @@ package struct CurlRequest {
     guard !text.hasPrefix(":") else { return }
     let name = String(text.prefix { $0 != ":" && $0 != ";" })
     let rest = text.dropFirst(name.count)
-    guard HTTPHeaders.isName(name), rest == ";" || rest.first == ":" else {
+    guard HTTPHeaders.isValidName(name), rest == ";" || rest.first == ":" else {
       throw CurlError("-H must have the form 'Name: value'")
     }
     let value = String(rest.dropFirst().drop { $0 == " " })

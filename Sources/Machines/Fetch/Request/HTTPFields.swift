@@ -18,7 +18,7 @@ package enum HTTPFields {
 
   static func method(_ argument: Argument) throws(ArgumentError) -> String {
     let method = try argument.string()
-    guard HTTPHeaders.isName(method), method.utf8.count <= 32 else {
+    guard HTTPHeaders.isValidName(method), method.utf8.count <= 32 else {
       throw argument.invalid("must be a method such as GET")
     }
     guard method.uppercased() != "CONNECT" else {
@@ -31,7 +31,7 @@ package enum HTTPFields {
   static func headers(_ argument: Argument) throws(ArgumentError) -> HTTPHeaders {
     var headers = HTTPHeaders()
     for (name, argument) in try argument.members() where !argument.value.isNull {
-      guard HTTPHeaders.isName(name) else {
+      guard HTTPHeaders.isValidName(name) else {
         throw argument.invalid("is not a valid header name" + (name.hasPrefix(":") ? pseudo : ""))
       }
       let values = argument.value.kind == .array ? try argument.elements() : [argument]
@@ -53,7 +53,7 @@ package enum HTTPFields {
   private static func text(_ argument: Argument) throws(ArgumentError) -> String {
     if argument.value.kind == .number { return argument.value.text }
     let text = try argument.string()
-    guard HTTPHeaders.isValue(text) else {
+    guard HTTPHeaders.isValidValue(text) else {
       throw argument.invalid("must not contain control characters")
     }
     return text

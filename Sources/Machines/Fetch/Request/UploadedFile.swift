@@ -45,7 +45,7 @@ struct UploadedFile {
     }
     self.type = try type.string()
     // A line end in it would begin a field of its own.
-    guard self.type.isEmpty || MediaType(self.type) != nil, HTTPHeaders.isValue(self.type) else {
+    guard self.type.isEmpty || MediaType(self.type) != nil, HTTPHeaders.isValidValue(self.type) else {
       throw type.invalid("must be a media type such as image/png")
     }
   }

@@ -54,8 +54,8 @@ package final class ZipEntryReader {
       return nil
     } catch {
       switch error.cause {
-      case .checksum: throw corrupt("fails its CRC check")
-      case .length: throw corrupt("has the wrong size")
+      case .checksumMismatch: throw corrupt("fails its CRC check")
+      case .lengthMismatch: throw corrupt("has the wrong size")
       default: throw corrupt("is not valid deflate data")
       }
     }

@@ -20,13 +20,13 @@ struct AdvertisedHost {
   /// - Parameter listening: the address that gossip is about to bind.
   init(_ options: MembershipOptions, listening: SocketAddress, on loop: EventLoop, log: Log) async throws(StartError) {
     self.options = options
-    if let http = options.advertisedHTTP, !http.hostIsAddress {
+    if let http = options.advertisedHTTP, !http.hostIsIPAddress {
       let addresses = try? await Resolver.resolve(host: http.host, port: 0, on: loop, timeout: Self.hintTimeout)
       Self.warnIfLoopback(http.host, addresses ?? [], flag: "--advertise-http", listening, log)
     }
     guard let advertise = options.advertise else {
       // `ListeningAddress` substitutes the wildcard if `--gossip` is this machine's name and resolves to loopback.
-      let isWildcardForOwnName = listening.isUnspecified && !options.gossip.hostIsAddress
+      let isWildcardForOwnName = listening.isUnspecified && !options.gossip.hostIsIPAddress
       host = nil
       if isWildcardForOwnName {
         candidates = await Self.addresses(forOwnName: options.gossip.host, options, on: loop)
@@ -121,7 +121,7 @@ struct AdvertisedHost {
   ) async -> [SocketAddress] {
     // All names share one deadline, or a long list would delay the start when DNS is down.
     let deadline = loop.now + hintTimeout
-    for seed in seeds where seed.hostIsAddress || loop.now < deadline {
+    for seed in seeds where seed.hostIsIPAddress || loop.now < deadline {
       let timeout = max(deadline - loop.now, .milliseconds(1))
       let peers = try? await Resolver.resolve(host: seed.host, port: seed.port, on: loop, timeout: timeout)
       let sources = (peers ?? []).compactMap(LocalAddresses.source(toward:))

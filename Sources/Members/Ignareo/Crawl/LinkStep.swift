@@ -59,7 +59,7 @@ struct LinkStep: PageStep {
 
   /// A pager that needs scripts has links such as `#` or `javascript:next()`, which do not count.
   private func leadElsewhere(_ selected: [[PageLinks.Link]], from page: Page) throws -> [Bool] {
-    let base = BaseURL(page: page.response.url, declared: try page.links().base)
+    let base = BaseURL(page: page.response.url, baseHref: try page.links().base)
     return selected.map { links in
       links.prefix(Self.probedLinks).contains { CrawlURL(base.resolve($0.href)).map { $0 != position.url } == true }
     }
@@ -96,7 +96,7 @@ struct LinkStep: PageStep {
     output.isNofollow = isNofollow
     if position.crawl.options.depth != nil { output.isBreadthFirst = true }
     if let references {
-      let base = BaseURL(page: position.url.text, declared: links.base)
+      let base = BaseURL(page: position.url.text, baseHref: links.base)
       output.evidence?.setLinks(links.links.map(\.href) + references.assets, base: base.text)
     }
     guard links.hasScript, ScriptShell.matches(try page.text() ?? [], links: links) else { return }

@@ -30,7 +30,7 @@ struct SitemapStep: PageStep {
     filter.list(sitemap)
     output.add(filter.children)
     if position.crawl.options.checksLinks, !sitemap.isIndex {
-      let base = BaseURL(page: position.url.text, declared: nil)
+      let base = BaseURL(page: position.url.text, baseHref: nil)
       let pages = sitemap.locations.filter {
         base.url(of: $0).flatMap { CrawlURL($0) }.map(position.crawl.isInScope) == true
       }

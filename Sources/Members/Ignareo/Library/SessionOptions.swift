@@ -88,10 +88,10 @@ extension Session.Options {
 
   /// What HTTP cannot carry is refused: a line break in a value would be another field.
   private static func add(_ name: String, _ value: String, to fields: inout HTTPHeaders) throws(TaskFailure) {
-    guard HTTPHeaders.isName(name) else {
+    guard HTTPHeaders.isValidName(name) else {
       throw TaskFailure(.badArguments, "'\(name)' is not a valid header name")
     }
-    guard HTTPHeaders.isValue(value) else {
+    guard HTTPHeaders.isValidValue(value) else {
       throw TaskFailure(.badArguments, "the header '\(name)' must not contain control characters")
     }
     switch HTTPFields.role(of: name, value) {

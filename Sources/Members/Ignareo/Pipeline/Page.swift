@@ -150,7 +150,7 @@ final class Page: @unchecked Sendable {
 
   /// Makes the URLs in the page absolute.
   func resolver(for document: HTMLDocument) throws -> URLResolver {
-    let base = BaseURL(page: response.url, declared: document.baseReference)
+    let base = BaseURL(page: response.url, baseHref: document.baseReference)
     guard let encodingQuery = try QueryCharset(of: self)?.encoder else { return base.resolve }
     return { base.resolve(encodingQuery($0), under: $1) }
   }

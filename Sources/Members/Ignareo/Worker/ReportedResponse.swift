@@ -18,7 +18,7 @@ struct ReportedResponse: Sendable {
       fields.forEachMember { key, field in
         count += 1
         guard count <= Self.headerCount, let value = field.string else { return }
-        if HTTPHeaders.isName(key.string), HTTPHeaders.isValue(value) { headers.add(key.string, value) }
+        if HTTPHeaders.isValidName(key.string), HTTPHeaders.isValidValue(value) { headers.add(key.string, value) }
       }
     }
     (self.status, self.headers) = (status, headers)

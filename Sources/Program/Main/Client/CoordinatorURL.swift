@@ -23,7 +23,7 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
       let authority = Authority(host.lowercased(), defaultPort: isHTTPS ? 443 : 80)
     else { return nil }
     (description, self.authority) = (scheme + address, authority)
-    basicAuth = userInfo.map { BasicCredentials.field(userInfo: Array($0.utf8)) }
+    basicAuth = userInfo.map { BasicCredentials.fieldValue(userInfo: Array($0.utf8)) }
   }
 
   /// The coordinator that a redirect of `path` names; nil if it leads to something else, such as a login page.

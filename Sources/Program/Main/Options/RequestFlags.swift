@@ -175,7 +175,7 @@ struct RequestFlags: Sendable {
   /// Errors do not quote a header, which may hold a key.
   private static func headers(_ flags: ScannedFlags) throws(UsageError) -> [(name: String, values: [String])] {
     try flags.values("header").map { text throws(UsageError) in
-      guard let colon = text.firstIndex(of: ":"), case let name = String(text[..<colon]), HTTPHeaders.isName(name)
+      guard let colon = text.firstIndex(of: ":"), case let name = String(text[..<colon]), HTTPHeaders.isValidName(name)
       else {
         throw flags.error("header", "must have the form 'Name: value', in quotes")
       }

@@ -32,7 +32,7 @@ enum RerunFlags {
     (job.isFresh, job.sendsOnlyNew) = (flags.has("fresh"), flags.has("only-new") || flags.has("resume"))
     (job.first, job.idColumn) = (try flags.integer("first", in: 0...1_000_000_000), flags.text("id-column"))
     (job.idempotencyHeader, job.resend.safeFailures) = (flags.text("idempotency-header"), flags.has("retry-failed"))
-    if let name = job.idempotencyHeader, !HTTPHeaders.isName(name) {
+    if let name = job.idempotencyHeader, !HTTPHeaders.isValidName(name) {
       throw flags.error("idempotency-header", "takes a header's name, such as Idempotency-Key")
     }
     job.isRepeatable = flags.has("repeatable")

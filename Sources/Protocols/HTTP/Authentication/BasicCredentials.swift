@@ -5,7 +5,7 @@ package enum BasicCredentials {
   /// Returns the value of the `Authorization` field.
   ///
   /// - Parameter userInfo: `user:password`, with both parts percent-encoded.
-  package static func field(userInfo: [UInt8]) -> String {
+  package static func fieldValue(userInfo: [UInt8]) -> String {
     let colon = userInfo.firstIndex(of: Octet.colon) ?? userInfo.endIndex
     let user = PercentEncoding.decoded(userInfo[..<colon], plusIsSpace: false)
     let password = PercentEncoding.decoded(userInfo[colon...].dropFirst(), plusIsSpace: false)

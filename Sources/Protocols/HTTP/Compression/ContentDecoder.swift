@@ -8,7 +8,7 @@
 package final class ContentDecoder {
   /// The maximum number of chunks decompressed per call, including those passed between layers. The limit keeps one
   /// call from stalling the event loop.
-  private static let chunksPerCall = 16
+  private static let maxChunksPerCall = 16
 
   /// One layer per content coding, outermost (decoded first) to innermost. `begin` reuses the existing layers for the
   /// next body.
@@ -61,12 +61,12 @@ package final class ContentDecoder {
       return !isPaused
     }
     if !bytes.isEmpty { backlog += bytes }
-    let held = backlog
+    let bufferedInput = backlog
     let start = backlogOffset
-    // The pointer is valid because `held` keeps the array alive for the whole call.
-    try held.span.withUnsafeBytes { held throws(ContentError) in
+    // The pointer is valid because `bufferedInput` keeps the array alive for the whole call.
+    try bufferedInput.span.withUnsafeBytes { bufferedInput throws(ContentError) in
       var offset = start
-      isPaused = try !run(held, &offset, output)
+      isPaused = try !run(bufferedInput, &offset, output)
       backlogOffset = offset
     }
     if !isPaused { backlog = [] }
@@ -111,12 +111,12 @@ package final class ContentDecoder {
     return output(chunk)
   }
 
-  /// Decodes up to `chunksPerCall` chunks. Returns whether all input was consumed.
+  /// Decodes up to `maxChunksPerCall` chunks. Returns whether all input was consumed.
   private func run(
     _ input: UnsafeRawBufferPointer, _ offset: inout Int, _ output: (UnsafeRawBufferPointer) -> Bool
   ) throws(ContentError) -> Bool {
     do throws(GzipError) {
-      for _ in 0..<Self.chunksPerCall {
+      for _ in 0..<Self.maxChunksPerCall {
         guard let chunk = try next(layers.count - 1, input, &offset) else { return true }
         if chunk.isEmpty { continue }
         count += chunk.count

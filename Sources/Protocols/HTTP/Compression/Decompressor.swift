@@ -124,9 +124,9 @@ struct Decompressor: ~Copyable {
   private static func check(zlibHeader word: Int) throws(GzipError.Cause) {
     // The checks are those of RFC 1950, section 2.2: the method is 8 (deflate), the header as a big-endian value is a
     // multiple of 31, and the preset dictionary flag (`FDICT`) is clear.
-    guard word & 15 == 8 else { throw .method(UInt8(word & 15)) }
-    guard (word << 8 | word >> 8) & 0xffff % 31 == 0 else { throw .headerChecksum }
-    guard word & 0x2000 == 0 else { throw .dictionary }
+    guard word & 15 == 8 else { throw .unsupportedMethod(UInt8(word & 15)) }
+    guard (word << 8 | word >> 8) & 0xffff % 31 == 0 else { throw .headerChecksumMismatch }
+    guard word & 0x2000 == 0 else { throw .presetDictionary }
   }
 
   private mutating func beginData() {
@@ -180,7 +180,7 @@ struct Decompressor: ~Copyable {
     // A zlib trailer is a big-endian Adler-32. A gzip trailer is a CRC-32 and then the length, both little-endian.
     let expected = format == .zlib ? UInt64(adler.value.byteSwapped) : UInt64(length) << 32 | UInt64(crc.value)
     let difference = (word ^ expected) & (count == 8 ? .max : 1 << UInt64(8 * count) - 1)
-    return difference == 0 ? nil : difference & 0xffff_ffff == 0 ? .length : .checksum
+    return difference == 0 ? nil : difference & 0xffff_ffff == 0 ? .lengthMismatch : .checksumMismatch
   }
 
   /// Returns whether another gzip member follows, or nil if more input is needed to decide. Zero padding before the

@@ -4,14 +4,14 @@ package struct GzipError: Error, Equatable, Sendable, CustomStringConvertible {
     /// The bytes where a gzip member should start are not the magic number 1f 8b. `isFirst` is whether that member is
     /// the first of the stream.
     case badMagic(isFirst: Bool)
-    case method(UInt8)
+    case unsupportedMethod(UInt8)
     case reservedFlags
     case headerTooLong
-    case headerChecksum
+    case headerChecksumMismatch
     /// The zlib stream requires a preset dictionary.
-    case dictionary
-    case checksum
-    case length
+    case presetDictionary
+    case checksumMismatch
+    case lengthMismatch
     /// The input ends in the middle of the stream.
     case truncated
     /// The DEFLATE data is invalid.
@@ -35,13 +35,13 @@ extension GzipError.Cause {
     switch self {
     case .badMagic(isFirst: true): "it does not start with the gzip magic number 1f 8b"
     case .badMagic(isFirst: false): "trailing garbage after the gzip data"
-    case .method(let method): "its compression method is \(method), but only 8 (deflate) is supported"
+    case .unsupportedMethod(let method): "its compression method is \(method), but only 8 (deflate) is supported"
     case .reservedFlags: "a reserved header flag is set"
     case .headerTooLong: "the header is longer than \(GzipHeader.maxBytes) bytes"
-    case .headerChecksum: "header checksum mismatch"
-    case .dictionary: "it requires a preset dictionary"
-    case .checksum: "data checksum mismatch"
-    case .length: "data length mismatch"
+    case .headerChecksumMismatch: "header checksum mismatch"
+    case .presetDictionary: "it requires a preset dictionary"
+    case .checksumMismatch: "data checksum mismatch"
+    case .lengthMismatch: "data length mismatch"
     case .truncated: "it is truncated"
     case .data(let error): error.message
     }
@@ -50,9 +50,9 @@ extension GzipError.Cause {
 
 /// The ways in which DEFLATE data can be invalid.
 package enum InflateError: Error, Equatable, Sendable {
-  case blockType
+  case invalidBlockType
   /// A stored block's length (`LEN`) does not match its one's complement (`NLEN`).
-  case storedLength
+  case storedLengthMismatch
   /// A dynamic block declares more codes than the alphabet has symbols.
   case tooManyCodes
   /// The code lengths are over-subscribed or incomplete.
@@ -61,20 +61,20 @@ package enum InflateError: Error, Equatable, Sendable {
   case badRepeat
   /// A dynamic block has no code for the end-of-block symbol.
   case missingEndOfBlock
-  case symbol
+  case invalidSymbol
   /// A match distance reaches back before the start of the stream or of the window.
-  case distance
+  case distanceTooFarBack
 
   var message: String {
     switch self {
-    case .blockType: "invalid block type 3"
-    case .storedLength: "a stored block's length does not match its complement"
+    case .invalidBlockType: "invalid block type 3"
+    case .storedLengthMismatch: "a stored block's length does not match its complement"
     case .tooManyCodes: "a block has more codes than there are symbols"
     case .badCode: "a block's codes are not a valid prefix code"
     case .badRepeat: "invalid code length repeat"
     case .missingEndOfBlock: "missing end-of-block code"
-    case .symbol: "invalid literal, length or distance code"
-    case .distance: "invalid distance: too far back"
+    case .invalidSymbol: "invalid literal, length or distance code"
+    case .distanceTooFarBack: "invalid distance: too far back"
     }
   }
 }

@@ -65,7 +65,7 @@ struct GzipHeader {
   private mutating func check(fixed byte: UInt8, at offset: Int, isFirst: Bool) throws(GzipError.Cause) {
     switch offset {
     case 0, 1: guard byte == Self.magic[offset] else { throw .badMagic(isFirst: isFirst) }
-    case 2: guard byte == Self.magic[offset] else { throw .method(byte) }
+    case 2: guard byte == Self.magic[offset] else { throw .unsupportedMethod(byte) }
     case 3:
       guard byte & Flag.reserved == 0 else { throw .reservedFlags }
       flags = byte
@@ -76,7 +76,7 @@ struct GzipHeader {
   /// Reads and verifies the header CRC16, which is the low 16 bits of the CRC-32 of the preceding header bytes.
   private mutating func check(_ low: UInt8?, _ byte: UInt8) throws(GzipError.Cause) {
     guard let low else { return part = .checksum(low: byte) }
-    guard UInt32(low) | UInt32(byte) << 8 == crc.value & 0xffff else { throw .headerChecksum }
+    guard UInt32(low) | UInt32(byte) << 8 == crc.value & 0xffff else { throw .headerChecksumMismatch }
     part = .complete
   }
 

@@ -9,7 +9,7 @@ struct InflateMemory: ~Copyable {
   static let windowBytes = 32 << 10
   /// The maximum number of bytes that one decoding step writes: three literals, the longest match, and the overrun from
   /// copying whole words.
-  static let stepBytes = 3 + 258 + 16
+  static let maxStepBytes = 3 + 258 + 16
 
   // All these pointers point into one allocation, which this value owns and frees in `deinit`.
   /// The output buffer of `outputBytes` bytes, which also serves as the sliding window.

@@ -10,10 +10,10 @@ extension Inflater {
   ///   - end: the offset in `output` at which the next byte is written.
   static func decode(
     _ codes: Codes, _ output: UnsafeMutableRawPointer, from start: Int, _ end: inout Int, _ reader: inout BitReader
-  ) throws(InflateError) -> Stop {
+  ) throws(InflateError) -> StopReason {
     while true {
       decodeFast(codes, output, from: start, &end, &reader)
-      if end >= fullBytes { return .outputIsFull }
+      if end >= fullOffset { return .outputIsFull }
       if let stop = try step(codes, output, from: start, &end, &reader) { return stop }
     }
   }
@@ -23,7 +23,7 @@ extension Inflater {
   /// at all.
   private static func step(
     _ codes: Codes, _ output: UnsafeMutableRawPointer, from start: Int, _ end: inout Int, _ reader: inout BitReader
-  ) throws(InflateError) -> Stop? {
+  ) throws(InflateError) -> StopReason? {
     reader.refill()
     let entry = codes.literals.entry(reader.bits)
     let used = Int(entry & 0xff)
@@ -36,7 +36,7 @@ extension Inflater {
       return nil
     // An entry without flags is a match length, which is decoded below.
     case 0: break
-    case PrefixCode.exception: throw .symbol
+    case PrefixCode.exception: throw .invalidSymbol
     default:
       reader.drop(used)
       return .ended
@@ -44,9 +44,9 @@ extension Inflater {
     let rest = reader.bits >> UInt64(used)
     let distanceEntry = codes.distances.entry(rest)
     guard used + Int(distanceEntry & 0xff) <= reader.count else { return .needsInput }
-    guard distanceEntry & PrefixCode.exception == 0 else { throw .symbol }
+    guard distanceEntry & PrefixCode.exception == 0 else { throw .invalidSymbol }
     let distance = PrefixCode.value(distanceEntry, rest)
-    guard distance <= end - start else { throw .distance }
+    guard distance <= end - start else { throw .distanceTooFarBack }
     let length = PrefixCode.value(entry, reader.bits)
     copy(length, from: distance, output + end)
     end += length
@@ -59,24 +59,25 @@ extension Inflater {
   /// slow path, `step`, handles.
   ///
   /// No per-byte bounds checks are needed: the tables have an entry for every bit pattern; one iteration writes at most
-  /// `InflateMemory.stepBytes` bytes, and the buffer has that much space after the offset `fullBytes`; and a match
+  /// `InflateMemory.maxStepBytes` bytes, and the buffer has that much space after the offset `fullOffset`; and a match
   /// always starts within the current stream's output.
   private static func decodeFast(
-    _ codes: Codes, _ output: UnsafeMutableRawPointer, from start: Int, _ outerEnd: inout Int, _ outer: inout BitReader
+    _ codes: Codes, _ output: UnsafeMutableRawPointer, from start: Int, _ callerEnd: inout Int,
+    _ callerReader: inout BitReader
   ) {
-    guard let input = outer.input.baseAddress else { return }
-    let lastOffset = outer.input.count &- 16
+    guard let input = callerReader.input.baseAddress else { return }
+    let lastOffset = callerReader.input.count &- 16
     let literals = codes.literals.entries
     let literalMask = codes.literals.rootMask
     let distances = codes.distances.entries
     let distanceMask = codes.distances.rootMask
-    var reader = outer
-    var end = outerEnd
+    var reader = callerReader
+    var end = callerEnd
     defer {
-      outer = reader
-      outerEnd = end
+      callerReader = reader
+      callerEnd = end
     }
-    while reader.offset <= lastOffset, end < fullBytes {
+    while reader.offset <= lastOffset, end < fullOffset {
       reader.refillWord(input)
       var entry = literals[Int(truncatingIfNeeded: reader.bits & literalMask)]
       if entry & PrefixCode.literal != 0 {

@@ -1,7 +1,7 @@
 /// A streaming DEFLATE decompressor (RFC 1951). The input may be split at any byte. It stops when the input is
 /// exhausted, when the output buffer is full, or after the final block.
 struct Inflater: ~Copyable {
-  enum Stop {
+  enum StopReason {
     /// The input is exhausted. Any unconsumed bits remain in the reader's bit buffer.
     case needsInput
     case outputIsFull
@@ -89,11 +89,11 @@ struct Inflater: ~Copyable {
     return shift
   }
 
-  private var isFull: Bool { end >= Self.fullBytes }
+  private var isFull: Bool { end >= Self.fullOffset }
   /// The offset at which the output buffer counts as full, because another decoding step might not fit.
-  static let fullBytes = InflateMemory.outputBytes - InflateMemory.stepBytes
+  static let fullOffset = InflateMemory.outputBytes - InflateMemory.maxStepBytes
 
-  mutating func run(_ reader: inout BitReader) throws(InflateError) -> Stop {
+  mutating func run(_ reader: inout BitReader) throws(InflateError) -> StopReason {
     while true {
       let hadEnoughInput: Bool
       switch state {
@@ -136,7 +136,7 @@ struct Inflater: ~Copyable {
       codes = Codes(literals: DeflateAlphabets.fixed.literals, distances: DeflateAlphabets.fixed.distances)
       state = .symbols
     case 2: state = .counts
-    default: throw .blockType
+    default: throw .invalidBlockType
     }
     return true
   }
@@ -145,7 +145,7 @@ struct Inflater: ~Copyable {
     // The low half is the length (`LEN`), and the high half is its one's complement (`NLEN`).
     guard let word = reader.readBits(32) else { return false }
     let length = word & 0xffff
-    guard length == ~word >> 16 & 0xffff else { throw .storedLength }
+    guard length == ~word >> 16 & 0xffff else { throw .storedLengthMismatch }
     state = .stored(remaining: length)
     if length == 0 {
       endBlock()
@@ -155,9 +155,9 @@ struct Inflater: ~Copyable {
   }
 
   private mutating func copyStored(_ remaining: Int, _ reader: inout BitReader) -> Bool {
-    // The destination is valid: it ends at or before `fullBytes`, which is within the output buffer.
+    // The destination is valid: it ends at or before `fullOffset`, which is within the output buffer.
     let destination = UnsafeMutableRawBufferPointer(
-      start: memory.output + end, count: min(remaining, Self.fullBytes - end))
+      start: memory.output + end, count: min(remaining, Self.fullOffset - end))
     let copied = reader.copy(to: destination)
     end += copied
     state = .stored(remaining: remaining - copied)
@@ -220,18 +220,18 @@ struct Inflater: ~Copyable {
   /// Decodes code lengths and returns how many have been read in all, which is less than `total` if the input ran out.
   private static func readLengths(
     _ lengths: UnsafeMutablePointer<UInt8>, _ alreadyRead: Int, _ total: Int, _ code: PrefixCode,
-    _ outer: inout BitReader
+    _ callerReader: inout BitReader
   ) throws(InflateError) -> Int {
     var read = alreadyRead
-    var reader = outer
-    defer { outer = reader }
+    var reader = callerReader
+    defer { callerReader = reader }
     while read < total {
       // One symbol takes at most 14 bits: a 7-bit code and 7 extra bits.
       if reader.count < 14 { reader.refill() }
       let entry = code.entry(reader.bits)
       let used = Int(entry & 0xff)
       guard used <= reader.count else { return read }
-      guard entry & PrefixCode.literal != 0 else { throw .symbol }
+      guard entry & PrefixCode.literal != 0 else { throw .invalidSymbol }
       let symbol = UInt8(truncatingIfNeeded: entry >> 16)
       if symbol < 16 {
         reader.drop(used)

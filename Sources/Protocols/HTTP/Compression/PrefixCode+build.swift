@@ -168,7 +168,7 @@ extension PrefixCode {
           if code & (rootSize - 1) != prefix {
             prefix = code & (rootSize - 1)
             start = end
-            bits = subtableBits(length, left: counts[length] - done)
+            bits = subtableBits(length, remaining: counts[length] - done)
             end = start + 1 << bits
             precondition(end <= capacity)
             table[prefix] =
@@ -186,11 +186,11 @@ extension PrefixCode {
       }
     }
 
-    /// Returns the number of index bits for a subtable whose first code has `length` bits, when `left` codes of that
-    /// length remain.
-    private func subtableBits(_ length: Int, left: Int) -> Int {
+    /// Returns the number of index bits for a subtable whose first code has `length` bits, when `remaining` codes of
+    /// that length remain.
+    private func subtableBits(_ length: Int, remaining: Int) -> Int {
       var bits = length - rootBits
-      var unusedCodes = 1 << (length - rootBits) - left
+      var unusedCodes = 1 << (length - rootBits) - remaining
       while unusedCodes > 0, bits + rootBits < maxLength {
         bits += 1
         unusedCodes = unusedCodes << 1 - counts[bits + rootBits]

@@ -32,7 +32,7 @@ package enum ResponseCoding: Sendable, Equatable {
     var layers = Layers()
     let bytes = headers.bytes.span
     for field in headers.fields where bytes.equals("content-encoding", in: field.name) {
-      var members = ListMembers(field.value)
+      var members = ListMemberIterator(field.value)
       while let member = members.next(in: bytes) {
         let name = Name(bytes, member)
         if name == .none { continue }

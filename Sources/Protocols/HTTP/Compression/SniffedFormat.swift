@@ -45,7 +45,7 @@ enum SniffedFormat: Equatable {
   /// character.
   private static func isText(_ head: UnsafeRawBufferPointer) -> Bool {
     for byte in head where byte < 0x20 && !(9...13).contains(byte) || byte == 0x7f { return false }
-    var check = UTF8Validator()
-    return check.validate(head.assumingMemoryBound(to: UInt8.self).span)
+    var validator = UTF8Validator()
+    return validator.validate(head.assumingMemoryBound(to: UInt8.self).span)
   }
 }

@@ -60,10 +60,10 @@ package enum CookieField {
     var field: [UInt8] = []
     for pair in kept { append(pair, to: &field) }
     let start = request.bytes.count
-    let label = Array("Cookie".utf8)
-    let valueStart = start + label.count
+    let fieldName = Array("Cookie".utf8)
+    let valueStart = start + fieldName.count
     request = HTTPHeaders(
-      bytes: request.bytes + label + field,
+      bytes: request.bytes + fieldName + field,
       fields: request.fields + [
         HTTPHeaders.Field(name: start..<valueStart, value: valueStart..<valueStart + field.count)
       ])

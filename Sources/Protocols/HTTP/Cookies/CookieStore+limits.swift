@@ -21,41 +21,43 @@ extension CookieStore {
   mutating func enforceLimits(at index: Int, _ now: Timestamp) {
     if domains[index].entries.count > Limit.perDomain.maximum {
       // Secure cookies are evicted last, so that a network attacker cannot push them out.
-      evict(index..<index + 1, to: .perDomain, sparesSecure: true, now)
+      evict(index..<index + 1, to: .perDomain, evictsSecureLast: true, now)
     }
-    if count > Limit.total.maximum { evict(0..<domains.count, to: .total, sparesSecure: false, now) }
+    if count > Limit.total.maximum { evict(0..<domains.count, to: .total, evictsSecureLast: false, now) }
   }
 
   /// A cookie's position in the eviction order. The least recently used cookie ranks lowest and is evicted first.
   private struct EvictionRank: Comparable {
     /// Whether the cookie is evicted only after all cookies without this flag.
-    let isSpared: Bool
+    let isEvictedLast: Bool
     let lastAccessed: UInt64
     let created: UInt64
 
-    init(_ entry: CookieDomain.Entry, sparesSecure: Bool) {
-      isSpared = sparesSecure && entry.isSecure
+    init(_ entry: CookieDomain.Entry, evictsSecureLast: Bool) {
+      isEvictedLast = evictsSecureLast && entry.isSecure
       lastAccessed = entry.lastAccessed
       created = entry.created
     }
 
     static func < (left: EvictionRank, right: EvictionRank) -> Bool {
-      if left.isSpared != right.isSpared { return right.isSpared }
+      if left.isEvictedLast != right.isEvictedLast { return right.isEvictedLast }
       return (left.lastAccessed, left.created) < (right.lastAccessed, right.created)
     }
   }
 
   /// Removes expired cookies and then, if the limit is still exceeded, the least recently used ones.
-  private mutating func evict(_ indices: Range<Int>, to limit: Limit, sparesSecure: Bool, _ now: Timestamp) {
+  private mutating func evict(_ indices: Range<Int>, to limit: Limit, evictsSecureLast: Bool, _ now: Timestamp) {
     var ranks: [EvictionRank] = []
     for index in indices {
       domains[index].removeAll { $0.expiresAt <= now }
-      ranks += domains[index].entries.map { EvictionRank($0, sparesSecure: sparesSecure) }
+      ranks += domains[index].entries.map { EvictionRank($0, evictsSecureLast: evictsSecureLast) }
     }
     if ranks.count > limit.maximum {
       ranks.sort()
-      let first = ranks[ranks.count - limit.afterEviction]
-      for index in indices { domains[index].removeAll { EvictionRank($0, sparesSecure: sparesSecure) < first } }
+      let lowestKeptRank = ranks[ranks.count - limit.afterEviction]
+      for index in indices {
+        domains[index].removeAll { EvictionRank($0, evictsSecureLast: evictsSecureLast) < lowestKeptRank }
+      }
     }
     domains.removeAll(where: \.entries.isEmpty)
     count = domains.reduce(0) { $0 + $1.entries.count }

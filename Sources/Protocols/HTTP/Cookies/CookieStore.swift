@@ -89,8 +89,8 @@ package struct CookieStore: Sendable {
     let start = host.count - domain.count
     // A cookie is shared with subdomains unless the host is an IP address or the domain is a public suffix. In those
     // two cases, it is accepted only if the domain is the host itself, and becomes a host-only cookie.
-    let isShared = !origin.hostIsIPAddress && suffixes().allow(domainFrom: start, of: host.span)
-    return isShared || start == 0 ? (domain, isShared) : nil
+    let includesSubdomains = !origin.hostIsIPAddress && suffixes().allow(domainFrom: start, of: host.span)
+    return includesSubdomains || start == 0 ? (domain, includesSubdomains) : nil
   }
 
   /// Returns whether `cookie` would overwrite or shadow a Secure cookie. An insecure origin may do neither, because a

@@ -23,7 +23,7 @@ enum Punycode {
         if codePoint < next { delta &+= 1 }
         guard codePoint == next else { continue }
         append(delta, bias, to: &output)
-        bias = adapted(delta, count: UInt32(handled + 1), isFirst: handled == basicCount)
+        bias = adaptedBias(delta, count: UInt32(handled + 1), isFirst: handled == basicCount)
         delta = 0
         handled += 1
       }
@@ -48,7 +48,7 @@ enum Punycode {
   }
 
   /// Returns the new bias after encoding `delta` (RFC 3492, section 6.1).
-  private static func adapted(_ delta: UInt32, count: UInt32, isFirst: Bool) -> UInt32 {
+  private static func adaptedBias(_ delta: UInt32, count: UInt32, isFirst: Bool) -> UInt32 {
     var delta = isFirst ? delta / 700 : delta / 2
     delta += delta / count
     var position: UInt32 = 0

@@ -5,10 +5,10 @@ package struct BaseURL: Sendable {
   /// Creates the base URL for the page at the URL `page`. Any user name and password in that URL are removed; otherwise
   /// every resolved link would expose them.
   ///
-  /// - Parameter declared: the page's `<base href>`.
-  package init(page: String, declared: String?) {
-    let own = ParsedURL(page)?.withoutCredentials
-    url = declared.flatMap { ParsedURL($0, base: own) } ?? own
+  /// - Parameter baseHref: the page's `<base href>`.
+  package init(page: String, baseHref: String?) {
+    let pageURL = ParsedURL(page)?.withoutCredentials
+    url = baseHref.flatMap { ParsedURL($0, base: pageURL) } ?? pageURL
   }
 
   /// The serialized base URL, or nil if the page has no valid one.

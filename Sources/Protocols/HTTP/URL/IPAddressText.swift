@@ -25,14 +25,14 @@ enum IPAddressText {
   static func parseIPv4(_ host: ArraySlice<UInt8>) -> UInt32? {
     var rest = withoutFinalDot(host)
     var address = UInt32(0)
-    var freeBits = 32
+    var remainingBits = 32
     while let dot = rest.firstIndex(of: Octet.dot) {
-      guard freeBits > 8, let byte = part(rest[..<dot]), byte <= 255 else { return nil }
-      freeBits -= 8
-      address |= byte << freeBits
+      guard remainingBits > 8, let byte = part(rest[..<dot]), byte <= 255 else { return nil }
+      remainingBits -= 8
+      address |= byte << remainingBits
       rest = rest[(dot + 1)...]
     }
-    guard let last = part(rest), last >> freeBits == 0 else { return nil }
+    guard let last = part(rest), last >> remainingBits == 0 else { return nil }
     return address | last
   }
 

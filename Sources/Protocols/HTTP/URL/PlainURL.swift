@@ -13,10 +13,10 @@ package enum PlainURL {
   /// backslash.
   package static func authority(of url: Span<UInt8>) -> String? {
     guard let layout = layout(of: url) else { return nil }
-    let written = url.extracting(layout.hostStart..<layout.pathStart).withUnsafeBufferPointer {
+    let explicitAuthority = url.extracting(layout.hostStart..<layout.pathStart).withUnsafeBufferPointer {
       String(decoding: $0, as: UTF8.self)
     }
-    return layout.port != nil ? written : written + (layout.scheme == .https ? ":443" : ":80")
+    return layout.port != nil ? explicitAuthority : explicitAuthority + (layout.scheme == .https ? ":443" : ":80")
   }
 
   /// Returns whether a URL is plain, checking only from offset `start`, which must be the path's first slash. The
@@ -91,17 +91,17 @@ package enum PlainURL {
     guard base.isHTTP, base.layout.pathEnd > base.layout.pathStart, !link.isEmpty else { return nil }
     let text = link.span
     let baseText = base.bytes.span
-    guard let (kept, start) = splicePoint(of: text, baseText, base.layout),
+    guard let (prefixLength, start) = splicePoint(of: text, baseText, base.layout),
       let (pathEnd, queryEnd) = scan(text, from: start)
     else { return nil }
     var layout = base.layout
-    layout.pathEnd = kept + pathEnd - start
-    layout.queryEnd = kept + queryEnd - start
-    let count = kept + text.count - start
+    layout.pathEnd = prefixLength + pathEnd - start
+    layout.queryEnd = prefixLength + queryEnd - start
+    let count = prefixLength + text.count - start
     // Guarded by: `count`, which is the total length of the two copies.
     let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
-      _ = buffer.initialize(fromContentsOf: base.bytes[..<kept])
-      _ = buffer[kept...].initialize(fromContentsOf: link.dropFirst(start))
+      _ = buffer.initialize(fromContentsOf: base.bytes[..<prefixLength])
+      _ = buffer[prefixLength...].initialize(fromContentsOf: link.dropFirst(start))
       initialized = count
     }
     return ParsedURL(bytes: bytes, layout: layout)
@@ -113,14 +113,14 @@ package enum PlainURL {
     let root = layout.pathStart + 1
     if link[0] == Octet.slash { return link.count > 1 && link[1] == Octet.slash ? nil : (root, 1) }
     if link[0] == Octet.question || link[0] == Octet.hash { return nil }
-    var kept = layout.pathEnd
+    var prefixLength = layout.pathEnd
     var start = 0
     while true {
-      while base[kept - 1] != Octet.slash { kept -= 1 }
+      while base[prefixLength - 1] != Octet.slash { prefixLength -= 1 }
       guard start + 2 < link.count, link[start] == Octet.dot, link[start + 1] == Octet.dot,
         link[start + 2] == Octet.slash
-      else { return (kept, start) }
-      kept = max(kept - 1, root)
+      else { return (prefixLength, start) }
+      prefixLength = max(prefixLength - 1, root)
       start += 3
     }
   }

@@ -13,9 +13,9 @@ package enum RequestTarget {
     while offset < bytes.count {
       // The last block is moved back so that it ends with the URL. It may then overlap bytes that were already checked,
       // or the host, which can only make the check more conservative.
-      let next = min(offset, bytes.count - 16)
-      let block = bytes.loadUnaligned(fromByteOffset: next, as: Bytes.self)
-      guard areNormalized(block, precededBy: bytes.loadUnaligned(fromByteOffset: next - 1, as: Bytes.self)) else {
+      let blockStart = min(offset, bytes.count - 16)
+      let block = bytes.loadUnaligned(fromByteOffset: blockStart, as: Bytes.self)
+      guard areNormalized(block, precededBy: bytes.loadUnaligned(fromByteOffset: blockStart - 1, as: Bytes.self)) else {
         return false
       }
       offset += 16
@@ -39,22 +39,23 @@ package enum RequestTarget {
   /// - Parameter before: the byte that precedes each lane of `bytes` in the URL.
   @inline(__always)
   private static func areNormalized(_ bytes: Bytes, precededBy before: Bytes) -> Bool {
-    func any(_ character: Unicode.Scalar) -> SIMDMask<Bytes.MaskStorage> {
+    func lanesEqual(_ character: Unicode.Scalar) -> SIMDMask<Bytes.MaskStorage> {
       bytes .== Bytes(repeating: UInt8(ascii: character))
     }
     // Each of these pairs differs in one bit, so after setting that bit, one comparison finds both characters. Bit 0
     // merges " with #. Bit 1 merges < with >, \ with ^, and } with DEL.
-    let one = bytes | Bytes(repeating: 1)
-    let two = bytes | Bytes(repeating: 2)
+    let withBit0Set = bytes | Bytes(repeating: 1)
+    let withBit1Set = bytes | Bytes(repeating: 2)
     // The signed comparison matches spaces, control characters and non-ASCII bytes, which are negative.
     var needsParsing = SIMD16<Int8>(truncatingIfNeeded: bytes) .<= SIMD16<Int8>(repeating: 0x20)
-    needsParsing = needsParsing .| (one .== Bytes(repeating: UInt8(ascii: "#")))
-      .| (two .== Bytes(repeating: UInt8(ascii: ">")))
-    needsParsing = needsParsing .| (two .== Bytes(repeating: UInt8(ascii: "^"))) .| (two .== Bytes(repeating: 0x7f))
-    needsParsing = needsParsing .| any("'") .| any("`") .| any("{")
+    needsParsing = needsParsing .| (withBit0Set .== Bytes(repeating: UInt8(ascii: "#")))
+      .| (withBit1Set .== Bytes(repeating: UInt8(ascii: ">")))
+    needsParsing = needsParsing .| (withBit1Set .== Bytes(repeating: UInt8(ascii: "^")))
+      .| (withBit1Set .== Bytes(repeating: 0x7f))
+    needsParsing = needsParsing .| lanesEqual("'") .| lanesEqual("`") .| lanesEqual("{")
     // A dot after a slash may start a `.` or `..` segment, which the parser must resolve. Names such as `.well-known`
     // match too, which only costs a full parse.
-    needsParsing = needsParsing .| (any(".") .& (before .== Bytes(repeating: UInt8(ascii: "/"))))
+    needsParsing = needsParsing .| (lanesEqual(".") .& (before .== Bytes(repeating: UInt8(ascii: "/"))))
     let halves = unsafeBitCast(needsParsing, to: SIMD2<UInt64>.self)
     return halves.x | halves.y == 0
   }

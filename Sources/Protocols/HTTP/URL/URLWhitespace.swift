@@ -2,20 +2,20 @@
 enum URLWhitespace {
   static func trimmed(_ input: [UInt8]) -> ArraySlice<UInt8> {
     var text = input[...]
-    while let count = leading(text) { text = text.dropFirst(count) }
-    while let count = trailing(text) { text = text.dropLast(count) }
+    while let count = leadingWhitespaceLength(text) { text = text.dropFirst(count) }
+    while let count = trailingWhitespaceLength(text) { text = text.dropLast(count) }
     return text
   }
 
   /// Returns the length in bytes of the whitespace character at the start of `text`, or nil if there is none.
-  private static func leading(_ text: ArraySlice<UInt8>) -> Int? {
+  private static func leadingWhitespaceLength(_ text: ArraySlice<UInt8>) -> Int? {
     guard let first = text.first else { return nil }
     if isASCIIWhitespace(first) { return 1 }
     return first < 0x80 ? nil : unicodeWhitespace.first { text.starts(with: $0) }?.count
   }
 
   /// Returns the length in bytes of the whitespace character at the end of `text`, or nil if there is none.
-  private static func trailing(_ text: ArraySlice<UInt8>) -> Int? {
+  private static func trailingWhitespaceLength(_ text: ArraySlice<UInt8>) -> Int? {
     guard let last = text.last else { return nil }
     if isASCIIWhitespace(last) { return 1 }
     return last < 0x80 ? nil : unicodeWhitespace.first { text.suffix($0.count).elementsEqual($0) }?.count

@@ -6,7 +6,7 @@ package struct WebSocketClose: Equatable, Sendable {
   package let reason: String
 
   /// The maximum length of the reason: a control frame's payload minus the two-byte status code.
-  static let maxReasonBytes = WebSocketFrame.maxControlPayloadBytes - 2
+  static let maxReasonBytes = WebSocketFrameHeader.maxControlPayloadBytes - 2
 
   /// Traps if `code` must not be sent on the wire. A reason that is too long is truncated at a code point boundary.
   package init(code: WebSocketCloseCode, reason: String = "") {

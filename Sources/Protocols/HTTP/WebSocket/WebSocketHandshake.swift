@@ -25,14 +25,14 @@ package enum WebSocketHandshake {
       throw Rejection(405, "a WebSocket is opened with GET, not \(head.method)", ["Allow": "GET"])
     }
     guard head.headers.contains("Upgrade", token: "websocket"), head.version == .http11 else {
-      throw Rejection(426, "this is a WebSocket endpoint: send Upgrade: websocket over HTTP/1.1", upgrade)
+      throw Rejection(426, "this is a WebSocket endpoint: send Upgrade: websocket over HTTP/1.1", upgradeHeaders)
     }
     guard head.headers.contains("Connection", token: "upgrade") else {
       throw Rejection(400, "the Connection header does not include Upgrade")
     }
     guard head.framing == .none else { throw Rejection(400, "a WebSocket handshake must not have a body") }
     guard head.headers["Sec-WebSocket-Version"] == "13" else {
-      var headers = upgrade
+      var headers = upgradeHeaders
       headers.add("Sec-WebSocket-Version", "13")
       throw Rejection(426, "only WebSocket version 13 is supported", headers)
     }
@@ -40,7 +40,7 @@ package enum WebSocketHandshake {
     guard keys.count == 1, isValidKey(keys[0]) else {
       throw Rejection(400, "Sec-WebSocket-Key is not one value of 16 bytes in base64")
     }
-    var headers = upgrade
+    var headers = upgradeHeaders
     headers.add("Sec-WebSocket-Accept", acceptKey(for: keys[0]))
     return headers
   }
@@ -50,7 +50,7 @@ package enum WebSocketHandshake {
     Base64.encode(Digest.sha1(Array((key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11").utf8)))
   }
 
-  private static let upgrade: HTTPHeaders = ["Upgrade": "websocket", "Connection": "Upgrade"]
+  private static let upgradeHeaders: HTTPHeaders = ["Upgrade": "websocket", "Connection": "Upgrade"]
 
   /// Returns whether `text` is 16 bytes in base64: 22 characters and `==`. The 22nd character may have nonzero trailing
   /// bits, as in the example in RFC 6455, section 4.1. To allow that, the padding is replaced with two zero digits

@@ -72,14 +72,14 @@ package struct WebSocketMachine: Sendable {
   }
 
   /// Returns the end offset of the next frame if it is a complete ping or pong, and nil otherwise.
-  package func endOfPing(in span: Span<UInt8>, at offset: Int) -> Int? {
+  package func endOfPingOrPong(in span: Span<UInt8>, at offset: Int) -> Int? {
     guard reader.isBetweenFrames, span.count - offset >= 2 else { return nil }
     // The first byte ends with the opcode. The second holds the mask bit (0x80), which adds a 4-byte masking key to the
     // 2-byte header, and the payload length (0x7f).
     let opcode = span[offset] & 0x0f
     let length = span[offset + 1]
-    guard opcode == WebSocketFrame.Opcode.ping.rawValue || opcode == WebSocketFrame.Opcode.pong.rawValue,
-      length & 0x7f <= WebSocketFrame.maxControlPayloadBytes
+    guard opcode == WebSocketFrameHeader.Opcode.ping.rawValue || opcode == WebSocketFrameHeader.Opcode.pong.rawValue,
+      length & 0x7f <= WebSocketFrameHeader.maxControlPayloadBytes
     else { return nil }
     let end = offset + 2 + (length & 0x80 == 0 ? 0 : 4) + Int(length & 0x7f)
     return end <= span.count ? end : nil

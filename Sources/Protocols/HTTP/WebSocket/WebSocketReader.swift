@@ -10,8 +10,8 @@
 /// bits set are rejected.
 package struct WebSocketReader: Sendable {
   private enum State: Sendable {
-    case header(WebSocketFrameReader)
-    case payload(WebSocketFrame, consumed: Int)
+    case header(WebSocketFrameHeaderReader)
+    case payload(WebSocketFrameHeader, consumed: Int)
     case closed
     case failed(WebSocketError)
   }
@@ -20,10 +20,10 @@ package struct WebSocketReader: Sendable {
   private struct PartialMessage: Sendable {
     let isText: Bool
     var fragments = 0
-    var text = UTF8Validator()
+    var validator = UTF8Validator()
   }
 
-  private var state = State.header(WebSocketFrameReader())
+  private var state = State.header(WebSocketFrameHeaderReader())
   private let limits: WebSocketLimits
   private let expectsMask: Bool
   private var partial: PartialMessage?
@@ -32,7 +32,7 @@ package struct WebSocketReader: Sendable {
   private var message: [UInt8] = []
   /// The payload of the current control frame. It has its own buffer because control frames may arrive between the
   /// fragments of a message.
-  private var control: [UInt8] = []
+  private var controlPayload: [UInt8] = []
 
   /// - Parameter role: the role of this endpoint. A server expects masked frames and a client unmasked ones.
   package init(role: WebSocketRole, limits: WebSocketLimits = .standard) {
@@ -44,7 +44,7 @@ package struct WebSocketReader: Sendable {
   package var partialMessageBytes: Int? { partial == nil ? nil : message.count }
 
   /// Whether the next byte starts a new frame.
-  var isBetweenFrames: Bool { if case .header(let reader) = state { reader.isNew } else { false } }
+  var isBetweenFrames: Bool { if case .header(let reader) = state { reader.isAtStart } else { false } }
 
   /// Returns the next event, or nil if all input is consumed and more is needed.
   package mutating func next(in span: Span<UInt8>, at offset: inout Int) throws(WebSocketError) -> WebSocketEvent? {
@@ -54,7 +54,7 @@ package struct WebSocketReader: Sendable {
       state = .failed(error)
       partial = nil
       message = []
-      control = []
+      controlPayload = []
       throw error
     }
   }
@@ -63,8 +63,8 @@ package struct WebSocketReader: Sendable {
     while true {
       switch state {
       case .header(var reader):
-        let rules = WebSocketFrameReader.Rules(
-          isMasked: expectsMask, isInMessage: partial != nil, messageBytes: message.count, limits: limits)
+        let rules = WebSocketFrameHeaderReader.Rules(
+          isMasked: expectsMask, isInMessage: partial != nil, receivedMessageBytes: message.count, limits: limits)
         guard let frame = try reader.next(span, &offset, rules) else {
           state = .header(reader)
           return nil
@@ -79,7 +79,7 @@ package struct WebSocketReader: Sendable {
           state = .payload(frame, consumed: consumed + count)
           return nil
         }
-        state = .header(WebSocketFrameReader())
+        state = .header(WebSocketFrameHeaderReader())
         if let event = try end(frame) { return event }
       case .closed:
         offset = span.count
@@ -89,38 +89,38 @@ package struct WebSocketReader: Sendable {
     }
   }
 
-  private mutating func begin(_ frame: WebSocketFrame) throws(WebSocketError) {
-    guard !frame.opcode.isControl else { return control.removeAll(keepingCapacity: true) }
+  private mutating func begin(_ frame: WebSocketFrameHeader) throws(WebSocketError) {
+    guard !frame.opcode.isControl else { return controlPayload.removeAll(keepingCapacity: true) }
     var message = partial ?? PartialMessage(isText: frame.opcode == .text)
     message.fragments += 1
-    guard message.fragments <= limits.messageFragments else {
-      throw .tooBig("a message has more than \(limits.messageFragments) fragments")
+    guard message.fragments <= limits.maxMessageFragments else {
+      throw .tooBig("a message has more than \(limits.maxMessageFragments) fragments")
     }
     partial = message
   }
 
-  private mutating func appendPayload(_ bytes: Span<UInt8>, of frame: WebSocketFrame, from consumed: Int)
+  private mutating func appendPayload(_ bytes: Span<UInt8>, of frame: WebSocketFrameHeader, from consumed: Int)
     throws(WebSocketError)
   {
     guard !bytes.isEmpty else { return }
     if frame.opcode.isControl {
-      bytes.withUnsafeBufferPointer { control.append(contentsOf: $0) }
-      return WebSocketMask.apply(frame.maskingKey, to: &control, from: consumed, payloadStart: 0)
+      bytes.withUnsafeBufferPointer { controlPayload.append(contentsOf: $0) }
+      return WebSocketMask.apply(frame.maskingKey, to: &controlPayload, from: consumed, payloadStart: 0)
     }
     let start = message.count
     bytes.withUnsafeBufferPointer { message.append(contentsOf: $0) }
     WebSocketMask.apply(frame.maskingKey, to: &message, from: start, payloadStart: start - consumed)
-    guard var text = partial?.text, partial?.isText == true else { return }
-    guard text.validate(message.span.extracting(start..<message.count)) else { throw .notUTF8 }
-    partial?.text = text
+    guard var validator = partial?.validator, partial?.isText == true else { return }
+    guard validator.validate(message.span.extracting(start..<message.count)) else { throw .notUTF8 }
+    partial?.validator = validator
   }
 
-  private mutating func end(_ frame: WebSocketFrame) throws(WebSocketError) -> WebSocketEvent? {
+  private mutating func end(_ frame: WebSocketFrameHeader) throws(WebSocketError) -> WebSocketEvent? {
     switch frame.opcode {
-    case .ping: return .ping(control)
-    case .pong: return .pong(control)
+    case .ping: return .ping(controlPayload)
+    case .pong: return .pong(controlPayload)
     case .close:
-      let close = try WebSocketClose(payload: control)
+      let close = try WebSocketClose(payload: controlPayload)
       state = .closed
       partial = nil
       message = []
@@ -129,7 +129,7 @@ package struct WebSocketReader: Sendable {
       guard frame.isFinal, let ended = partial else { return nil }
       partial = nil
       guard ended.isText else { return .binary(takeMessage()) }
-      guard ended.text.isAtBoundary else { throw .notUTF8 }
+      guard ended.validator.isAtBoundary else { throw .notUTF8 }
       return .text(takeMessage())
     }
   }

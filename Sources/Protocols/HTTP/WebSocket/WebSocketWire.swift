@@ -20,7 +20,7 @@ package enum WebSocketWire {
   package static func appendFragment(
     _ payload: some Collection<UInt8>, isText: Bool, isFirst: Bool = true, isLast: Bool = true, to bytes: inout [UInt8]
   ) {
-    let opcode: WebSocketFrame.Opcode = !isFirst ? .continuation : isText ? .text : .binary
+    let opcode: WebSocketFrameHeader.Opcode = !isFirst ? .continuation : isText ? .text : .binary
     append(opcode, isFinal: isLast, payload, maskingKey: nil, to: &bytes)
   }
 
@@ -44,12 +44,13 @@ package enum WebSocketWire {
   }
 
   static func append(
-    _ opcode: WebSocketFrame.Opcode, isFinal: Bool = true, _ payload: some Collection<UInt8>, maskingKey: UInt32?,
+    _ opcode: WebSocketFrameHeader.Opcode, isFinal: Bool = true, _ payload: some Collection<UInt8>, maskingKey: UInt32?,
     to bytes: inout [UInt8]
   ) {
     let count = payload.count
     precondition(
-      !opcode.isControl || count <= WebSocketFrame.maxControlPayloadBytes, "a control frame of \(count) bytes; 125 fit")
+      !opcode.isControl || count <= WebSocketFrameHeader.maxControlPayloadBytes,
+      "a control frame of \(count) bytes; 125 fit")
     // Capacity is deliberately not reserved. `bytes` may be a queue of many frames, and reserving the exact size each
     // time would copy them all on every append.
     // The first byte holds the FIN bit (0x80) and the opcode. The second holds the mask bit (0x80) and the length, or

@@ -105,7 +105,7 @@ import Testing
         #expect(reading.text == vector.text && reading.error == nil, "\(count) bytes")
       } else {
         let error = try #require(reading.error, "\(count) bytes")
-        #expect(error.isTruncated && error.underlying.offset == count && error.count == reading.text.count)
+        #expect(error.isTruncated && error.underlying.offset == count && error.outputByteCount == reading.text.count)
         #expect(vector.text.starts(with: reading.text) && "\(error)".contains("at byte \(count)"))
       }
     }
@@ -134,14 +134,15 @@ import Testing
       var bytes = bytes
       bytes[bytes.count - place] ^= 1
       let reading = ContentReading(bytes, coding)
-      #expect(reading.error?.count == reading.text.count && !reading.text.isEmpty)
+      #expect(reading.error?.outputByteCount == reading.text.count && !reading.text.isEmpty)
       return reading.error?.underlying.cause
     }
     #expect(
-      cause(GzipVector.fixed.bytes, "gzip", 8) == .checksum && cause(GzipVector.fixed.bytes, "gzip", 1) == .length)
-    #expect(cause(ContentVector.zlib, "deflate", 1) == .checksum)
+      cause(GzipVector.fixed.bytes, "gzip", 8) == .checksumMismatch
+        && cause(GzipVector.fixed.bytes, "gzip", 1) == .lengthMismatch)
+    #expect(cause(ContentVector.zlib, "deflate", 1) == .checksumMismatch)
     // The bytes that are present of a truncated checksum are still verified.
-    #expect(cause(GzipVector.fixed.bytes.dropLast(6), "gzip", 1) == .checksum)
+    #expect(cause(GzipVector.fixed.bytes.dropLast(6), "gzip", 1) == .checksumMismatch)
   }
 
   @Test("output comes in chunks of at most 64 KiB, and decoding pauses when the consumer asks")

@@ -26,29 +26,29 @@ import Testing
   func headers() {
     #expect(cause(Array("{\"task\":\"echo\"}".utf8)) == .badMagic(isFirst: true))
     #expect(changed(.fixed, 1, 0x8c) == .badMagic(isFirst: true))
-    #expect(changed(.fixed, 2, 7) == .method(7))
+    #expect(changed(.fixed, 2, 7) == .unsupportedMethod(7))
     for flag: UInt8 in [0x20, 0x40, 0x80] { #expect(changed(.fixed, 3, flag) == .reservedFlags) }
-    #expect(changed(.header, 20, 0x2e) == .headerChecksum)
+    #expect(changed(.header, 20, 0x2e) == .headerChecksumMismatch)
     let endless = Array(GzipVector.fixed.bytes[..<3]) + [0x08] + [UInt8](repeating: 0x61, count: 1 << 20)
     #expect(cause(endless) == .headerTooLong)
   }
 
   @Test("a trailer with the wrong checksum or length is rejected")
   func trailers() {
-    #expect(changed(.fixed, -8, 0) == .checksum && changed(.fixed, -5, 0) == .checksum)
-    #expect(changed(.fixed, -4, 0) == .length && changed(.fixed, -1, 1) == .length)
+    #expect(changed(.fixed, -8, 0) == .checksumMismatch && changed(.fixed, -5, 0) == .checksumMismatch)
+    #expect(changed(.fixed, -4, 0) == .lengthMismatch && changed(.fixed, -1, 1) == .lengthMismatch)
   }
 
   @Test("a reserved block type, or a stored block whose LEN and NLEN disagree, is rejected")
   func blocks() {
-    #expect(flaw { $0.bits(0b111, 3) } == .data(.blockType))
+    #expect(flaw { $0.bits(0b111, 3) } == .data(.invalidBlockType))
     #expect(
       flaw {
         $0.bits(0b001, 3)
         $0.align()
         $0.bits(5, 16)
         $0.bits(5, 16)
-      } == .data(.storedLength))
+      } == .data(.storedLengthMismatch))
   }
 
   @Test("reserved length and distance symbols are rejected")
@@ -60,7 +60,7 @@ import Testing
         flaw {
           $0.bits(0b011, 3)
           $0.code((code, 8))
-        } == .data(.symbol))
+        } == .data(.invalidSymbol))
     }
     for distance in [30, 31] {
       #expect(
@@ -68,7 +68,7 @@ import Testing
           $0.bits(0b011, 3)
           $0.code((1, 7))
           $0.code((distance, 5))
-        } == .data(.symbol))
+        } == .data(.invalidSymbol))
     }
   }
 
@@ -80,11 +80,11 @@ import Testing
       writer.code((1, 7))
       writer.code((1, 5))
     }
-    #expect(flaw(copy) == .data(.distance))
+    #expect(flaw(copy) == .data(.distanceTooFarBack))
     var second = DeflateWriter()
     copy(&second)
     second.bits(0, 32)
-    #expect(cause(GzipVector.fixed.bytes + second.bytes) == .data(.distance))
+    #expect(cause(GzipVector.fixed.bytes + second.bytes) == .data(.distanceTooFarBack))
   }
 
   @Test("a dynamic block header that declares too many codes is rejected")

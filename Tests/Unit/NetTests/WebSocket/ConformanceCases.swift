@@ -136,7 +136,7 @@ extension ConformanceCase {
       broken("\($0), which may not be sent", closeFrame(UInt16($0)))
     }
 
-  private static let largest = WebSocketLimits.standard.messageBytes
+  private static let largest = WebSocketLimits.standard.maxMessageBytes
 
   static let limits: [ConformanceCase] = [
     ConformanceCase("the largest text", frame(.text, filler(largest)), [.text(filler(largest))]),
@@ -152,7 +152,7 @@ extension ConformanceCase {
     ConformanceCase(
       "too many fragments",
       frame(.text, isFinal: false)
-        + (1..<WebSocketLimits.standard.messageFragments).flatMap { _ in frame(.continuation, isFinal: false) }
+        + (1..<WebSocketLimits.standard.maxMessageFragments).flatMap { _ in frame(.continuation, isFinal: false) }
         + Array(frame(.continuation).prefix(6)), [.close(.messageTooBig)]),
   ]
 

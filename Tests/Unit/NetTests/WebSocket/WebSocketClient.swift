@@ -32,8 +32,8 @@ final class WebSocketClient: TCPConnectionDelegate, @unchecked Sendable {
   private init(_ connection: TCPConnection) {
     self.connection = connection
     var limits = WebSocketLimits.standard
-    limits.frameBytes = 256 << 20
-    limits.messageBytes = 256 << 20
+    limits.maxFrameBytes = 256 << 20
+    limits.maxMessageBytes = 256 << 20
     reader = WebSocketReader(role: .client(maskingKeys: .init(seed: 1)), limits: limits)
     connection.delegate = self
     connection.startReading()

@@ -34,7 +34,8 @@ final class CurlEngine {
   static func mustDecode(_ transfer: HTTPTransfer, on route: Route) -> Bool {
     guard transfer.request.acceptsCompression else { return false }
     if route.target.usesCurlOnlyEncoding(at: transfer.client.loop.now) { return true }
-    return !transfer.request.headers.isEmpty && AcceptedCodings(transfer.request.headers)?.requiresOtherCoding == true
+    return !transfer.request.headers.isEmpty
+      && AcceptedCodings(transfer.request.headers)?.requiresUnsupportedCoding == true
   }
 
   var isStarted: Bool { startedMulti != nil }

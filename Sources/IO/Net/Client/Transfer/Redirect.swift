@@ -77,8 +77,8 @@ enum Redirect {
       next.clientCertificate = nil
       next.authorizationProvider = nil
     }
-    if next.hasAutomaticReferrer, let source = next.headers[Referrer.field].flatMap({ ParsedURL($0) }) {
-      next.headers[Referrer.field] = ParsedURL(url.textWithoutCredentials).flatMap {
+    if next.hasAutomaticReferrer, let source = next.headers[Referrer.fieldName].flatMap({ ParsedURL($0) }) {
+      next.headers[Referrer.fieldName] = ParsedURL(url.textWithoutCredentials).flatMap {
         Referrer.value(from: source, to: $0)
       }
     }

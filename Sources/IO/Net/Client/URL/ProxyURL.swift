@@ -18,7 +18,7 @@ package struct ProxyURL: Sendable, Equatable {
       throw URLParseError(text: "its password has /, ? or #; percent-encode them as %2F, %3F and %23")
     }
     parts = try URLParts(url, kind: .proxy)
-    authorization = url.userInfo.map { BasicCredentials.field(userInfo: Array($0)) }
+    authorization = url.userInfo.map { BasicCredentials.fieldValue(userInfo: Array($0)) }
     let userInfo = url.userInfo.map { "\(String(decoding: $0, as: UTF8.self))@" } ?? ""
     self.text = "\(parts.scheme)://\(userInfo)\(parts.authority)"
   }

@@ -28,7 +28,7 @@ package struct WebURL: Sendable, Equatable {
       return
     }
     text = "\(parts.scheme)://\(String(decoding: userInfo, as: UTF8.self))@\(parts.hostHeader)\(pathQueryAndFragment)"
-    authorization = BasicCredentials.field(userInfo: Array(userInfo))
+    authorization = BasicCredentials.fieldValue(userInfo: Array(userInfo))
   }
 
   /// The `host:port`, which identifies the server.

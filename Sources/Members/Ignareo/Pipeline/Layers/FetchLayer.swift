@@ -40,7 +40,7 @@ extension HTTPClientRequest {
     (side.method, side.url, side.body) = ("GET", url, .none)
     (side.redirectToGetVeto, side.isErrorStatus) = (nil, nil)
     for name in Self.headersOfOneRequest { side.headers.remove(name) }
-    if exchange(&side.hasAutomaticReferrer, with: false) { side.headers.remove(Referrer.field) }
+    if exchange(&side.hasAutomaticReferrer, with: false) { side.headers.remove(Referrer.fieldName) }
     return side
   }
 }

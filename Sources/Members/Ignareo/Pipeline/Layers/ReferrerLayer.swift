@@ -9,8 +9,8 @@ struct ReferrerLayer: FetchLayer {
   let next: any FetchLayer
 
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
-    if !request.headers.contains(Referrer.field), let value = header(for: request.url) {
-      request.headers.add(Referrer.field, value)
+    if !request.headers.contains(Referrer.fieldName), let value = header(for: request.url) {
+      request.headers.add(Referrer.fieldName, value)
       request.hasAutomaticReferrer = true
     }
     return try await next.send(&request, into: sink)

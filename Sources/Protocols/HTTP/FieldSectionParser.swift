@@ -1,8 +1,8 @@
 /// An incremental parser of a header or trailer section: the field lines up to the empty line.
-struct FieldBlock: Sendable {
+struct FieldSectionParser: Sendable {
   private(set) var fields: [HTTPHeaders.Field] = []
   /// The size of the field lines read so far, counting two bytes for each line terminator.
-  private var blockBytes = 0
+  private var sectionBytes = 0
   /// Whether obsolete line folding, bare LFs and malformed field lines are tolerated. Requests are parsed strictly,
   /// because a reverse proxy may interpret such lines differently. Responses are repaired, as browsers do (RFC 9112,
   /// sections 2.2 and 5).
@@ -15,17 +15,17 @@ struct FieldBlock: Sendable {
   /// Consumes field lines from `span`. Returns true once the empty line has been read, or false if more input is
   /// needed.
   mutating func read(
-    _ lines: inout LineReader, _ span: Span<UInt8>, _ offset: inout Int, within limits: HTTPLimits.Fields
+    _ lines: inout LineReader, _ span: Span<UInt8>, _ offset: inout Int, within limits: HTTPLimits.SectionLimits
   ) throws(HTTPError) -> Bool {
     while offset < span.count {
-      switch lines.next(span, &offset, maxLength: limits.bytes - blockBytes) {
+      switch lines.next(span, &offset, maxLength: limits.maxBytes - sectionBytes) {
       case .needsMore: return false
-      case .tooLong: throw HTTPError(status: 431, reason: "the header block is larger than \(limits.bytes) bytes")
+      case .tooLong: throw HTTPError(status: 431, reason: "the header block is larger than \(limits.maxBytes) bytes")
       case .complete(let line, let endsInBareLF):
         if endsInBareLF && !isLenient { throw .bareLineFeed }
         if line.isEmpty { return true }
-        blockBytes += line.count + 2
-        try add(line, &lines, limits.count)
+        sectionBytes += line.count + 2
+        try add(line, &lines, limits.maxFields)
       }
     }
     return false
@@ -35,19 +35,19 @@ struct FieldBlock: Sendable {
   mutating func takeHeaders(_ lines: inout LineReader) -> HTTPHeaders {
     let taken = fields
     fields = []
-    blockBytes = 0
+    sectionBytes = 0
     isRepaired = false
     return HTTPHeaders(bytes: lines.takeBytes(), fields: taken)
   }
 
   private mutating func add(
-    _ line: Range<Int>, _ lines: inout LineReader, _ countLimit: Int
+    _ line: Range<Int>, _ lines: inout LineReader, _ maxFields: Int
   ) throws(HTTPError) {
     if Octet.isWhitespace(lines.bytes[line.lowerBound]), !isLenient || !fields.isEmpty {
       return try unfold(line, &lines)
     }
-    guard fields.count < countLimit else {
-      throw HTTPError(status: 431, reason: "the message has more than \(countLimit) header fields")
+    guard fields.count < maxFields else {
+      throw HTTPError(status: 431, reason: "the message has more than \(maxFields) header fields")
     }
     if fields.capacity == 0 { fields.reserveCapacity(12) }
     do throws(HTTPError) { fields.append(try Self.field(lines.bytes.span, line)) } catch {

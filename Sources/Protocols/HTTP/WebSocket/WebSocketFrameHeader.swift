@@ -1,5 +1,5 @@
 /// A parsed WebSocket frame header (RFC 6455, section 5.2).
-struct WebSocketFrame: Sendable, Equatable {
+struct WebSocketFrameHeader: Sendable, Equatable {
   enum Opcode: UInt8, Sendable {
     case continuation = 0x0
     case text = 0x1

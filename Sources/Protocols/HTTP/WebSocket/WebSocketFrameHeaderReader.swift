@@ -1,5 +1,5 @@
 /// An incremental parser for one WebSocket frame header. It reads byte by byte and throws at the first invalid byte.
-struct WebSocketFrameReader: Sendable {
+struct WebSocketFrameHeaderReader: Sendable {
   /// The constraints that the connection's state puts on the next frame.
   struct Rules {
     /// Whether the frame must be masked, as frames from a client are.
@@ -7,18 +7,18 @@ struct WebSocketFrameReader: Sendable {
     /// Whether a fragmented message is in progress, so that the only valid data frame is a continuation.
     let isInMessage: Bool
     /// The number of payload bytes already received for the message in progress.
-    let messageBytes: Int
+    let receivedMessageBytes: Int
     let limits: WebSocketLimits
   }
 
   private enum Stage: Sendable {
     case opcode
-    case length(WebSocketFrame)
+    case length(WebSocketFrameHeader)
     /// Reading a 2- or 8-byte extended length. The associated values are the header so far, the number of length bytes
     /// that remain, their total number, and the length so far.
-    case extendedLength(WebSocketFrame, remaining: Int, of: Int, UInt64)
+    case extendedLength(WebSocketFrameHeader, remaining: Int, of: Int, UInt64)
     /// Reading the 4-byte masking key. The last value is the key so far.
-    case maskingKey(WebSocketFrame, remaining: Int, UInt32)
+    case maskingKey(WebSocketFrameHeader, remaining: Int, UInt32)
   }
 
   private var stage = Stage.opcode
@@ -26,12 +26,12 @@ struct WebSocketFrameReader: Sendable {
   init() {}
 
   /// Whether no byte of the header has been read yet.
-  var isNew: Bool { if case .opcode = stage { true } else { false } }
+  var isAtStart: Bool { if case .opcode = stage { true } else { false } }
 
   /// Returns the header once it is complete, or nil if all input is consumed and more is needed.
   mutating func next(
     _ span: Span<UInt8>, _ offset: inout Int, _ rules: Rules
-  ) throws(WebSocketError) -> WebSocketFrame? {
+  ) throws(WebSocketError) -> WebSocketFrameHeader? {
     while offset < span.count {
       let byte = span[offset]
       offset += 1
@@ -40,7 +40,7 @@ struct WebSocketFrameReader: Sendable {
     return nil
   }
 
-  private mutating func consume(_ byte: UInt8, _ rules: Rules) throws(WebSocketError) -> WebSocketFrame? {
+  private mutating func consume(_ byte: UInt8, _ rules: Rules) throws(WebSocketError) -> WebSocketFrameHeader? {
     switch stage {
     case .opcode:
       stage = .length(try Self.frame(byte, rules))
@@ -69,9 +69,9 @@ struct WebSocketFrameReader: Sendable {
   }
 
   /// Parses the header's first byte: the FIN bit (0x80), three reserved bits (0x70) and the opcode (0x0f).
-  private static func frame(_ byte: UInt8, _ rules: Rules) throws(WebSocketError) -> WebSocketFrame {
+  private static func frame(_ byte: UInt8, _ rules: Rules) throws(WebSocketError) -> WebSocketFrameHeader {
     guard byte & 0x70 == 0 else { throw .protocolError("a reserved bit is set, but no extension was negotiated") }
-    guard let opcode = WebSocketFrame.Opcode(rawValue: byte & 0x0f) else {
+    guard let opcode = WebSocketFrameHeader.Opcode(rawValue: byte & 0x0f) else {
       throw .protocolError("opcode \(byte & 0x0f) is reserved")
     }
     let isFinal = byte & 0x80 != 0
@@ -83,20 +83,20 @@ struct WebSocketFrameReader: Sendable {
     case .text, .binary:
       guard !rules.isInMessage else { throw .protocolError("a message starts before the previous one ends") }
     }
-    return WebSocketFrame(opcode: opcode, isFinal: isFinal)
+    return WebSocketFrameHeader(opcode: opcode, isFinal: isFinal)
   }
 
   /// Parses the header's second byte: the mask bit (0x80) and a 7-bit length, in which 126 and 127 mean that a 2-byte
   /// or 8-byte extended length follows.
   private mutating func consumeLength(
-    _ frame: WebSocketFrame, _ byte: UInt8, _ rules: Rules
-  ) throws(WebSocketError) -> WebSocketFrame? {
+    _ frame: WebSocketFrameHeader, _ byte: UInt8, _ rules: Rules
+  ) throws(WebSocketError) -> WebSocketFrameHeader? {
     guard (byte & 0x80 != 0) == rules.isMasked else {
       throw .protocolError(rules.isMasked ? "a client's frame is not masked" : "a server's frame is masked")
     }
     let length = Int(byte & 0x7f)
-    guard !frame.opcode.isControl || length <= WebSocketFrame.maxControlPayloadBytes else {
-      throw .protocolError("a control frame is longer than \(WebSocketFrame.maxControlPayloadBytes) bytes")
+    guard !frame.opcode.isControl || length <= WebSocketFrameHeader.maxControlPayloadBytes else {
+      throw .protocolError("a control frame is longer than \(WebSocketFrameHeader.maxControlPayloadBytes) bytes")
     }
     guard length > 125 else { return try finishLength(frame, length, rules) }
     let count = length == 126 ? 2 : 8
@@ -107,14 +107,14 @@ struct WebSocketFrameReader: Sendable {
   /// Checks the payload length against the limits, so that an oversized frame is rejected before its payload arrives.
   /// Returns the header unless a masking key follows.
   private mutating func finishLength(
-    _ frame: WebSocketFrame, _ length: Int, _ rules: Rules
-  ) throws(WebSocketError) -> WebSocketFrame? {
+    _ frame: WebSocketFrameHeader, _ length: Int, _ rules: Rules
+  ) throws(WebSocketError) -> WebSocketFrameHeader? {
     if !frame.opcode.isControl {
-      guard length <= rules.limits.frameBytes else {
-        throw .tooBig("a frame is longer than \(rules.limits.frameBytes) bytes")
+      guard length <= rules.limits.maxFrameBytes else {
+        throw .tooBig("a frame is longer than \(rules.limits.maxFrameBytes) bytes")
       }
-      guard length <= rules.limits.messageBytes - rules.messageBytes else {
-        throw .tooBig("a message is longer than \(rules.limits.messageBytes) bytes")
+      guard length <= rules.limits.maxMessageBytes - rules.receivedMessageBytes else {
+        throw .tooBig("a message is longer than \(rules.limits.maxMessageBytes) bytes")
       }
     }
     var frame = frame
