@@ -1,30 +1,30 @@
 /// The limits and timeouts of the DNS resolver. They apply per resolver, and each event loop has its own resolver.
 package enum DNSLimits {
   /// The maximum number of callers waiting for a lookup.
-  package static let waiters = 200_000
-  /// The maximum number of host names with queries in flight. Each name uses at most `idsPerQuery` query IDs for each
-  /// of two address families, so most 16-bit IDs stay free and a random unused one is quick to find.
-  static let activeLookups = 4096
+  package static let maxWaiters = 200_000
+  /// The maximum number of host names with queries in flight. Each name uses at most `maxIDsPerQuery` query IDs for
+  /// each of two address families, so most 16-bit IDs stay free and a random unused one is quick to find.
+  static let maxActiveLookups = 4096
   /// The maximum number of transmissions of one query, each with its own ID, for which a response is still accepted.
-  static let idsPerQuery = 3
+  static let maxIDsPerQuery = 3
   /// The maximum number of concurrent `getaddrinfo` calls.
-  package static let systemLookups = 32
+  package static let maxSystemLookups = 32
   /// The maximum number of concurrent queries over TCP, each on its own connection.
-  package static let tcpConnections = 2
+  package static let maxTCPConnections = 2
   /// The maximum number of name servers, the same as glibc's `MAXNS`.
-  package static let nameServers = 3
+  package static let maxNameServers = 3
   /// The maximum number of search domains read from resolv.conf.
-  static let searchDomains = 32
+  static let maxSearchDomains = 32
   /// The maximum number of addresses kept from one response, or for one name in /etc/hosts.
-  static let addressesPerFamily = 64
+  static let maxAddressesPerFamily = 64
   /// The maximum number of records parsed from each section of a response.
-  static let recordsPerResponse = 256
+  static let maxRecordsPerSection = 256
   /// The maximum length of a CNAME chain.
-  static let cnameChainLength = 16
+  static let maxCNAMEChainLength = 16
 
-  static let cacheEntries = 16_384
+  static let maxCacheEntries = 16_384
   /// The shortest and the longest time that a result is cached, whatever its TTL.
-  static let ttl: ClosedRange<Duration> = .seconds(1)...(.seconds(3600))
+  static let ttlRange: ClosedRange<Duration> = .seconds(1)...(.seconds(3600))
   /// The maximum TTL of a negative response. It is short because users often create the missing record and retry.
   static let maxNegativeTTL: Duration = .seconds(30)
   /// The TTL of a negative response that has no SOA record.
@@ -35,8 +35,8 @@ package enum DNSLimits {
   package static let configurationTTL: Duration = .seconds(5)
 
   /// The minimum and maximum size of the congestion window (`QueryWindow`), in concurrent UDP queries.
-  static let window = 4.0...512.0
-  static let initialWindow = 64.0
+  static let windowSizeRange = 4.0...512.0
+  static let initialWindowSize = 64.0
   /// How long a query without a response holds its slot in the window. The limit keeps names that never get a response
   /// from blocking other queries.
   static let slotTimeout: Duration = .milliseconds(250)
@@ -54,7 +54,7 @@ package enum DNSLimits {
   /// The maximum number of rounds through all servers for a query that gets REFUSED. While this resolver is loaded (see
   /// `load`), a refusal probably means that the server is overloaded, so more retries are worthwhile. While it is idle,
   /// a refusal probably reflects the server's policy.
-  static let refusalRounds = (idle: 3, loaded: 12)
+  static let maxRefusalRounds = (idle: 3, loaded: 12)
   /// The resolver counts as loaded for `time` after it last had at least `queries` concurrent queries.
   static let load = (queries: 8, time: Duration.seconds(5))
   /// How long new queries avoid a name server that has stopped responding.

@@ -60,7 +60,7 @@ struct QueryMachine {
 
   private var settings: ResolvConf
   private var random: any RandomNumberGenerator
-  private var order: ServerOrder
+  private var serverOrder: ServerOrder
   private var window = QueryWindow()
   private var timers = QueryTimers()
   private var queries: [QueryID: Query] = [:]
@@ -80,7 +80,7 @@ struct QueryMachine {
   init(_ settings: ResolvConf, random: any RandomNumberGenerator) {
     self.settings = settings
     self.random = random
-    order = ServerOrder(settings)
+    serverOrder = ServerOrder(settings)
   }
 
   /// Whether a new query would be sent at once.
@@ -95,7 +95,7 @@ struct QueryMachine {
   mutating func configure(_ settings: ResolvConf, into effects: inout [ResolverEffect]) {
     guard settings != self.settings else { return }
     self.settings = settings
-    order = ServerOrder(settings)
+    serverOrder = ServerOrder(settings)
     udpQueue = FIFO()
     tcpQueue = FIFO()
     for query in queries.values.sorted(by: { $0.id.number < $1.id.number }) {
@@ -112,7 +112,7 @@ struct QueryMachine {
     lastNumber += 1
     let id = QueryID(number: lastNumber)
     let timeout = min(settings.timeout * max(settings.attempts, settings.servers.count), DNSLimits.maxQueryTimeout)
-    enqueue(Query(id: id, host: host, question: question, server: order.first(at: now), timeout: timeout))
+    enqueue(Query(id: id, host: host, question: question, server: serverOrder.first(at: now), timeout: timeout))
     return id
   }
 
@@ -142,7 +142,7 @@ struct QueryMachine {
       let index = query.transmissions.firstIndex(where: { $0.id == id })
     else { return }
     let server = query.transmissions[index].server
-    order.recordResponse(server, at: now)
+    serverOrder.recordResponse(server, at: now)
     switch response {
     case .final(let resolution):
       // Two events indicate congestion: a server responds to a retransmission but not to the transmission before it, or
@@ -205,7 +205,7 @@ struct QueryMachine {
       // A late, truncated response may have moved the query to the TCP queue.
       if let query = queries[id], !query.usesTCP { transmit(query, at: now, into: &effects) }
     }
-    while tcpConnections < DNSLimits.tcpConnections, let id = tcpQueue.popFirst() {
+    while tcpConnections < DNSLimits.maxTCPConnections, let id = tcpQueue.popFirst() {
       if let query = queries[id] { transmit(query, at: now, into: &effects) }
     }
   }
@@ -225,7 +225,7 @@ struct QueryMachine {
     var query = query
     var id: UInt16
     repeat { id = UInt16(truncatingIfNeeded: random.next()) } while byWireID[id] != nil
-    if query.transmissions.count == DNSLimits.idsPerQuery {
+    if query.transmissions.count == DNSLimits.maxIDsPerQuery {
       // Keep the oldest transmission, because a slow server responds to it first.
       forget(query.transmissions.remove(at: 1).id, into: &effects)
     }
@@ -263,7 +263,7 @@ struct QueryMachine {
     // Fail over only after this server has had the full resolv.conf timeout. A secondary server is often a public one
     // that cannot resolve internal names, so an early failover could produce a wrong NXDOMAIN.
     if query.waitedForServer >= settings.timeout {
-      order.recordTimeout(query.server, after: settings.timeout, at: now)
+      serverOrder.recordTimeout(query.server, after: settings.timeout, at: now)
       moveToNextServer(&query)
     }
     guard query.waited < query.timeout else { return complete(query, Resolution(.timeout), into: &effects) }
@@ -278,15 +278,15 @@ struct QueryMachine {
   ) {
     var query = query
     let rounds = query.rejections / settings.servers.count
-    let refusals = now < loadedUntil ? DNSLimits.refusalRounds.loaded : DNSLimits.refusalRounds.idle
-    guard rounds < (query.wasRefused ? refusals : settings.attempts) else {
+    let maxRoundsIfRefused = now < loadedUntil ? DNSLimits.maxRefusalRounds.loaded : DNSLimits.maxRefusalRounds.idle
+    guard rounds < (query.wasRefused ? maxRoundsIfRefused : settings.attempts) else {
       if query.hasShrunkWindow { window.restore() }
       return complete(query, Resolution(failure), into: &effects)
     }
     if query.wasRefused, rounds == 1 { query.hasShrunkWindow = window.shrink(at: now) }
-    let pause = min(DNSLimits.backoff.lowerBound * (1 << (rounds - 1)), DNSLimits.backoff.upperBound)
+    let delay = min(DNSLimits.backoff.lowerBound * (1 << (rounds - 1)), DNSLimits.backoff.upperBound)
     query.phase = .backingOff
-    query.phaseEnd = now + pause + random.jitter(upTo: pause / 2)
+    query.phaseEnd = now + delay + random.jitter(upTo: delay / 2)
     // Keep the slot for a moment after a first round of refusals. Refusals arrive immediately, so if each one freed its
     // slot at once, the whole queue would be sent to the overloaded server in a burst.
     if query.wasRefused, rounds == 1 {

@@ -15,7 +15,7 @@ struct QueryWindow {
     fileprivate let responses: Int
   }
 
-  /// The number of responses needed to grow the window by one slot while `penalties` is not 0. The window therefore
+  /// The number of responses needed to grow the window by one slot while `shrinkCount` is not 0. The window therefore
   /// settles where about one query in this many is refused or lost. The number also sets the smoothing of the moving
   /// average `served`.
   private static let responsesPerSlot = 32.0
@@ -23,44 +23,44 @@ struct QueryWindow {
   /// for `time`.
   private static let floor = (share: 0.75, time: Duration.seconds(3))
 
-  private var size = DNSLimits.initialWindow
-  private var used = 0
+  private var size = DNSLimits.initialWindowSize
+  private var usedSlots = 0
   /// The number of times that the window was shrunk, minus those undone by `restore`. While it is 0, each response adds
   /// a whole slot, as in TCP slow start.
-  private var penalties = 0
+  private var shrinkCount = 0
   private var responses = 0
   /// A moving average of the concurrency that the servers handle: the number of slots whose queries get a response.
   private var served = 0.0
   /// The highest recent value of `served`, and the time at which that record expires.
   private var peak = (served: 0.0, until: Instant.zero)
 
-  var hasSlot: Bool { used < Int(size) }
+  var hasSlot: Bool { usedSlots < Int(size) }
 
   mutating func acquire(at now: Instant) -> Mark {
-    used += 1
+    usedSlots += 1
     return Mark(time: now, responses: responses)
   }
 
-  mutating func release() { used -= 1 }
+  mutating func release() { usedSlots -= 1 }
 
   /// Records a response to the query that acquired its slot at `mark`, and may grow the window.
   mutating func recordResponse(to mark: Mark, at now: Instant) {
     responses += 1
     // By Little's law, the concurrency equals the number of responses that arrive while one query holds its slot. A
     // slow query loses its slot after `DNSLimits.slotTimeout`, so only that fraction of the responses counts.
-    let shareInSlot = DNSLimits.slotTimeout.inSeconds / max(now - mark.time, DNSLimits.slotTimeout).inSeconds
-    served += (Double(responses - mark.responses) * shareInSlot - served) / Self.responsesPerSlot
+    let fractionInSlot = DNSLimits.slotTimeout.inSeconds / max(now - mark.time, DNSLimits.slotTimeout).inSeconds
+    served += (Double(responses - mark.responses) * fractionInSlot - served) / Self.responsesPerSlot
     if served >= peak.served || now >= peak.until { peak = (served, now + Self.floor.time) }
-    guard size < 2 * served + DNSLimits.window.lowerBound else { return }
-    resize(by: penalties == 0 ? 1 : 1 / Self.responsesPerSlot)
+    guard size < 2 * served + DNSLimits.windowSizeRange.lowerBound else { return }
+    resize(by: shrinkCount == 0 ? 1 : 1 / Self.responsesPerSlot)
   }
 
   /// Shrinks the window by one slot. Returns false, and changes nothing, if the window is at its floor.
   @discardableResult
   mutating func shrink(at now: Instant) -> Bool {
-    let floor = max(now < peak.until ? peak.served * Self.floor.share : 0, DNSLimits.window.lowerBound)
+    let floor = max(now < peak.until ? peak.served * Self.floor.share : 0, DNSLimits.windowSizeRange.lowerBound)
     guard size - 1 >= floor else { return false }
-    penalties += 1
+    shrinkCount += 1
     resize(by: -1)
     return true
   }
@@ -68,9 +68,9 @@ struct QueryWindow {
   /// Undoes one `shrink`. It is called when the refused query fails all of its retries too, which shows that the server
   /// refuses that name as a policy and is not overloaded.
   mutating func restore() {
-    penalties -= 1
+    shrinkCount -= 1
     resize(by: 1)
   }
 
-  private mutating func resize(by change: Double) { size = min(size + change, DNSLimits.window.upperBound) }
+  private mutating func resize(by change: Double) { size = min(size + change, DNSLimits.windowSizeRange.upperBound) }
 }

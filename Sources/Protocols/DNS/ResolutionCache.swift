@@ -20,7 +20,7 @@ struct ResolutionCache {
 
   mutating func insert(_ resolution: Resolution, for host: String, at now: Instant) {
     if case .failure(.exhausted) = resolution.result { return }
-    if recent.count >= DNSLimits.cacheEntries / 2 {
+    if recent.count >= DNSLimits.maxCacheEntries / 2 {
       older = recent
       recent = [:]
     }

@@ -13,7 +13,7 @@ package struct ResolverMachine {
     case searching(Search, [QueryID])
     case queuedForSystem
     /// `getaddrinfo` is running.
-    case inSystem
+    case resolvingWithSystem
   }
 
   private struct Lookup {
@@ -33,9 +33,9 @@ package struct ResolverMachine {
   /// The waiters whose lookups are queued for `getaddrinfo`.
   private var systemQueue = FairQueue()
   /// The number of lookups in the `searching` stage.
-  private var searches = 0
+  private var activeSearchCount = 0
   /// The number of `getaddrinfo` calls in progress.
-  private var systemLookups = 0
+  private var systemLookupCount = 0
 
   /// - Parameter random: the source of query IDs, which must be unpredictable outside tests.
   package init(_ configuration: ResolverConfiguration, random: any RandomNumberGenerator) {
@@ -49,13 +49,13 @@ package struct ResolverMachine {
     switch input {
     case .lookUp(let waiter, let host, let group):
       let host = host.utf8.contains { $0 != DomainName.lowercased($0) } ? host.lowercased() : host
-      if let known = add(waiter, host, group, at: now) { effects.append(.finish(waiter, known)) }
+      if let immediateResult = add(waiter, host, group, at: now) { effects.append(.finish(waiter, immediateResult)) }
     case .cancel(let waiter): cancel(waiter, into: &effects)
     case .received(let bytes, let id): queries.receive(bytes, id: id, at: now, into: &effects)
     case .undeliverable(let id, let failure): queries.fail(id, failure, at: now, into: &effects)
     case .tick: queries.tick(at: now, into: &effects)
     case .systemResponded(let host, let resolution):
-      systemLookups -= 1
+      systemLookupCount -= 1
       finish(host, resolution, at: now, into: &effects)
     case .configure(let new):
       guard new != configuration else { return }
@@ -76,8 +76,8 @@ package struct ResolverMachine {
   /// instead.
   private mutating func add(_ waiter: WaiterID, _ host: String, _ group: UInt64, at now: Instant) -> Resolution? {
     if let cached = cache.resolution(of: host, at: now) { return cached }
-    guard waiters.count < DNSLimits.waiters else {
-      return Resolution(.exhausted("\(DNSLimits.waiters) lookups are queued already"))
+    guard waiters.count < DNSLimits.maxWaiters else {
+      return Resolution(.exhausted("\(DNSLimits.maxWaiters) lookups are queued already"))
     }
     if lookups[host] == nil {
       switch configuration.route(host) {
@@ -104,9 +104,9 @@ package struct ResolverMachine {
     guard let lookup = lookups[host], lookup.waiters.isEmpty else { return }
     switch lookup.stage {
     // `getaddrinfo` cannot be interrupted, and its result is still worth caching.
-    case .inSystem: return
+    case .resolvingWithSystem: return
     case .searching(_, let pendingQueries):
-      searches -= 1
+      activeSearchCount -= 1
       for query in pendingQueries { queries.abandon(query, into: &effects) }
     case .queuedForDNS, .queuedForSystem: break
     }
@@ -123,18 +123,18 @@ package struct ResolverMachine {
 
   private mutating func startQueued(at now: Instant, into effects: inout [ResolverEffect]) {
     queries.send(at: now, into: &effects)
-    while queries.hasCapacity, searches < DNSLimits.activeLookups, let waiter = dnsQueue.popFirst() {
+    while queries.hasCapacity, activeSearchCount < DNSLimits.maxActiveLookups, let waiter = dnsQueue.popFirst() {
       guard let host = waiters[waiter]?.host, case .queuedForDNS(let names) = lookups[host]?.stage else { continue }
-      searches += 1
+      activeSearchCount += 1
       var search = Search(host, candidates: names, configuration, at: now)
       let step = search.start()
       advance(host, search, [], by: step, at: now, into: &effects)
       queries.send(at: now, into: &effects)
     }
-    while systemLookups < DNSLimits.systemLookups, let waiter = systemQueue.popFirst() {
+    while systemLookupCount < DNSLimits.maxSystemLookups, let waiter = systemQueue.popFirst() {
       guard let host = waiters[waiter]?.host, case .queuedForSystem = lookups[host]?.stage else { continue }
-      systemLookups += 1
-      lookups[host]?.stage = .inSystem
+      systemLookupCount += 1
+      lookups[host]?.stage = .resolvingWithSystem
       effects.append(.resolveWithSystem(host: host))
     }
   }
@@ -149,7 +149,7 @@ package struct ResolverMachine {
     case .query(let questions): pendingQueries = questions.map { queries.startQuery($0, for: host, at: now) }
     case .wait: break
     case .done(let resolution):
-      searches -= 1
+      activeSearchCount -= 1
       for query in pendingQueries { queries.cancel(query, into: &effects) }
       // Do not fall back to `getaddrinfo` after a timeout: it would block a thread on the same unresponsive server and
       // time out too.
@@ -171,7 +171,7 @@ package struct ResolverMachine {
   private mutating func finish(
     _ host: String, _ resolution: Resolution, at now: Instant, into effects: inout [ResolverEffect]
   ) {
-    let resolution = Resolution(resolution.result, ttl: max(resolution.ttl, DNSLimits.ttl.lowerBound))
+    let resolution = Resolution(resolution.result, ttl: max(resolution.ttl, DNSLimits.ttlRange.lowerBound))
     cache.insert(resolution, for: host, at: now)
     for waiter in Self.inOrder(lookups.removeValue(forKey: host)?.waiters ?? []) {
       remove(waiter)

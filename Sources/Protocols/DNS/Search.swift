@@ -20,10 +20,10 @@ struct Search {
   /// The remaining candidate names. The first is the one being queried.
   private var candidates: ArraySlice<DomainName>
   /// The number of queries in flight for the current candidate.
-  private var pending = 0
+  private var pendingQueryCount = 0
   private var hasQueriedIPv6 = false
   private var addresses: [IPBytes] = []
-  private var ttl = DNSLimits.ttl.upperBound
+  private var ttl = DNSLimits.ttlRange.upperBound
   /// The failure to report if no candidate has an address. A timeout takes precedence over other errors, which take
   /// precedence over NODATA and then NXDOMAIN.
   private var failure = LookupFailure.noSuchName
@@ -44,7 +44,7 @@ struct Search {
   /// Returns the queries for the current candidate, or the failure if no candidates remain.
   mutating func start() -> Step {
     guard let name = candidates.first else { return .done(Resolution(.failure(failure), ttl: negativeTTL)) }
-    pending = queriesInParallel ? 2 : 1
+    pendingQueryCount = queriesInParallel ? 2 : 1
     hasQueriedIPv6 = queriesInParallel
     let first = Question(name: name, family: .ipv4)
     return .query(queriesInParallel ? [first, Question(name: name, family: .ipv6)] : [first])
@@ -52,7 +52,7 @@ struct Search {
 
   /// Handles the result of one query and returns the next step.
   mutating func handle(_ resolution: Resolution, at now: Instant) -> Step {
-    pending -= 1
+    pendingQueryCount -= 1
     var wantsIPv6 = preference != .ipv4Only
     switch resolution.result {
     case .success(let found):
@@ -66,9 +66,9 @@ struct Search {
       negativeTTL = min(negativeTTL, resolution.ttl)
       wantsIPv6 = reason == .noAddress
     }
-    guard pending == 0 else { return .wait }
+    guard pendingQueryCount == 0 else { return .wait }
     if wantsIPv6, !hasQueriedIPv6, !skipsIPv6, let name = candidates.first {
-      pending = 1
+      pendingQueryCount = 1
       hasQueriedIPv6 = true
       return .query([Question(name: name, family: .ipv6)])
     }

@@ -9,7 +9,7 @@ struct ServerOrder {
   private var demotedUntil: [Instant]
   private let rotates: Bool
   /// The index of the server to use unless it is demoted. It is always 0 without `options rotate`.
-  private var turn = 0
+  private var preferredIndex = 0
 
   init(_ settings: ResolvConf) {
     lastResponse = Array(repeating: .zero, count: settings.servers.count)
@@ -20,11 +20,12 @@ struct ServerOrder {
   /// Returns the index of the server that a new query starts with.
   mutating func first(at now: Instant) -> Int {
     let count = demotedUntil.count
-    if rotates { turn = (turn + 1) % count }
+    if rotates { preferredIndex = (preferredIndex + 1) % count }
     // Replace a demoted server only with one that has responded more recently. If there is none, the timeout that led
     // to the demotion may have been caused by the queried name rather than by the server.
-    guard now < demotedUntil[turn] else { return turn }
-    return (0..<count).first { demotedUntil[$0] <= now && lastResponse[$0] > lastResponse[turn] } ?? turn
+    guard now < demotedUntil[preferredIndex] else { return preferredIndex }
+    return (0..<count).first { demotedUntil[$0] <= now && lastResponse[$0] > lastResponse[preferredIndex] }
+      ?? preferredIndex
   }
 
   mutating func recordResponse(_ server: Int, at now: Instant) {

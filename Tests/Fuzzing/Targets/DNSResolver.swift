@@ -33,7 +33,7 @@ func fuzzDNSResolver(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
       case .resolveWithSystem(let host): inputs.append(.systemResponded(host: host, Resolution(.timeout)))
       case .finish(_, let resolution):
         results += 1
-        require(DNSLimits.ttl.contains(resolution.ttl), "a TTL out of bounds")
+        require(DNSLimits.ttlRange.contains(resolution.ttl), "a TTL out of bounds")
         guard case .success(let addresses) = resolution.result else { continue }
         require(!addresses.isEmpty && addresses.allSatisfy { $0.count == 4 || $0.count == 16 }, "an invalid address")
       }

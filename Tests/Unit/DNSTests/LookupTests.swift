@@ -48,7 +48,7 @@ import Testing
   @Test("the cache evicts old entries")
   func eviction() {
     var cache = ResolutionCache()
-    for number in 0...DNSLimits.cacheEntries { cache.insert(Resolution(.timeout), for: "\(number)", at: .zero) }
+    for number in 0...DNSLimits.maxCacheEntries { cache.insert(Resolution(.timeout), for: "\(number)", at: .zero) }
     #expect(cache.resolution(of: "0", at: .zero) == nil && cache.resolution(of: "10000", at: .zero) != nil)
   }
 

@@ -68,7 +68,8 @@ final class QuerySockets {
   private func port(for server: NameServer) throws(LoopError) -> QuerySocket {
     guard let current = sockets.last(where: { $0.server == server }) else { return try open(to: server) }
     // Switch to a new socket only if enough descriptors remain for each of the other name servers to get one.
-    guard current.sentCount >= Self.queriesPerPort, sockets.count + DNSLimits.nameServers <= Self.maxDescriptors else {
+    guard current.sentCount >= Self.queriesPerPort, sockets.count + DNSLimits.maxNameServers <= Self.maxDescriptors
+    else {
       return current
     }
     return (try? open(to: server)) ?? current

@@ -37,7 +37,7 @@ package final class Resolver: @unchecked Sendable {
   }
 
   /// The maximum number of sockets that a resolver has open. An idle resolver has none.
-  package static let maxDescriptors = QuerySockets.maxDescriptors + DNSLimits.tcpConnections
+  package static let maxDescriptors = QuerySockets.maxDescriptors + DNSLimits.maxTCPConnections
 
   private let loop: EventLoop
   /// The `getaddrinfo` thread pool, for names that the state machine does not resolve itself.

@@ -11,8 +11,10 @@ package struct HostsFile: Equatable, Sendable {
     for words in ConfigurationLines.words(in: text) {
       guard let address = address(words[0]) else { continue }
       for name in words.dropFirst() {
-        let known = table[name] ?? []
-        if known.count < DNSLimits.addressesPerFamily, !known.contains(address) { table[name] = known + [address] }
+        let existing = table[name] ?? []
+        if existing.count < DNSLimits.maxAddressesPerFamily, !existing.contains(address) {
+          table[name] = existing + [address]
+        }
       }
     }
   }

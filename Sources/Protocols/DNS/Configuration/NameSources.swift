@@ -3,13 +3,13 @@ package struct NameSources: Equatable, Sendable {
   enum Source {
     case files, dns
     /// systemd-resolved.
-    case resolved
+    case systemdResolved
     /// Multicast DNS, which resolves only names in `.local`.
     case multicast
     /// nss-myhostname, which resolves only this machine's own names.
     case myHostname
     /// Modules for container, virtual machine and NetBIOS names, which rarely contain a dot.
-    case neighbors
+    case localNetworkNames
     /// Any other module, or a known one followed by unusual `[STATUS=action]` items. Only the C library can evaluate
     /// it.
     case other
@@ -31,11 +31,11 @@ package struct NameSources: Equatable, Sendable {
       switch (name, actions) {
       case ("files", ""): .files
       case ("dns", ""), ("dns", "!unavail=return"), ("dns", "notfound=return"): .dns
-      case ("resolve", "!unavail=return"): resolvedIsRunning ? .resolved : nil
+      case ("resolve", "!unavail=return"): resolvedIsRunning ? .systemdResolved : nil
       case ("mdns_minimal", _), ("mdns4_minimal", _), ("mdns6_minimal", _):
         actions.isEmpty || actions == "notfound=return" ? .multicast : .other
       case ("myhostname", ""): .myHostname
-      case ("mymachines", ""), ("libvirt", ""), ("libvirt_guest", ""), ("wins", ""): .neighbors
+      case ("mymachines", ""), ("libvirt", ""), ("libvirt_guest", ""), ("wins", ""): .localNetworkNames
       default: .other
       }
     }

@@ -24,13 +24,13 @@ package struct ResolvConf: Equatable, Sendable {
   /// Whether the file uses a feature that only the C library supports, such as `options use-vc`.
   private(set) var needsSystemResolver = false
   /// The search domains.
-  private var search: [String] = []
+  private var searchDomains: [String] = []
   private var ndots = 1
   /// Whether a name without a dot is tried only with the search domains appended (`options no-tld-query`).
   private var skipsSingleLabels = false
 
   package init(servers: [NameServer]) {
-    if !servers.isEmpty { self.servers = Array(servers.prefix(DNSLimits.nameServers)) }
+    if !servers.isEmpty { self.servers = Array(servers.prefix(DNSLimits.maxNameServers)) }
   }
 
   /// Parses the contents of resolv.conf.
@@ -39,19 +39,19 @@ package struct ResolvConf: Equatable, Sendable {
   ///   - hostName: this machine's host name. Its domain is the default search list.
   ///   - address: parses an IP address literal, or returns nil if it is invalid.
   package init(_ text: String, hostName: String, address: (String) -> IPBytes?) {
-    search = hostName.split(separator: ".", maxSplits: 1).dropFirst().map(String.init)
+    searchDomains = hostName.split(separator: ".", maxSplits: 1).dropFirst().map(String.init)
     var listed: [NameServer] = []
     for words in ConfigurationLines.words(in: text) where words.count > 1 {
       switch words[0] {
-      case "nameserver" where listed.count < DNSLimits.nameServers:
+      case "nameserver" where listed.count < DNSLimits.maxNameServers:
         // An address with a zone, such as fe80::1%eth0, does not parse, so only the C library can use that server.
         if let address = address(words[1]) {
           listed.append(NameServer(address: address))
         } else {
           needsSystemResolver = true
         }
-      case "domain": search = [words[1]]
-      case "search": search = Array(words.dropFirst().prefix(DNSLimits.searchDomains))
+      case "domain": searchDomains = [words[1]]
+      case "search": searchDomains = Array(words.dropFirst().prefix(DNSLimits.maxSearchDomains))
       case "options": for option in words.dropFirst() { apply(option) }
       default: break
       }
@@ -76,15 +76,15 @@ package struct ResolvConf: Equatable, Sendable {
 
   /// Returns the fully qualified names to try for `host`, in order, or an empty array if `host` is not a valid name.
   func candidates(for host: String) -> [DomainName] {
-    guard let plain = DomainName(host) else { return [] }
-    guard !search.isEmpty, host.utf8.last != UInt8(ascii: ".") else { return [plain] }
+    guard let nameAsGiven = DomainName(host) else { return [] }
+    guard !searchDomains.isEmpty, host.utf8.last != UInt8(ascii: ".") else { return [nameAsGiven] }
     let dots = host.utf8.count { $0 == UInt8(ascii: ".") }
-    var names = dots >= ndots ? [plain] : []
-    for domain in search {
+    var names = dots >= ndots ? [nameAsGiven] : []
+    for domain in searchDomains {
       let name = DomainName(domain.utf8.first == UInt8(ascii: ".") ? host + domain : host + "." + domain)
       if let name, !names.contains(name) { names.append(name) }
     }
-    if !names.contains(plain), dots > 0 || !skipsSingleLabels { names.append(plain) }
+    if !names.contains(nameAsGiven), dots > 0 || !skipsSingleLabels { names.append(nameAsGiven) }
     return names
   }
 }

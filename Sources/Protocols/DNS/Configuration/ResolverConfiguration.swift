@@ -20,7 +20,7 @@ package struct ResolverConfiguration: Equatable, Sendable {
   package var hostName = ""
 
   /// The server list of a resolv.conf that points only to systemd-resolved's stub listener.
-  private static let resolvedStub = [NameServer(address: [127, 0, 0, 53])]
+  private static let systemdResolvedStub = [NameServer(address: [127, 0, 0, 53])]
 
   /// Creates a configuration that delegates every lookup to the C library.
   package init() {}
@@ -28,44 +28,46 @@ package struct ResolverConfiguration: Equatable, Sendable {
   /// Returns how to resolve `host`, which must be lowercase.
   func route(_ host: String) -> Route {
     let name = host.utf8.last == UInt8(ascii: ".") ? String(host.dropLast()) : host
-    guard Self.isOrdinary(name) else { return .system }
+    guard Self.isOrdinaryHostName(name) else { return .system }
     for (index, source) in sources.sources.enumerated() {
       switch source {
       case .files: if let addresses = hosts[host] { return .hostsFile(preference.sorted(addresses)) }
-      case .dns, .resolved:
+      case .dns, .systemdResolved:
         guard !resolvConf.needsSystemResolver else { return .system }
-        if source == .resolved, mayResolve(source, name) { return .system }
+        if source == .systemdResolved, mayDifferFromDNS(source, name) { return .system }
         let fallsBackToSystem =
-          sources.sources.contains(.neighbors) || sources.sources[(index + 1)...].contains { mayResolve($0, name) }
+          sources.sources.contains(.localNetworkNames)
+          || sources.sources[(index + 1)...].contains { mayDifferFromDNS($0, name) }
         // systemd-resolved applies search domains only to single-label names, which were delegated to the C library
         // above. For the other names, a trailing dot turns off the search list.
         return .dns(
           resolvConf.candidates(for: source == .dns ? host : name + "."), fallsBackToSystem: fallsBackToSystem)
-      default: if mayResolve(source, name) { return .system }
+      default: if mayDifferFromDNS(source, name) { return .system }
       }
     }
     return .system
   }
 
   /// Returns whether `source` may resolve `name` differently from a direct DNS query.
-  private func mayResolve(_ source: NameSources.Source, _ name: String) -> Bool {
+  private func mayDifferFromDNS(_ source: NameSources.Source, _ name: String) -> Bool {
     switch source {
     case .dns: false
     case .other: true
     case .files: hosts[name] != nil
     case .multicast: name.hasSuffix(".local")
-    case .neighbors: !name.utf8.contains(UInt8(ascii: "."))
+    case .localNetworkNames: !name.utf8.contains(UInt8(ascii: "."))
     case .myHostname:
-      mayResolve(.neighbors, name) || name == hostName || name.hasSuffix(".localhost")
+      mayDifferFromDNS(.localNetworkNames, name) || name == hostName || name.hasSuffix(".localhost")
         || name.hasSuffix("localhost.localdomain")
-    case .resolved:
-      resolvConf.servers != Self.resolvedStub || mayResolve(.myHostname, name) || mayResolve(.multicast, name)
+    case .systemdResolved:
+      resolvConf.servers != Self.systemdResolvedStub || mayDifferFromDNS(.myHostname, name)
+        || mayDifferFromDNS(.multicast, name)
     }
   }
 
   /// Returns false if the name has unusual characters, or if `getaddrinfo` may parse it as a numeric address, such as
   /// `127.1` or `0x7f000001`.
-  private static func isOrdinary(_ name: String) -> Bool {
+  private static func isOrdinaryHostName(_ name: String) -> Bool {
     var startsLabel = true
     var lastLabelIsNumeric = false
     for byte in name.utf8 {

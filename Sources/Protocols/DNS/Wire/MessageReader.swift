@@ -5,7 +5,7 @@ struct MessageReader {
     let owner: DomainName
     let type: Int
     /// Whether the record's class is IN.
-    let isInternet: Bool
+    let isInternetClass: Bool
     let ttl: Int
     /// The byte range of RDATA in the message.
     let data: Range<Int>
@@ -64,7 +64,7 @@ struct MessageReader {
     offset += length
     // RFC 2181, section 8: a TTL with its top bit set counts as zero.
     return Record(
-      owner: owner, type: type, isInternet: recordClass == 1, ttl: ttl > Int32.max ? 0 : ttl,
+      owner: owner, type: type, isInternetClass: recordClass == 1, ttl: ttl > Int32.max ? 0 : ttl,
       data: offset - length..<offset)
   }
 }

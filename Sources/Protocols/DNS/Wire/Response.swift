@@ -56,9 +56,9 @@ enum Response: Equatable {
 
   private static func records(_ count: Int, from reader: inout MessageReader) -> [MessageReader.Record]? {
     var records: [MessageReader.Record] = []
-    for _ in 0..<min(count, DNSLimits.recordsPerResponse) {
+    for _ in 0..<min(count, DNSLimits.maxRecordsPerSection) {
       guard let record = reader.record() else { return nil }
-      if record.isInternet { records.append(record) }
+      if record.isInternetClass { records.append(record) }
     }
     return records
   }
@@ -71,11 +71,11 @@ enum Response: Equatable {
     var name = question.name
     var ttl = Int.max
     var addresses = [IPBytes]()
-    for _ in 0...DNSLimits.cnameChainLength {
+    for _ in 0...DNSLimits.maxCNAMEChainLength {
       for record in records where record.type == question.family.rawValue && record.owner == name {
         guard record.data.count == question.family.addressLength else { continue }
         let address = Array(bytes[record.data])
-        if addresses.count < DNSLimits.addressesPerFamily, !addresses.contains(address) { addresses.append(address) }
+        if addresses.count < DNSLimits.maxAddressesPerFamily, !addresses.contains(address) { addresses.append(address) }
         ttl = min(ttl, record.ttl)
       }
       if !addresses.isEmpty { return Resolution(.success(addresses), ttl: .seconds(ttl)) }
