@@ -69,9 +69,9 @@ struct ConnectionKeywords {
         let supported = Self.variables.keys.sorted().joined(separator: ", ")
         // Name the parameter in the error only if it is a libpq keyword, because other text may be part of the
         // password.
-        let named = Self.unsupported.keys.contains(keyword) ? ", \(keyword)" : ""
+        let keywordSuffix = Self.unsupported.keys.contains(keyword) ? ", \(keyword)" : ""
         throw PostgresURL.Invalid(
-          text: "the URL has an unsupported parameter\(named); use NAME=VALUE with any of \(supported)")
+          text: "the URL has an unsupported parameter\(keywordSuffix); use NAME=VALUE with any of \(supported)")
       }
       try set(keyword, value)
     }

@@ -2,25 +2,25 @@
 package enum PostgresLimits {
   /// The maximum size of a backend message other than DataRow. It is also the most that an unauthenticated server can
   /// make the client buffer.
-  static let messageBytes = 1 << 20
+  static let maxMessageBytes = 1 << 20
   /// The maximum total size of the rows of one result, and of the statements and parameters of one request.
-  static let payloadBytes = 256 << 20
-  /// The overhead counted against `payloadBytes` for each row, so that the number of empty rows is limited too.
+  static let maxPayloadBytes = 256 << 20
+  /// The overhead counted against `maxPayloadBytes` for each row, so that the number of empty rows is limited too.
   static let rowOverheadBytes = 96
-  /// The overhead counted against `payloadBytes` for each column of each row.
+  /// The overhead counted against `maxPayloadBytes` for each column of each row.
   static let columnOverheadBytes = 24
   /// The maximum number of parameters per statement. The protocol encodes the count in 16 bits.
-  static let parameters = 65_535
+  static let maxParameters = 65_535
   /// The maximum number of warnings kept per request. Further warnings are dropped.
-  static let warnings = 16
+  static let maxWarnings = 16
   /// The number of characters that each field of an error or notice is truncated to.
-  static let noticeCharacters = 1000
+  static let maxNoticeCharacters = 1000
   /// The maximum SCRAM iteration count. PostgreSQL's default is 4,096; a million take about a third of a second.
-  static let scramIterations = 1_000_000
+  static let maxSCRAMIterations = 1_000_000
   /// The maximum number of hosts in a connection URL.
-  static let hosts = 16
+  static let maxHosts = 16
   /// The maximum number of requests queued for one connection.
-  package static let queuedRequests = 4096
+  package static let maxQueuedRequests = 4096
   /// The minimum connect timeout per host when a request's timeout is divided among the hosts. libpq has the same
   /// minimum.
   package static let minConnectTimeout = Duration.seconds(2)

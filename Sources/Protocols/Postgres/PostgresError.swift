@@ -9,12 +9,12 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
   package var message: String
   /// Whether authentication failed. Retrying cannot help until the credentials or the server's authentication rules
   /// change.
-  package var isAuthentication: Bool
+  package var isAuthenticationFailure: Bool
 
-  package init(sqlState: String? = nil, message: String, isAuthentication: Bool = false) {
+  package init(sqlState: String? = nil, message: String, isAuthenticationFailure: Bool = false) {
     self.sqlState = sqlState
     self.message = message
-    self.isAuthentication = isAuthentication
+    self.isAuthenticationFailure = isAuthenticationFailure
   }
 
   package var description: String { message }
@@ -26,15 +26,19 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
 
   /// Returns the error with its message prefixed by the host that it came from.
   package func at(_ host: PostgresURL.Host) -> PostgresError {
-    PostgresError(sqlState: sqlState, message: "PostgreSQL at \(host): \(message)", isAuthentication: isAuthentication)
+    PostgresError(
+      sqlState: sqlState, message: "PostgreSQL at \(host): \(message)", isAuthenticationFailure: isAuthenticationFailure
+    )
   }
 
   /// Combines the errors from all hosts into one. Its SQLSTATE comes from the most relevant error: an authentication
   /// failure if there is one, or else another server error. The result is a read-only error only if every host is
   /// read-only.
   package init(combining errors: [PostgresError]) {
-    let others = errors.filter { !$0.isReadOnly }
-    let main = others.first(where: \.isAuthentication) ?? others.first { $0.sqlState != nil } ?? others.first
+    let nonReadOnlyErrors = errors.filter { !$0.isReadOnly }
+    let mostRelevant =
+      nonReadOnlyErrors.first(where: \.isAuthenticationFailure) ?? nonReadOnlyErrors.first { $0.sqlState != nil }
+      ?? nonReadOnlyErrors.first
     var messages: [String] = []
     for error in errors {
       // An error may itself be a combined one, so strip the advice to avoid repeating it.
@@ -42,29 +46,32 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
       let message = String(error.message.dropLast(error.message.hasSuffix(advice) ? advice.count : 0))
       if !messages.contains(message) { messages.append(message) }
     }
-    if main == nil { messages.append(Self.promotionAdvice) }
+    if mostRelevant == nil { messages.append(Self.promotionAdvice) }
     self.init(
-      sqlState: main == nil ? Self.readOnlyState : main?.sqlState, message: messages.joined(separator: "; "),
-      isAuthentication: main?.isAuthentication ?? false)
+      sqlState: mostRelevant == nil ? Self.readOnlyState : mostRelevant?.sqlState,
+      message: messages.joined(separator: "; "),
+      isAuthenticationFailure: mostRelevant?.isAuthenticationFailure ?? false)
   }
 
   init(_ notice: ServerNotice) {
     // pgbouncer reports a wrong password as a protocol violation (08P01), not as `invalid_password` (28P01).
-    let isPoolerRefusal = notice.code == "08P01" && notice.message.hasSuffix("authentication failed")
+    let isPoolerAuthenticationFailure = notice.code == "08P01" && notice.message.hasSuffix("authentication failed")
     let refusesOptions = notice.message.hasPrefix("unsupported startup parameter")
     let fix =
-      (refusesOptions ? Self.poolerAdvice : Self.fixes[isPoolerRefusal ? "28P01" : notice.code]).map { "; \($0)" } ?? ""
+      (refusesOptions ? Self.poolerAdvice : Self.fixes[isPoolerAuthenticationFailure ? "28P01" : notice.code]).map {
+        "; \($0)"
+      } ?? ""
     self.init(
       sqlState: notice.code, message: "\(notice.text) (SQLSTATE \(notice.code))\(fix)",
-      isAuthentication: notice.code.hasPrefix("28") || isPoolerRefusal)
+      isAuthenticationFailure: notice.code.hasPrefix("28") || isPoolerAuthenticationFailure)
   }
 
-  static func protocolViolation(_ what: String) -> PostgresError {
-    PostgresError(message: "protocol error: \(what); check that this port belongs to PostgreSQL")
+  static func protocolViolation(_ detail: String) -> PostgresError {
+    PostgresError(message: "protocol error: \(detail); check that this port belongs to PostgreSQL")
   }
 
   static func authentication(_ message: String) -> PostgresError {
-    PostgresError(message: message, isAuthentication: true)
+    PostgresError(message: message, isAuthenticationFailure: true)
   }
 
   package static let poolerAdvice = "behind a connection pooler, replace PGOPTIONS and ?options= with ALTER ROLE … SET"

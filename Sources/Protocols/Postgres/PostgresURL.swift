@@ -143,8 +143,8 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
   private static func hosts(_ names: String, ports: String) throws(Invalid) -> [Host] {
     let names = names.split(separator: ",", omittingEmptySubsequences: false)
     let ports = ports.split(separator: ",", omittingEmptySubsequences: false)
-    guard names.count <= PostgresLimits.hosts else {
-      throw Invalid(text: "the URL names more than \(PostgresLimits.hosts) hosts")
+    guard names.count <= PostgresLimits.maxHosts else {
+      throw Invalid(text: "the URL names more than \(PostgresLimits.maxHosts) hosts")
     }
     guard ports.count == 1 || ports.count == names.count else {
       throw Invalid(text: "the URL names \(names.count) hosts but \(ports.count) ports")

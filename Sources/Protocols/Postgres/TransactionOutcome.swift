@@ -12,8 +12,8 @@ struct TransactionOutcome {
     // Only the rows of the last statement are kept.
     case .row(let row) where remainingStatements == 1:
       rowBytes += row.memoryBytes
-      guard rowBytes <= PostgresLimits.payloadBytes else {
-        throw PostgresError(message: "a result is larger than \(PostgresLimits.payloadBytes >> 20) MiB")
+      guard rowBytes <= PostgresLimits.maxPayloadBytes else {
+        throw PostgresError(message: "a result is larger than \(PostgresLimits.maxPayloadBytes >> 20) MiB")
       }
       collected.rows.append(row)
     case .row where remainingStatements > 1, .ignored: break
@@ -21,7 +21,7 @@ struct TransactionOutcome {
     // An error is accepted even after the last statement has completed, because the commit can still fail.
     case .error(let notice): error = error ?? PostgresError(notice)
     case .notice(let notice):
-      guard notice.severity == "WARNING", collected.warnings.count < PostgresLimits.warnings else { return }
+      guard notice.severity == "WARNING", collected.warnings.count < PostgresLimits.maxWarnings else { return }
       collected.warnings.append(notice.text)
     default: throw .protocolViolation("a message is out of order")
     }

@@ -17,7 +17,8 @@ import Testing
     #expect(try await client.text("SELECT current_user::text") == "ignareo")
     for environment in [["PGPASSWORD": "hunter2"], [:]] {
       let error = try await TestClient(bare, environment: environment).failure()
-      #expect(error.isAuthentication && error.message.contains("PGPASSWORD") && !error.message.contains("hunter2"))
+      #expect(
+        error.isAuthenticationFailure && error.message.contains("PGPASSWORD") && !error.message.contains("hunter2"))
     }
     #expect(try await TestClient(server.url + "x").failure().message.contains("create the database"))
     #expect(try await TestClient(server.url + "?sslmode=require").failure().message.contains("does not offer TLS"))

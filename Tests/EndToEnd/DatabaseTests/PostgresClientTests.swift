@@ -57,7 +57,7 @@ import Testing
         }
       }
     }
-    #expect(try await TestClient(url + "?password=wrong").failure().isAuthentication)
+    #expect(try await TestClient(url + "?password=wrong").failure().isAuthenticationFailure)
     withExtendedLifetime(server) {}
   }
 

@@ -78,7 +78,7 @@ package final class PostgresClient: @unchecked Sendable {
     loop.assertCurrent()
     let request = Request(statements, deadline: MonotonicClock.now + timeout, completion: completion)
     if case .closed = state { return complete(request, .failure(error("the client is closed"))) }
-    guard queue.count < PostgresLimits.queuedRequests else {
+    guard queue.count < PostgresLimits.maxQueuedRequests else {
       return complete(request, .failure(error("\(queue.count) requests are queued already")))
     }
     request.timer = loop.schedule(at: request.deadline) { [self] in

@@ -88,7 +88,7 @@ struct Authenticator {
     // Fail before the exchange begins if there is no password.
     _ = try password()
     let mechanism: String
-    let binding: SCRAMExchange.Binding
+    let binding: SCRAMExchange.ChannelBindingMode
     if let certificateHash, mechanisms.contains(Self.scramPlus) {
       mechanism = Self.scramPlus
       binding = .certificate(certificateHash)

@@ -5,7 +5,7 @@ import HTTP
 /// Builds and validates the messages of one SCRAM-SHA-256 exchange, on the client side (RFC 5802, RFC 7677).
 struct SCRAMExchange {
   /// The use of channel binding, which ties the authentication to the TLS connection.
-  enum Binding {
+  enum ChannelBindingMode {
     case unused
     /// The client supports channel binding, but the server did not offer it. Reporting this lets the server detect a
     /// downgrade attack.
@@ -29,7 +29,7 @@ struct SCRAMExchange {
   private let firstMessageBare: String
 
   /// - Parameter user: the SCRAM user name. PostgreSQL ignores it and uses the one in the startup message.
-  init(user: String = "", nonce: String, binding: Binding) {
+  init(user: String = "", nonce: String, binding: ChannelBindingMode) {
     self.nonce = nonce
     firstMessageBare = "n=\(user),r=\(nonce)"
     switch binding {
@@ -58,10 +58,10 @@ struct SCRAMExchange {
     guard combinedNonce.hasPrefix(nonce), combinedNonce != nonce else {
       throw .protocolViolation("the SCRAM challenge has the wrong nonce")
     }
-    guard iterations <= PostgresLimits.scramIterations else {
+    guard iterations <= PostgresLimits.maxSCRAMIterations else {
       throw .authentication(
         "the server asks for \(iterations) SCRAM iterations; set the password again with scram_iterations of at most "
-          + "\(PostgresLimits.scramIterations)")
+          + "\(PostgresLimits.maxSCRAMIterations)")
     }
     let derivation = KeyDerivation(password: SASLprep.prepare(password), salt: salt, iterations: iterations)
     return Challenge(derivation: derivation, message: message, nonce: combinedNonce)

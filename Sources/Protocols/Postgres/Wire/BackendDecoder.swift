@@ -33,9 +33,9 @@ struct BackendDecoder {
 
   /// Moves bytes from `input` to `buffer` until `buffer` has `count` bytes, and returns whether it has that many.
   private static func fill(_ buffer: inout [UInt8], to count: Int, from input: inout ArraySlice<UInt8>) -> Bool {
-    let piece = input.prefix(count - buffer.count)
-    buffer += piece
-    input = input.dropFirst(piece.count)
+    let chunk = input.prefix(count - buffer.count)
+    buffer += chunk
+    input = input.dropFirst(chunk.count)
     return buffer.count == count
   }
 }

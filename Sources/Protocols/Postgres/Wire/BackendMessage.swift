@@ -15,12 +15,12 @@ enum BackendMessage: Equatable {
   /// Returns the maximum body size for a message type, or nil for a type that this client never expects.
   static func maximumSize(ofType type: UInt8) -> Int? {
     // `D` is DataRow. The other type bytes are those of the remaining cases of this enum, including `ignored`.
-    if type == UInt8(ascii: "D") { return PostgresLimits.payloadBytes }
-    return "RCIENZ12SKA".utf8.contains(type) ? PostgresLimits.messageBytes : nil
+    if type == UInt8(ascii: "D") { return PostgresLimits.maxPayloadBytes }
+    return "RCIENZ12SKA".utf8.contains(type) ? PostgresLimits.maxMessageBytes : nil
   }
 
   init(type: UInt8, body: [UInt8]) throws(PostgresError) {
-    var reader = FieldReader(rest: body[...])
+    var reader = FieldReader(remaining: body[...])
     switch Unicode.Scalar(type) {
     case "R": self = .authentication(try AuthenticationRequest(&reader))
     case "D": self = .row(PostgresRow(body: body, columns: try Self.columns(&reader)))
@@ -39,7 +39,7 @@ enum BackendMessage: Equatable {
       // A length of -1 means NULL.
       columns.append(length == 0xffff_ffff ? nil : try reader.bytes(length).indices)
     }
-    guard reader.rest.isEmpty else { throw .protocolViolation("a row is longer than its columns") }
+    guard reader.remaining.isEmpty else { throw .protocolViolation("a row is longer than its columns") }
     return columns
   }
 }
@@ -64,8 +64,8 @@ enum AuthenticationRequest: Equatable {
       var mechanisms: [String] = []
       while case let name = try reader.string(), !name.isEmpty { mechanisms.append(name) }
       self = .sasl(mechanisms: mechanisms)
-    case 11: self = .saslContinue(String(decoding: reader.rest, as: UTF8.self))
-    case 12: self = .saslFinal(String(decoding: reader.rest, as: UTF8.self))
+    case 11: self = .saslContinue(String(decoding: reader.remaining, as: UTF8.self))
+    case 12: self = .saslFinal(String(decoding: reader.remaining, as: UTF8.self))
     case let code: self = .unsupported(code: code)
     }
   }
@@ -87,7 +87,7 @@ struct ServerNotice: Equatable {
   fileprivate init(_ reader: inout FieldReader) throws(PostgresError) {
     var untranslatedSeverity: String?
     while case let field = try reader.unsigned(bytes: 1), field != 0 {
-      let value = String(try reader.string().unicodeScalars.prefix(PostgresLimits.noticeCharacters)).printable
+      let value = String(try reader.string().unicodeScalars.prefix(PostgresLimits.maxNoticeCharacters)).printable
       switch Unicode.Scalar(UInt8(field)) {
       case "S": severity = value
       case "V": untranslatedSeverity = value
@@ -103,12 +103,12 @@ struct ServerNotice: Equatable {
 
 /// Reads the big-endian integers and NUL-terminated strings of a message body in order.
 private struct FieldReader {
-  private(set) var rest: ArraySlice<UInt8>
+  private(set) var remaining: ArraySlice<UInt8>
 
   mutating func bytes(_ count: Int) throws(PostgresError) -> ArraySlice<UInt8> {
-    guard count <= rest.count else { throw .protocolViolation("a message is shorter than its fields") }
-    defer { rest = rest.dropFirst(count) }
-    return rest.prefix(count)
+    guard count <= remaining.count else { throw .protocolViolation("a message is shorter than its fields") }
+    defer { remaining = remaining.dropFirst(count) }
+    return remaining.prefix(count)
   }
 
   mutating func unsigned(bytes count: Int) throws(PostgresError) -> Int {
@@ -116,7 +116,7 @@ private struct FieldReader {
   }
 
   mutating func string() throws(PostgresError) -> String {
-    let length = (rest.firstIndex(of: 0) ?? rest.endIndex) - rest.startIndex
+    let length = (remaining.firstIndex(of: 0) ?? remaining.endIndex) - remaining.startIndex
     return String(decoding: try bytes(length + 1).dropLast(), as: UTF8.self)
   }
 }

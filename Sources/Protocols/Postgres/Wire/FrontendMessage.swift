@@ -34,12 +34,12 @@ enum FrontendMessage {
     // This is an upper bound on the encoded size: 5 bytes for Sync, and an overhead of at most 40 bytes per statement
     // and 6 per parameter.
     let size = statements.reduce(5) { $1.parameters.reduce($0 + $1.sql.utf8.count + 40) { $0 + 6 + maximumSize($1) } }
-    guard size <= PostgresLimits.payloadBytes,
-      statements.allSatisfy({ $0.parameters.count <= PostgresLimits.parameters })
+    guard size <= PostgresLimits.maxPayloadBytes,
+      statements.allSatisfy({ $0.parameters.count <= PostgresLimits.maxParameters })
     else {
       throw PostgresError(
-        message: "a request may have \(PostgresLimits.payloadBytes >> 20) MiB, and "
-          + "\(PostgresLimits.parameters) parameters per statement")
+        message: "a request may have \(PostgresLimits.maxPayloadBytes >> 20) MiB, and "
+          + "\(PostgresLimits.maxParameters) parameters per statement")
     }
     var bytes: [UInt8] = []
     bytes.reserveCapacity(size)

@@ -83,7 +83,7 @@ final class JournalDatabase: @unchecked Sendable {
 
   /// Replaces a timeout with its cause, if the database knows one.
   private func explain(_ error: PostgresError) async -> PostgresError {
-    guard error.sqlState == nil, !error.isAuthentication, let obstacle = await obstacle() else { return error }
+    guard error.sqlState == nil, !error.isAuthenticationFailure, let obstacle = await obstacle() else { return error }
     return .journal(obstacle.text)
   }
 

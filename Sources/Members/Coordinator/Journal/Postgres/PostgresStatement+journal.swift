@@ -71,12 +71,13 @@ extension PostgresError {
 
   /// The host is unreachable, read-only or shutting down, so that another one may have replaced it.
   var isHostFailure: Bool {
-    !isAuthentication && sqlState.map { isReadOnly || $0.hasPrefix("08") || $0.hasPrefix("57P") } ?? true
+    !isAuthenticationFailure && sqlState.map { isReadOnly || $0.hasPrefix("08") || $0.hasPrefix("57P") } ?? true
   }
 
   /// The server is unreachable, starting up or busy, or another coordinator is creating the same tables.
   var isTransientAtStart: Bool {
-    sqlState.map { ["57P03", "53300", "23505", "42P07", "42710", "40001", "40P01"].contains($0) } ?? !isAuthentication
+    sqlState.map { ["57P03", "53300", "23505", "42P07", "42710", "40001", "40P01"].contains($0) }
+      ?? !isAuthenticationFailure
   }
 
   /// The message, with the fix where the server's own does not suggest one.
