@@ -60,7 +60,7 @@ package struct CrawlChildren: Sendable {
   }
 
   private mutating func count(_ link: FoundLink, as reason: SkipReason) {
-    if skipped.count < TaskAdditions.countLimit - CrawlLimits.links { skipped.append((link.key, reason)) }
+    if skipped.count < TaskAdditions.maxCount - CrawlLimits.links { skipped.append((link.key, reason)) }
   }
 
   /// Reports the link like one that the batch has dropped at its bound.
@@ -169,7 +169,7 @@ package struct CrawlChildren: Sendable {
       guard rate != inheritedRate || !isInheritedRateKnown else { return }
       if !plan.pace.hasCustomKey { task.member("key", "@host") }
       // An older coordinator cannot remove an inherited member.
-      task.object("limit") { $0.member("rate_per_s", rate ?? TaskLimit.rates.upperBound) }
+      task.object("limit") { $0.member("rate_per_s", rate ?? TaskLimit.rateRange.upperBound) }
     }
     return JSONValue(trusted: writer.bytes[...])
   }

@@ -26,6 +26,6 @@ package enum CrawlCredentials {
   }
 
   private static func hasKey(_ url: String?) -> Bool {
-    url.flatMap { ParsedURL($0) }.map(Sensitivity.mayHaveKey) == true
+    url.flatMap { ParsedURL($0) }.map(Sensitivity.mayContainAPIKey) == true
   }
 }

@@ -222,7 +222,7 @@ package final class CrawlPlan: Sendable {
   /// Requests per second to one of `sites`, or to any other host; nil is no limit.
   func rate(atSite index: Int?) -> Double? {
     guard let delay = index.flatMap({ sites[$0].delay }) else { return pace.limit.ratePerSecond }
-    return min(1 / delay, pace.limit.ratePerSecond ?? TaskLimit.rates.upperBound)
+    return min(1 / delay, pace.limit.ratePerSecond ?? TaskLimit.rateRange.upperBound)
   }
 
   /// Why robots.txt forbids a start URL, if it does.

@@ -50,7 +50,7 @@ struct LinkResolver: Sendable {
     var bytesLeft = 2 * CrawlLimits.childBytes
     // Navigation bars and tables of contents repeat their links, and parsing is most of a link's cost.
     var spellings = [UInt64: Int?](minimumCapacity: min(links.count, 1_024))
-    for link in links where resolved.count < TaskAdditions.countLimit && bytesLeft > 0 {
+    for link in links where resolved.count < TaskAdditions.maxCount && bytesLeft > 0 {
       let spelling = Self.spelling(of: link.href)
       if let known = spellings[spelling] {
         if let known, !link.isNofollow { resolved[known].isNofollow = false }

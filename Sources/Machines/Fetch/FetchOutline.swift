@@ -45,7 +45,7 @@ package struct FetchOutline {
   private mutating func require(_ needed: Int) { version = max(version, needed) }
 
   private static func add(storeOf argument: JSONValue, to stores: inout [String]) {
-    let store = argument["store"]?.string.map { String($0.prefix(TaskLimits.nameBytes)) }
+    let store = argument["store"]?.string.map { String($0.prefix(TaskLimits.maxNameBytes)) }
     if let store, !stores.contains(store), stores.count < FetchLimits.stores { stores.append(store) }
   }
 

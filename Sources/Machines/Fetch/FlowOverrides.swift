@@ -113,7 +113,7 @@ package final class FlowOverrides: Sendable {
       let name = key.string
       guard !own.contains(name.lowercased()) else { return }
       let isForProxy = name.lowercased() == "proxy-authorization" && arguments["proxy"] != nil
-      let scope = CredentialScope(masks: masks, isStrict: Sensitivity(header: name) != .public)
+      let scope = CredentialScope(secretMasks: masks, isStrict: Sensitivity(header: name) != .public)
       guard isInScope || isForProxy || !scope.confines(header: name, value: value.text) else {
         withheld.origin = target?.origin ?? "an invalid URL"
         return withheld.names.append(name)

@@ -6,8 +6,8 @@ import Messages
 enum InvalidTask {
   static func make(_ message: String, id: JSONValue?, meta: JSONValue?) -> JSONValue {
     // The line may be invalid because it is too long, and its replacement must not be.
-    let id = id.flatMap { $0.kind == .string && $0.bytes.count <= TaskLimits.bytes / 8 ? $0 : nil }
-    let meta = meta.flatMap { $0.bytes.count <= TaskLimits.bytes / 2 ? $0 : nil }
+    let id = id.flatMap { $0.kind == .string && $0.bytes.count <= TaskLimits.maxBytes / 8 ? $0 : nil }
+    let meta = meta.flatMap { $0.bytes.count <= TaskLimits.maxBytes / 2 ? $0 : nil }
     return .object { task in
       task.member("task", "fail")
       task.member("id", ifPresent: id.map(SecretPlaceholder.escaped))

@@ -83,7 +83,7 @@ struct RowTasks: Sendable {
       keepsColumns && listsSites
       ? filled.setting("meta", to: SiteCells.meta(filled["meta"], with: source.allCells))
       : Self.task(filled, meta: meta(source))
-    guard task.bytes.count <= TaskLimits.bytes else {
+    guard task.bytes.count <= TaskLimits.maxBytes else {
       throw TableError(.content, "the task has \(task.bytes.count) bytes; the limit is 1 MiB")
     }
     writer.value(task)

@@ -16,7 +16,7 @@ package enum Limits {
   /// step of one may take longer: `FlowLimits.work`.)
   static let computingShare = Duration.milliseconds(20)
   /// One task's JSON text, its arguments included.
-  package static let taskBytes = TaskLimits.bytes
+  package static let taskBytes = TaskLimits.maxBytes
   /// A task's value as JSON. A coordinator reads lines of some times as much.
   package static let valueBytes = 64 << 20
   /// Values of ended tasks that wait for the clients of sockets and of `?wait=`, over all of them; beyond, the one

@@ -14,16 +14,16 @@ package struct RetainedShard: Sendable, Equatable {
   /// The indexes of the shard's tasks in their batch.
   package let indexes: [Int]
   /// The number of the shard's tasks that have finished.
-  package let ended: Int
+  package let finishedCount: Int
   /// Whether a client is currently reading the shard's results.
   package let isAttached: Bool
 
-  package init(id: UUIDv7, batch: UUIDv7?, epoch: Int, indexes: [Int], ended: Int, isAttached: Bool) {
+  package init(id: UUIDv7, batch: UUIDv7?, epoch: Int, indexes: [Int], finishedCount: Int, isAttached: Bool) {
     self.id = id
     self.batch = batch
     self.epoch = epoch
     self.indexes = indexes
-    self.ended = ended
+    self.finishedCount = finishedCount
     self.isAttached = isAttached
   }
 
@@ -51,14 +51,16 @@ package struct RetainedShard: Sendable, Equatable {
 
   private init?(_ value: JSONValue) {
     guard let id = value["id"]?.string.flatMap({ UUIDv7($0) }), let epoch = value["epoch"]?.int,
-      let ended = value["ended"]?.int, let elements = value["indexes"]?.elements
+      let finishedCount = value["ended"]?.int, let elements = value["indexes"]?.elements
     else { return nil }
     let indexes = elements.compactMap(\.int)
-    guard indexes.count == elements.count, indexes.allSatisfy({ $0 >= 0 }), (0...indexes.count).contains(ended) else {
+    guard indexes.count == elements.count, indexes.allSatisfy({ $0 >= 0 }), (0...indexes.count).contains(finishedCount)
+    else {
       return nil
     }
     self.init(
-      id: id, batch: value["batch"]?.string.flatMap { UUIDv7($0) }, epoch: epoch, indexes: indexes, ended: ended,
+      id: id, batch: value["batch"]?.string.flatMap { UUIDv7($0) }, epoch: epoch, indexes: indexes,
+      finishedCount: finishedCount,
       isAttached: value["attached"]?.bool ?? false)
   }
 
@@ -73,7 +75,7 @@ package struct RetainedShard: Sendable, Equatable {
       object.member("coordinator", coordinator)
       object.member("epoch", epoch)
       object.member("tasks", indexes.count)
-      object.member("ended", ended)
+      object.member("ended", finishedCount)
       object.array("indexes") { array in for index in indexes { array.int(index) } }
       object.member("attached", isAttached)
     }

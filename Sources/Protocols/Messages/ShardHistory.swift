@@ -10,23 +10,23 @@ package struct ShardHistory: Sendable {
   /// An ID that is unique to this node process. Before a coordinator sends tasks that must not run twice, it writes
   /// this ID to its journal, so that it can later check that a proof comes from the process that they were sent to.
   package let id: UInt64
-  private let limit: Int
+  private let maxShardCount: Int
   private var recent: Set<UUIDv7> = []
   private var order = FIFO<UUIDv7>()
   /// The greatest shard ID that has been evicted. Shard IDs sort by creation time.
   private var floor: UUIDv7?
 
-  /// - Parameter limit: The maximum number of shard IDs that are remembered individually.
-  package init(id: UInt64, limit: Int = 16_384) {
+  /// - Parameter maxShardCount: The maximum number of shard IDs that are remembered individually.
+  package init(id: UInt64, maxShardCount: Int = 16_384) {
     self.id = id
-    self.limit = limit
+    self.maxShardCount = maxShardCount
   }
 
   /// Records a shard as accepted. Must be called before any of its tasks can start.
   package mutating func record(_ shard: UUIDv7) {
     guard recent.insert(shard).inserted else { return }
     order.append(shard)
-    guard order.count > limit, let oldest = order.popFirst() else { return }
+    guard order.count > maxShardCount, let oldest = order.popFirst() else { return }
     recent.remove(oldest)
     floor = max(floor ?? oldest, oldest)
   }

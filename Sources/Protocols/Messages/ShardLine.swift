@@ -16,7 +16,7 @@ package enum ShardLine: Sendable {
 
   /// The JSON nesting limit for a line. It exceeds the limit for a task's value, because the line wraps that value in
   /// further JSON.
-  private static let depth = JSONLimits.depth + 8
+  private static let maxDepth = JSONLimits.depth + 8
 
   /// Parses a line. Returns nil if it matches none of the cases.
   package init?(_ bytes: ArraySlice<UInt8>) {
@@ -25,7 +25,8 @@ package enum ShardLine: Sendable {
       return
     }
     var members = ParsedMembers()
-    guard let value = try? JSONValue.parse(bytes, depthLimit: Self.depth, eachMember: { members.parseMember($0, $1) }),
+    guard
+      let value = try? JSONValue.parse(bytes, depthLimit: Self.maxDepth, eachMember: { members.parseMember($0, $1) }),
       value.kind == .object
     else { return nil }
     if let held = members.heldTasks {
@@ -46,18 +47,19 @@ package enum ShardLine: Sendable {
   private static func parseFastPath(_ bytes: ArraySlice<UInt8>) -> AttemptResult? {
     var layout = JSONLayout(bytes)
     guard layout.skip("{\"index\":"), let index = layout.count(), layout.skip(",\"status\":\"ok\",\"value\":"),
-      let value = layout.value(depthLimit: depth - 1), layout.skip(",\"started_ms\":"), let started = layout.number(),
+      let value = layout.value(depthLimit: maxDepth - 1), layout.skip(",\"started_ms\":"),
+      let started = layout.number(),
       layout.skip(",\"duration_ms\":"), let duration = layout.number(),
       let held = layout.skip(",\"held_ms\":") ? layout.number() : 0
     else { return nil }
-    var end = AttemptResult(
+    var result = AttemptResult(
       index: index, outcome: .ok(value.bytes), startedMilliseconds: started + held, durationMilliseconds: duration,
       heldMilliseconds: held)
     if layout.skip(",\"add\":") {
-      end.additions = layout.value(depthLimit: depth - 1).flatMap(TaskAdditions.init(json:))
-      if end.additions == nil { return nil }
+      result.additions = layout.value(depthLimit: maxDepth - 1).flatMap(TaskAdditions.init(json:))
+      if result.additions == nil { return nil }
     }
-    return layout.skip("}") && layout.isAtEnd ? end : nil
+    return layout.skip("}") && layout.isAtEnd ? result : nil
   }
 
   /// Returns the task index at the start of a line, even if the rest cannot be parsed. Both coordinators and nodes
@@ -194,17 +196,17 @@ package enum ShardLine: Sendable {
       if status.isString("ok") { return .ok((value ?? .null).bytes) }
       if status.isString("cancelled") { return .cancelled(mayHaveActed: effect ?? error?["effect"]?.bool ?? true) }
       guard status.isString("error"), let error, error.kind == .object else { return nil }
-      var read = AttemptError(parsing: error, effect: effect, hasBegun: hasBegun)
-      read.retryAfter = retryAfter
-      read.isExcused = isExcused
-      read.pausesBatch = pausesBatch
-      read.failedStore = pausesBatch ? failedStore : nil
-      read.hasFailedToLoad = hasFailedToLoad
+      var attemptError = AttemptError(parsing: error, effect: effect, hasBegun: hasBegun)
+      attemptError.retryAfter = retryAfter
+      attemptError.isExcused = isExcused
+      attemptError.pausesBatch = pausesBatch
+      attemptError.failedStore = pausesBatch ? failedStore : nil
+      attemptError.hasFailedToLoad = hasFailedToLoad
       // Older nodes send neither `responded` nor `denied`, so both are also derived from the HTTP status.
       let httpStatus = error["http"]?["status"]?.int ?? 0
-      read.hadResponse = hadResponse || httpStatus != 0
-      read.isAccessDenied = isAccessDenied || (401...403).contains(httpStatus) && !read.isRetryable
-      return .error(read)
+      attemptError.hadResponse = hadResponse || httpStatus != 0
+      attemptError.isAccessDenied = isAccessDenied || (401...403).contains(httpStatus) && !attemptError.isRetryable
+      return .error(attemptError)
     }
   }
 }

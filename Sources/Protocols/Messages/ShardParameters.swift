@@ -9,7 +9,7 @@ package struct ShardParameters: Sendable, Equatable {
   package let batch: String?
   package let sender: ShardSender
   /// The IDs of earlier shards whose results the coordinator has stored durably, so that the node can discard them.
-  package let done: [UUIDv7]
+  package let acknowledgedShards: [UUIDv7]
   /// The W3C trace context of the request that submitted the batch.
   package let trace: TraceParent?
   /// The time from the shard's arrival until the earliest deadline of its tasks. At that point the node hands back the
@@ -32,7 +32,7 @@ package struct ShardParameters: Sendable, Equatable {
   private static let beginWithinParameter = "begin_within_ms"
 
   package init(
-    id: UUIDv7, batch: String?, sender: ShardSender, done: [UUIDv7] = [], trace: TraceParent? = nil,
+    id: UUIDv7, batch: String?, sender: ShardSender, acknowledgedShards: [UUIDv7] = [], trace: TraceParent? = nil,
     beginWithin: Duration? = nil, version: Int = MessageVersion.current
   ) {
     self.trace = trace
@@ -40,7 +40,7 @@ package struct ShardParameters: Sendable, Equatable {
     self.id = id
     self.batch = batch
     self.sender = sender
-    self.done = done
+    self.acknowledgedShards = acknowledgedShards
     self.version = version
   }
 
@@ -55,11 +55,13 @@ package struct ShardParameters: Sendable, Equatable {
     durableBytes = try query.number("durable_bytes")
     history = query["history"].flatMap { UInt64($0, radix: 16) }
     hasStorePeer = query["store_peer"] == "true"
-    var done: [UUIDv7] = []
+    var acknowledgedShards: [UUIDv7] = []
     for list in query.values("done") {
-      for text in list.split(separator: ",") { done.append(try Query.identifier(String(text), of: "done")) }
+      for text in list.split(separator: ",") {
+        acknowledgedShards.append(try Query.identifier(String(text), of: "done"))
+      }
     }
-    self.done = done
+    self.acknowledgedShards = acknowledgedShards
   }
 
   package var queryItems: [Query.Item] {
@@ -75,7 +77,9 @@ package struct ShardParameters: Sendable, Equatable {
     if durableBytes > 0 { queryItems.append(Query.Item(name: "durable_bytes", value: String(durableBytes))) }
     if let history { queryItems.append(Query.Item(name: "history", value: String(history, radix: 16))) }
     if hasStorePeer { queryItems.append(Query.Item(name: "store_peer", value: "true")) }
-    if !done.isEmpty { queryItems.append(Query.Item(name: "done", value: done.map(\.text).joined(separator: ","))) }
+    if !acknowledgedShards.isEmpty {
+      queryItems.append(Query.Item(name: "done", value: acknowledgedShards.map(\.text).joined(separator: ",")))
+    }
     return queryItems
   }
 }

@@ -4,7 +4,7 @@ package import JSON
 package struct ShippedCode: Sendable {
   /// The task type that runs the code. Only nodes started with `--python` support it.
   package static let taskType = "python.call"
-  package static let byteLimit = 16 << 20
+  package static let maxBytes = 16 << 20
   /// The maximum number and total size of the code files that one batch can store.
   package static let batchLimit = (count: 1_000, bytes: 64 << 20)
 

@@ -5,5 +5,5 @@ package enum StartTime {
   /// A task that starts or sends its request more than this long after its start time is reported as late.
   package static let toleranceMilliseconds = 50.0
   /// A description of the valid format, for error messages.
-  package static let requirement = "an RFC 3339 time with its offset, such as 2027-01-31T12:00:00+01:00"
+  package static let formatDescription = "an RFC 3339 time with its offset, such as 2027-01-31T12:00:00+01:00"
 }

@@ -13,9 +13,9 @@ package struct TaskLimitError: Error, Sendable {
 
 extension TaskLimit {
   /// The valid range of `rate_per_s`. The minimum is about one start a day.
-  package static let rates = 0.000_01...1_000_000.0
+  package static let rateRange = 0.000_01...1_000_000.0
   /// The valid range of `outage_timeout_s`, up to 30 days.
-  package static let outageSeconds = 0.001...2_592_000.0
+  package static let outageSecondsRange = 0.001...2_592_000.0
 
   /// Parses an object such as `{"rate_per_s":5,"concurrency":2,"auto":true,"outage_timeout_s":60}`. At least one of the
   /// first three members is required.
@@ -41,7 +41,7 @@ extension TaskLimit {
   private mutating func read(_ key: JSONKey, _ value: JSONValue) throws(TaskLimitError) {
     switch key {
     case "rate_per_s":
-      guard let rate = value.double, Self.rates.contains(rate) else {
+      guard let rate = value.double, Self.rateRange.contains(rate) else {
         throw Self.invalid(key.string, "a number from 0.00001 (about one a day) to 1000000", value)
       }
       ratePerSecond = rate
@@ -54,7 +54,7 @@ extension TaskLimit {
       guard value.bool == true else { throw Self.invalid(key.string, "true or omitted", value) }
       isAuto = true
     case "outage_timeout_s":
-      guard let seconds = value.double, Self.outageSeconds.contains(seconds) else {
+      guard let seconds = value.double, Self.outageSecondsRange.contains(seconds) else {
         throw Self.invalid(key.string, "a number of seconds from 0.001 to 2592000 (30 days)", value)
       }
       outageTimeout = .seconds(seconds)

@@ -175,7 +175,7 @@ import Testing
   }
 
   private static func kept(_ id: UUIDv7, epoch: Int = 1, _ indexes: [Int]) -> RetainedShard {
-    RetainedShard(id: id, batch: Logs.id, epoch: epoch, indexes: indexes, ended: 0, isAttached: false)
+    RetainedShard(id: id, batch: Logs.id, epoch: epoch, indexes: indexes, finishedCount: 0, isAttached: false)
   }
 
   @Test("a deposed machine neither sends nor cancels, and gives no task a result")

@@ -77,7 +77,8 @@ import Testing
 
   @Test("a task that is missing from a shard that the node holds is unknown")
   func listed() {
-    let shard = RetainedShard(id: Logs.shard, batch: Logs.id, epoch: 1, indexes: [], ended: 0, isAttached: false)
+    let shard = RetainedShard(
+      id: Logs.shard, batch: Logs.id, epoch: 1, indexes: [], finishedCount: 0, isAttached: false)
     #expect(Self.restart(kept: [shard]).ends[1] == .unknown)
   }
 

@@ -29,7 +29,7 @@ import Testing
       node.held = #"{"shards":[{\#(shard),"batch":"\#(batch)"},{\#(shard)}]}"#
       let held = try await list(coordinator, node).get()
       #expect(held.map(\.id.text) == [id, id] && held.map(\.batch?.text) == [batch, nil])
-      #expect(held[0].indexes == [3, 9] && held[0].ended == 1 && held[0].epoch == 7 && held[0].isAttached)
+      #expect(held[0].indexes == [3, 9] && held[0].finishedCount == 1 && held[0].epoch == 7 && held[0].isAttached)
       node.held = "[]"
       let answer = await list(coordinator, node)
       #expect(throws: RetainedShard.ListError.self) { try answer.get() }

@@ -97,7 +97,7 @@ struct AdditionTests {
     for hash: UInt64 in [1, 2, 2, 3] { buffer.skip(OnceKey(hash: hash), reason: "robots") }
     #expect(buffer.additions?.count == 3)
     let child = ChildTask(.task(.null))
-    for _ in 1..<TaskAdditions.countLimit { try buffer.add(child) }
+    for _ in 1..<TaskAdditions.maxCount { try buffer.add(child) }
     #expect(buffer.additions?.skipped.map(\.keys.count) == [1])
     try buffer.add(child)
     #expect(throws: TaskFailure.tooManyAdditions) { try buffer.add(child) }

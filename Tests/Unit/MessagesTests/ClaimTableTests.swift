@@ -9,7 +9,7 @@ import Testing
 
   @Test("an older epoch is refused, and so is the same epoch from another process")
   func successors() {
-    var table = ClaimTable(limit: 3)
+    var table = ClaimTable(maxIdentities: 3)
     table.recordHolder(first, live: [])
     for sender in [ShardSender(name: "c", epoch: 4), ShardSender(name: "c", epoch: 5, token: 2)] {
       #expect(table.successor(of: sender) == ClaimHolder(epoch: 5, token: 1))
@@ -21,7 +21,7 @@ import Testing
 
   @Test("a process that raises its epoch keeps its record, and its in-flight requests are still accepted")
   func raisedEpoch() {
-    var table = ClaimTable(limit: 3)
+    var table = ClaimTable(maxIdentities: 3)
     table.recordHolder(first, live: [])
     table.recordProgress(durableBytes: 90, of: batch, from: first)
     table.recordHolder(ShardSender(name: "c", epoch: 9, token: 1), live: [])
@@ -33,7 +33,7 @@ import Testing
 
   @Test("a claim fails if the holder has made progress since it was checked, and may be repeated once granted")
   func conditionalClaim() {
-    var table = ClaimTable(limit: 3)
+    var table = ClaimTable(maxIdentities: 3)
     table.recordHolder(first, live: [])
     func claim(epoch: Int, _ revision: Int) -> Bool {
       table.claim(ClaimRequest(sender: ShardSender(name: "c", epoch: epoch, token: 2), revision: revision), live: [])
@@ -48,19 +48,19 @@ import Testing
 
   @Test("the record keeps the latest batches, fits its limit, and survives a round trip")
   func bounded() {
-    var (table, generator) = (ClaimTable(limit: 3), SplitMix64(seed: 1))
+    var (table, generator) = (ClaimTable(maxIdentities: 3), SplitMix64(seed: 1))
     table.recordHolder(first, live: [])
     let batches = (0..<5_000).map { UUIDv7(at: Timestamp(milliseconds: $0), using: &generator) }
     for batch in batches { table.recordProgress(durableBytes: .max, of: batch, from: first) }
     let record = table.record(of: "c")
-    #expect(record.durableBytes.count <= 2 * ClaimTable.batchesKept)
-    #expect(batches.suffix(ClaimTable.batchesKept).allSatisfy { record.durableBytes[$0] != nil })
+    #expect(record.durableBytes.count <= 2 * ClaimTable.retainedBatchCount)
+    #expect(batches.suffix(ClaimTable.retainedBatchCount).allSatisfy { record.durableBytes[$0] != nil })
     #expect(record.bytes.count < ClaimRecord.maxBytes && ClaimRecord(record.bytes) == record)
   }
 
   @Test("over the limit, the least recently active identity is evicted, but never one that has shards")
   func forgetting() {
-    var table = ClaimTable(limit: 3)
+    var table = ClaimTable(maxIdentities: 3)
     func note(_ name: String, _ epoch: Int, live: Set<String> = []) {
       table.recordHolder(ShardSender(name: name, epoch: epoch), live: live)
     }

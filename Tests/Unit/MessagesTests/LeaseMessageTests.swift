@@ -8,7 +8,7 @@ struct LeaseMessageTests {
     let override = BatchOverride(
       batch: "b", revision: 2, priority: -3, limits: ["a": TaskLimit(), "b": TaskLimit(concurrency: 2, isAuto: true)])
     var message = LeaseMessage(session: 9)
-    (message.received, message.offset, message.stamp, message.overrides) = (1, 2, 3, [override])
+    (message.received, message.offset, message.nodeTimestamp, message.overrides) = (1, 2, 3, [override])
     message.reports = [
       .want(key, interval: .seconds(2)), .hold(key, interval: .zero), .usage(key, usage),
       .release(key, usage, debt: debt), .synced,

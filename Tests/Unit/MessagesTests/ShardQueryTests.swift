@@ -13,7 +13,7 @@ import Testing
   @Test("the query parameters of a coordinator's shard requests survive a round trip")
   func roundTrip() throws {
     for heading in [
-      ShardParameters(id: Self.ids[0], batch: "b", sender: Self.sender, done: Array(Self.ids[1...])),
+      ShardParameters(id: Self.ids[0], batch: "b", sender: Self.sender, acknowledgedShards: Array(Self.ids[1...])),
       ShardParameters(id: Self.ids[0], batch: nil, sender: Self.sender, trace: TraceParentTests.example, version: 1),
       ShardParameters(id: Self.ids[0], batch: "b", sender: Self.sender, beginWithin: .milliseconds(1_500)),
     ] { #expect(try ShardParameters(Self.sent(heading.queryItems)) == heading) }
@@ -77,8 +77,9 @@ import Testing
   @Test("a node's shard list survives a round trip, and a malformed list throws ListError")
   func held() throws {
     let shards = [
-      RetainedShard(id: Self.ids[0], batch: Self.ids[1], epoch: 7, indexes: [3, 9], ended: 1, isAttached: true),
-      RetainedShard(id: Self.ids[2], batch: nil, epoch: 0, indexes: [], ended: 0, isAttached: false),
+      RetainedShard(
+        id: Self.ids[0], batch: Self.ids[1], epoch: 7, indexes: [3, 9], finishedCount: 1, isAttached: true),
+      RetainedShard(id: Self.ids[2], batch: nil, epoch: 0, indexes: [], finishedCount: 0, isAttached: false),
     ]
     var writer = JSONWriter()
     writer.object { object in

@@ -58,7 +58,7 @@ package struct TaskOffer: Sendable {
     var members = base.members?.map { (name: $0.key.string, value: $0.value) } ?? []
     var indexes = Dictionary(members.enumerated().map { ($1.name, $0) }) { $1 }
     var byteCount = base.bytes.count
-    for changes in contextMembers where byteCount + changes.bytes.count <= TaskAdditions.contextByteLimit {
+    for changes in contextMembers where byteCount + changes.bytes.count <= TaskAdditions.maxContextBytes {
       byteCount += changes.bytes.count
       changes.forEachMember { key, value in
         if let index = indexes[key.string] {

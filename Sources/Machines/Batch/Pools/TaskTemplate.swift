@@ -41,7 +41,7 @@ package struct TaskTemplate: Sendable {
       throw TaskSpecError(at: JSONPointer(), "a template must be a task object, not \(value.kind.nameWithArticle)")
     }
     let task = value["task"] ?? defaults?.task.map { .string($0) } ?? .null
-    guard let type = task.string, !type.isEmpty, type.utf8.count <= TaskLimits.nameBytes else {
+    guard let type = task.string, !type.isEmpty, type.utf8.count <= TaskLimits.maxNameBytes else {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["task"]), "task is missing: the name of a task type, such as \"http\"")
     }
@@ -53,9 +53,9 @@ package struct TaskTemplate: Sendable {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["task"]), "task must be the same for all tasks and cannot contain a {{placeholder}}")
     }
-    guard value.bytes.count <= TaskLimits.bytes else {
+    guard value.bytes.count <= TaskLimits.maxBytes else {
       throw TaskSpecError(
-        .tooLarge, at: JSONPointer(), "a template must be at most \(TaskLimits.bytes) bytes (1 MiB), like a task")
+        .tooLarge, at: JSONPointer(), "a template must be at most \(TaskLimits.maxBytes) bytes (1 MiB), like a task")
     }
     let reader = Reader(names: names, isFlow: FetchKind(type: type) == .flow)
     (self.type, self.names, isFlow, self.defaults) = (type, names, reader.isFlow, defaults)
@@ -148,8 +148,8 @@ package struct TaskTemplate: Sendable {
       }
     }
     // An item may be a megabyte, and stand in many places.
-    guard writer.bytes.count <= 2 * TaskLimits.bytes else {
-      throw Refusal(message: "with its items the task exceeds \(TaskLimits.bytes) bytes (1 MiB)", source: nil)
+    guard writer.bytes.count <= 2 * TaskLimits.maxBytes else {
+      throw Refusal(message: "with its items the task exceeds \(TaskLimits.maxBytes) bytes (1 MiB)", source: nil)
     }
   }
 

@@ -66,7 +66,7 @@ extension TaskTraits {
   /// The scheduler's arithmetic needs a rate that the API accepts. One that is not even positive becomes the slowest,
   /// which cannot overload a host.
   private static func validRate(_ rate: Double) -> Double {
-    rate >= TaskLimit.rates.lowerBound ? min(rate, TaskLimit.rates.upperBound) : TaskLimit.rates.lowerBound
+    rate >= TaskLimit.rateRange.lowerBound ? min(rate, TaskLimit.rateRange.upperBound) : TaskLimit.rateRange.lowerBound
   }
 
   private var flags: Flags {

@@ -3,8 +3,8 @@ import Messages
 
 /// The scheduler's times and bounds.
 enum SchedulerLimits {
-  static let attempts = TaskLimits.attempts.upperBound
-  static let priority = TaskLimits.priority
+  static let attempts = TaskLimits.attemptsRange.upperBound
+  static let priority = TaskLimits.priorityRange
   static let tasksInBatch = Int(UInt32.max) - 1
   /// So much of a task's error is quoted in a node's `problem`.
   static let causeCharacters = 300

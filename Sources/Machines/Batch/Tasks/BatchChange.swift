@@ -39,7 +39,7 @@ package struct BatchChange: Sendable, Equatable {
     try value.forEachMember { key, value throws(TaskSpecError) in
       switch key {
       case "priority":
-        guard let priority = value.int, TaskLimits.priority.contains(priority) else {
+        guard let priority = value.int, TaskLimits.priorityRange.contains(priority) else {
           throw TaskFields.invalidValue("priority", "an integer from -100 to 100", value)
         }
         self.priority = Int8(priority)

@@ -24,12 +24,13 @@ package struct TaskAmendment: Sendable {
   /// Nil if it is invalid. The values are validated with the amended tasks.
   package init?(json: JSONValue, args: JSONValue? = nil) {
     if let args {
-      guard args.bytes.count <= TaskLimits.bytes, let members = args.members, members.count <= Self.argumentNames.count,
+      guard args.bytes.count <= TaskLimits.maxBytes, let members = args.members,
+        members.count <= Self.argumentNames.count,
         members.allSatisfy({ Self.argumentNames.contains($0.key.string) })
       else { return nil }
       self.args = args
     }
-    guard json.bytes.count <= TaskLimits.bytes, let members = json.members else { return nil }
+    guard json.bytes.count <= TaskLimits.maxBytes, let members = json.members else { return nil }
     for (key, value) in members {
       let isSmallObject = value.members.map { $0.count <= Self.mostMembers } == true
       switch key {

@@ -31,12 +31,12 @@ package struct TaskSpec: Sendable {
 
   /// Reads and checks one task; what `defaults` holds counts where the task says nothing.
   package init(parsing bytes: ArraySlice<UInt8>, defaults: TaskFields? = nil) throws(TaskSpecError) {
-    guard bytes.count <= TaskLimits.bytes else { throw Self.tooLarge(bytes.count) }
+    guard bytes.count <= TaskLimits.maxBytes else { throw Self.tooLarge(bytes.count) }
     try self.init(TaskFields(parsing: bytes), defaults: defaults)
   }
 
   package init(_ value: JSONValue, defaults: TaskFields? = nil) throws(TaskSpecError) {
-    guard value.bytes.count <= TaskLimits.bytes else { throw Self.tooLarge(value.bytes.count) }
+    guard value.bytes.count <= TaskLimits.maxBytes else { throw Self.tooLarge(value.bytes.count) }
     try self.init(TaskFields(value), defaults: defaults)
   }
 
@@ -111,7 +111,7 @@ package struct TaskSpec: Sendable {
         "the task would expire before it starts: deadline_s must be greater than delay_s")
     }
     concernsCoordinator = fields.hasCoordinatorFields
-    guard bytes.count <= TaskLimits.bytes else { throw Self.tooLarge(bytes.count) }
+    guard bytes.count <= TaskLimits.maxBytes else { throw Self.tooLarge(bytes.count) }
   }
 
   /// Takes the URL and id of a line that `URLVariants` has matched against this task.
@@ -153,7 +153,7 @@ package struct TaskSpec: Sendable {
   private static func tooLarge(_ count: Int) -> TaskSpecError {
     TaskSpecError(
       .tooLarge, at: JSONPointer(),
-      "a task must be at most \(TaskLimits.bytes) bytes (1 MiB), but this one has \(count); "
+      "a task must be at most \(TaskLimits.maxBytes) bytes (1 MiB), but this one has \(count); "
         + "pass a reference to the data instead")
   }
 }

@@ -61,7 +61,7 @@ package struct LoginTrail: Sendable {
   /// The page that the flow ended on, if a GET of it is likely to be harmless and to need the login.
   package var landing: ParsedURL? {
     guard let latest, latest.method == "GET" || latest.wasRedirected, !latest.hasPasswordField,
-      !LoginRedirect.isLoginPage(latest.end), !latest.end.hasCredentials, !Sensitivity.mayHaveKey(latest.end)
+      !LoginRedirect.isLoginPage(latest.end), !latest.end.hasCredentials, !Sensitivity.mayContainAPIKey(latest.end)
     else { return nil }
     return latest.end.withoutFragment
   }

@@ -185,7 +185,7 @@ extension BatchWorld {
     let kept = workers[node].shelf.filter { $0.value.owner == owner }.sorted { $0.key < $1.key }.map { id, shard in
       RetainedShard(
         id: id, batch: shard.batch, epoch: shard.life, indexes: shard.indexes,
-        ended: shard.indexes.count - shard.open.count, isAttached: shard.reader != nil)
+        finishedCount: shard.indexes.count - shard.open.count, isAttached: shard.reader != nil)
     }
     heap.plan(.told(life: life, .kept(by: name, inquiry: inquiry, kept)), at: now + delay())
   }

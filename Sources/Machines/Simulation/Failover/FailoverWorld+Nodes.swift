@@ -34,10 +34,10 @@ struct FailoverNode {
   let name: String
   let capacity: Int
   var life = 0
-  var claims = ClaimTable(limit: 1)
+  var claims = ClaimTable(maxIdentities: 1)
   var shards: [UUIDv7: Kept] = [:]
   /// Small, so that ids are evicted.
-  var history = ShardHistory(id: 0, limit: 8)
+  var history = ShardHistory(id: 0, maxShardCount: 8)
 
   var report: NodeReport {
     var report = NodeReport(name: name, capacity: capacity, taskTypes: [Self.taskType])
@@ -75,7 +75,7 @@ extension FailoverWorld {
     case .list(let inquiry):
       let kept = nodes[node].shards.sorted { $0.key < $1.key }.map {
         RetainedShard(
-          id: $0, batch: $1.batch, epoch: $1.epoch, indexes: $1.indexes, ended: $1.ends.count, isAttached: true)
+          id: $0, batch: $1.batch, epoch: $1.epoch, indexes: $1.indexes, finishedCount: $1.ends.count, isAttached: true)
       }
       respond(.dispatch(.kept(by: name, inquiry: inquiry, kept)), to: process, from: node)
     case .post(let shard, let id, let exchange, let durableBytes):
@@ -174,6 +174,6 @@ extension FailoverWorld {
       say(.over(.broken(why: "reset", isRefused: false)), on: kept.reader, from: node)
     }
     nodes[node] = FailoverNode(name: nodes[node].name, capacity: nodes[node].capacity, life: nodes[node].life + 1)
-    nodes[node].history = ShardHistory(id: UInt64(nodes[node].life), limit: 8)
+    nodes[node].history = ShardHistory(id: UInt64(nodes[node].life), maxShardCount: 8)
   }
 }

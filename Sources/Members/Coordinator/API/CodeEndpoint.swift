@@ -24,12 +24,12 @@ final class CodeEndpoint {
   func store(_ hash: String, in batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     guard dispatcher.authenticatesClients else { throw .unauthenticatedCode }
     guard !room.isFull else { throw .callsHoldTooMuch }
-    room.held += ShippedCode.byteLimit
+    room.held += ShippedCode.maxBytes
     let finish = { [room] (problem: Problem?) in
-      room.held -= ShippedCode.byteLimit
+      room.held -= ShippedCode.maxBytes
       if let problem { exchange.respond(problem) } else { exchange.respond(status: 204) }
     }
-    exchange.collectBody(upTo: ShippedCode.byteLimit) { [self] body in
+    exchange.collectBody(upTo: ShippedCode.maxBytes) { [self] body in
       switch body {
       case .failure(let error): finish(Problem(error))
       case .success(let bytes):

@@ -30,7 +30,7 @@ final class ItemDraft: LineDraft {
   func add(_ item: JSONValue, line: Int) { take(item) }
 
   func add(_ value: JSONValue, at place: JSONPointer) {
-    guard value.bytes.count <= TaskLimits.bytes else {
+    guard value.bytes.count <= TaskLimits.maxBytes else {
       return add(TaskSpecError.itemTooLarge(value.bytes.count).prefixed(place), line: nil)
     }
     take(value)
@@ -68,6 +68,6 @@ extension TaskSpecError {
   fileprivate static func itemTooLarge(_ count: Int) -> TaskSpecError {
     TaskSpecError(
       .tooLarge, at: JSONPointer(),
-      "an item must be at most \(TaskLimits.bytes) bytes (1 MiB), but this one has \(count)")
+      "an item must be at most \(TaskLimits.maxBytes) bytes (1 MiB), but this one has \(count)")
   }
 }

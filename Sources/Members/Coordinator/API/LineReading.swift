@@ -10,7 +10,7 @@ struct LineReading<Value: Sendable>: Sendable {
   private(set) var found: [(line: Int, value: Result<Value, TaskSpecError>)] = []
   /// Of the decoded body: gzipped or not, it is the same submission. Nil where nobody will ask for it.
   private(set) var digest: BodyDigest?
-  private var lines = LineSplitter(limit: TaskLimits.bytes)
+  private var lines = LineSplitter(limit: TaskLimits.maxBytes)
 
   init(_ digest: BodyDigest?) { self.digest = digest }
 

@@ -171,8 +171,8 @@ struct SubmissionDocument: Sendable {
   }
 
   private static func checkSize(of value: JSONValue, _ what: String, at key: JSONKey) throws(Problem) {
-    guard value.bytes.count > TaskLimits.bytes else { return }
-    let detail = "/\(key.string): \(what) must be at most \(TaskLimits.bytes) bytes (1 MiB), like a task"
+    guard value.bytes.count > TaskLimits.maxBytes else { return }
+    let detail = "/\(key.string): \(what) must be at most \(TaskLimits.maxBytes) bytes (1 MiB), like a task"
     throw Problem(
       status: 413, code: "too_large", title: "A task is too large; nothing was stored", detail: detail,
       errors: [Problem.ErrorDetail(pointer: "/\(key.string)", detail: detail)])

@@ -89,5 +89,5 @@ extension Problem {
 
 extension TaskSpecError {
   static let lineTooLong = TaskSpecError(
-    .tooLarge, at: JSONPointer(), "the line exceeds the task size limit of \(TaskLimits.bytes) bytes (1 MiB)")
+    .tooLarge, at: JSONPointer(), "the line exceeds the task size limit of \(TaskLimits.maxBytes) bytes (1 MiB)")
 }

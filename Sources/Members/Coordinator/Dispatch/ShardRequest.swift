@@ -22,7 +22,7 @@ struct ShardRequest {
     beginWithin: Duration? = nil, durableBytes: Int, history: UInt64?, hasStorePeer: Bool, from sender: ShardSender
   ) -> HTTPClientRequest {
     var heading = ShardParameters(
-      id: id, batch: batch.text, sender: sender, done: done, trace: trace, beginWithin: beginWithin)
+      id: id, batch: batch.text, sender: sender, acknowledgedShards: done, trace: trace, beginWithin: beginWithin)
     (heading.durableBytes, heading.history) = (durableBytes, history)
     heading.hasStorePeer = hasStorePeer
     var request = request("/shards", heading.queryItems, method: "POST")

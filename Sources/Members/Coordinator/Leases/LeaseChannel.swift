@@ -97,7 +97,7 @@ final class LeaseChannel: @unchecked Sendable {
     guard polls.count < (hasNews ? 2 : 1) else { return }
     guard var request = makeRequest() else { return }
     var message = LeaseMessage(session: session)
-    (message.received, message.offset, message.stamp) = (stream.received, stream.offset, stamp)
+    (message.received, message.offset, message.nodeTimestamp) = (stream.received, stream.offset, stamp)
     (message.orders, message.overrides) = (stream.nextItems(), Array(overrides.values.prefix(4)))
     request.headers.add("Content-Type", "application/json")
     (request.body, request.isIdempotent) = (.bytes(message.bytes), true)
@@ -126,7 +126,7 @@ final class LeaseChannel: @unchecked Sendable {
       failures += 1
       return onEvent(.reset)
     }
-    (failures, refusals, stamp, lastResponse) = (0, 0, max(stamp, response.stamp), loop.now)
+    (failures, refusals, stamp, lastResponse) = (0, 0, max(stamp, response.nodeTimestamp), loop.now)
     // A poll that was scheduled before this response would follow it too soon.
     if evadesProbes() { timer.take()?.cancel() }
     onEvent(.reports(stream.accept(response.reports, from: response.offset, acknowledging: response.received)))

@@ -8,7 +8,7 @@ internal import Net
 ///
 /// Guarded by: the pool's loop.
 final class CoordinatorClaims {
-  private var table = ClaimTable(limit: Limits.coordinators)
+  private var table = ClaimTable(maxIdentities: Limits.coordinators)
   private let live: () -> Set<String>
 
   /// - Parameter live: the identities that have shards on this node.

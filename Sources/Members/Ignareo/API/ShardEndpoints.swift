@@ -82,7 +82,7 @@ final class ShardEndpoints {
       }
       try admit(heading)
       // What is durable elsewhere is so whatever becomes of this shard.
-      for id in heading.done { forget(id, of: heading.sender.name) }
+      for id in heading.acknowledgedShards { forget(id, of: heading.sender.name) }
       try room(tasks: 1, bytes: 0)
     } catch {
       return exchange.respond(error)

@@ -210,7 +210,7 @@ final class ShardRun: @unchecked Sendable {
     let gone = writer.failedIndexes(through: durableLines)
     return RetainedShard(
       id: id, batch: nil, epoch: sender.epoch, indexes: indexes.filter { !gone.contains($0) },
-      ended: endedCount - gone.count, isAttached: isAttached)
+      finishedCount: endedCount - gone.count, isAttached: isAttached)
   }
   /// What it keeps in memory, in bytes, its own record included.
   var weight: Int { Limits.recordBytes + indexes.count * MemoryLayout<Int>.stride + outlet.weight }

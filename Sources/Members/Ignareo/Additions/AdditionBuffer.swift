@@ -35,7 +35,7 @@ final class AdditionBuffer {
     guard !child.json.isNested(deeperThan: Limits.valueDepth) else {
       throw TaskFailure(.tooLarge, "an added task is nested deeper than \(Limits.valueDepth) levels")
     }
-    guard children.count < TaskAdditions.countLimit, childBytes + bytes <= TaskAdditions.byteLimit else {
+    guard children.count < TaskAdditions.maxCount, childBytes + bytes <= TaskAdditions.maxBytes else {
       throw TaskFailure.tooManyAdditions
     }
     if let key = child.once { keys.insert(key) }
@@ -47,14 +47,14 @@ final class AdditionBuffer {
   ///
   /// - Parameter reason: one of a few short names, such as `robots`.
   func skip(_ key: OnceKey, reason: String) {
-    guard skippedCount < TaskAdditions.countLimit, reason.utf8.count <= TaskAdditions.reasonLimit,
+    guard skippedCount < TaskAdditions.maxCount, reason.utf8.count <= TaskAdditions.reasonLimit,
       skippedKeys.count < TaskAdditions.reasonLimit || skippedKeys[reason] != nil
     else { return }
     if skippedKeys[reason, default: []].insert(key).inserted { skippedCount += 1 }
   }
 
   func setContext(_ value: JSONValue) throws(TaskFailure) {
-    guard value.bytes.count <= TaskAdditions.contextByteLimit, !value.isNested(deeperThan: Limits.valueDepth) else {
+    guard value.bytes.count <= TaskAdditions.maxContextBytes, !value.isNested(deeperThan: Limits.valueDepth) else {
       throw Self.contextTooLarge
     }
     context = value
@@ -70,7 +70,7 @@ final class AdditionBuffer {
 
   /// Nil if there is nothing to send. Children take precedence over skipped keys.
   var additions: TaskAdditions? {
-    var capacity = TaskAdditions.countLimit - children.count
+    var capacity = TaskAdditions.maxCount - children.count
     var skipped: [TaskAdditions.Skipped] = []
     for (reason, keys) in skippedKeys.sorted(by: { $0.key < $1.key }) where capacity > 0 {
       skipped.append(TaskAdditions.Skipped(reason: reason, keys: Array(keys.prefix(capacity))))

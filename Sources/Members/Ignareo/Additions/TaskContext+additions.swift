@@ -39,7 +39,7 @@ extension TaskRun.Shared {
     } else {
       sanitized = sanitizer.sanitized(raw)
     }
-    guard sanitized.context?.bytes.count ?? 0 <= TaskAdditions.contextByteLimit else {
+    guard sanitized.context?.bytes.count ?? 0 <= TaskAdditions.maxContextBytes else {
       return .error(AdditionBuffer.contextTooLarge)
     }
     remarks.additions = sanitized

@@ -81,7 +81,7 @@ struct ChangeStep: PageStep {
   private func addProbes(from earlier: PageOutput, like page: Page, to output: inout PageOutput) throws {
     guard !earlier.children.isEmpty else { return }
     let linked = Set(output.children.compactMap(\.once) + output.skipped.map(\.key))
-    var bytesLeft = TaskAdditions.byteLimit - output.children.reduce(0) { $0 + $1.json.bytes.count }
+    var bytesLeft = TaskAdditions.maxBytes - output.children.reduce(0) { $0 + $1.json.bytes.count }
     for child in earlier.children where child.once.map(linked.contains) == false {
       guard let probe = Probe.task(for: child), probe.json.bytes.count <= bytesLeft, try hasExisted(child, like: page)
       else { continue }

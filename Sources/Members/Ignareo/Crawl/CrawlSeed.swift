@@ -12,7 +12,7 @@ internal import Pattern
 /// A crawl with separate sites has one for each.
 struct CrawlSeed: Sendable {
   /// How much of the context the rules of all origins may take, next to the options.
-  static let rulesBytes = TaskAdditions.contextByteLimit * 3 / 4
+  static let rulesBytes = TaskAdditions.maxContextBytes * 3 / 4
 
   private let seed: CrawlArgument.Seed
   private let request: FetchRequest
@@ -50,7 +50,7 @@ struct CrawlSeed: Sendable {
     var output = PageOutput()
     output.add(filter.children)
     // A site's pages go before the next rows, or its connections, cookies and rules would expire before their turn.
-    let priority = min(Int(context.run.shared.pass?.task.priority ?? 0) + 1, TaskLimits.priority.upperBound)
+    let priority = min(Int(context.run.shared.pass?.task.priority ?? 0) + 1, TaskLimits.priorityRange.upperBound)
     for index in output.children.indices {
       output.children[index].source = .parentPatch(output.children[index].json.setting("priority", to: .int(priority)))
     }

@@ -32,7 +32,7 @@ final class LeaseSession {
   }
 
   func take(_ message: LeaseMessage, _ exchange: HTTPExchange) {
-    guard message.session != 0, message.session == id || message.stamp == 0 else {
+    guard message.session != 0, message.session == id || message.nodeTimestamp == 0 else {
       return exchange.respond(json: LeaseMessage(session: 0).bytes)
     }
     if message.session != id { reset(to: message.session) }
@@ -40,10 +40,12 @@ final class LeaseSession {
     endPoll()
     gate.update { gate, now, effects in
       for order in orders { gate.obey(order, at: now, into: &effects) }
-      if message.stamp > 0 { gate.renew(from: .zero + .milliseconds(message.stamp), at: now, into: &effects) }
+      if message.nodeTimestamp > 0 {
+        gate.renew(from: .zero + .milliseconds(message.nodeTimestamp), at: now, into: &effects)
+      }
     }
     collectReports()
-    if let probe = pendingProbe, message.stamp >= probe.stamp { endProbe(isActive: true) }
+    if let probe = pendingProbe, message.nodeTimestamp >= probe.stamp { endProbe(isActive: true) }
     guard pendingProbe == nil, stream.isEmpty, message.overrides.isEmpty, message.orders.count < Self.manyOrders else {
       return respond(exchange)
     }
@@ -94,7 +96,7 @@ final class LeaseSession {
     var message = LeaseMessage(session: id)
     (message.received, message.offset) = (stream.received, stream.offset)
     message.reports = stream.nextItems()
-    (message.stamp, respondedAt) = (Self.stamp, loop.now)
+    (message.nodeTimestamp, respondedAt) = (Self.stamp, loop.now)
     exchange.respond(json: message.bytes)
   }
 

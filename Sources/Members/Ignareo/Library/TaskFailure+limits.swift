@@ -3,7 +3,7 @@ internal import Messages
 extension TaskFailure {
   static let tooManyAdditions = TaskFailure(
     .tooLarge,
-    "one task can add at most \(TaskAdditions.countLimit) tasks, of \(TaskAdditions.byteLimit >> 20) MiB in total; "
+    "one task can add at most \(TaskAdditions.maxCount) tasks, of \(TaskAdditions.maxBytes >> 20) MiB in total; "
       + "add tasks that each add a part")
 
   /// A value that nobody could read once it is inside a result line. The same attempt would fail in the same way.

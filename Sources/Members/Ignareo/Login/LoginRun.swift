@@ -56,7 +56,7 @@ package final class LoginRun: @unchecked Sendable {
       urls.compactMap { $0?.withoutCredentials.text }.filter { !mask.matches($0) }
     }
     // A password in the flow itself may be in a URL too.
-    let forms = trail.forms.map { Sensitivity.mayHaveKey($0) ? ParsedURL($0.path, base: $0) : $0 }
+    let forms = trail.forms.map { Sensitivity.mayContainAPIKey($0) ? ParsedURL($0.path, base: $0) : $0 }
     let renewed = session.landingCheck?.renewedCookies
     let cookies = LoginCookies(
       cookies: renewed ?? session.cookies.cookies, account: account, formURLs: texts(forms),

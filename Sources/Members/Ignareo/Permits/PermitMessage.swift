@@ -37,7 +37,7 @@ enum PermitMessage: Sendable {
       return .invalid(permit: permit, error.message)
     }
     request.resource = field("resource").map { TaskKey($0.bytes).hash } ?? 0
-    request.timeoutSeconds = Float(min(max(0, field("timeout_s")?.double ?? 0), TaskLimits.timeoutSeconds))
+    request.timeoutSeconds = Float(min(max(0, field("timeout_s")?.double ?? 0), TaskLimits.maxTimeoutSeconds))
     request.wantsNotice = field("notice")?.bool == true
     return .ask(permit: permit, task: task, request)
   }
@@ -51,7 +51,7 @@ enum PermitMessage: Sendable {
       }
     }
     let advice = RetryAdvice.pausingStatuses.contains(response.status) ? response.advice(at: now) : nil
-    let seconds = min(max(0, (line["latency_ms"]?.double ?? 0) / 1e3), TaskLimits.timeoutSeconds)
+    let seconds = min(max(0, (line["latency_ms"]?.double ?? 0) / 1e3), TaskLimits.maxTimeoutSeconds)
     let outcome = HostOutcome.response(
       status: advice?.isRateLimit == true ? 429 : response.status, latency: Duration(secondsClamped: seconds),
       quotas: Quota.all(in: response.headers, now: now))

@@ -15,7 +15,7 @@ struct CodeEndpoint {
     guard exchange.request.method == "PUT" else {
       return store.touch(hash) ? exchange.respond(status: 204) : exchange.respond(missing)
     }
-    exchange.collectBody(upTo: ShippedCode.byteLimit) { body in
+    exchange.collectBody(upTo: ShippedCode.maxBytes) { body in
       switch body {
       case .failure(let error): exchange.respond(Problem(error))
       case .success(let bytes):

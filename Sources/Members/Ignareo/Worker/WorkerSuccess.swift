@@ -12,7 +12,7 @@ struct WorkerSuccess: Sendable {
     guard add.kind == .array else { throw Self.invalid("add must be a list of tasks") }
     var children: [ChildTask] = []
     try add.forEachElement { task throws(TaskFailure) in
-      guard children.count < TaskAdditions.countLimit else { throw TaskFailure.tooManyAdditions }
+      guard children.count < TaskAdditions.maxCount else { throw TaskFailure.tooManyAdditions }
       children.append(try Self.child(task, at: children.count))
     }
     self.children = children

@@ -27,7 +27,7 @@ enum LimitText {
       guard let limit = parse(text) else {
         throw flags.error("limit", "'\(Table.printable(text))' is not a valid limit; use \(forms)")
       }
-      guard TaskLimit.rates.contains(limit.ratePerSecond ?? 1) else {
+      guard TaskLimit.rateRange.contains(limit.ratePerSecond ?? 1) else {
         throw flags.error("limit", "the rate must be from 0.036/h to 1000000/s")
       }
       return limit
@@ -67,7 +67,7 @@ enum LimitText {
     guard let text = flags.text("outage-timeout") else { return nil }
     let digits = text.prefix { !$0.isLetter }
     guard let number = Double(digits), let unit = digits == text ? 1 : units[text[digits.endIndex...]],
-      TaskLimit.outageSeconds.contains(number * unit)
+      TaskLimit.outageSecondsRange.contains(number * unit)
     else {
       throw flags.error(
         "outage-timeout", "'\(Table.printable(text))' is not a time from 0.001s to 720h, such as 90, 10min or 2h")

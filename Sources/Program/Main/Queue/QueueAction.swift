@@ -107,7 +107,7 @@ enum QueueAction: Sendable {
     if let limit = limits.first, !limit.isNull {
       defaults = defaults.setting("key", to: defaults["key"] ?? .string("@host")).setting("limit", to: limit)
     }
-    if let priority = try flags.integer("priority", in: TaskLimits.priority) {
+    if let priority = try flags.integer("priority", in: TaskLimits.priorityRange) {
       defaults = defaults.setting("priority", to: .int(priority))
     }
     let (secrets, stopAfter) = (

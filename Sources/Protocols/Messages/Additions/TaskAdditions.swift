@@ -20,10 +20,10 @@ package final class TaskAdditions: Sendable {
   }
 
   /// The maximum number of children and skipped keys combined. A sitemap holds up to 50,000 URLs.
-  package static let countLimit = 100_000
+  package static let maxCount = 100_000
   /// The maximum size of the children's JSON.
-  package static let byteLimit = 32 << 20
-  package static let contextByteLimit = 1 << 20
+  package static let maxBytes = 32 << 20
+  package static let maxContextBytes = 1 << 20
   /// The maximum number of distinct skip reasons that a batch counts, and also the maximum length of a reason in bytes.
   package static let reasonLimit = 32
 
@@ -86,8 +86,8 @@ package final class TaskAdditions: Sendable {
     }
     self.init(
       children: children, skipped: skipped, context: context, contextMembers: members, isBreadthFirst: isBreadthFirst)
-    guard isValid, count <= Self.countLimit, context?.bytes.count ?? 0 <= Self.contextByteLimit,
-      members.map({ $0.kind == .object && $0.bytes.count <= Self.contextByteLimit }) != false,
+    guard isValid, count <= Self.maxCount, context?.bytes.count ?? 0 <= Self.maxContextBytes,
+      members.map({ $0.kind == .object && $0.bytes.count <= Self.maxContextBytes }) != false,
       skipped.count <= Self.reasonLimit, skipped.allSatisfy({ $0.reason.utf8.count <= Self.reasonLimit })
     else { return nil }
   }

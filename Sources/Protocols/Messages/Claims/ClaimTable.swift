@@ -8,28 +8,29 @@ package import Clockwork
 package struct ClaimTable: Sendable {
   private struct Entry: Sendable {
     var holder: ClaimHolder
-    /// The value of `changes` when this entry last changed.
+    /// The value of `changeCount` when this entry last changed.
     var revision: Int
-    /// The durable length of each batch's results log, and the value of `changes` when it was recorded, by batch ID.
+    /// The durable length of each batch's results log, and the value of `changeCount` when it was recorded, by batch
+    /// ID.
     var batches: [UUIDv7: (bytes: Int, revision: Int)] = [:]
-    /// The value of `uses` when this entry was last used.
+    /// The value of `useCount` when this entry was last used.
     var usedAt = 0
   }
 
   /// The number of batches that an entry keeps when it is pruned: those updated most recently. An entry is pruned when
   /// it has more than twice this many.
-  package static let batchesKept = 512
+  package static let retainedBatchCount = 512
 
-  private let limit: Int
+  private let maxIdentities: Int
   private var entries: [String: Entry] = [:]
   /// A logical clock that orders the entries for LRU eviction.
-  private var uses = 0
+  private var useCount = 0
   /// A counter of changes to any entry, which supplies the revision numbers.
-  private var changes = 0
+  private var changeCount = 0
 
-  /// - Parameter limit: The maximum number of identities. It is exceeded only while all of them have shards (groups of
-  ///   tasks) on the node.
-  package init(limit: Int) { self.limit = limit }
+  /// - Parameter maxIdentities: The maximum number of identities. It is exceeded only while all of them have shards
+  ///   (groups of tasks) on the node.
+  package init(maxIdentities: Int) { self.maxIdentities = maxIdentities }
 
   package subscript(identity: String) -> ClaimHolder? { entries[identity]?.holder }
 
@@ -55,15 +56,15 @@ package struct ClaimTable: Sendable {
   /// - Parameter live: The identities that have shards on the node. Their entries are never evicted, because a replaced
   ///   process may still send requests, and without the entry the node would accept them.
   package mutating func recordHolder(_ sender: ShardSender, live: @autoclosure () -> Set<String>) {
-    uses += 1
+    useCount += 1
     if let holder = self[sender.name], Self.isSameProcess(holder, sender) {
       entries[sender.name]?.holder = ClaimHolder(epoch: max(holder.epoch, sender.epoch), token: holder.token)
     } else {
-      if entries.count >= limit, entries[sender.name] == nil { evictOldest(except: live()) }
-      changes += 1
-      entries[sender.name] = Entry(holder: ClaimHolder(epoch: sender.epoch, token: sender.token), revision: changes)
+      if entries.count >= maxIdentities, entries[sender.name] == nil { evictOldest(except: live()) }
+      changeCount += 1
+      entries[sender.name] = Entry(holder: ClaimHolder(epoch: sender.epoch, token: sender.token), revision: changeCount)
     }
-    entries[sender.name]?.usedAt = uses
+    entries[sender.name]?.usedAt = useCount
   }
 
   /// Tries to make the sender the holder, and returns whether it succeeded. Fails if the sender's epoch is not higher
@@ -82,11 +83,11 @@ package struct ClaimTable: Sendable {
       durableBytes > entries[sender.name]?.batches[batch]?.bytes ?? 0,
       var entry = entries.removeValue(forKey: sender.name)
     else { return }
-    changes += 1
-    entry.revision = changes
-    entry.batches[batch] = (durableBytes, changes)
-    if entry.batches.count > 2 * Self.batchesKept {
-      let oldest = entry.batches.values.map(\.revision).sorted(by: >)[Self.batchesKept - 1]
+    changeCount += 1
+    entry.revision = changeCount
+    entry.batches[batch] = (durableBytes, changeCount)
+    if entry.batches.count > 2 * Self.retainedBatchCount {
+      let oldest = entry.batches.values.map(\.revision).sorted(by: >)[Self.retainedBatchCount - 1]
       entry.batches = entry.batches.filter { $0.value.revision >= oldest }
     }
     entries[sender.name] = entry

@@ -16,7 +16,7 @@ package struct LeaseMessage: Equatable, Sendable {
   package var offset = 0
   /// A timestamp from the node's clock, in milliseconds; 0 until the node has responded. The coordinator echoes the
   /// latest one that it received, which renews all of the node's leases as of that time.
-  package var stamp = 0
+  package var nodeTimestamp = 0
   /// The node's lease requests and status updates, sent to the coordinator.
   package var reports: [LeaseReport] = []
   /// The coordinator's lease commands, sent to the node.
@@ -38,7 +38,7 @@ package struct LeaseMessage: Equatable, Sendable {
     session = numbers[0]
     received = numbers[1]
     offset = numbers[2]
-    stamp = numbers[3]
+    nodeTimestamp = numbers[3]
     self.reports = reports
     self.orders = orders
     self.overrides = overrides
@@ -57,7 +57,7 @@ package struct LeaseMessage: Equatable, Sendable {
       object.member("session", session)
       object.member("received", received)
       object.member("offset", offset)
-      object.member("stamp", stamp)
+      object.member("stamp", nodeTimestamp)
       if !reports.isEmpty { object.array("reports") { for report in reports { LeaseRow.write(report, into: &$0) } } }
       if !orders.isEmpty { object.array("orders") { for order in orders { LeaseRow.write(order, into: &$0) } } }
       if !overrides.isEmpty { object.array("overrides") { for override in overrides { override.write(into: &$0) } } }

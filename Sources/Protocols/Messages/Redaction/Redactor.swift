@@ -56,18 +56,20 @@ package struct Redactor: Sendable {
   package func document(_ document: JSONValue, keepsValue: Bool = false) -> JSONValue {
     document.mapChildren { name, child in
       switch name {
-      case "value" where keepsValue: child["url"] == nil ? child : child.mapChildren { $0 == "url" ? data($1) : $1 }
-      case "value", "id", "submitted_id", "message", "url", "body", "traceback", "exception", "output": data(child)
+      case "value" where keepsValue:
+        child["url"] == nil ? child : child.mapChildren { $0 == "url" ? redactedData($1) : $1 }
+      case "value", "id", "submitted_id", "message", "url", "body", "traceback", "exception", "output":
+        redactedData(child)
       default: self.document(child, keepsValue: keepsValue)
       }
     }
   }
 
   /// Redacts arbitrary JSON: masks the credentials in its strings, and the values of members with credential names.
-  private func data(_ value: JSONValue) -> JSONValue {
+  private func redactedData(_ value: JSONValue) -> JSONValue {
     if let string = value.string { return .string(text(string)) }
     return value.mapChildren { name, child in
-      CredentialName(name.utf8) == .certain ? Self.masked(child) { _ in } : data(child)
+      CredentialName(name.utf8) == .certain ? Self.masked(child) { _ in } : redactedData(child)
     }
   }
 

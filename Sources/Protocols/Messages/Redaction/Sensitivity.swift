@@ -19,7 +19,7 @@ package enum Sensitivity {
   private static let publicPrefixes = ["accept", "content-", "if-", "sec-fetch-", "sec-ch-"]
   /// Name fragments of headers that look like credentials but identify the request rather than its sender, such as
   /// `Idempotency-Key`.
-  private static let messageKeys = ["idempoten", "partition", "routing"]
+  private static let requestKeyFragments = ["idempoten", "partition", "routing"]
   /// The query parameters that are credentials. `key` and `token` are excluded, because they often identify the
   /// requested resource.
   private static let credentialParameters: Set = [
@@ -38,7 +38,7 @@ package enum Sensitivity {
       case .unrelated:
         Self.publicHeaders.contains(name) || Self.publicPrefixes.contains(where: name.hasPrefix) ? .public : .unknown
       case .ambiguous where variesByRow: .unknown
-      case .ambiguous, .certain: Self.messageKeys.contains { name.contains($0) } ? .unknown : .credential
+      case .ambiguous, .certain: Self.requestKeyFragments.contains { name.contains($0) } ? .unknown : .credential
       }
   }
 
@@ -56,7 +56,7 @@ package enum Sensitivity {
   }
 
   /// Returns whether the URL may contain an API key, that is, whether it has a query parameter that is not `public`.
-  package static func mayHaveKey(_ url: ParsedURL) -> Bool {
+  package static func mayContainAPIKey(_ url: ParsedURL) -> Bool {
     guard let query = url.query else { return false }
     return Query(query.utf8).items.contains { Sensitivity(parameter: $0.name, value: $0.value) != .public }
   }

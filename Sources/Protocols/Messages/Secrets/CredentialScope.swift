@@ -12,13 +12,13 @@ package struct CredentialScope: Sendable {
   private static let maxSecretSearchBytes = 8 << 20
 
   /// The matchers for the user's known secret values. A header or body that contains one is a credential.
-  private let masks: [SecretMask]
+  private let secretMasks: [SecretMask]
   private let isStrict: Bool
 
   /// - Parameter isStrict: Whether to treat nearly every header as a credential, not only those whose name suggests
   ///   one. It suits requests that may go to any site.
-  package init(masks: [SecretMask] = [], isStrict: Bool = false) {
-    self.masks = masks
+  package init(secretMasks: [SecretMask] = [], isStrict: Bool = false) {
+    self.secretMasks = secretMasks
     self.isStrict = isStrict
   }
 
@@ -30,7 +30,7 @@ package struct CredentialScope: Sendable {
 
   /// Returns whether a header must not be sent outside the scope.
   package func confines(header name: String, value: String) -> Bool {
-    if masks.contains(where: { $0.matches(value) }) { return true }
+    if secretMasks.contains(where: { $0.matches(value) }) { return true }
     return switch name.lowercased() {
     case "user-agent", "accept-encoding": false
     case "host": true
@@ -42,7 +42,7 @@ package struct CredentialScope: Sendable {
   /// Returns whether a body must not be sent outside the scope, because it contains a secret or a field such as
   /// `password`.
   package func confines(body: [UInt8]) -> Bool {
-    if masks.contains(where: {
+    if secretMasks.contains(where: {
       body.count > Self.maxSecretSearchBytes || $0.matches(String(decoding: body, as: UTF8.self))
     }) {
       return true

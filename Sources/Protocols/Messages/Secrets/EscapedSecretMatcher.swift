@@ -87,14 +87,16 @@ struct EscapedSecretMatcher: Sendable, Equatable {
       "&#x\(hex(scalar.value, 2));", "&#\(scalar.value);",
     ]
     let json = String(decoding: JSONValue.string(text).bytes.dropFirst().dropLast(), as: UTF8.self)
-    let once = numeric + numeric.map { $0.lowercased() } + entities[scalar, default: []] + [json]
+    let singlyEscaped = numeric + numeric.map { $0.lowercased() } + entities[scalar, default: []] + [json]
     // Include nested encodings: a login redirect percent-encodes the whole URL into a query parameter, and a single
     // sign-on redirect then percent-encodes that URL again.
-    let encoded = once.map { PercentEncoding.encoded($0) }
+    let encoded = singlyEscaped.map { PercentEncoding.encoded($0) }
     let nested =
-      encoded + encoded.map { $0.replacing("%", with: "%25") } + once.map { $0.replacing("&", with: "&amp;") }
-      + once.map { String(decoding: JSONValue.string($0).bytes.dropFirst().dropLast(), as: UTF8.self) }
+      encoded + encoded.map { $0.replacing("%", with: "%25") } + singlyEscaped.map { $0.replacing("&", with: "&amp;") }
+      + singlyEscaped.map { String(decoding: JSONValue.string($0).bytes.dropFirst().dropLast(), as: UTF8.self) }
     let markdown = includesMarkdown && scalar.isASCII ? ["\\" + text] : []
-    return Set([text] + once + nested + markdown).sorted().map { Array($0.utf8) }.sorted { $0.count > $1.count }
+    return Set([text] + singlyEscaped + nested + markdown).sorted().map { Array($0.utf8) }.sorted {
+      $0.count > $1.count
+    }
   }
 }

@@ -12,10 +12,10 @@ package struct SecretMask: Sendable, Equatable {
   /// The literal, percent-encoded, JSON-escaped and Base64 forms of the secrets, longest first.
   private let encodings: [[UInt8]]
   /// The matchers that find a secret, or one of its Base64 forms, with any of its characters escaped.
-  private let escapedSecrets: [EscapedSecretMatcher]
-  /// The matchers for `identity(of:)`: the same as `escapedSecrets`, except that they do not match Markdown escapes.
-  /// Matching more would change identities that are already stored.
-  private let identitySecrets: [EscapedSecretMatcher]
+  private let escapedSecretMatchers: [EscapedSecretMatcher]
+  /// The matchers for `identity(of:)`: the same as `escapedSecretMatchers`, except that they do not match Markdown
+  /// escapes. Matching more would change identities that are already stored.
+  private let identityMatchers: [EscapedSecretMatcher]
   private let basicAuthMatcher: BasicAuthMatcher?
   /// A prefilter: JSON that contains none of these byte sequences contains no secret.
   private let prefilterPatterns: [[UInt8]]
@@ -36,10 +36,10 @@ package struct SecretMask: Sendable, Equatable {
     let secrets = secrets.filter { $0.utf8.count >= Self.minLength }
     let texts = Set(secrets.flatMap { Self.base64Encodings(of: $0) + [$0, PercentEncoding.encoded($0), escape($0)] })
     let forms = secrets + secrets.flatMap(Self.base64Encodings)
-    escapedSecrets = forms.compactMap { EscapedSecretMatcher($0, includesMarkdown: true) }
-    identitySecrets = forms.compactMap { EscapedSecretMatcher($0, includesMarkdown: false) }
+    escapedSecretMatchers = forms.compactMap { EscapedSecretMatcher($0, includesMarkdown: true) }
+    identityMatchers = forms.compactMap { EscapedSecretMatcher($0, includesMarkdown: false) }
     encodings = texts.map { Array($0.utf8) }.sorted { $0.count > $1.count }
-    let anchors = escapedSecrets.map(\.anchor) + (basicAuthMatcher == nil ? [] : [BasicAuthMatcher.scheme])
+    let anchors = escapedSecretMatchers.map(\.anchor) + (basicAuthMatcher == nil ? [] : [BasicAuthMatcher.scheme])
     prefilterPatterns = texts.union(texts.map(escape) + ["\\u"]).map { Array($0.utf8) } + anchors
   }
 
@@ -55,7 +55,7 @@ package struct SecretMask: Sendable, Equatable {
   /// values. Digests of the result are stored with downloaded files, so this function must never be extended to mask
   /// more: the stored digests would no longer match.
   package func identity(of text: String) -> String {
-    masking(text, identitySecrets, mayBeTruncated: false, basicAuthMatcher: nil)
+    masking(text, identityMatchers, mayBeTruncated: false, basicAuthMatcher: nil)
   }
 
   /// Returns the text with its secrets masked.
@@ -63,16 +63,17 @@ package struct SecretMask: Sendable, Equatable {
   /// - Parameter mayBeTruncated: Whether the text may be truncated. If so, a prefix of a secret is also masked before
   ///   an ellipsis or at the end of the text.
   package func text(_ text: String, mayBeTruncated: Bool = false) -> String {
-    masking(text, escapedSecrets, mayBeTruncated: mayBeTruncated, basicAuthMatcher: basicAuthMatcher)
+    masking(text, escapedSecretMatchers, mayBeTruncated: mayBeTruncated, basicAuthMatcher: basicAuthMatcher)
   }
 
   private func masking(
-    _ text: String, _ escapedSecrets: [EscapedSecretMatcher], mayBeTruncated: Bool, basicAuthMatcher: BasicAuthMatcher?
+    _ text: String, _ escapedSecretMatchers: [EscapedSecretMatcher], mayBeTruncated: Bool,
+    basicAuthMatcher: BasicAuthMatcher?
   )
     -> String
   {
     let bytes = Array(text.utf8)
-    var ranges = escapedSecrets.flatMap { $0.ranges(in: bytes) } + (basicAuthMatcher?.ranges(in: bytes) ?? [])
+    var ranges = escapedSecretMatchers.flatMap { $0.ranges(in: bytes) } + (basicAuthMatcher?.ranges(in: bytes) ?? [])
     for encoding in encodings {
       let needle = mayBeTruncated ? Array(encoding.prefix(Self.minLength)) : encoding
       var offset = 0

@@ -72,7 +72,7 @@ package struct TaskFields: Sendable {
   /// Parses one member of the task object. The first error is stored in `error`, and later members are then ignored.
   package mutating func parseMember(_ key: JSONKey, _ value: JSONValue) {
     guard error == nil else { return }
-    guard let field = TaskField(key) else { return error = Self.unknown(key.truncated) }
+    guard let field = TaskField(key) else { return error = Self.unknownFieldError(key.truncated) }
     guard !has(field) else {
       return error = TaskSpecError(
         at: JSONPointer(tokens: [field.rawValue]), "\(field.rawValue) appears twice; specify it once")
@@ -135,25 +135,25 @@ package struct TaskFields: Sendable {
 
   private mutating func read(_ field: TaskField, _ value: JSONValue) throws(TaskSpecError) {
     switch field {
-    case .task: task = try string(value, field, upTo: TaskLimits.nameBytes)
+    case .task: task = try string(value, field, upTo: TaskLimits.maxNameBytes)
     case .args: args = value
     case .id:
       guard value.kind == .string else { throw Self.invalidValue("id", "a string", value) }
       id = value
-    case .key: key = try string(value, field, upTo: TaskLimits.keyBytes)
+    case .key: key = try string(value, field, upTo: TaskLimits.maxKeyBytes)
     case .limit: limit = try TaskLimit(value)
     case .timeout: timeoutSeconds = try Self.seconds(value, field, atLeast: nil)
     case .deadline: deadlineSeconds = try Self.seconds(value, field, atLeast: role == .node ? nil : 0.001)
     case .delay: delaySeconds = try Self.seconds(value, field, atLeast: 0)
     case .tags: tags = try tags(value)
-    case .attempts: attempts = try Self.integer(value, field, in: TaskLimits.attempts)
+    case .attempts: attempts = try Self.integer(value, field, in: TaskLimits.attemptsRange)
     case .repeatable:
       guard let flag = value.bool else { throw Self.invalidValue("repeatable", "true or false", value) }
       isRepeatable = flag
-    case .priority: priority = try Self.integer(value, field, in: TaskLimits.priority)
+    case .priority: priority = try Self.integer(value, field, in: TaskLimits.priorityRange)
     case .startAt:
       startAt = value.string.flatMap(Timestamp.init(rfc3339:))
-      guard startAt != nil else { throw Self.invalidValue("start_at", StartTime.requirement, value) }
+      guard startAt != nil else { throw Self.invalidValue("start_at", StartTime.formatDescription, value) }
     case .meta: meta = value
     case .once:
       guard let text = value.string else { throw Self.invalidValue("once", "a string", value) }
@@ -170,18 +170,18 @@ package struct TaskFields: Sendable {
   }
 
   private func tags(_ value: JSONValue) throws(TaskSpecError) -> [NodeTag] {
-    let expected = "an object of 1 to \(TaskLimits.tags) tags, such as {\"zone\":\"eu\"}"
+    let expected = "an object of 1 to \(TaskLimits.maxTags) tags, such as {\"zone\":\"eu\"}"
     guard value.kind == .object else { throw Self.invalidValue("where", expected, value) }
     var tags: [NodeTag] = []
     try value.forEachMember { key, value throws(TaskSpecError) in
       let name = key.string
-      guard let text = value.string, role == .node || max(text.utf8.count, name.utf8.count) <= TaskLimits.nameBytes
+      guard let text = value.string, role == .node || max(text.utf8.count, name.utf8.count) <= TaskLimits.maxNameBytes
       else {
         throw Self.invalidValue(name, "a string (the tag's value)", value).prefixed(JSONPointer(tokens: ["where"]))
       }
       tags.append(NodeTag(name: name, value: text))
     }
-    guard role == .node || (1...TaskLimits.tags).contains(tags.count) else {
+    guard role == .node || (1...TaskLimits.maxTags).contains(tags.count) else {
       throw Self.invalidValue("where", expected, value)
     }
     return tags.sorted { $0.name < $1.name }
@@ -194,7 +194,7 @@ package struct TaskFields: Sendable {
     _ value: JSONValue, _ field: TaskField, atLeast minimum: Double?
   ) throws(TaskSpecError) -> Double {
     guard let seconds = value.double, seconds >= minimum ?? .leastNonzeroMagnitude,
-      seconds <= TaskLimits.timeoutSeconds
+      seconds <= TaskLimits.maxTimeoutSeconds
     else {
       let range = minimum.map { "from \($0) to" } ?? "above 0 and at most"
       throw invalidValue(field.rawValue, "a number of seconds \(range) 2592000 (30 days)", value)
@@ -211,7 +211,7 @@ package struct TaskFields: Sendable {
     return number
   }
 
-  private static func unknown(_ name: String) -> TaskSpecError {
+  private static func unknownFieldError(_ name: String) -> TaskSpecError {
     let hint = NearestName.of(name, among: names).map { "; did you mean \($0)?" } ?? "."
     return TaskSpecError(
       at: JSONPointer(tokens: [name]),

@@ -4,7 +4,7 @@ package import JSON
 package struct TaskSpecError: Error, Equatable, Sendable {
   package enum Code: Sendable {
     case notJSON, invalid
-    /// The task is larger than `TaskLimits.bytes`.
+    /// The task is larger than `TaskLimits.maxBytes`.
     case tooLarge
   }
 

@@ -60,9 +60,9 @@ package struct TaskWarnings: Equatable, Sendable {
   }
 
   /// The maximum number of distinct warning codes that are kept.
-  static let codeLimit = 32
-  private static let codeBytes = 64
-  private static let messageBytes = 1_024
+  static let maxCodeCount = 32
+  private static let maxCodeBytes = 64
+  private static let maxMessageBytes = 1_024
 
   package private(set) var all: [Warning] = []
 
@@ -77,9 +77,9 @@ package struct TaskWarnings: Equatable, Sendable {
   package mutating func add(_ code: Code, _ message: String) { add(code: code.rawValue, message) }
 
   private mutating func add(code: String, _ message: String) {
-    guard all.count < Self.codeLimit, code.utf8.count <= Self.codeBytes, !all.contains(where: { $0.code == code })
+    guard all.count < Self.maxCodeCount, code.utf8.count <= Self.maxCodeBytes, !all.contains(where: { $0.code == code })
     else { return }
-    all.append(Warning(code: code, message: String(decoding: message.utf8.prefix(Self.messageBytes), as: UTF8.self)))
+    all.append(Warning(code: code, message: String(decoding: message.utf8.prefix(Self.maxMessageBytes), as: UTF8.self)))
   }
 
   /// Writes the `warnings` member into an open object.

@@ -44,7 +44,7 @@ package struct WarningCounts: Equatable, Sendable {
   private mutating func add(_ entry: Entry) {
     if let index = entries.firstIndex(where: { $0.code == entry.code }) {
       entries[index].count += entry.count
-    } else if entries.count < TaskWarnings.codeLimit {
+    } else if entries.count < TaskWarnings.maxCodeCount {
       entries.append(entry)
     }
   }

@@ -130,7 +130,7 @@ import Testing
     end(0, TaskAdditions(children: [], context: try JSONValue.parse(#"{"x":1}"#)))
     settle(bench)
     let large = JSONValue.object {
-      $0.member("large", String(repeating: "x", count: TaskAdditions.contextByteLimit - 15))
+      $0.member("large", String(repeating: "x", count: TaskAdditions.maxContextBytes - 15))
     }
     let changes = try [#"{"y":2}"#, large.text, #"{"z":3}"#, #"{"y":4}"#].map { try JSONValue.parse($0) }
     for (index, members) in changes.enumerated() {

@@ -70,7 +70,7 @@ enum Redirect {
     // A Digest `Authorization` header is valid only for the previous URL.
     if next.digestCredentials != nil { next.headers.remove("Authorization") }
     if !keepsCredentials(from: request.url, to: url.textWithoutCredentials) {
-      let scope = CredentialScope(masks: secrets, isStrict: request.hasStrictCredentialScope)
+      let scope = CredentialScope(secretMasks: secrets, isStrict: request.hasStrictCredentialScope)
       if let body = next.body.inlineBytes, scope.confines(body: body) { return .bodyContainsCredentials }
       scope.removeCredentials(from: &next.headers, hasProxy: next.proxy != nil)
       next.digestCredentials = nil

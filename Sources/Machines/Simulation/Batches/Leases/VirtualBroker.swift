@@ -112,7 +112,7 @@ struct VirtualBroker {
     link.hasTimer = false
     guard link.polls.count < (link.stream.hasNews || link.failures > 0 ? 2 : 1) else { return }
     var message = LeaseMessage(session: link.sessionID)
-    (message.received, message.offset, message.stamp) = (link.stream.received, link.stream.offset, link.stamp)
+    (message.received, message.offset, message.nodeTimestamp) = (link.stream.received, link.stream.offset, link.stamp)
     message.orders = link.stream.nextItems()
     lastID += 1
     link.polls.insert(lastID)
@@ -125,7 +125,7 @@ struct VirtualBroker {
     defer { pollSoon(node, at: now) }
     switch outcome {
     case .response(let response) where response.session == link.sessionID:
-      (link.failures, link.refusals, link.stamp) = (0, 0, max(link.stamp, response.stamp))
+      (link.failures, link.refusals, link.stamp) = (0, 0, max(link.stamp, response.nodeTimestamp))
       let reports = link.stream.accept(response.reports, from: response.offset, acknowledging: response.received)
       links[node] = link
       update(at: now) { [link] in $0.receive(reports, from: link.session, at: now, into: &$1) }

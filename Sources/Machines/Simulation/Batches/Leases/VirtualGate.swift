@@ -69,7 +69,7 @@ struct VirtualGate {
 
   mutating func take(_ poll: LeasePoll, at now: Instant) {
     let message = poll.message
-    guard message.session == session || message.stamp == 0 else {
+    guard message.session == session || message.nodeTimestamp == 0 else {
       return outputs.append(.respond(poll, LeaseMessage(session: 0)))
     }
     endPoll(at: now)
@@ -80,7 +80,9 @@ struct VirtualGate {
     let orders = stream.accept(message.orders, from: message.offset, acknowledging: message.received)
     update(at: now) { gate, effects in
       for order in orders { gate.obey(order, at: now, into: &effects) }
-      if message.stamp > 0 { gate.renew(from: .zero + .milliseconds(message.stamp), at: now, into: &effects) }
+      if message.nodeTimestamp > 0 {
+        gate.renew(from: .zero + .milliseconds(message.nodeTimestamp), at: now, into: &effects)
+      }
     }
     self.poll = poll
     if stream.isEmpty { outputs.append(.holds(poll)) } else { endPoll(at: now) }
@@ -91,7 +93,7 @@ struct VirtualGate {
     var message = LeaseMessage(session: session)
     (message.received, message.offset) = (stream.received, stream.offset)
     message.reports = stream.nextItems()
-    message.stamp = max(1, Int(now.nanoseconds / 1_000_000))
+    message.nodeTimestamp = max(1, Int(now.nanoseconds / 1_000_000))
     outputs.append(.respond(poll, message))
   }
 

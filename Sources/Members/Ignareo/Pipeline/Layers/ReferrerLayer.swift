@@ -18,7 +18,7 @@ struct ReferrerLayer: FetchLayer {
 
   private func header(for url: String) -> String? {
     guard let source = ParsedURL(page), let target = ParsedURL(url), !isSecret(source.origin) else { return nil }
-    return Referrer.value(from: source, to: target, isPrivate: isSecret(page) || Sensitivity.mayHaveKey(source))
+    return Referrer.value(from: source, to: target, isPrivate: isSecret(page) || Sensitivity.mayContainAPIKey(source))
   }
 
   /// A stored URL has the mask in place of its secret.
