@@ -4,7 +4,7 @@ extension Grammar {
   /// the offset after the closing quote.
   @inline(__always)
   static func string(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
-    let stop = StringScan.plainRun(bytes, from: start &+ 1)
+    let stop = StringScan.endOfPlainText(bytes, from: start &+ 1)
     return stop < bytes.count && bytes[stop] == ASCII.quote ? stop &+ 1 : try restOfString(bytes, from: stop)
   }
 
@@ -13,7 +13,7 @@ extension Grammar {
   private static func restOfString(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
     var offset = start
     while true {
-      offset = StringScan.plainRun(bytes, from: offset)
+      offset = StringScan.endOfPlainText(bytes, from: offset)
       guard offset < bytes.count else { throw JSONError(.unexpectedEnd, at: offset) }
       switch bytes[offset] {
       case ASCII.quote: return offset + 1

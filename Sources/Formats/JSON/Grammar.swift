@@ -7,7 +7,7 @@ enum Grammar {
     let start = valueStart(bytes)
     // Detect a UTF-16 byte order mark: FE FF or FF FE.
     if bytes.count > 1, bytes[0] ^ bytes[1] == 1, bytes[0] >= 0xfe { throw JSONError(.utf16, at: 0) }
-    let end = try value(bytes, from: start, depth: depthLimit)
+    let end = try value(bytes, from: start, remainingDepth: depthLimit)
     let rest = skipWhitespace(bytes, from: end)
     guard rest == bytes.count else { throw JSONError(.trailingBytes, at: rest) }
     return start..<end
@@ -15,18 +15,19 @@ enum Grammar {
 
   /// Validates a value of any type.
   ///
-  /// - Parameter depth: The number of further levels of arrays and objects that are allowed.
+  /// - Parameter remainingDepth: The number of further levels of arrays and objects that are allowed.
   @inline(__always)
-  static func value(_ bytes: Span<UInt8>, from start: Int, depth: Int) throws(JSONError) -> Int {
+  static func value(_ bytes: Span<UInt8>, from start: Int, remainingDepth: Int) throws(JSONError) -> Int {
     guard start < bytes.count else { throw JSONError(.unexpectedEnd, at: start) }
-    return try bytes[start] == ASCII.quote ? string(bytes, from: start) : nonString(bytes, from: start, depth: depth)
+    return try bytes[start] == ASCII.quote
+      ? string(bytes, from: start) : nonString(bytes, from: start, remainingDepth: remainingDepth)
   }
 
   @inline(never)
-  private static func nonString(_ bytes: Span<UInt8>, from start: Int, depth: Int) throws(JSONError) -> Int {
+  private static func nonString(_ bytes: Span<UInt8>, from start: Int, remainingDepth: Int) throws(JSONError) -> Int {
     switch bytes[start] {
-    case ASCII.openBrace: return try object(bytes, from: start, depth: depth)
-    case ASCII.openBracket: return try array(bytes, from: start, depth: depth)
+    case ASCII.openBrace: return try object(bytes, from: start, remainingDepth: remainingDepth)
+    case ASCII.openBracket: return try array(bytes, from: start, remainingDepth: remainingDepth)
     case ASCII.minus, ASCII.zero...ASCII.nine: return try number(bytes, from: start)
     case UInt8(ascii: "t"): return try literal("true", bytes, from: start)
     case UInt8(ascii: "f"): return try literal("false", bytes, from: start)
@@ -50,8 +51,8 @@ enum Grammar {
     return offset
   }
 
-  private static func object(_ bytes: Span<UInt8>, from start: Int, depth: Int) throws(JSONError) -> Int {
-    try object(bytes, from: start, depth: depth) { _, _ in }
+  private static func object(_ bytes: Span<UInt8>, from start: Int, remainingDepth: Int) throws(JSONError) -> Int {
+    try object(bytes, from: start, remainingDepth: remainingDepth) { _, _ in }
   }
 
   /// Validates an object and reports its members along the way.
@@ -59,9 +60,9 @@ enum Grammar {
   /// - Parameter member: Called with the range of each member's name, without the quotes, and the range of its value.
   @inline(__always)
   static func object(
-    _ bytes: Span<UInt8>, from start: Int, depth: Int, member: (Range<Int>, Range<Int>) -> Void
+    _ bytes: Span<UInt8>, from start: Int, remainingDepth: Int, member: (Range<Int>, Range<Int>) -> Void
   ) throws(JSONError) -> Int {
-    guard depth > 0 else { throw JSONError(.tooDeep, at: start) }
+    guard remainingDepth > 0 else { throw JSONError(.tooDeep, at: start) }
     var offset = skipWhitespace(bytes, from: start + 1)
     if offset < bytes.count, bytes[offset] == ASCII.closeBrace { return offset + 1 }
     while true {
@@ -73,7 +74,7 @@ enum Grammar {
       guard offset < bytes.count else { throw JSONError(.unexpectedEnd, at: offset) }
       guard bytes[offset] == ASCII.colon else { throw JSONError(.expectedColon, at: offset) }
       let start = skipWhitespace(bytes, from: offset + 1)
-      let end = try value(bytes, from: start, depth: depth - 1)
+      let end = try value(bytes, from: start, remainingDepth: remainingDepth - 1)
       member(name..<nameEnd - 1, start..<end)
       offset = skipWhitespace(bytes, from: end)
       guard offset < bytes.count else { throw JSONError(.unexpectedEnd, at: offset) }
@@ -83,12 +84,12 @@ enum Grammar {
     }
   }
 
-  private static func array(_ bytes: Span<UInt8>, from start: Int, depth: Int) throws(JSONError) -> Int {
-    guard depth > 0 else { throw JSONError(.tooDeep, at: start) }
+  private static func array(_ bytes: Span<UInt8>, from start: Int, remainingDepth: Int) throws(JSONError) -> Int {
+    guard remainingDepth > 0 else { throw JSONError(.tooDeep, at: start) }
     var offset = skipWhitespace(bytes, from: start + 1)
     if offset < bytes.count, bytes[offset] == ASCII.closeBracket { return offset + 1 }
     while true {
-      offset = skipWhitespace(bytes, from: try value(bytes, from: offset, depth: depth - 1))
+      offset = skipWhitespace(bytes, from: try value(bytes, from: offset, remainingDepth: remainingDepth - 1))
       guard offset < bytes.count else { throw JSONError(.unexpectedEnd, at: offset) }
       if bytes[offset] == ASCII.closeBracket { return offset + 1 }
       guard bytes[offset] == ASCII.comma else { throw JSONError(.expectedCommaOrBracket, at: offset) }

@@ -37,7 +37,7 @@ package struct JSONElements: Sendable {
     case .end: return nil
     }
     let start = offset
-    offset = try Grammar.value(span, from: start, depth: JSONLimits.depth - 1)
+    offset = try Grammar.value(span, from: start, remainingDepth: JSONLimits.depth - 1)
     return JSONValue(trusted: bytes[bytes.startIndex + start..<bytes.startIndex + offset])
   }
 

@@ -20,7 +20,7 @@ package struct JSONError: Error, Equatable, Sendable {
   package func position(in bytes: [UInt8]) -> JSONPosition { JSONPosition(offset: offset, in: bytes) }
 
   /// The error message without the offset.
-  package var cause: String {
+  package var message: String {
     switch code {
     case .expectedValue: "expected a value: an object, an array, a string, a number, true, false or null"
     case .expectedKey: "expected a member's name in double quotes"
@@ -44,7 +44,7 @@ package struct JSONError: Error, Equatable, Sendable {
 }
 
 extension JSONError: CustomStringConvertible {
-  package var description: String { "\(cause) (at byte \(offset))" }
+  package var description: String { "\(message) (at byte \(offset))" }
 }
 
 /// A line and column in a text. Both start at 1, as in editors, and columns are counted in bytes.

@@ -125,7 +125,7 @@ private struct ComparedText {
     var indexByName: [MemberName: Int] = [:]
     var values: [Cursor] = []
     forEachMember(at: start) { name, value in
-      if let known = indexByName[name] { return values[known] = value }
+      if let existingIndex = indexByName[name] { return values[existingIndex] = value }
       indexByName[name] = values.count
       values.append(value)
     }
@@ -154,14 +154,14 @@ private struct ComparedText {
     }
   }
 
-  private static func same(_ left: Span<UInt8>, _ right: Span<UInt8>) -> Bool {
+  private static func bytesEqual(_ left: Span<UInt8>, _ right: Span<UInt8>) -> Bool {
     guard left.count == right.count else { return false }
     for offset in left.indices where left[offset] != right[offset] { return false }
     return true
   }
 
   private static func scalarsEqual(_ left: Span<UInt8>, _ right: Span<UInt8>) -> Bool {
-    if same(left, right) { return true }
+    if bytesEqual(left, right) { return true }
     switch (left[0], right[0]) {
     case (ASCII.quote, ASCII.quote):
       let left = left.extracting(1..<left.count - 1)

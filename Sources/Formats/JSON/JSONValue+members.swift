@@ -15,10 +15,10 @@ extension JSONValue {
   /// Returns this object with the member `name` set to `value`. A new member is added at the end, and nil removes the
   /// member.
   package func setting(_ name: String, to value: JSONValue?) -> JSONValue {
-    var unused = value
+    var pendingValue = value
     return .object { object in
-      forEachMember { object.member($0.string, ifPresent: $0 == name ? unused.take() : $1) }
-      object.member(name, ifPresent: unused)
+      forEachMember { object.member($0.string, ifPresent: $0 == name ? pendingValue.take() : $1) }
+      object.member(name, ifPresent: pendingValue)
     }
   }
 

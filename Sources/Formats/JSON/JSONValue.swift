@@ -32,8 +32,8 @@
     let span = bytes.span
     let start = Grammar.valueStart(span)
     guard start < span.count, span[start] == ASCII.openBrace else { return try parse(bytes, depthLimit: depthLimit) }
-    let end = try Grammar.object(span, from: start, depth: depthLimit) { name, value in
-      let hasEscape = StringScan.plainRun(span, from: name.lowerBound, isUTF8: true) < name.upperBound
+    let end = try Grammar.object(span, from: start, remainingDepth: depthLimit) { name, value in
+      let hasEscape = StringScan.endOfPlainText(span, from: name.lowerBound, isUTF8: true) < name.upperBound
       member(JSONKey(raw: bytes[offsets: name], hasEscape: hasEscape), JSONValue(trusted: bytes[offsets: value]))
     }
     let rest = Grammar.skipWhitespace(span, from: end)
@@ -73,7 +73,7 @@
   package var string: String? {
     guard case .string = kind else { return nil }
     let span = bytes.span
-    let hasEscape = StringScan.plainRun(span, from: 1, isUTF8: true) < span.count - 1
+    let hasEscape = StringScan.endOfPlainText(span, from: 1, isUTF8: true) < span.count - 1
     return JSONKey.string(span.extracting(1..<span.count - 1), hasEscape: hasEscape)
   }
 
@@ -81,7 +81,7 @@
   package func isString(_ text: StaticString) -> Bool {
     guard case .string = kind else { return false }
     let span = bytes.span
-    let hasEscape = StringScan.plainRun(span, from: 1, isUTF8: true) < span.count - 1
+    let hasEscape = StringScan.endOfPlainText(span, from: 1, isUTF8: true) < span.count - 1
     return JSONKey.matches(span.extracting(1..<span.count - 1), hasEscape: hasEscape, text.bytes)
   }
 

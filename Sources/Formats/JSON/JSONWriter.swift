@@ -24,7 +24,7 @@ package struct JSONWriter: Sendable {
   package mutating func object<Failure: Error>(
     _ body: (inout JSONWriter) throws(Failure) -> Void
   ) throws(Failure) {
-    begin()
+    writePendingComma()
     bytes.append(ASCII.openBrace)
     isCommaPending = false
     try body(&self)
@@ -35,7 +35,7 @@ package struct JSONWriter: Sendable {
   package mutating func array<Failure: Error>(
     _ body: (inout JSONWriter) throws(Failure) -> Void
   ) throws(Failure) {
-    begin()
+    writePendingComma()
     bytes.append(ASCII.openBracket)
     isCommaPending = false
     try body(&self)
@@ -65,7 +65,7 @@ package struct JSONWriter: Sendable {
   mutating func string(_ value: String, named name: Name?) {
     var value = value
     value.withUTF8 { utf8 in
-      if StringScan.plainRun(utf8.span, from: 0, isUTF8: true) == utf8.count {
+      if StringScan.endOfPlainText(utf8.span, from: 0, isUTF8: true) == utf8.count {
         return write(named: name, capacity: utf8.count + 2) { $0.append(quoted: utf8) }
       }
       write(named: name, capacity: 1) { $0.append(ASCII.quote) }
@@ -76,7 +76,7 @@ package struct JSONWriter: Sendable {
 
   /// Writes `value` as a string of lowercase hexadecimal digits without leading zeros.
   package mutating func string(hexadecimal value: UInt64) {
-    write(named: nil, capacity: TokenBuffer.numberBytes) { buffer in
+    write(named: nil, capacity: TokenBuffer.maxNumberBytes) { buffer in
       buffer.append(ASCII.quote)
       for position in (0..<max(1, 16 - value.leadingZeroBitCount / 4)).reversed() {
         let digit = UInt8(truncatingIfNeeded: value &>> (4 * position)) & 15
@@ -95,7 +95,7 @@ package struct JSONWriter: Sendable {
   @discardableResult
   package mutating func string(validating text: [UInt8]) -> Repertoire? {
     let start = bytes.count
-    begin()
+    writePendingComma()
     bytes.append(ASCII.quote)
     guard let repertoire = text.withUnsafeBufferPointer({ StringScan.escape($0, into: &bytes) }) else {
       bytes.removeSubrange(start...)
@@ -107,7 +107,7 @@ package struct JSONWriter: Sendable {
   }
 
   package mutating func int(_ value: some BinaryInteger & CustomStringConvertible) {
-    begin()
+    writePendingComma()
     bytes.append(contentsOf: value.description.utf8)
     isCommaPending = true
   }
@@ -115,7 +115,7 @@ package struct JSONWriter: Sendable {
   package mutating func int(_ value: Int) { int(value, named: nil) }
 
   mutating func int(_ value: Int, named name: Name?) {
-    write(named: name, capacity: TokenBuffer.numberBytes) { $0.append(integer: value) }
+    write(named: name, capacity: TokenBuffer.maxNumberBytes) { $0.append(integer: value) }
   }
 
   /// Writes the shortest decimal representation that round-trips to `value`, without `.0` for an integer. JSON cannot
@@ -124,16 +124,16 @@ package struct JSONWriter: Sendable {
 
   mutating func double(_ value: Double, named name: Name?) {
     // A value that `millionths(of:)` accepts is formatted with integer arithmetic, which is faster. For any other
-    // value, `write` emits only the comma and name, and `floating` appends the number.
+    // value, `write` emits only the comma and name, and `appendFloatingPoint` appends the number.
     let millionths = TokenBuffer.millionths(of: value)
-    write(named: name, capacity: TokenBuffer.numberBytes) { if let millionths { $0.append(millionths: millionths) } }
-    if millionths == nil { floating(value) }
+    write(named: name, capacity: TokenBuffer.maxNumberBytes) { if let millionths { $0.append(millionths: millionths) } }
+    if millionths == nil { appendFloatingPoint(value) }
   }
 
   /// Writes a `Float` like `double`, but with only as many digits as a `Float` needs to round-trip.
   package mutating func float(_ value: Float) {
-    begin()
-    floating(value)
+    writePendingComma()
+    appendFloatingPoint(value)
   }
 
   package mutating func bool(_ value: Bool) { raw(value ? "true" : "false") }
@@ -150,7 +150,7 @@ package struct JSONWriter: Sendable {
 
   /// Appends `value` verbatim. It must be exactly one valid JSON value.
   package mutating func raw(_ value: some Collection<UInt8>) {
-    begin()
+    writePendingComma()
     bytes.append(contentsOf: value)
     isCommaPending = true
   }
@@ -170,12 +170,12 @@ package struct JSONWriter: Sendable {
     isCommaPending = false
   }
 
-  private mutating func begin() {
+  private mutating func writePendingComma() {
     if isCommaPending { bytes.append(ASCII.comma) }
   }
 
   /// Appends the shortest round-trip form of `value` without a trailing `.0`, or `null` if it is not finite.
-  private mutating func floating(_ value: some BinaryFloatingPoint & LosslessStringConvertible) {
+  private mutating func appendFloatingPoint(_ value: some BinaryFloatingPoint & LosslessStringConvertible) {
     bytes.append(contentsOf: value.isFinite ? value.description.utf8 : "null".utf8)
     if bytes.suffix(2).elementsEqual([ASCII.dot, ASCII.zero]) { bytes.removeLast(2) }
     isCommaPending = true

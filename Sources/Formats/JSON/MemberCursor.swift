@@ -22,7 +22,7 @@ package struct MemberCursor {
   @inline(__always)
   package mutating func next(in bytes: Span<UInt8>) -> Member? {
     guard bytes[offset] != ASCII.closeBrace else { return nil }
-    let stop = StringScan.plainRun(bytes, from: offset &+ 1, isUTF8: true)
+    let stop = StringScan.endOfPlainText(bytes, from: offset &+ 1, isUTF8: true)
     let nameEnd = Skip.restOfString(bytes, from: stop)
     let colon = Grammar.skipWhitespace(bytes, from: nameEnd)
     let start = Grammar.skipWhitespace(bytes, from: colon &+ 1)

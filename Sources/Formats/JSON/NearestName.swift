@@ -4,8 +4,8 @@ package enum NearestName {
   /// wrong hint is worse than no hint.
   package static func of(_ name: String, among names: [String]) -> String? {
     let bytes = Array(name.utf8.prefix(40))
-    let near = names.map { ($0, distance(bytes, Array($0.utf8))) }.min { $0.1 < $1.1 }
-    if let (found, distance) = near, distance <= max(1, bytes.count / 3) { return found }
+    let nearest = names.map { ($0, distance(bytes, Array($0.utf8))) }.min { $0.1 < $1.1 }
+    if let (found, distance) = nearest, distance <= max(1, bytes.count / 3) { return found }
     // Fall back to a prefix match, so that `timeout` suggests `timeout_s` and `max_body` suggests `max_body_bytes`.
     return bytes.count > 2 ? names.first { $0.hasPrefix(name) } : nil
   }
@@ -14,20 +14,20 @@ package enum NearestName {
   /// adjacent bytes counts as one.
   private static func distance(_ left: [UInt8], _ right: [UInt8]) -> Int {
     // Only the last two rows of the distance matrix are kept.
-    var before: [Int] = []
-    var last = Array(0...right.count)
+    var secondLastRow: [Int] = []
+    var lastRow = Array(0...right.count)
     for (row, byte) in left.enumerated() {
-      var next = [row + 1]
+      var currentRow = [row + 1]
       for (column, other) in right.enumerated() {
-        var cost = min(last[column] + (byte == other ? 0 : 1), last[column + 1] + 1, next[column] + 1)
+        var cost = min(lastRow[column] + (byte == other ? 0 : 1), lastRow[column + 1] + 1, currentRow[column] + 1)
         if row > 0, column > 0, byte == right[column - 1], left[row - 1] == other {
-          cost = min(cost, before[column - 1] + 1)
+          cost = min(cost, secondLastRow[column - 1] + 1)
         }
-        next.append(cost)
+        currentRow.append(cost)
       }
-      before = last
-      last = next
+      secondLastRow = lastRow
+      lastRow = currentRow
     }
-    return last[right.count]
+    return lastRow[right.count]
   }
 }

@@ -13,7 +13,7 @@ enum Skip {
 
   @inline(__always)
   static func string(_ bytes: Span<UInt8>, from start: Int) -> Int {
-    restOfString(bytes, from: StringScan.plainRun(bytes, from: start &+ 1, isUTF8: true))
+    restOfString(bytes, from: StringScan.endOfPlainText(bytes, from: start &+ 1, isUTF8: true))
   }
 
   /// Skips the remainder of a string, including its closing quote.
@@ -37,7 +37,7 @@ enum Skip {
   private static func escapes(_ bytes: Span<UInt8>, from start: Int) -> Int {
     var offset = start
     while bytes[offset] != ASCII.quote {
-      offset = StringScan.plainRun(bytes, from: StringScan.skip(bytes, from: offset + 2), isUTF8: true)
+      offset = StringScan.endOfPlainText(bytes, from: StringScan.skip(bytes, from: offset + 2), isUTF8: true)
     }
     return offset + 1
   }

@@ -3,7 +3,7 @@ import JSONScan
 /// Swift wrappers for the SIMD string scanning functions in `JSONScan.h`, which documents their contracts.
 enum StringScan {
   /// The minimum number of remaining bytes for `validate` and `skip` to use SIMD. Shorter input is left to scalar code.
-  private static let block = 64
+  private static let minSIMDBytes = 64
   /// The size of the stack buffer that `escape` uses for short text.
   private static let stackBytes = 1_024
 
@@ -12,7 +12,7 @@ enum StringScan {
   ///
   /// - Parameter isUTF8: Whether the text is known to be valid UTF-8, in which case non-ASCII bytes are skipped.
   @inline(__always)
-  static func plainRun(_ bytes: Span<UInt8>, from start: Int, isUTF8: Bool = false) -> Int {
+  static func endOfPlainText(_ bytes: Span<UInt8>, from start: Int, isUTF8: Bool = false) -> Int {
     bytes.withUnsafeBufferPointer { jsonscan_plain_run($0.baseAddress, $0.count, start, !isUTF8) }
   }
 
@@ -34,14 +34,14 @@ enum StringScan {
   /// scalar code continues from there.
   @inline(__always)
   static func validate(_ bytes: Span<UInt8>, from start: Int) -> Int {
-    guard bytes.count - start >= block else { return start }
+    guard bytes.count - start >= minSIMDBytes else { return start }
     return bytes.withUnsafeBufferPointer { jsonscan_validate($0.baseAddress, $0.count, start) }
   }
 
   /// Like `validate`, but only skips, for a string that is already known to be valid.
   @inline(__always)
   static func skip(_ bytes: Span<UInt8>, from start: Int) -> Int {
-    guard bytes.count - start >= block else { return start }
+    guard bytes.count - start >= minSIMDBytes else { return start }
     return bytes.withUnsafeBufferPointer { jsonscan_skip($0.baseAddress, $0.count, start) }
   }
 
@@ -53,9 +53,9 @@ enum StringScan {
   static func escape(_ text: UnsafeBufferPointer<UInt8>, into bytes: inout [UInt8]) -> JSONWriter.Repertoire? {
     var state = jsonscan_escaping()
     while !state.is_done {
-      let left = text.count - state.consumed
+      let remaining = text.count - state.consumed
       // One eighth of extra capacity covers the escapes of most web pages.
-      let capacity = left + left / 8 + Int(jsonscan_escape_capacity)
+      let capacity = remaining + remaining / 8 + Int(jsonscan_escape_capacity)
       if capacity <= stackBytes {
         // Reserving the estimate in `bytes` would leave unused capacity there, which adds up when millions of short
         // values stay in memory. So short text is escaped on the stack, and only the result is appended.

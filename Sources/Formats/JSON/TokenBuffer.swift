@@ -4,7 +4,7 @@
 /// in one step.
 struct TokenBuffer {
   /// The capacity in bytes that is enough for any number written to this buffer.
-  static var numberBytes: Int { 20 }
+  static var maxNumberBytes: Int { 20 }
 
   /// The reserved capacity. The writer owns the memory, and keeps it valid for as long as this value is used.
   private let space: UnsafeMutableBufferPointer<UInt8>

@@ -1,10 +1,10 @@
 /// The keyed decoding container of `ValueDecoder`. It collects the members of a JSON object once, on creation.
-struct KeyedValues<Key: CodingKey>: KeyedDecodingContainerProtocol {
+struct KeyedValueDecodingContainer<Key: CodingKey>: KeyedDecodingContainerProtocol {
   /// The maximum number of members for which a linear search is cheaper than creating and hashing a `String` per name.
-  private static var searchLimit: Int { 16 }
+  private static var maxLinearSearchCount: Int { 16 }
 
   private let members: [(key: JSONKey, value: JSONValue)]
-  /// The members by name. Empty unless there are more than `searchLimit` members.
+  /// The members by name. Empty unless there are more than `maxLinearSearchCount` members.
   private var index: [String: JSONValue] = [:]
   private let userInfo: [CodingUserInfoKey: Any]
   let codingPath: [any CodingKey]
@@ -14,7 +14,7 @@ struct KeyedValues<Key: CodingKey>: KeyedDecodingContainerProtocol {
     self.members = members
     userInfo = decoder.userInfo
     codingPath = decoder.codingPath
-    if members.count > Self.searchLimit {
+    if members.count > Self.maxLinearSearchCount {
       for member in members { index[member.key.string] = member.value }
     }
   }
@@ -83,7 +83,7 @@ struct KeyedValues<Key: CodingKey>: KeyedDecodingContainerProtocol {
 }
 
 /// The unkeyed decoding container of `ValueDecoder`, which reads the elements of a JSON array in order.
-struct UnkeyedValues: UnkeyedDecodingContainer {
+struct UnkeyedValueDecodingContainer: UnkeyedDecodingContainer {
   private let elements: [JSONValue]
   private let userInfo: [CodingUserInfoKey: Any]
   let codingPath: [any CodingKey]

@@ -35,12 +35,12 @@ struct ValueDecoder: Decoder {
   var codingPath: [any CodingKey] { key.map { parentPath + [$0] } ?? parentPath }
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
-    KeyedDecodingContainer(try KeyedValues<Key>(self))
+    KeyedDecodingContainer(try KeyedValueDecodingContainer<Key>(self))
   }
 
   func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
     guard let elements = value.elements else { throw mismatch([Any].self, "an array") }
-    return UnkeyedValues(elements: elements, decoder: self)
+    return UnkeyedValueDecodingContainer(elements: elements, decoder: self)
   }
 
   func singleValueContainer() throws -> any SingleValueDecodingContainer { self }

@@ -1,5 +1,5 @@
 /// The keyed encoding container of `ValueEncoder`, which adds members to an object node.
-struct KeyedNodes<Key: CodingKey>: KeyedEncodingContainerProtocol {
+struct KeyedValueEncodingContainer<Key: CodingKey>: KeyedEncodingContainerProtocol {
   private let node: EncodedNode
   private let userInfo: [CodingUserInfoKey: Any]
   let codingPath: [any CodingKey]
@@ -67,7 +67,7 @@ struct KeyedNodes<Key: CodingKey>: KeyedEncodingContainerProtocol {
 }
 
 /// The unkeyed encoding container of `ValueEncoder`, which adds elements to an array node.
-struct UnkeyedNodes: UnkeyedEncodingContainer {
+struct UnkeyedValueEncodingContainer: UnkeyedEncodingContainer {
   private let node: EncodedNode
   private let userInfo: [CodingUserInfoKey: Any]
   let codingPath: [any CodingKey]

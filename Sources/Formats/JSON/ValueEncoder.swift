@@ -88,12 +88,12 @@ struct ValueEncoder: Encoder {
   func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
     // Keep an existing object, because a subclass that shares its superclass's container requests it a second time.
     if case .object = node.content {} else { node.content = .object([]) }
-    return KeyedEncodingContainer(KeyedNodes<Key>(encoder: self))
+    return KeyedEncodingContainer(KeyedValueEncodingContainer<Key>(encoder: self))
   }
 
   func unkeyedContainer() -> any UnkeyedEncodingContainer {
     if case .array = node.content {} else { node.content = .array([]) }
-    return UnkeyedNodes(encoder: self)
+    return UnkeyedValueEncodingContainer(encoder: self)
   }
 
   func singleValueContainer() -> any SingleValueEncodingContainer { self }
@@ -122,16 +122,16 @@ extension ValueEncoder: SingleValueEncodingContainer {
 
   /// Returns the node content for `value`. Throws an error with the coding path `path` if it is infinite or NaN.
   static func content(_ value: Double, _ path: @autoclosure () -> [any CodingKey]) throws -> EncodedNode.Content {
-    guard value.isFinite else { throw unwritable(value, path()) }
+    guard value.isFinite else { throw nonFiniteError(value, path()) }
     return .double(value)
   }
 
   static func content(_ value: Float, _ path: @autoclosure () -> [any CodingKey]) throws -> EncodedNode.Content {
-    guard value.isFinite else { throw unwritable(value, path()) }
+    guard value.isFinite else { throw nonFiniteError(value, path()) }
     return .float(value)
   }
 
-  private static func unwritable(_ value: Any, _ path: [any CodingKey]) -> EncodingError {
+  private static func nonFiniteError(_ value: Any, _ path: [any CodingKey]) -> EncodingError {
     .invalidValue(value, .init(codingPath: path, debugDescription: "JSON cannot represent \(value)"))
   }
 }

@@ -85,7 +85,7 @@ package indirect enum Template: Sendable {
     switch problem {
     case .badName: "has '\(text)', which is not a valid variable name: a letter or _, then letters, digits, _ and -"
     case .badMember: "has '\(text)', in which a name is missing before or after a dot"
-    case .badPointer(let error): "has '\(text)': \(error.cause)"
+    case .badPointer(let error): "has '\(text)': \(error.message)"
     case .unknownFunction(let name):
       "has '\(text)', but there is no function '\(name)': did you mean \(TextFunction.nearest(to: name))? Functions: "
         + TextFunction.allCases.map(\.rawValue).joined(separator: ", ")

@@ -64,7 +64,7 @@ package struct URLVariants: Sendable {
   package mutating func match(_ line: ArraySlice<UInt8>) -> Variant? {
     misses += 1
     guard !head.isEmpty, line.count <= Self.lineLimit else { return nil }
-    var layout = JSONLayout(line)
+    var layout = FixedLayoutReader(line)
     guard layout.skip(head), var url = layout.plainString() else { return nil }
     var id: JSONValue?
     if let middle {

@@ -55,7 +55,7 @@ extension PlanReader {
     if let pointer = fields["pointer"] {
       let text = try string(pointer)
       do throws(JSONError) { reference = reference.appending(try JSONPointer(text)) } catch {
-        throw refused(pointer, "is not a valid JSON pointer: \(error.cause)")
+        throw refused(pointer, "is not a valid JSON pointer: \(error.message)")
       }
     }
     return try resolved(reference, in: from)

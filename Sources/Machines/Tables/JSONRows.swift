@@ -82,7 +82,7 @@ struct JSONRows: Sendable {
       (rowLine, rowNumber) = (lineCounter.line(at: row.bytes.startIndex, in: held), rowNumber + 1)
       return row
     } catch {
-      throw TableError(.content, "\(error.position(in: held)): \(error.cause)")
+      throw TableError(.content, "\(error.position(in: held)): \(error.message)")
     }
   }
 
@@ -94,7 +94,7 @@ struct JSONRows: Sendable {
     guard !held.allSatisfy(Blank.isPlain) else { return nil }
     (rowLine, problem) = (line, nil)
     do throws(JSONError) { return try JSONValue.parse(held) } catch {
-      problem = "\(error.cause) (column \(error.position(in: held).column)); each line must be one JSON value"
+      problem = "\(error.message) (column \(error.position(in: held).column)); each line must be one JSON value"
       return .null
     }
   }

@@ -45,8 +45,9 @@ package enum ShardLine: Sendable {
   /// The fast path for the most common line: a successful result in the exact layout that Ignareo nodes write. Returns
   /// nil for any other line.
   private static func parseFastPath(_ bytes: ArraySlice<UInt8>) -> AttemptResult? {
-    var layout = JSONLayout(bytes)
-    guard layout.skip("{\"index\":"), let index = layout.count(), layout.skip(",\"status\":\"ok\",\"value\":"),
+    var layout = FixedLayoutReader(bytes)
+    guard layout.skip("{\"index\":"), let index = layout.nonNegativeInteger(),
+      layout.skip(",\"status\":\"ok\",\"value\":"),
       let value = layout.value(depthLimit: maxDepth - 1), layout.skip(",\"started_ms\":"),
       let started = layout.number(),
       layout.skip(",\"duration_ms\":"), let duration = layout.number(),

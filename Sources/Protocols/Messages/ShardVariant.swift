@@ -29,9 +29,10 @@ package struct ShardVariant {
 
   /// Parses a line. Returns nil unless it has exactly the layout that `write` produces.
   package init?(_ line: ArraySlice<UInt8>) {
-    var layout = JSONLayout(line)
-    guard layout.skip("["), let index = layout.count().flatMap(UInt32.init(exactly:)), layout.skip(","),
-      let attempt = layout.count().flatMap(UInt16.init(exactly:)), layout.skip(","), let url = layout.plainString()
+    var layout = FixedLayoutReader(line)
+    guard layout.skip("["), let index = layout.nonNegativeInteger().flatMap(UInt32.init(exactly:)), layout.skip(","),
+      let attempt = layout.nonNegativeInteger().flatMap(UInt16.init(exactly:)), layout.skip(","),
+      let url = layout.plainString()
     else { return nil }
     let hasID = layout.skip(",")
     let id = hasID ? layout.plainString() : nil
@@ -62,7 +63,7 @@ package struct ShardVariant {
 
   /// Returns the task object of a template line, or nil for any other line.
   package static func template(in line: ArraySlice<UInt8>) -> JSONValue? {
-    var layout = JSONLayout(line)
+    var layout = FixedLayoutReader(line)
     guard layout.skip(templateStart), let task = layout.value(depthLimit: JSONLimits.depth), layout.skip("}"),
       layout.isAtEnd
     else { return nil }

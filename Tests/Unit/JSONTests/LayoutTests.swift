@@ -6,8 +6,8 @@ struct LayoutTests {
   @Test("the expected tokens are read in order from a slice")
   func pieces() {
     let text = Array(#"..{"index":7,"value":{"a":[1, "x"]},"ms":0.25}"#.utf8)
-    var layout = JSONLayout(text[2...])
-    let index = layout.skip(#"{"index":"#) ? layout.count() : nil
+    var layout = FixedLayoutReader(text[2...])
+    let index = layout.skip(#"{"index":"#) ? layout.nonNegativeInteger() : nil
     let value = layout.skip(#","value":"#) ? layout.value(depthLimit: 2) : nil
     let number = layout.skip(#","ms":"#) ? layout.number() : nil
     #expect(index == 7 && value?.text == #"{"a":[1, "x"]}"# && number == 0.25)
@@ -20,18 +20,18 @@ struct LayoutTests {
   @Test("a malformed, too deeply nested or wrongly typed token returns nil or leaves input unread")
   func strangers() {
     for text in ["-1", "07", "x", "", "1234567890123456789"] {
-      var layout = JSONLayout(Array(text.utf8)[...])
-      let count = layout.count()
+      var layout = FixedLayoutReader(Array(text.utf8)[...])
+      let count = layout.nonNegativeInteger()
       #expect(count == nil || !layout.isAtEnd, "\(text)")
     }
     for text in [#"{"a":1"#, "[1,]", "tru", #""\u12"#, "01"] {
-      var layout = JSONLayout(Array(text.utf8)[...])
+      var layout = FixedLayoutReader(Array(text.utf8)[...])
       let value = layout.value(depthLimit: 8)
       #expect(value == nil || !layout.isAtEnd, "\(text)")
     }
-    var deep = JSONLayout(Array("[[1]]".utf8)[...])
+    var deep = FixedLayoutReader(Array("[[1]]".utf8)[...])
     let tooDeep = deep.value(depthLimit: 1)
-    var text = JSONLayout(Array(#""1""#.utf8)[...])
+    var text = FixedLayoutReader(Array(#""1""#.utf8)[...])
     let number = text.number()
     #expect(tooDeep == nil && number == nil)
   }

@@ -30,7 +30,7 @@ struct ChangeDocument: Equatable {
   init(_ body: [UInt8], isForQueue: Bool = false) throws(Problem) {
     let value: JSONValue
     do throws(JSONError) { value = try JSONValue.parse(body) } catch {
-      throw .invalidJSON("\(error.cause) (\(error.position(in: body)))")
+      throw .invalidJSON("\(error.message) (\(error.position(in: body)))")
     }
     guard value.kind == .object, let members = value.members, !members.isEmpty else {
       throw .badRequest(

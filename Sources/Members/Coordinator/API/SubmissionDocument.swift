@@ -46,7 +46,7 @@ struct SubmissionDocument: Sendable {
     do throws(JSONError) {
       value = try JSONValue.parse(body)
     } catch {
-      throw .invalidJSON("\(error.cause) (\(error.position(in: body)))")
+      throw .invalidJSON("\(error.message) (\(error.position(in: body)))")
     }
     if takesList, value.kind == .array {
       (tasks, isBare) = (elements(of: value), true)

@@ -63,7 +63,7 @@ final class SubmissionReading: @unchecked Sendable {
   }
 
   private func refuse(_ flaw: Slice.Flaw) {
-    let detail = "\(flaw.error.cause), at \(flaw.place)"
+    let detail = "\(flaw.error.message), at \(flaw.place)"
     let problem = Problem(
       status: 400, code: "invalid_json", title: "The body is not valid JSON", detail: detail,
       errors: [Problem.ErrorDetail(line: flaw.place.line, detail: detail)])

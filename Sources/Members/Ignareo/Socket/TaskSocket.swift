@@ -217,7 +217,8 @@ extension Problem {
   fileprivate static func notJSON(_ error: JSONError, _ bytes: [UInt8]) -> Problem {
     let place = error.position(in: bytes)
     return Problem(
-      status: 400, code: "invalid_json", title: "The message is not valid JSON", detail: "\(error.cause), at \(place)",
-      errors: [ErrorDetail(line: place.line, detail: "\(error.cause), at \(place)")])
+      status: 400, code: "invalid_json", title: "The message is not valid JSON",
+      detail: "\(error.message), at \(place)",
+      errors: [ErrorDetail(line: place.line, detail: "\(error.message), at \(place)")])
   }
 }

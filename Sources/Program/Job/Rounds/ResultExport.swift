@@ -96,8 +96,8 @@ struct ResultExport {
   }
 
   static func renumbered(_ result: JSONValue, _ index: Int) -> JSONValue {
-    var layout = JSONLayout(result.bytes)
-    guard layout.skip("{\"seq\":"), layout.count() != nil, layout.skip(",\"index\":"),
+    var layout = FixedLayoutReader(result.bytes)
+    guard layout.skip("{\"seq\":"), layout.nonNegativeInteger() != nil, layout.skip(",\"index\":"),
       let old = layout.value(depthLimit: 1)
     else { return result.setting("index", to: .int(index)) }
     guard old.int != index else { return result }

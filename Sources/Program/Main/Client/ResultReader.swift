@@ -65,17 +65,20 @@ final class ResultReader: @unchecked Sendable {
   }
 
   static func index(of line: ArraySlice<UInt8>) -> Int? {
-    var layout = JSONLayout(line)
-    if line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), layout.count() != nil, layout.skip(",\"index\":") {
-      return layout.count()
+    var layout = FixedLayoutReader(line)
+    if line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), layout.nonNegativeInteger() != nil,
+      layout.skip(",\"index\":")
+    {
+      return layout.nonNegativeInteger()
     }
     return (try? JSONValue.parse(line))?["index"]?.int
   }
 
   private func seq(of line: ArraySlice<UInt8>) -> Int? {
     if isInOrder { return Self.index(of: line).map { $0 + 1 } }
-    var layout = JSONLayout(line)
-    if !validates, line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), let seq = layout.count(), layout.skip(",")
+    var layout = FixedLayoutReader(line)
+    if !validates, line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), let seq = layout.nonNegativeInteger(),
+      layout.skip(",")
     {
       return seq
     }

@@ -192,7 +192,7 @@ struct SourcePlan: Sendable {
     let bytes = isJSON ? Array(text.utf8) : try contents(of: text, flags)
     do throws(JSONError) { return try JSONValue.parse(bytes) } catch {
       let hint = isJSON ? ". If the shell strips the quotes, put the template in a file and pass its path" : ""
-      throw flags.error("template", "is not valid JSON: \(error.position(in: bytes)): \(error.cause)\(hint)")
+      throw flags.error("template", "is not valid JSON: \(error.position(in: bytes)): \(error.message)\(hint)")
     }
   }
 

@@ -60,7 +60,7 @@ struct LoginFlag: Sendable {
       let isLines = (try? JSONValue.parse(text.prefix { $0 != 0x0a }))?["task"] != nil
       throw Failure(
         isLines
-          ? "has several lines; \(example)" : "is not valid JSON: \(error.position(in: Array(text))): \(error.cause)")
+          ? "has several lines; \(example)" : "is not valid JSON: \(error.position(in: Array(text))): \(error.message)")
     }
     let tasks = document.elements ?? document["tasks"]?.elements ?? [document]
     guard tasks.count == 1 else { throw Failure("has \(Quantity.counted(tasks.count, "task")); \(example)") }

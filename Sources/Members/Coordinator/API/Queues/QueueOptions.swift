@@ -77,7 +77,7 @@ struct QueueOptions {
     try exchange.requireJSONBody()
     let value: JSONValue
     do throws(JSONError) { value = try JSONValue.parse(body) } catch {
-      throw .invalidJSON("\(error.cause) (\(error.position(in: body)))")
+      throw .invalidJSON("\(error.message) (\(error.position(in: body)))")
     }
     guard value.kind == .object else {
       throw .badRequest(

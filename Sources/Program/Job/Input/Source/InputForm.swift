@@ -53,7 +53,7 @@ package enum InputForm: Equatable {
     do throws(JSONError) {
       value = try JSONValue.parse(document)
     } catch {
-      throw JobError("\(file) is not valid JSON: \(error.position(in: document)): \(error.cause)")
+      throw JobError("\(file) is not valid JSON: \(error.position(in: document)): \(error.message)")
     }
     var writer = JSONWriter()
     switch value.kind {

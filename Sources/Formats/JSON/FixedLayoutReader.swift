@@ -3,7 +3,7 @@
 ///
 /// The caller consumes the expected tokens one by one, which is several times faster than general parsing. If the input
 /// does not match, the caller starts over with `JSONValue.parse`.
-package struct JSONLayout {
+package struct FixedLayoutReader {
   private let bytes: ArraySlice<UInt8>
   /// The offset of the next unread byte, relative to the start of `bytes`.
   private var offset = 0
@@ -27,14 +27,14 @@ package struct JSONLayout {
   /// Reads an ASCII string without escapes. Returns nil if anything else comes next.
   package mutating func plainString() -> JSONValue? {
     guard offset < bytes.count, bytes.span[offset] == ASCII.quote else { return nil }
-    let end = StringScan.plainRun(bytes.span, from: offset + 1)
+    let end = StringScan.endOfPlainText(bytes.span, from: offset + 1)
     guard end < bytes.count, bytes.span[end] == ASCII.quote else { return nil }
     return JSONValue(trusted: bytes[offsets: exchange(&offset, with: end + 1)..<end + 1])
   }
 
   /// Reads a non-negative integer of up to 18 digits, which always fits in an `Int`. Returns nil if there is no digit
   /// or there is a leading zero.
-  package mutating func count() -> Int? {
+  package mutating func nonNegativeInteger() -> Int? {
     let bytes = bytes
     let span = bytes.span
     var value = 0
@@ -56,7 +56,7 @@ package struct JSONLayout {
 
   /// Reads and validates a value of any type. Returns nil if it is not valid.
   package mutating func value(depthLimit: Int) -> JSONValue? {
-    guard let end = try? Grammar.value(bytes.span, from: offset, depth: depthLimit) else { return nil }
+    guard let end = try? Grammar.value(bytes.span, from: offset, remainingDepth: depthLimit) else { return nil }
     defer { offset = end }
     return JSONValue(trusted: bytes[bytes.startIndex + offset..<bytes.startIndex + end])
   }
